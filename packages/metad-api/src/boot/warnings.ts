@@ -27,7 +27,10 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
 };
 
-/** Names what guests would ignore or fail on in the boot files of a host. Each warning starts with the name of its file. */
+/**
+ * Returns warnings about everything in a host's boot files that guests would ignore or fail on. Each warning starts
+ * with the name of its file. Warnings are never stored: they are made anew from the files.
+ */
 export function* bootWarnings(files: Files): Steps<string[]> {
   return [...(yield* bootWarningsByFile(files)).values()].flat();
 }
@@ -60,7 +63,7 @@ function* checkVendorData(bytes: Buffer): Iterable<string> {
     yield `OpenStack leaves it out: its JSON takes only UTF-8 text, or gzip with up to ${MAX_UNPACKED_BYTES} bytes of it`;
 }
 
-/** Keys that agents don't read, and the ones that they read. */
+/** Common misspellings of keys, which agents ignore, and the correct key for each. */
 const MISSPELT = new Map([
   ['instance_id', 'instance-id'],
   ['local_hostname', 'local-hostname'],

@@ -49,7 +49,7 @@ test.for([
   expect(warningsOf({ 'user-data': content })).toEqual([]);
 });
 
-test.for(CLOUD_CONFIGS)('cloud-config %j is judged as by PyYAML', ([text, fault]) => {
+test.for(CLOUD_CONFIGS)('cloud-config %j is accepted or refused as by PyYAML', ([text, fault]) => {
   expect(warningsOf({ 'user-data': `#cloud-config\n${text}\n` })).toEqual(
     fault === null ? [] : [expect.stringContaining(fault)],
   );

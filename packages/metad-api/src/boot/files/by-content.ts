@@ -1,14 +1,14 @@
 import { BoundedCache } from '../../bounded-cache.ts';
 
 const MAX_WEIGHT = 8 * 1024 * 1024;
-/** The objects of an entry, in characters. */
+/** The memory of an entry's own objects, in characters. */
 const ENTRY_WEIGHT = 512;
 
 /**
- * Remembers what a parser made of recent files. A guest makes one request for each value, and many hosts have equal files.
- * `weigh` estimates the memory of a result, in characters.
+ * Wraps a parser in a cache whose key is the content of the file. A guest makes one request for each value, and many
+ * hosts have equal files. `weigh` estimates the memory of a result, in characters.
  */
-export function byContent<T extends object>(
+export function cachedByContent<T extends object>(
   parse: (bytes: Buffer) => T,
   weigh: (parsed: T) => number,
 ): (bytes: Buffer) => T {

@@ -1,5 +1,5 @@
 import { badRequest, type Checked, ok, type Refused, refuse } from '../../http/problem.ts';
-import { byContent } from './by-content.ts';
+import { cachedByContent } from './by-content.ts';
 import { isList, isMembers, type Members, textOf, type Value } from './value.ts';
 import { readYaml } from './yaml-file.ts';
 
@@ -12,13 +12,16 @@ export interface MetaData {
   readonly members: Members;
   /** Keys that occur twice in a map. */
   readonly repeated: readonly string[];
-  /** As in `YamlFile`. */
+  /** Whether the file has forms that only PyYAML allows. Releases up to 0.3.0 can't read it. */
   readonly isLoose: boolean;
+  /** A message about a no-break space or the like, where YAML needs an ordinary space. Null if there is none. */
   readonly oddSpace: string | null;
 }
 
 /** Parses YAML or JSON. A file without content has no members. */
-export const readMetaData = byContent(parse, (read) => (read.type === 'ok' ? weigh(read.value.members) : 0));
+export const readMetaData = cachedByContent(parse, (read) =>
+  read.type === 'ok' ? weigh(read.value.members) : 0,
+);
 
 function parse(bytes: Buffer): Checked<MetaData> {
   const file = readYaml(bytes, MAX_TOKENS);
@@ -38,15 +41,18 @@ function invalid(reason: string): Refused {
 
 export const VALUE_WEIGHT = 128;
 
-/** Texts don't count: an alias shares them, and all others are in the file. */
+/**
+ * Estimates the memory of a parsed value, in characters. Strings don't count: an alias shares its string, and all other
+ * strings are counted with the file.
+ */
 export function weigh(value: Value): number {
   const parts = isMembers(value) ? [...value.values()] : isList(value) ? value : [];
   return parts.reduce((sum: number, part) => sum + weigh(part), VALUE_WEIGHT);
 }
 
 /**
- * The SSH keys, one for each name. cloud-init takes a text with a key in each line, a list, and a map of texts or lists.
- * Names are unique, and have no `=` and no space: agents split EC2's listing there.
+ * Returns the SSH keys in `public-keys`, by name. cloud-init takes a text with a key in each line, a list, or a map of
+ * texts or lists. Names are unique, and have no `=` and no space: agents split EC2's listing there.
  */
 export function publicKeysIn(metaData: Members): ReadonlyMap<string, string> {
   const given = metaData.get('public-keys') ?? [];

@@ -11,8 +11,9 @@ import {
 } from 'yaml';
 import { quoted } from './value.ts';
 
-// cloud-init parses with PyYAML's SafeLoader, which follows YAML 1.1 and drops the whole file at its first error. Our library
-// follows YAML 1.2. These are the documents that only our library reads. No message quotes a value, which may be a secret.
+// cloud-init parses with PyYAML's SafeLoader, which follows YAML 1.1 and drops the whole file at its first error. Our
+// library follows YAML 1.2. This file finds the documents that our library reads but PyYAML refuses. No message quotes
+// a value, which may be a secret.
 
 interface Fault {
   readonly offset: number;
@@ -28,7 +29,7 @@ const OLD_BREAK = /[\x85\u2028\u2029][^\s\x85#]/;
 const TIMESTAMP =
   /^(\d{4})-(\d\d?)-(\d\d?)(?:(?:[Tt]|[ \t]+)(\d\d?):(\d\d):(\d\d)(?:\.\d*)?(?:[ \t]*(?:Z|[-+](\d\d?)(?::\d\d)?))?)?$/;
 
-/** The texts that each tag takes. */
+/** For each scalar tag, a check of the texts that PyYAML accepts with it. */
 const SCALAR_TAGS: Readonly<Record<string, (text: string) => boolean>> = {
   str: () => true,
   null: () => true,
@@ -40,14 +41,20 @@ const SCALAR_TAGS: Readonly<Record<string, (text: string) => boolean>> = {
   timestamp: (text) => TIMESTAMP.test(text) && isRealTime(text),
 };
 
-/** Says why cloud-init would drop a document that has no errors. The text follows the name of the file. */
+/**
+ * Returns why cloud-init would drop a document in which our library found no errors, or null. The text completes a
+ * sentence that starts with the name of the file.
+ */
 export function findPyYamlFault(document: Document, text: string): string | null {
   const faults: Fault[] = [];
   const add = (offset: number, what: string, remedy: string) =>
     offset >= 0 && faults.push({ offset, what, remedy });
   add(text.search(UNPRINTABLE), 'a control character', 'write an escape such as "\\e" in double quotes');
   const anchors = new Map<string, Node>();
-  /** Quotes and comments may have tabs, and quotes and brackets may have any line break. */
+  /**
+   * Two copies of the text, for the searches below. Tabs are allowed in quoted and block text, so `withoutTexts` masks
+   * these. Any line break is allowed in quotes and brackets, so `withoutQuotes` masks those.
+   */
   const [withoutTexts, withoutQuotes] = [text.split(''), text.split('')];
   visit(document, {
     Node(key, node, ancestors) {
@@ -86,9 +93,9 @@ export function lineOf(text: string, offset: number): number {
   return text.slice(0, offset).split('\n').length;
 }
 
-type Found = readonly [what: string, remedy: string] | null;
+type NodeFault = readonly [what: string, remedy: string] | null;
 
-function findAnchorFault(node: Node, anchors: Map<string, Node>): Found {
+function findAnchorFault(node: Node, anchors: Map<string, Node>): NodeFault {
   const name = isAlias(node) ? undefined : node.anchor;
   if (name === undefined) return null;
   if (!/^[\w-]+$/.test(name))
@@ -98,7 +105,7 @@ function findAnchorFault(node: Node, anchors: Map<string, Node>): Found {
   return null;
 }
 
-function findTagFault(node: Node): Found {
+function findTagFault(node: Node): NodeFault {
   const { tag } = node;
   if (tag === undefined || tag === '!') return null;
   const name = tag.startsWith(STANDARD_TAGS) ? tag.slice(STANDARD_TAGS.length) : '';
@@ -114,7 +121,7 @@ function findTagFault(node: Node): Found {
 function findPlainFault(
   node: Node,
   { isKey, isInFlow }: { readonly isKey: boolean; readonly isInFlow: boolean },
-): Found {
+): NodeFault {
   if (!isScalar(node) || node.type !== 'PLAIN') return null;
   const text = node.source ?? '';
   if (isInFlow && text.includes('?')) return ['a "?" in unquoted text between brackets', QUOTE];

@@ -3,7 +3,9 @@ import { CST, Lexer } from 'yaml';
 // PyYAML, the parser of cloud-init, reads some forms that YAML 1.2 forbids. They are rewritten for our library. Values and
 // line numbers stay the same.
 
-/** Keeps the result small. Files are refused for their depth long before their lines need this much. */
+/**
+ * Limits the added indentation, and so the size of the result. A file that needs more is refused for its depth anyway.
+ */
 const MAX_INDENT = 160;
 const CONTROL_TOKENS: readonly string[] = [CST.DOCUMENT, CST.SCALAR, CST.FLOW_END];
 
@@ -21,8 +23,9 @@ interface Token {
 }
 
 /**
- * Indents the further lines of `[…]`, `{…}` and quoted text, puts a space before a comment that follows them, and quotes a
- * lone `-` in them. Looks at no more than about `maxTokens`.
+ * Rewrites a file that only PyYAML reads as valid YAML 1.2. It indents the continuation lines of `[…]`, `{…}` and
+ * quoted text, puts a space before a comment that follows them, and quotes a lone `-` in them. `maxTokens` bounds the
+ * work.
  */
 export function inStrictForm(text: string, maxTokens: number): StrictForm {
   const budget = { tokens: 3 * maxTokens };
@@ -52,7 +55,10 @@ function findOpener(text: string, start: number, budget: { tokens: number }): To
   return undefined;
 }
 
-/** At the top of a document, the lexer asks for no indentation. Returns null if the part does not end. */
+/**
+ * Reads and rewrites the bracketed or quoted part at `start`. Returns null if it is not closed. The part is lexed as a
+ * document of its own, where the lexer demands no indentation.
+ */
 function readEnclosed(text: string, start: number, budget: { tokens: number }) {
   let [depth, rewritten] = [0, ''];
   for (const { source, offset, isText } of tokensOf(text, start, budget)) {

@@ -21,7 +21,7 @@ export function unpack(bytes: Buffer): Buffer | 'damaged' | 'tooLarge' {
   }
 }
 
-/** The text in a file, which may be gzipped. Null if it has none, or too much. */
+/** Returns the text in a file, which may be gzipped. Null if it is damaged, not UTF-8, or too large when unpacked. */
 export function unpackedText(bytes: Buffer): string | null {
   const content = unpack(bytes);
   return typeof content !== 'string' && isUtf8(content) ? content.toString() : null;
@@ -32,10 +32,13 @@ export function isTalosConfig(bytes: Buffer): boolean {
 }
 
 const CLOUD_INIT = /^\s*(?:#!|#include|#cloud-config|#cloud-boothook|#part-handler|## template: *jinja)/i;
-/** Those of cloudbase-init, Ignition and tiny-cloud. */
+/** The starts of the formats of cloudbase-init, Ignition and tiny-cloud. */
 const OTHER_AGENTS = /^\s*(?:#ps1|rem cmd|<powershell>|<script>|-----BEGIN CERT|\{|#alpine-config)/i;
 
-/** Says why agents would ignore the file or fail on it. The text follows the name of the file. */
+/**
+ * Returns why guest agents would ignore the file or fail on it, or null. The text completes a sentence that starts with
+ * the name of the file.
+ */
 export function findUserDataFault(bytes: Buffer): string | null {
   const content = unpack(bytes);
   if (content === 'tooLarge') return null;
@@ -74,6 +77,7 @@ function findConfigFault(content: Buffer): string | null {
   if (!isMembers(file.value)) return 'must have lines such as "packages: [nginx]" after #cloud-config';
   const [repeated] = file.repeated;
   return (
-    file.findObstacle() ?? (repeated === undefined ? null : `has ${repeated} twice; only the last one counts`)
+    file.findCloudInitFault() ??
+    (repeated === undefined ? null : `has ${repeated} twice; only the last one counts`)
   );
 }

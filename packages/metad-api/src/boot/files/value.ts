@@ -1,6 +1,6 @@
-/** A scalar that is not a string for cloud-init. */
+/** A YAML scalar that cloud-init reads as null, a boolean or a number, not as a string. */
 export class Literal {
-  /** As it was written. Empty for null. */
+  /** The scalar as it was written. Empty for null. */
   readonly text: string;
   readonly json: string;
 
@@ -10,7 +10,7 @@ export class Literal {
   }
 }
 
-/** A part of a YAML file. */
+/** A value in a parsed YAML file: a scalar, a list or a map. */
 export type Value = string | Literal | readonly Value[] | Members;
 export type Members = ReadonlyMap<string, Value>;
 
@@ -24,7 +24,7 @@ export function isList(value: Value | undefined): value is readonly Value[] {
   return Array.isArray(value);
 }
 
-/** Leaves out undefined members. */
+/** Makes a map from an object, and leaves out undefined members. */
 export function membersOf(members: Readonly<Record<string, Value | undefined>>): Members {
   return new Map(Object.entries(members).filter((entry): entry is [string, Value] => entry[1] !== undefined));
 }
@@ -73,7 +73,7 @@ export function jsonOf(value: Value): string {
 
 const MAX_QUOTED_CHARACTERS = 60;
 
-/** A user's text for a message. */
+/** Quotes a user's text for a message: escaped, and cut if it is long. */
 export function quoted(text: string): string {
   const isLong = text.length > MAX_QUOTED_CHARACTERS;
   return jsonOf(isLong ? `${text.slice(0, MAX_QUOTED_CHARACTERS).toWellFormed()}...` : text);

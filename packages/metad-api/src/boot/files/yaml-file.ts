@@ -19,7 +19,7 @@ import { isList, isMembers, keyOf, NO_MEMBERS, plainValue, quoted, textOf, type 
 // Stored files are parsed again when they are served, so these limits must never shrink.
 const MAX_BYTES = 64 * 1024;
 const MAX_DEPTH = 32;
-/** With all aliases expanded. */
+/** Maximum number of characters, with all aliases expanded. */
 const MAX_CHARACTERS = 4 * MAX_BYTES;
 
 export type YamlFile =
@@ -31,22 +31,22 @@ export type YamlFile =
       readonly repeated: readonly string[];
       /** Whether it has forms that only PyYAML allows. Releases up to 0.3.0 can't read it. */
       readonly isLoose: boolean;
-      /** Names a space that YAML takes for a letter. */
+      /** A message about a no-break space or the like, which YAML takes for a letter. Null if there is none. */
       readonly oddSpace: string | null;
       /** Says why cloud-init's own parser would refuse the file; null if it would not. */
-      readonly findObstacle: () => string | null;
+      readonly findCloudInitFault: () => string | null;
     }
-  | Unread;
+  | ReadFailure;
 
-interface Unread {
+interface ReadFailure {
   readonly type: 'invalid' | 'tooLarge';
-  /** Follows the name of the file. */
+  /** Completes a sentence that starts with the name of the file. */
   readonly reason: string;
 }
 
 /**
- * Parses YAML or JSON in one turn. The parser can't yield, and its time depends on the tokens: a line `key: value` has seven.
- * With aliases expanded, the file may have half as many values.
+ * Parses YAML or JSON in one turn of the event loop. The parser can't yield, so `maxTokens` limits its time: a line
+ * `key: value` has seven tokens. With aliases expanded, the file may have `maxTokens / 2` values.
  */
 export function readYaml(bytes: Buffer, maxTokens: number): YamlFile {
   if (bytes.length > MAX_BYTES) return tooLarge(`is larger than ${MAX_BYTES} bytes`);
@@ -69,11 +69,11 @@ export function readYaml(bytes: Buffer, maxTokens: number): YamlFile {
     const cause = at === loose?.unclosed ? 'a bracket is not closed' : quoted(error.message);
     return invalid(parsed.oddSpace ?? `is neither JSON nor YAML: line ${lineOf(parsed.text, at)}: ${cause}`);
   }
-  const values = new Values(document, maxTokens / 2);
+  const values = new ValueCollector(document, maxTokens / 2);
   const value = values.read(document.contents, '', 0);
   if (values.failure !== null) return values.failure;
   const isEmpty = !isList(value) && !isMembers(value) && textOf(value) === undefined;
-  const findObstacle = () =>
+  const findCloudInitFault = () =>
     isUtf8(bytes) ? findPyYamlFault(document, parsed.text) : 'is UTF-16 text; save it as UTF-8';
   const { oddSpace } = parsed;
   return {
@@ -82,11 +82,11 @@ export function readYaml(bytes: Buffer, maxTokens: number): YamlFile {
     repeated: values.repeated,
     isLoose: loose !== null,
     oddSpace,
-    findObstacle,
+    findCloudInitFault,
   };
 }
 
-/** Such as the no-break spaces in text from a web page, where YAML needs a space. */
+/** Matches a Unicode space where YAML needs an ordinary one, such as a no-break space in text from a web page. */
 const ODD_SPACE = /(?:^-?|:|\n *-?)[\u00a0\u2000-\u200b\u202f\u3000]/;
 
 function parse(text: string, maxTokens: number) {
@@ -117,10 +117,10 @@ function decode(bytes: Buffer): string | undefined {
 }
 
 /** Collects the values of a document. The library's `toJS` would expand merge keys and aliases beyond our limits. */
-class Values {
+class ValueCollector {
   readonly repeated: string[] = [];
   /** Once it is set, `read` returns at once, and its results mean nothing. */
-  failure: Unread | null = null;
+  failure: ReadFailure | null = null;
   readonly #aliased = new Map<unknown, unknown>();
   readonly #maxValues: number;
   #values = 0;
@@ -187,11 +187,11 @@ function scalarOf({ source = '', tag, type }: Scalar): Value {
   return isTyped ? plainValue(source) : source.toWellFormed();
 }
 
-function invalid(reason: string): Unread {
+function invalid(reason: string): ReadFailure {
   return { type: 'invalid', reason };
 }
 
-function tooLarge(reason: string): Unread {
+function tooLarge(reason: string): ReadFailure {
   return { type: 'tooLarge', reason };
 }
 

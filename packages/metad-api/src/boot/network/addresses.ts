@@ -34,7 +34,7 @@ export function bitsOf(address: Address): number {
 }
 
 /** The destination of a default route with this gateway. */
-export function everywhere(gateway: Address): Prefix {
+export function defaultDestination(gateway: Address): Prefix {
   return { address: ipaddr.parse(gateway.kind() === 'ipv4' ? '0.0.0.0' : '::'), length: 0 };
 }
 

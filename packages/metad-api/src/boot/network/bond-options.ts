@@ -2,7 +2,7 @@ import { Literal, textOf } from '../files/value.ts';
 import type { BondOptions } from './link.ts';
 import type { Field, Section } from './section.ts';
 
-/** In the order of their numbers. */
+/** The bonding modes. The index of each is its number in the Linux driver. */
 const MODES = [
   'balance-rr',
   'active-backup',
@@ -13,7 +13,7 @@ const MODES = [
   'balance-alb',
 ];
 
-/** The options that cloud-init passes on: the names of netplan, and those of the driver. */
+/** The options that cloud-init passes on. Maps netplan's name of each to the name in the Linux bonding driver. */
 const OPTIONS = new Map(
   Object.entries({
     'ad-select': 'ad_select',

@@ -1,14 +1,15 @@
 import type { Address, Prefix } from './addresses.ts';
 
-// What both versions of `network-config` describe. Each `key` names its place in the file, for warnings.
+// The model of a guest's network, into which both versions of `network-config` are read. A link is a NIC, a bond or a
+// VLAN. Each `key` is the source location of an item, such as `ethernets.lan.routes[0]`, for warnings.
 
 export interface Network {
   readonly links: readonly Link[];
-  /** For all links without their own. */
+  /** The name servers for all links that have none of their own. */
   readonly dns: Dns;
 }
 
-export type Link = Common &
+export type Link = LinkBase &
   (
     | { readonly type: 'physical' }
     | {
@@ -22,7 +23,7 @@ export type Link = Common &
 
 export type BondOptions = ReadonlyMap<string, string | number | boolean>;
 
-export interface Common extends Addressing {
+export interface LinkBase extends Addressing {
   readonly key: string;
   /** Other links refer to this. */
   readonly id: string;
@@ -40,6 +41,7 @@ export interface Addressing {
   readonly dns: Dns;
 }
 
+/** A way in which a link gets an address automatically. */
 export interface Dynamic {
   readonly type: 'ipv4_dhcp' | 'ipv6_dhcp' | 'ipv6_slaac';
   readonly metric: number | undefined;

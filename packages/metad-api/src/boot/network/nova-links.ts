@@ -6,7 +6,7 @@ import type { Findings } from './section.ts';
 const MAX_NAME_CHARACTERS = 15;
 
 export interface NovaLink {
-  /** With the MAC address that it inherits. */
+  /** The link, with the MAC address that a bond inherits from its members. */
   readonly link: Link;
   /** An item of `links` in `network_data.json`. */
   readonly item: object;
@@ -14,26 +14,26 @@ export interface NovaLink {
 
 /** Translates the links that Nova's format can express: NICs, bonds of NICs, and VLANs on both. */
 export function novaLinks(links: readonly Link[], findings: Findings): NovaLink[] {
-  const made = new Map<string, NovaLink>();
+  const translated = new Map<string, NovaLink>();
   const below = (id: string, type: Link['type']): Link | undefined => {
-    const link = made.get(id)?.link;
+    const link = translated.get(id)?.link;
     return link?.type === type ? link : undefined;
   };
   let bonds = 0;
   for (const type of ['physical', 'bond', 'vlan']) {
     for (const link of links.filter((one) => one.type === type)) {
       let next: NovaLink | undefined;
-      if (made.has(link.id)) findings.fault(link.key, `another link is called ${quoted(link.id)}, too`);
+      if (translated.has(link.id)) findings.fault(link.key, `another link is called ${quoted(link.id)}, too`);
       else if (link.type === 'physical') next = nic(link, findings);
       else if (link.type === 'vlan')
         next = vlan(link, below(link.parent, 'physical') ?? below(link.parent, 'bond'), findings);
       else next = bond(link, { number: bonds, nicOf: (id) => below(id, 'physical') }, findings);
       if (next === undefined) continue;
-      made.set(link.id, next);
+      translated.set(link.id, next);
       if (link.type === 'bond') bonds += 1;
     }
   }
-  return [...made.values()];
+  return [...translated.values()];
 }
 
 function nic(link: Link, findings: Findings): NovaLink {

@@ -1,4 +1,4 @@
-import { type Address, contains, everywhere, netmaskOf, type Prefix } from './addresses.ts';
+import { type Address, contains, defaultDestination, netmaskOf, type Prefix } from './addresses.ts';
 import { type Dns, hasDns, type Link, type Route } from './link.ts';
 import type { Findings } from './section.ts';
 
@@ -16,7 +16,8 @@ interface NovaNetwork {
   dns_search?: readonly string[];
 }
 
-interface Slot {
+/** One address of a link, and the item of `networks` that is made for it. */
+interface LinkAddress {
   /** Undefined for a dynamic address. */
   readonly prefix: Prefix | undefined;
   readonly network: NovaNetwork;
@@ -27,17 +28,19 @@ const NEEDS_STATIC =
 
 /** Translates the addresses of a link, with its routes and name servers. */
 export function novaNetworks(link: Link, findings: Findings): object[] {
-  const fixed = link.addresses.map((prefix): Slot => {
+  const fixed = link.addresses.map((prefix): LinkAddress => {
     const { address, key } = prefix;
     const netmask = checkedNetmask(prefix, key, findings);
     return { prefix, network: { type: address.kind(), ip_address: String(address), netmask, routes: [] } };
   });
-  const dynamic = link.dynamic.map((one): Slot => ({ prefix: undefined, network: { ...one, routes: [] } }));
-  const slots = [...fixed, ...dynamic];
-  for (const route of link.routes) addRoute(route, slots, findings);
-  addDns(link.dns, slots, findings);
+  const dynamic = link.dynamic.map(
+    (one): LinkAddress => ({ prefix: undefined, network: { ...one, routes: [] } }),
+  );
+  const linkAddresses = [...fixed, ...dynamic];
+  for (const route of link.routes) addRoute(route, linkAddresses, findings);
+  addDns(link.dns, linkAddresses, findings);
   // In cloud-init, the last IPv6 network decides about router advertisements.
-  const ordered = link.acceptsRa === false ? [...dynamic, ...fixed] : slots;
+  const ordered = link.acceptsRa === false ? [...dynamic, ...fixed] : linkAddresses;
   checkAdvertisements(link, ordered, findings);
   return ordered.map(({ network }, i) => {
     const id = `${link.id}-${i}`;
@@ -54,23 +57,23 @@ function checkedNetmask(prefix: Prefix, key: string, findings: Findings): string
 
 function addRoute(
   { key, to, via, metric, isOnLink }: Route,
-  slots: readonly Slot[],
+  linkAddresses: readonly LinkAddress[],
   findings: Findings,
 ): undefined {
   const family = to.address.kind();
   if (via !== undefined && via.kind() !== family)
     return findings.gap(key, 'OpenStack leaves out a route whose gateway is in another address family');
-  const near = slots.find(({ prefix }) => prefix && via && contains(prefix, via));
-  const slot = near ?? slots.find(({ network }) => network.type.startsWith(family));
-  if (slot === undefined)
+  const near = linkAddresses.find(({ prefix }) => prefix && via && contains(prefix, via));
+  const chosen = near ?? linkAddresses.find(({ network }) => network.type.startsWith(family));
+  if (chosen === undefined)
     return findings.gap(
       key,
       `OpenStack leaves this route out, because the link has no ${family.replace('ip', 'IP')} address`,
     );
-  const { prefix, network } = slot;
+  const { prefix, network } = chosen;
   if (prefix === undefined) findings.gap(key, NEEDS_STATIC);
   else if (isOnLink && via !== undefined && near === undefined && !isLinkLocal(via)) {
-    // cloud-init marks this gateway as on-link, but no route.
+    // cloud-init treats a network's `gateway` as on-link, but never the gateway of a route.
     if (to.length === 0 && metric === undefined && network.gateway === undefined) {
       network.gateway = String(via);
       return findings.gap(
@@ -83,7 +86,7 @@ function addRoute(
   network.routes.push({
     network: String(to.address),
     netmask: checkedNetmask(to, key, findings),
-    gateway: String(via ?? everywhere(to.address).address),
+    gateway: String(via ?? defaultDestination(to.address).address),
     metric,
   });
 }
@@ -92,7 +95,7 @@ function isLinkLocal(address: Address): boolean {
   return address.kind() === 'ipv6' && address.range() === 'linkLocal';
 }
 
-function addDns(dns: Dns, [first]: readonly Slot[], findings: Findings): undefined {
+function addDns(dns: Dns, [first]: readonly LinkAddress[], findings: Findings): undefined {
   if (!hasDns(dns)) return;
   if (first === undefined)
     return findings.gap(dns.key, 'OpenStack leaves it out, because the link has no address');
@@ -107,8 +110,12 @@ export function servicesOf({ servers }: Dns): object[] {
   return servers.map((server) => ({ type: 'dns', address: String(server) }));
 }
 
-function checkAdvertisements({ key, acceptsRa }: Link, slots: readonly Slot[], findings: Findings): void {
-  const last = slots.findLast(({ network }) => ['ipv6', 'ipv6_dhcp'].includes(network.type));
+function checkAdvertisements(
+  { key, acceptsRa }: Link,
+  linkAddresses: readonly LinkAddress[],
+  findings: Findings,
+): void {
+  const last = linkAddresses.findLast(({ network }) => ['ipv6', 'ipv6_dhcp'].includes(network.type));
   const result = last && last.prefix === undefined;
   if (result === false && acceptsRa !== false)
     findings.gap(

@@ -11,9 +11,15 @@ import {
 } from '../files/value.ts';
 import { type Address, parseAddress } from './addresses.ts';
 
-/** The translation repeats names, so long ones would multiply its size. */
+// Helpers for reading a parsed `network-config`. A `Field` is one value and a `Section` is one map. They never throw:
+// they add a warning to the file's `Findings`, and the translation goes on with the rest.
+
+/** Maximum length of a text. The translation repeats names, so long ones would multiply its size. */
 const MAX_TEXT_CHARACTERS = 255;
-/** Of addresses, routes, name servers and all other items of lists. Each route is compared with each address. */
+/**
+ * Maximum number of list items in one file: addresses, routes, name servers and all others. It bounds the work, as each
+ * route is compared with each address.
+ */
 const MAX_ITEMS = 1000;
 
 /** The warnings about one file. Each starts with a key. */
@@ -46,7 +52,7 @@ export class Findings {
     this.gaps.push(`${key}: ${text}`);
   }
 
-  /** Like `gap`, for a whole link. */
+  /** Like `gap`, for a whole link or address that is left out. It also marks the translation as incomplete. */
   drop(key: string, text?: string): undefined {
     this.isIncomplete = true;
     this.gap(key, text);
@@ -87,7 +93,7 @@ export class Field {
     return this.parse(`one of ${choices.join(', ')}`, (text) => choices.find((one) => one === text));
   }
 
-  /** With the spellings of netplan. */
+  /** Reads a boolean, in any spelling that netplan accepts. */
   flag(): boolean | undefined {
     return this.parse('true or false', (text) =>
       /^(?:true|yes|on|y)$/i.test(text) ? true : /^(?:false|no|off|n)$/i.test(text) ? false : undefined,

@@ -1,4 +1,4 @@
-import { byContent } from '../files/by-content.ts';
+import { cachedByContent } from '../files/by-content.ts';
 import { isMembers, type Members, valueAt } from '../files/value.ts';
 import { readYaml } from '../files/yaml-file.ts';
 import { hasDns, joinDns, type Link, type Network } from './link.ts';
@@ -22,8 +22,12 @@ export interface Translation {
   readonly gaps: readonly string[];
 }
 
-/** Translates `network-config` for OpenStack, as far as possible. Every file has a result. */
-export const translateNetwork = byContent(translate, (made) => JSON.stringify(made).length);
+/**
+ * Translates cloud-init's `network-config` into OpenStack's `network_data.json`, as far as possible. It never fails:
+ * whatever can't be translated gives a warning. Both versions of the file are read into `Link`s, from which Nova's
+ * format is written.
+ */
+export const translateNetwork = cachedByContent(translate, (made) => JSON.stringify(made).length);
 
 const USES_DHCP = 'under OpenStack, the guest gets no network_data.json and uses DHCP';
 
@@ -37,8 +41,8 @@ function translate(bytes: Buffer): Translation {
   else if (!isMembers(file.value))
     faults.push(`the file ${file.oddSpace ?? 'must be YAML with lines such as "version: 2"'}`);
   else if (file.value.size > 0) {
-    const obstacle = file.findObstacle() ?? file.oddSpace;
-    if (obstacle !== null) faults.push(`the file ${obstacle}`);
+    const fault = file.findCloudInitFault() ?? file.oddSpace;
+    if (fault !== null) faults.push(`the file ${fault}`);
     for (const key of file.repeated) findings.fault(key, 'occurs twice; only the last one counts');
     networkData = translateRoot(file.value, findings);
   }
@@ -75,7 +79,10 @@ function networkDataOf(network: Network, findings: Findings): string | undefined
   return JSON.stringify({ links: made.map(({ item }) => item), networks, services });
 }
 
-/** Talos reads only these. cloud-init gives them to each link that has a static address and no name servers. */
+/**
+ * Returns the top-level `services` of `network_data.json`: the shared name servers. Talos reads only these. cloud-init
+ * gives them to each link that has a static address and no name servers.
+ */
 function sharedServices({ links, dns }: Network, findings: Findings): object[] {
   if (!hasDns(dns)) {
     const wouldInherit = (link: Link) => link.addresses.length > 0 && !hasDns(link.dns);

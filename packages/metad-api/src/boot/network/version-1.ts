@@ -1,13 +1,13 @@
 import { quoted, textOf } from '../files/value.ts';
-import { type Address, contains, everywhere, type Prefix, parsePrefix } from './addresses.ts';
+import { type Address, contains, defaultDestination, type Prefix, parsePrefix } from './addresses.ts';
 import { readBondOptions } from './bond-options.ts';
 import {
   type Addressing,
-  type Common,
   type Dns,
   type Dynamic,
   joinDns,
   type Link,
+  type LinkBase,
   type Network,
   NO_DNS,
   type Route,
@@ -28,7 +28,7 @@ const ENTRIES = ['physical', 'bond', 'vlan', 'nameserver', 'route', 'bridge', 'i
 
 const IGNORED = 'under NoCloud, cloud-init with netplan ignores this entry';
 
-/** Reads cloud-init's own format, a list of entries. */
+/** Reads version 1 of `network-config`: cloud-init's own format, a list of entries. */
 export function readVersion1(root: Section): Network {
   const { findings } = root;
   const links: Link[] = [];
@@ -98,9 +98,9 @@ function readLink(type: string, entry: Section): Link | undefined {
 }
 
 /** Reads all remaining keys of a link. */
-function readCommon(id: string, entry: Section): Common {
+function readCommon(id: string, entry: Section): LinkBase {
   const subnets = readAll(entry.get('subnets').items(), (subnet) => readSubnet(subnet.section()));
-  const common: Common = {
+  const common: LinkBase = {
     key: entry.key,
     id,
     name: id,
@@ -136,7 +136,9 @@ function readSubnet(subnet: Section): Addressing | undefined {
     addresses: prefix === undefined ? [] : [{ ...prefix, key }],
     dynamic: dynamic === undefined ? [] : [{ type: dynamic, metric }],
     routes: [
-      ...(via === undefined ? [] : [{ key: gateway.key, to: everywhere(via), via, metric, isOnLink: true }]),
+      ...(via === undefined
+        ? []
+        : [{ key: gateway.key, to: defaultDestination(via), via, metric, isOnLink: true }]),
       ...readAll(subnet.get('routes').items(), (route) => readRoute(route.section(), metric)),
     ],
     dns: readDns(subnet.get('dns_nameservers'), subnet.get('dns_search')),
@@ -145,7 +147,7 @@ function readSubnet(subnet: Section): Addressing | undefined {
   return addressing;
 }
 
-/** The length is part of the address, or in a key beside it. */
+/** Reads an address with its prefix length. The length is part of the address, or in the key `prefix` or `netmask`. */
 function readPrefix(section: Section, field: Field, via?: Address): Prefix | undefined {
   const [length, netmask] = [section.get('prefix'), section.get('netmask')];
   const mask = textOf(length.value) ?? textOf(netmask.value);
@@ -155,7 +157,7 @@ function readPrefix(section: Section, field: Field, via?: Address): Prefix | und
     return length;
   };
   return field.required().parse('an address with a valid prefix length or netmask', (text) => {
-    if (text === 'default') return via && everywhere(via);
+    if (text === 'default') return via && defaultDestination(via);
     return parsePrefix(mask === undefined || text.includes('/') ? text : `${text}/${mask}`, assumed);
   });
 }

@@ -1,11 +1,11 @@
 import { isMembers, jsonOf, textOf } from '../files/value.ts';
-import { bitsOf, everywhere, parseAddress, parsePrefix } from './addresses.ts';
+import { bitsOf, defaultDestination, parseAddress, parsePrefix } from './addresses.ts';
 import { readBondOptions } from './bond-options.ts';
 import {
   type Addressing,
-  type Common,
   type Dynamic,
   type Link,
+  type LinkBase,
   type Network,
   NO_DNS,
   type Route,
@@ -20,13 +20,13 @@ const READERS = new Map([
 
 const DEFAULTS = { renderer: 'networkd', optional: 'false', wakeonlan: 'false', critical: 'false' };
 
-/** Further keys at the top of the file that netplan knows. */
+/** The top-level keys that netplan knows, but that have no translation. */
 const UNTRANSLATED_KINDS = new Set([
   ...['bridges', 'tunnels', 'vrfs', 'wifis', 'modems'],
   ...['dummy-devices', 'virtual-ethernets', 'nm-devices', 'openvswitch'],
 ]);
 
-/** Further keys of a device that netplan knows. */
+/** The keys of a device that netplan knows, but that have no translation. */
 const UNTRANSLATED_KEYS = new Set([
   ...Object.keys(DEFAULTS),
   ...['activation-mode', 'ignore-carrier', 'optional-addresses', 'macaddress', 'auth', 'emit-lldp'],
@@ -36,7 +36,7 @@ const UNTRANSLATED_KEYS = new Set([
   ...['link', 'virtual-function-count', 'embedded-switch-mode', 'delay-virtual-functions-rebind'],
 ]);
 
-/** Reads the format of netplan. */
+/** Reads version 2 of `network-config`: the format of netplan. */
 export function readVersion2(root: Section): Network {
   const links: Link[] = [];
   for (const [kind, read] of READERS) {
@@ -102,9 +102,9 @@ function readVlan(id: string, device: Section): Link | undefined {
 }
 
 /** Reads all remaining keys of a device. */
-function readCommon(device: Section, names: Pick<Common, 'id' | 'name' | 'mac'>): Common {
+function readCommon(device: Section, names: Pick<LinkBase, 'id' | 'name' | 'mac'>): LinkBase {
   const dns = device.get('nameservers').section();
-  const common: Common = {
+  const common: LinkBase = {
     key: device.key,
     ...names,
     mtu: device.get('mtu').number(1, 65_535),
@@ -141,7 +141,7 @@ function finishDevice(device: Section): void {
 
 function warnOfUnknown(key: string, findings: Findings): void {
   findings.fault(key, 'netplan 1.1 refuses a file with this key; check its spelling');
-  // It may have been meant to give an address.
+  // The unknown key may have been meant to give an address.
   findings.isIncomplete = true;
 }
 
@@ -172,12 +172,12 @@ function readGateway(device: Section, family: 4 | 6): Route | undefined {
     const address = parseAddress(text);
     return address?.kind() === `ipv${family}` ? address : undefined;
   });
-  return via && { key: field.key, to: everywhere(via), via, metric: undefined, isOnLink: false };
+  return via && { key: field.key, to: defaultDestination(via), via, metric: undefined, isOnLink: false };
 }
 
 function readRoute(route: Section): Route | undefined {
   const { key, findings } = route;
-  // Without these keys, it would be another route.
+  // OpenStack's format lacks these keys, and without them the route would mean something else.
   for (const [name, usual] of Object.entries({ table: '254', type: 'unicast' })) {
     const field = route.get(name);
     if ((field.text() ?? usual) !== usual)
@@ -189,7 +189,7 @@ function readRoute(route: Section): Route | undefined {
     .get('to')
     .required()
     .parse('a destination such as 10.9.0.0/16, or "default" with a gateway', (text) =>
-      text === 'default' ? via && everywhere(via) : parsePrefix(text, bitsOf),
+      text === 'default' ? via && defaultDestination(via) : parsePrefix(text, bitsOf),
     );
   const [metric, isOnLink = false] = [route.get('metric').number(), route.get('on-link').flag()];
   route.finish({ scope: via === undefined ? 'link' : 'global' });

@@ -11,13 +11,13 @@ import {
   type Value,
   valueAt,
 } from '../files/value.ts';
-import { type Entry, type Folder, folder, identityOf, type Seed } from './seed.ts';
+import { type Entry, type Folder, folder, instanceFactsOf, type Seed } from './seed.ts';
 
-/** The files below `/latest` and below each date. */
+/** The view of cloud-init's EC2 data source: the files below `/latest` and below each date. */
 export function ec2Files(seed: Seed): Folder {
-  const kept = seed.kept ?? {};
-  kept.ec2 ??= metaDataFiles(seed);
-  const { metaData, files } = kept.ec2;
+  const cache = seed.cache ?? {};
+  cache.ec2 ??= metaDataFiles(seed);
+  const { metaData, files } = cache.ec2;
   return folder({
     // Without this document, cloud-init asks again while its network is down, and loses 15 seconds or more.
     dynamic: folder({ 'instance-identity': folder({ document: () => identityDocument(seed, metaData) }) }),
@@ -34,11 +34,14 @@ function metaDataFiles(seed: Seed): { readonly metaData: Members; readonly files
   return { metaData, files: folderOf(metaData).set('public-keys', new Map(keys)) };
 }
 
-/** cloud-init makes a request for each value, so there are defaults only for those that some agent needs. */
+/**
+ * Adds the host's defaults to `meta-data`. cloud-init makes a request for each value, so there are defaults only for
+ * values that some agent needs.
+ */
 function withDefaults(seed: Seed): Members {
   const { metaData, host } = seed;
   if (host === null) return metaData;
-  const { instanceId, hostname, zone, region } = identityOf(seed);
+  const { instanceId, hostname, zone, region } = instanceFactsOf(seed);
   const placement = metaData.get('placement');
   const defaults = membersOf({
     'ami-launch-index': '0',
@@ -73,7 +76,10 @@ function identityDocument({ host }: Seed, metaData: Members): string {
   );
 }
 
-/** A key with slashes becomes folders. As in the data tree, a folder hides a value with the same name. */
+/**
+ * Converts a map to a folder. A key with slashes becomes subfolders. As in the data tree, a folder hides a value with
+ * the same name.
+ */
 function folderOf(members: Members): Map<string, Entry> {
   const root = new Map<string, Entry>();
   for (const [key, value] of members) {
@@ -93,7 +99,7 @@ function subfolder(parent: Map<string, Entry>, name: string): Map<string, Entry>
   return child;
 }
 
-/** EC2 has only text. cloud-init takes a value with a line break for a list. */
+/** Converts a value to a file or a folder. EC2 has only text: cloud-init takes a value with a line break for a list. */
 function entryOf(value: Value): Entry {
   if (isMembers(value)) return folderOf(value);
   if (!isList(value)) return textOf(value) ?? '';
@@ -105,10 +111,10 @@ function entryOf(value: Value): Entry {
 
 const MAX_KEY_CHARACTERS = 255;
 const MAX_KEY_NAMES = 8;
-/** Clients trim a name, resolve dots, and take `0=` for an SSH key. */
+/** Matches names that clients can't request: they trim a name, resolve dots, and take `0=` for an SSH key. */
 const UNLISTABLE = /^\.{0,2}$|^\s|\s$|^[-+]?\d+\s*=|[\p{Cc}\u2028\u2029]/u;
 
-/** cloud-init drops all meta-data if it can't read one name of a listing. */
+/** Whether a key may appear in a listing. cloud-init drops all meta-data if it can't read one name of a listing. */
 function isListable(key: string): boolean {
   if (key.length > MAX_KEY_CHARACTERS) return false;
   const names = key.split('/');

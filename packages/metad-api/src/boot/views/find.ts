@@ -4,7 +4,10 @@ import { noCloudFiles } from './nocloud.ts';
 import { openStackFiles } from './openstack.ts';
 import type { Entry, Folder, Seed } from './seed.ts';
 
-/** Returns the file or the list of files that a guest finds at a source path; null for none. */
+/**
+ * Returns the file or the directory listing that a guest gets at a path of the EC2, OpenStack or NoCloud data source,
+ * such as `/latest/meta-data/`. Returns null if there is none.
+ */
 export function findInSeed(seed: Seed, path: string): string | Buffer | null {
   const [source = '', ...names] = segmentsOf(path);
   let found: Entry | undefined = filesOf(seed, source, names[0]);

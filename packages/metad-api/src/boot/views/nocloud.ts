@@ -1,9 +1,12 @@
 import { publicKeysIn } from '../files/meta-data.ts';
 import { isTalosConfig } from '../files/user-data.ts';
 import { isMembers, jsonOf, type Members } from '../files/value.ts';
-import { type Folder, folder, identityOf, type Seed } from './seed.ts';
+import { type Folder, folder, instanceFactsOf, type Seed } from './seed.ts';
 
-/** The files below `/nocloud`. Missing ones are empty: cloud-init asks ten times for a missing file, once a second. */
+/**
+ * The view of cloud-init's NoCloud data source: the files below `/nocloud`. A missing file is served as an empty one,
+ * because cloud-init asks ten times for a missing file, once a second.
+ */
 export function noCloudFiles(seed: Seed): Folder {
   return folder({
     'meta-data': () => jsonOf(metaDataOf(seed)),
@@ -22,13 +25,16 @@ function metaDataOf(seed: Seed): Members {
       members.set('public-keys', publicKeysIn(members));
     return members;
   }
-  const { instanceId, hostname = '' } = identityOf(seed);
+  const { instanceId, hostname = '' } = instanceFactsOf(seed);
   members.set('instance-id', instanceId).set('local-hostname', hostname);
   // tiny-cloud reads only this name.
   return members.has('hostname') ? members : members.set('hostname', hostname);
 }
 
-/** Talos fails on an empty file. cloud-init takes every other one for the whole network, and then uses no DHCP. */
+/**
+ * Returns the `network-config` for a seed without one. Talos fails on an empty file. But cloud-init takes any non-empty
+ * file for the whole network, and then uses no DHCP. So only Talos gets a non-empty file.
+ */
 function defaultNetwork({ file }: Seed): string {
   const userData = file('user-data');
   return userData !== undefined && isTalosConfig(userData) ? 'version: 1\n' : '';

@@ -12,7 +12,7 @@ import {
   valueAt,
 } from '../files/value.ts';
 import { NO_NETWORK, translateNetwork } from '../network/translation.ts';
-import { type Folder, folder, identityOf, type Seed } from './seed.ts';
+import { type Folder, folder, instanceFactsOf, type Seed } from './seed.ts';
 
 /** Nova's versions. cloud-init takes the newest one that it knows. */
 const DATES = [
@@ -27,10 +27,13 @@ const DATES = [
   '2020-10-14',
 ];
 
-/** The folders below `/openstack`. `asked` is the name of the requested one. */
+/**
+ * The view of cloud-init's OpenStack data source: the folders below `/openstack`. `asked` is the name of the requested
+ * folder, a date or `latest`; undefined for the listing of the folders.
+ */
 export function openStackFiles(seed: Seed, asked: string | undefined): Folder {
   if (asked === undefined && seed.host === null) return folder({ latest: folder({}) });
-  // They are listed like files, because cloud-init knows no version with a slash.
+  // The folders are listed like files, because cloud-init does not recognise a version with a trailing slash.
   if (asked === undefined) return new Map([...DATES, 'latest'].map((name) => [name, '']));
   if (asked !== 'latest' && !/^\d{4}-\d\d-\d\d$/.test(asked)) return folder({});
   // Talos reads `latest`, and asks for a missing file for minutes. cloud-init reads a date. It uses DHCP if the file is
@@ -49,7 +52,10 @@ export function openStackFiles(seed: Seed, asked: string | undefined): Folder {
   return folder({ [asked]: files });
 }
 
-/** A given file wins. An empty one turns the translation off. */
+/**
+ * Returns the stored `network_data.json`, else the translated `network-config`. A blank stored file turns the
+ * translation off.
+ */
 function networkDataOf({ file, host }: Seed): string | Buffer | undefined {
   const given = file('network_data.json');
   if (given !== undefined) return isBlank(given) ? undefined : given;
@@ -61,7 +67,7 @@ export function isBlank(bytes: Buffer): boolean {
   return bytes.length < 100 && bytes.toString().trim() === '';
 }
 
-/** These have other names here. */
+/** The keys of `meta-data` that have other names in `meta_data.json`. */
 const RENAMED = new Set(['instance-id', 'local-hostname', 'public-keys']);
 
 /** Agents interpret these keys, and fail on a value of another form. */
@@ -87,7 +93,7 @@ function fits([name, value]: readonly [string, Value]): boolean {
 
 function metaDataOf(seed: Seed): Members {
   const { metaData, host } = seed;
-  const { instanceId, hostname, zone } = identityOf(seed);
+  const { instanceId, hostname, zone } = instanceFactsOf(seed);
   const keys = publicKeysIn(metaData);
   const decided = membersOf({ uuid: instanceId, hostname, public_keys: keys, availability_zone: zone });
   const defaults = membersOf({

@@ -1,40 +1,48 @@
 import { type Members, textOf, valueAt } from '../files/value.ts';
 
-/** The input of all views. */
+/**
+ * The input from which each view makes the files of one cloud-init data source: the boot files of a host, or the branch
+ * of the data that a client maps as `cloud-init`.
+ *
+ * Only the user's bytes are stored. The views are made when they are read, so a better translation needs no migration.
+ */
 export interface Seed {
   readonly metaData: Members;
   /** Undefined for a missing file. */
   file(name: string): Buffer | undefined;
   /**
-   * Null for a branch of the data. It gets no defaults and no further names in listings: during an upgrade, a guest may send
-   * its next request to a node of release 0.2.0.
+   * The host whose boot files these are. Null for a branch of the data. Such a seed gets no defaults and no further
+   * names in listings: during an upgrade, a guest may send its next request to a node of release 0.2.0.
    */
   readonly host: HostFacts | null;
-  /** Where the EC2 view may keep what it has made of `metaData` and `host`, for the guest's next requests. */
-  readonly kept?: { ec2?: { readonly metaData: Members; readonly files: Folder } };
+  /** The EC2 view may cache here what it has made of `metaData` and `host`, for the guest's next requests. */
+  readonly cache?: { ec2?: { readonly metaData: Members; readonly files: Folder } };
 }
 
 /** The parts of a host's record that guests see. */
 export interface HostFacts {
   readonly host: string;
   readonly instanceId: string;
-  /** Empty for none, like the addresses. */
+  /** Empty if the host has no tenant. `ipv4` and `ipv6` are empty if it has no such address. */
   readonly tenant: string;
   readonly ipv4: string;
   readonly ipv6: string;
 }
 
-/** A function makes an entry only if it is requested. Its result is undefined if the entry is missing. */
+/**
+ * A file or a folder of a view. A function makes a file only when it is requested, and returns undefined if it is
+ * missing.
+ */
 export type Entry = string | Buffer | Folder | (() => string | Buffer | undefined);
 export type Folder = ReadonlyMap<string, Entry>;
 
-/** Leaves out undefined entries. */
+/** Makes a folder, and leaves out undefined entries. */
 export function folder(entries: Readonly<Record<string, Entry | undefined>>): Folder {
   return new Map(Object.entries(entries).filter((entry): entry is [string, Entry] => entry[1] !== undefined));
 }
 
 /** The values that several views show under different names. */
-export interface Identity {
+export interface InstanceFacts {
   readonly instanceId: string;
   readonly hostname: string | undefined;
   readonly zone: string | undefined;
@@ -43,7 +51,7 @@ export interface Identity {
 
 const DEFAULT_REGION = 'local-1';
 
-export function identityOf({ metaData, host }: Seed): Identity {
+export function instanceFactsOf({ metaData, host }: Seed): InstanceFacts {
   const text = (...names: string[]) => textOf(valueAt(metaData, ...names));
   if (host === null) {
     const instanceId = text('instance-id') ?? '';
