@@ -11,7 +11,7 @@ export class BoundedCache<V> {
     this.#entries = new LRUCache({ maxSize, maxEntrySize: Math.floor(maxSize / 2) });
   }
 
-  /** The used part of the maximum weight, from 0 to 1. */
+  /** The used fraction of the maximum weight, from 0 to 1. */
   get fill(): number {
     return this.#entries.calculatedSize / this.#entries.maxSize;
   }

@@ -27,6 +27,9 @@ import { respond } from './routing/respond.ts';
 import { jsonBody, namesIn, needs, queryOf, response } from './routing/schemas.ts';
 import { webBody as currentWebBody } from './routing/web-exchange.ts';
 
+// Adapters that keep the deprecated exports of earlier releases working, on top of the current code. `index.ts` exports
+// them, and `createMetadApps` adds the deprecated members of `MetadApps`. New code must not use them.
+
 /** @deprecated Use `Reason`. */
 export type RefusalReason = 'noLeader' | 'overloaded' | 'tooLarge' | 'stateFull' | 'stopping';
 
@@ -151,16 +154,16 @@ export function compatibleMembers(current: CurrentMembers, routes: readonly Rout
   return {
     manage: Object.assign(manage, current.manage, { handle }),
     manageListener: current.manage.listener,
-    metadata(asked, writer) {
-      if ('onDone' in asked) return current.metadata(asked, writer);
-      const { request, answer } = currentExchange(asked, writer, current.claimants.ofRequest);
+    metadata(given, writer) {
+      if ('onDone' in given) return current.metadata(given, writer);
+      const { request, answer } = currentExchange(given, writer, current.claimants.ofRequest);
       current.metadata(request, { answer, open: (fields, id) => writer.open(fields, id) });
     },
   };
 }
 
-/** The request gives its budgets back when it is answered, or when its client disconnects. */
-function currentExchange(old: OldRequest, writer: Pick<ResponseWriter, 'answer'>, claimantOf: ClaimantOf) {
+/** Adapts a request of the old form. It gives its budgets back when it is answered, or when its client disconnects. */
+function currentExchange(old: OldRequest, writer: Pick<ResponseWriter, 'answer'>, accountOf: ClaimantOf) {
   const { promise: ended, resolve: done } = Promise.withResolvers<void>();
   void ended.then(old.onGone(done));
   const request: ApiRequest = {
@@ -168,7 +171,7 @@ function currentExchange(old: OldRequest, writer: Pick<ResponseWriter, 'answer'>
     target: old.target,
     peerAddress: old.peerAddress,
     socket: null,
-    claimant: claimantOf(old),
+    claimant: accountOf(old),
     body: currentBody(old.body),
     header: (name) => old.header(name),
     onGone: (listener) => old.onGone(listener),
@@ -339,6 +342,7 @@ function addRoutes(app: PortApp, routes: readonly Route[]): RouteApp['handle'] {
   return (http, writer) => void relay(app, http, writer).catch(() => writer.abort());
 }
 
+/** Passes an `ApiRequest` through the Hono app, and hands the response to `writer`. */
 async function relay(app: PortApp, http: ApiRequest, writer: RouteWriter): Promise<void> {
   // An ApiRequest can't list its headers. A Request refuses some methods, and Hono drops the body for HEAD.
   const names = new Set(declarationsOf(app).flatMap(({ request }) => namesIn(request?.headers)));

@@ -1,8 +1,9 @@
-// The durations in settings, flags, files and bodies. Each place checks its own bounds, and says what a bare number means.
+// Parses the durations in settings, flags, files and bodies. Each caller checks its own bounds, and decides what a
+// number without a unit means.
 
 const DAY_MS = 86_400_000;
 const MS_PER = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: DAY_MS, w: 7 * DAY_MS, y: 365 * DAY_MS };
-/** A time this far from now is still a valid Date. A timer holds much less: 24 days. */
+/** The longest duration: a time this far from now is still a valid Date. A timer takes much less, at most 24 days. */
 const MAX_MS = 999_999 * MS_PER.w;
 
 /** Reads `250ms`, `1.5s`, `1h30m` or `90d`. Returns whole milliseconds, or NaN. A number without a unit is NaN. */

@@ -1,20 +1,23 @@
-/** None, one or several items. A Set takes 150 bytes, and an open request is alone in most of the groups that list it. */
+/**
+ * A set that saves memory: null for no item, the item itself for one, and a Set for several. A Set takes 150 bytes, and
+ * an open request is alone in most of the groups that list it.
+ */
 export type Few<T extends object> = T | Set<T> | null;
 
-/** Changes a Set in place. */
+/** Returns the set with `item` added. A Set is changed in place. */
 export function withItem<T extends object>(few: Few<T>, item: T): Few<T> {
   if (few === null || few === item) return item;
   return few instanceof Set ? few.add(item) : new Set([few, item]);
 }
 
-/** Changes a Set in place. */
+/** Returns the set without `item`. A Set is changed in place. */
 export function withoutItem<T extends object>(few: Few<T>, item: T): Few<T> {
   if (!(few instanceof Set)) return few === item ? null : few;
   few.delete(item);
   return few.size === 0 ? null : few;
 }
 
-/** In the order of their addition. Items may be removed during the iteration. */
+/** Returns the items in the order in which they were added. Items may be removed during the iteration. */
 export function itemsOf<T extends object>(few: Few<T>): Iterable<T> {
   if (few === null) return NONE;
   return few instanceof Set ? few : [few];

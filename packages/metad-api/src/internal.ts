@@ -39,6 +39,6 @@ export { parseJson } from './routing/json-body.ts';
 export { FEW_VALUES } from './routing/json-shape.ts';
 export { jsonBody, queryOf, response, type SchemaOf, type ShapeOf } from './routing/schemas.ts';
 export { restoredSessionSettings } from './sessions/policy.ts';
-// From the sources, the main entry would make metadctl load the whole package.
+// Also in `index.ts`. But when metadctl runs from the sources, importing that entry would load the whole package.
 export { DEFAULT_METAD_SETTINGS } from './settings.ts';
 export { finish } from './steps.ts';

@@ -14,12 +14,12 @@ import type { TokenSigner } from './identity/token-claims.ts';
 import { Crossings } from './manage/isolation/isolation-warnings.ts';
 import { createManageApp } from './manage/manage-app.ts';
 import type { MetricsPage } from './manage/routes/node-routes.ts';
-import { type Claimants, createClaimants } from './metadata/claimants.ts';
+import { type Claimants, createBudgetAccounts } from './metadata/claimants.ts';
 import { EventStreams } from './metadata/event-stream.ts';
 import { GuestReports } from './metadata/guest-reports.ts';
 import { IdentityTokens } from './metadata/identity-tokens.ts';
 import { MetadataApi } from './metadata/metadata-api.ts';
-import { PermittedAnswers } from './metadata/permitted-answers.ts';
+import { RecheckedAnswers } from './metadata/permitted-answers.ts';
 import { StreamOpener } from './metadata/stream-opener.ts';
 import { Answers, type CacheUse } from './read/answers.ts';
 import { Freshness } from './read/freshness.ts';
@@ -27,7 +27,7 @@ import { Staleness } from './read/staleness.ts';
 import { TreeAnswers } from './read/tree-answers.ts';
 import { clusterTimeOf, type Replica } from './replica.ts';
 import type { Guard, GuardOptions } from './routing/guard.ts';
-import { OpenPasses } from './sessions/open-passes.ts';
+import { OpenPermits } from './sessions/open-passes.ts';
 import { type ReadsWithoutToken, Sessions } from './sessions/sessions.ts';
 import { completeSettings, type MetadSettings } from './settings.ts';
 import { ClientProfiles } from './view/client-profiles.ts';
@@ -36,6 +36,7 @@ import { ChangeFeed } from './wait/change-feed.ts';
 import { type Clock, SYSTEM_CLOCK } from './wait/deadlines.ts';
 import { Waiters } from './wait/waiters.ts';
 
+/** The metadata API and the manage API of one node, and the figures that a daemon needs for its metrics. */
 export interface MetadApps extends CompatibleMembers {
   /** The metadata API for a `node:http` server. */
   readonly metadataListener: RequestListener;
@@ -45,13 +46,17 @@ export interface MetadApps extends CompatibleMembers {
   noteMalformed(request: MalformedRequest): void;
   /** Replaces the setting `neutronSecrets`, and ends the open requests that were signed with a removed one. */
   setNeutronSecrets(secrets: readonly string[]): void;
+  /** Finds the budget account ("claimant") that a request or a connection of the metadata port is charged to. */
   readonly claimants: Claimants;
-  /** The request log of this node, for the surveys of other members. */
+  /** The request log of this node. `answer` answers the peer queries that other members send with `Replica.survey`. */
   readonly observations: Pick<Observations, 'answer' | 'followStatus' | 'countGuests'>;
+  /** Whether this node is out of touch with the leader, and the age of its last successful read barrier. */
   readonly staleness: Pick<Staleness, 'isStale' | 'ageMs'>;
   /** The use and the limit of each budget. */
   budgets(): BudgetsInUse;
+  /** The size, the hits and the misses of the answer cache. */
   cache(): CacheUse;
+  /** The number of reads without a valid session token so far, by session mode. */
   readsWithoutToken(): ReadsWithoutToken;
   /** The number of requests and streams that are held open. */
   waiters(): number;
@@ -67,10 +72,11 @@ export interface BudgetsInUse {
   readonly queue: BudgetUse;
 }
 
+/** Everything that `createMetadApps` needs from the node that runs it. */
 export interface MetadDependencies extends ObservationOptions {
   readonly replica: Replica;
   readonly settings: MetadSettings;
-  /** Signs identity tokens. Default: there are none. */
+  /** Signs identity tokens. Default: this node issues no identity tokens. */
   readonly signer?: TokenSigner;
   /** Returns a new unique request ID. */
   readonly requestId?: () => string;
@@ -88,11 +94,14 @@ export interface MetadDependencies extends ObservationOptions {
   readonly onAudit?: (entry: AuditEntry) => void;
   /** With `xff`: called for each request whose `X-Forwarded-For` is ignored, because its peer is not a trusted proxy. */
   readonly onUntrustedProxy?: (peer: string) => void;
-  /** Called for each request that names a network or an instance in vain. */
+  /** Called for each request whose headers name a network or an instance, but identify no client. */
   readonly onUnidentified?: (peer: string, reason: string) => void;
   /** Called for each metadata read whose `wait` is neither `true` nor `false`. `value` is the client's text. */
   readonly onIgnoredWait?: (client: string | null, value: string) => void;
-  /** Responses are marked as stale when no read barrier of this period has succeeded. Default: no limit, and no probes. */
+  /**
+   * Responses are marked as stale when no read barrier has succeeded for this long. Default: no limit, and the node
+   * passes no periodic read barriers.
+   */
   readonly staleAfterMs?: number;
   readonly clock?: Clock;
   /** Returns a number from 0 (included) to 1 (excluded), like `Math.random`. */
@@ -101,11 +110,14 @@ export interface MetadDependencies extends ObservationOptions {
   readonly routes?: readonly Route[];
 }
 
-/** Each read may need the owner of its client, and each connection its rank. These are far smaller than a profile. */
+/**
+ * The caches of address owners and of budget accounts have this many entries for each cached profile. Each read may
+ * need the former, and each connection the latter. Their entries are far smaller than a profile.
+ */
 const RECORDS_PER_PROFILE = 8;
 
-/** Applied changes are normally delivered at once, so nobody waits longer than this for their delivery. */
-const DELIVERY_TIMEOUT_MS = 500;
+/** Maximum wait for the change feed to publish changes that are already applied. It normally does so at once. */
+const PUBLISH_TIMEOUT_MS = 500;
 
 /**
  * Builds the metadata API and the manage API of one node. It opens no port: the caller serves the listeners. Throws a
@@ -122,7 +134,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const maxRecords = RECORDS_PER_PROFILE * settings.maxCachedClients;
   const owners = createOwners(feed, maxRecords);
   const callers = new Callers({ ...dependencies, settings, feed, networks });
-  const claimants = createClaimants({ feed, profiles, callers, maxRecords });
+  const claimants = createBudgetAccounts({ feed, profiles, callers, maxRecords });
   const common = { feed, clock };
   const observations = new Observations({ ...dependencies, ...common, profiles, callers });
   const catchUp = new CatchUp({
@@ -131,10 +143,10 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     catchUpTimeoutMs,
     present: () => feed.version,
   });
-  const deliveries = new CatchUp({
+  const feedCatchUp = new CatchUp({
     ...common,
     budget: waitBudget(settings),
-    catchUpTimeoutMs: DELIVERY_TIMEOUT_MS,
+    catchUpTimeoutMs: PUBLISH_TIMEOUT_MS,
     present: () => feed.deliveredVersion,
   });
   const waiters = new Waiters({ feed, profiles, clock, random });
@@ -146,12 +158,12 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const answers = new Answers({ feed, profiles, trees, settings });
   const transfers = new Transfers({ maxReceivedBytes: settings.maxBodiesBytes });
   const sessions = new Sessions({ feed, callers, networks, owners, now: () => clusterTimeOf(replica) });
-  const passes = new OpenPasses({ sessions, feed, clock });
-  const permitted = new PermittedAnswers({ answers, feed, profiles });
+  const permits = new OpenPermits({ sessions, feed, clock });
+  const rechecked = new RecheckedAnswers({ answers, feed, profiles });
   const parts = {
     feed,
-    answers: permitted,
-    passes,
+    answers: rechecked,
+    permits,
     freshness,
     catchUp,
     waits,
@@ -165,7 +177,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     ...parts,
     reports,
     tokens: new IdentityTokens({ ...parts, callers, clock, signer: dependencies.signer }),
-    deliveries,
+    feedCatchUp,
     waiters,
     streams: opener,
     callers,
@@ -197,7 +209,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     certificateOf: dependencies.certificateOf,
     guard: dependencies.guard,
   });
-  const held = () => waits.used + catchUp.count + deliveries.count;
+  const held = () => waits.used + catchUp.count + feedCatchUp.count;
   return {
     ...compatibleMembers(
       { metadata: (request, writer) => metadata.handle(request, writer), manage, claimants },
@@ -211,7 +223,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     noteMalformed: (request) => noteMalformed(request, observer, observations),
     setNeutronSecrets(secrets) {
       callers.setNeutronSecrets(secrets);
-      passes.doubtAll();
+      permits.recheckAll();
     },
     claimants,
     observations,
@@ -223,11 +235,11 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     stop() {
       feed.stop();
       staleness.stop();
-      passes.stop();
+      permits.stop();
       waiters.stop();
       streams.stop();
       catchUp.stop();
-      deliveries.stop();
+      feedCatchUp.stop();
     },
   };
 }

@@ -15,20 +15,27 @@ export interface Replica {
   preview?(write: WriteCommand, options?: PreviewOptions): Promise<PreviewOutcome>;
   /** Resolves when `state` includes everything that any node had committed before the call. */
   readBarrier(): Promise<BarrierOutcome>;
-  /** The version that a read now sees at least. It may be ahead of the changes delivered to subscribers. */
+  /** A lower bound of the version that a read sees now. It may be ahead of the changes that subscribers have received. */
   version(): Version;
   /** Calls `listener` for each applied batch, in log order, until the returned function is called. */
   subscribe(listener: (batch: AppliedBatch) => void): () => void;
   status(): ReplicaStatus;
   /** The cluster's time in milliseconds since 1970, as of the last read barrier. Default: this node's clock. */
   clusterTime?(): number;
-  /** Passes a question to `MetadApps.observations` of another member. Never rejects. Default: no member answers. */
+  /**
+   * Sends a peer query ("survey") to another member, which answers it from its request log with
+   * `MetadApps.observations.answer`. Never rejects. Default: no member answers.
+   */
   survey?(node: number, question: string): Promise<SurveyOutcome>;
 }
 
+/** The outcome of a peer query: see `Replica.survey`. */
 export type SurveyOutcome =
   | { readonly type: 'answered'; readonly text: string }
-  /** `reason` completes "the node has not answered: …". `awayMs`: it has had no link with this node for at least so long. */
+  /**
+   * The member is unreachable or did not answer. `reason` completes the sentence "the node has not answered: …".
+   * `awayMs` is the minimum time for which the member has had no link with this node.
+   */
   | { readonly type: 'silent'; readonly reason: string; readonly awayMs?: number };
 
 export function clusterTimeOf(replica: Replica): number {
@@ -88,15 +95,20 @@ export interface ReplicaStatus {
   readonly hasLeader: boolean;
   /** Why this node is no longer a member of its cluster, and what to do. Null or absent if it is a member. */
   readonly removal?: string | null;
-  /** Why this node has no cluster yet, and what to do. Null or absent if it has one or waits to be added. */
+  /**
+   * Why this node has no cluster yet, and what to do. Null or absent if it has a cluster, or waits to be added to one.
+   */
   readonly waitsFor?: string | null;
-  /** Which full disk keeps this node from applying changes. Null or absent if there is none. */
+  /**
+   * Describes the lack of free disk space that keeps this node from applying changes. Null or absent if there is none.
+   */
   readonly lackOfRoom?: string | null;
   /** Why this running node must not answer requests. Null or absent if it may. */
   readonly quarantine?: string | null;
   /** The host names in the addresses of the members, in lower case. */
   readonly memberHosts?: readonly string[];
-  /** The ids of this node and of all members. Default: this node is alone. */
+  /** The id of this node. Default: this node is alone. */
   readonly id?: number;
+  /** The ids of all members. Default: this node is alone. */
   readonly members?: readonly number[];
 }

@@ -7,7 +7,7 @@ export interface MetadSettings {
    * one of them. Empty for the proxies on this machine.
    */
   readonly trustedProxies: readonly string[];
-  /** OpenStack's metadata proxy may sign instance ids with each of these. Default: none. */
+  /** The secrets with which OpenStack's metadata proxy may sign instance ids. Default: none. */
   readonly neutronSecrets?: readonly string[];
   /** Origins of web pages that may read the metadata API; `*` for all. */
   readonly allowedOrigins: readonly string[];
@@ -44,7 +44,7 @@ export interface MetadSettings {
   readonly maxAnswerCacheBytes: number;
   /** Maximum number of clients whose compiled rules and mapping are cached. */
   readonly maxCachedClients: number;
-  /** Maximum number of recent changes in memory. Waits with an older version need them. */
+  /** Maximum number of recent changes in memory. They tell whether a client with an older version has missed a change. */
   readonly maxWindowChanges: number;
   /** Maximum memory for recent changes. */
   readonly maxWindowBytes: number;

@@ -1,6 +1,9 @@
 /**
  * A long computation that yields about every half millisecond, so that other work can run in between. It holds no
  * resources, so it may be abandoned at any time.
+ *
+ * Reading and rendering are written as such generators. Their work is measured with a `StepMeter`, in leaves (values of
+ * the tree) and characters. Every read that may be large must yield.
  */
 export type Steps<T> = Generator<undefined, T, undefined>;
 
@@ -9,7 +12,9 @@ export const MAX_STEP_LEAVES = 512;
 /** The number of characters in values, read or rendered, that fill a step. */
 export const MAX_STEP_CHARACTERS = 64 * 1024;
 
-/** The cost of a database query besides the leaves that it returns, in leaves. */
+/**
+ * The fixed cost of one database query, expressed as a number of leaves. The leaves that it returns count in addition.
+ */
 export const LOOK_LEAVES = 4;
 
 /** A read may take this many steps in its first turn: about 2000 leaves, or a few milliseconds including rendering. */
@@ -21,7 +26,7 @@ export class StepMeter {
   #characters = 0;
   #fullSteps = 0;
 
-  /** The number of steps so far. The current step counts in part. */
+  /** The number of steps so far, with the current step as a fraction. */
   get steps(): number {
     return this.#fullSteps + Math.max(this.#leaves / MAX_STEP_LEAVES, this.#characters / MAX_STEP_CHARACTERS);
   }

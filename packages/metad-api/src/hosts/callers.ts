@@ -18,19 +18,28 @@ import type { Feed } from './record-cache.ts';
 
 /** The sender of a request to the metadata port. */
 export interface Caller {
-  /** `ADDRESS` or `ADDRESS@NETWORK`. Null: nobody, who sees nothing. */
+  /** The client: `ADDRESS` or `ADDRESS@NETWORK`. Null if the sender can't be identified; it then sees no data. */
   readonly client: string | null;
-  /** The source of the name. `forwarded`: `trusted_proxies`. `proxy`: the `proxies` of a network. */
+  /**
+   * How the client was identified:
+   * - `connection`: by the peer address.
+   * - `forwarded`: by `X-Forwarded-For` from one of the `trusted_proxies`.
+   * - `proxy`: by the headers of one of a network's `proxies`.
+   * - `neutron`: by the instance id that OpenStack's metadata proxy has signed.
+   */
   readonly via: 'connection' | 'forwarded' | 'proxy' | 'neutron';
-  /** Set if a write can give the same request another name: by the settings of networks, or also by a host's instance id. */
+  /**
+   * Set if a write can make the same request identify another client. `networks`: a change of the settings of networks
+   * can. `instance`: so can a change of a host's instance id.
+   */
   readonly namedBy?: 'networks' | 'instance';
-  /** With `namedBy`: the name is that of this version, or of a later one. */
+  /** Set with `namedBy`: the client was identified in the state of this version, or of a later one. */
   readonly namedAt?: Version;
-  /** The owner of the address, if the request names a machine. */
+  /** The owner of the address. Set only if the request names an instance, and read in the same transaction. */
   readonly owner?: Owner | null;
-  /** Answers the request at once. Only an unknown instance may wait instead, for its registration. */
+  /** Set if the request must be refused at once. Only an unknown instance may instead wait for its registration. */
   readonly refusal?: Problem;
-  /** Why the request is nobody's, for the log. */
+  /** Why the sender can't be identified, for the log. */
   readonly fault?: string;
 }
 
@@ -47,7 +56,13 @@ interface CallerParts {
   readonly onUnidentified?: ((peer: string, reason: string) => void) | undefined;
 }
 
-/** Decides who is asking. A request that claims a network or an instance is never served under another name. */
+/**
+ * Identifies the client of each request to the metadata port. It knows the listeners of networks, the trusted proxies
+ * and Neutron's signature. Profiles, tokens, budgets and waits see only the resulting client name.
+ *
+ * A request whose headers name a network or an instance is never served as another client. Nothing falls back from one
+ * network to another.
+ */
 export class Callers {
   readonly #parts: CallerParts;
   readonly #clientIp: ClientIp;
@@ -83,10 +98,10 @@ export class Callers {
     return this.#listeners.has(network);
   }
 
-  /** This is in the path of every read. */
+  /** Finds the client that sent a request. This is in the path of every read. */
   identify(request: Sender): Caller {
     const { networks } = this.#parts;
-    // Until Neutron is set up here, its proxy is one like any other.
+    // Until Neutron is set up on this node, its proxy is treated like any other proxy.
     const expectsNeutron = this.#secrets.length > 0 || networks.neutron.size > 0;
     if (expectsNeutron && request.header(INSTANCE_HEADER) !== undefined) return this.#instance(request);
     const { peerAddress = '', network: listener } = request;
@@ -123,7 +138,10 @@ export class Callers {
     return this.#isTrusted(peerAddress) || this.#parts.networks.hasProxy(peerAddress);
   }
 
-  /** False if the client only passes on the request of somebody else, as an open proxy does. */
+  /**
+   * Whether the client itself made the request. False if it only forwards the request of somebody else, as an open
+   * proxy does.
+   */
   isOwnRequest(request: Sender, { via }: Caller): boolean {
     const forwardedFor = request.header(FORWARDED_HEADER);
     if (via === 'forwarded') return this.#isFromClient(request.peerAddress, forwardedFor);
@@ -136,34 +154,39 @@ export class Callers {
 
   #behindProxy(peerAddress: string, network: string, forwardedFor = ''): Caller {
     const namedAt = this.#parts.feed.version;
-    const nobody = (fault: string): Caller => ({
+    const unidentified = (fault: string): Caller => ({
       client: null,
       via: 'proxy',
       namedBy: 'networks',
       namedAt,
       fault,
     });
-    if (!NETWORK_NAME.test(network)) return nobody('X-Metad-Network is not the name of one network');
+    if (!NETWORK_NAME.test(network)) return unidentified('X-Metad-Network is not the name of one network');
     if (!this.#isProxyOf(network, peerAddress))
-      return nobody(`it is not in the "proxies" of the network ${network}`);
+      return unidentified(`it is not in the "proxies" of the network ${network}`);
     // Only the last element: a guest may have the address of a proxy, and may have written the elements before it.
     const address = readAddress(forwardedFor.slice(forwardedFor.lastIndexOf(',') + 1).trim());
-    if (address === null) return nobody('X-Forwarded-For does not end with an address');
+    if (address === null) return unidentified('X-Forwarded-For does not end with an address');
     return { client: inNetwork(address, network), via: 'proxy', namedBy: 'networks', namedAt };
   }
 
   #instance(request: Sender): Caller {
     const source = { via: 'neutron', namedBy: 'instance', namedAt: this.#parts.feed.version } as const;
-    const nobody = (refusal: Problem, fault: string): Caller => ({ client: null, ...source, refusal, fault });
+    const unidentified = (refusal: Problem, fault: string): Caller => ({
+      client: null,
+      ...source,
+      refusal,
+      fault,
+    });
     if (request.network !== undefined)
-      return nobody(UNSIGNED, "a network's listener accepts no X-Instance-ID");
-    if (this.#secrets.length === 0) return nobody(UNSIGNED, 'this node has no neutron_secret');
+      return unidentified(UNSIGNED, "a network's listener accepts no X-Instance-ID");
+    if (this.#secrets.length === 0) return unidentified(UNSIGNED, 'this node has no neutron_secret');
     if (!isSigned(request, this.#secrets))
-      return nobody(UNSIGNED, 'X-Instance-ID is not signed with neutron_secret');
+      return unidentified(UNSIGNED, 'X-Instance-ID is not signed with neutron_secret');
     // One transaction: the address may have its next owner a moment later.
     return this.#parts.feed.read((view) => {
       const found = findInstance(view, request);
-      if (found.type === 'problem') return nobody(NOT_FOUND, found.problem.message);
+      if (found.type === 'problem') return unidentified(NOT_FOUND, found.problem.message);
       return { client: found.value, ...source, owner: readOwner(view, found.value) };
     });
   }

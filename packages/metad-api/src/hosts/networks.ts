@@ -6,7 +6,7 @@ import { isAmong, PrefixSet, prefixLengthOf } from '../http/prefix-set.ts';
 import type { Problem } from '../http/problem.ts';
 import { type Feed, RecordCache } from './record-cache.ts';
 
-/** Each node keeps all records in memory. Networks without a record don't count. */
+/** Maximum number of network records, all of which each node keeps in memory. Networks without a record don't count. */
 export const MAX_NETWORKS = 10_000;
 const MAX_PROXIES = 32;
 const MAX_LAG_SECONDS = 86_400;
@@ -78,7 +78,10 @@ export function findSessionProblem(
   return null;
 }
 
-/** `holder` has the mode `required`, or would get it. */
+/**
+ * The conflict between Neutron's proxy and session tokens. `holder` names whoever has the mode `required`, or would get
+ * it.
+ */
 export function tokensDropped(network: string, holder: string, advice = ''): Problem {
   return {
     reason: 'conflict',
@@ -86,14 +89,17 @@ export function tokensDropped(network: string, holder: string, advice = ''): Pro
   };
 }
 
-/** The records of all networks. Create it before the listeners of the feed that use it. */
+/**
+ * The settings of all networks, in memory. Create it before any feed listener that uses it, so that it is updated
+ * first.
+ */
 export class Networks {
   readonly #feed: Feed;
-  /** These three follow the delivered changes. */
+  /** The records as of the published changes. `#neutron` and `#proxies` are indexes of them. */
   readonly #records = new Map<string, Network>();
   readonly #neutron = new Set<string>();
   readonly #proxies = new PrefixSet();
-  /** For the moments in which the state is ahead of the feed. */
+  /** Used instead of `#records` while the state is ahead of the feed. */
   readonly #ahead: RecordCache<Network | undefined>;
 
   constructor(feed: Feed) {
@@ -113,7 +119,10 @@ export class Networks {
     });
   }
 
-  /** Never older than `feed.version`. This is in the path of every read. Inside a transaction, use `readNetwork`. */
+  /**
+   * Returns the settings of a network, never older than `feed.version`; undefined without a record. This is in the path
+   * of every read. Inside a transaction, use `readNetwork`.
+   */
   get(name: string): Network | undefined {
     const feed = this.#feed;
     return feed.version === feed.deliveredVersion ? this.#records.get(name) : this.#ahead.get(name);

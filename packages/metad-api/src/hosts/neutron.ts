@@ -19,7 +19,10 @@ export function isSigned(request: Sender, secrets: readonly string[]): boolean {
   return secrets.some((secret) => timingSafeEqual(given, createHmac('sha256', secret).update(id).digest()));
 }
 
-/** The client of a signed request. The message of a problem is for the log, not for the guest. */
+/**
+ * Returns the client of the instance that a signed request names. The message of a problem is for the log, not for the
+ * guest.
+ */
 export function findInstance(view: StateView, request: Pick<Sender, 'header'>): Checked<string> {
   const registry = view.registry();
   const id = request.header(INSTANCE_HEADER) ?? '';

@@ -1,25 +1,25 @@
 import type { Change, StateView, Version } from '@metad/kv-store';
 import { BoundedCache } from '../bounded-cache.ts';
 
-/** See `ChangeFeed`, whose folder depends on this one. */
+/** The members of `ChangeFeed` that this folder uses. They are declared again, because `wait/` imports this folder. */
 export interface Feed {
   readonly version: Version;
   readonly deliveredVersion: Version;
   listen(listener: (changes: readonly Change[]) => void): void;
-  read<T>(look: (view: StateView, version: Version) => T): T;
+  read<T>(readView: (view: StateView, version: Version) => T): T;
 }
 
 interface CacheOptions<V> {
   readonly feed: Feed;
   readonly maxEntries: number;
-  /** The changes whose `hosts` are names in this cache. */
+  /** The types of changes that invalidate entries. Their `hosts` must be names in this cache. */
   readonly changedBy: readonly Change['type'][];
   readonly load: (view: StateView, name: string) => V;
 }
 
 /**
- * Values from the state, by name. They are never older than `feed.version`, and a write drops only those that it names.
- * Create it before the listeners of the feed that use it.
+ * Caches values that are read from the state, by name. They are never older than `feed.version`, and a write drops only
+ * the entries that it names. Create it before any feed listener that uses it, so that it is updated first.
  */
 export class RecordCache<V> {
   readonly #options: CacheOptions<V>;
@@ -37,7 +37,7 @@ export class RecordCache<V> {
     });
   }
 
-  /** May open a read transaction, so it must not run inside one. */
+  /** Returns the cached value, or loads it. It may open a read transaction, so it must not run inside one. */
   get(name: string): V {
     const { feed, load } = this.#options;
     const cached = this.#entries.get(name);

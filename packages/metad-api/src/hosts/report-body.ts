@@ -2,7 +2,7 @@ import type { ReportPart } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { badRequest, type Checked, ok, refuse } from '../http/problem.ts';
 
-// The bodies with which guests report back. Everything in them is the guest's choice.
+// Parses the bodies of the reports that guests post after their boot. Nothing in them can be trusted.
 
 /** Three host keys take about 1 KiB. An RSA key of 16,384 bits takes 3 KiB. */
 export const MAX_BOOT_BYTES = 8 * 1024;
@@ -22,7 +22,7 @@ export interface BootReport {
 export interface SentReport {
   /** The text to store. */
   readonly value: string;
-  /** Null if the body has no place for it. */
+  /** The instance id that the guest has sent. Null for a password, whose body has none. */
   readonly instanceId: string | null;
 }
 
@@ -59,7 +59,10 @@ export function readPasswordReport(body: string): Checked<SentReport> {
   return refuse(badRequest('expected the encrypted password in standard base64'));
 }
 
-/** Whether a guest can have caused this stored value. A voter checks what an untrusted node passes on. */
+/**
+ * Whether a valid report of a guest can give this stored value. A voter uses it to check what an untrusted node
+ * forwards.
+ */
 export function isStoredReport(part: ReportPart, value: string): boolean {
   if (part === 'password' && value.length > MAX_PASSWORD_BYTES) return false;
   const again = part === 'boot' ? readBootReport(formOf(value)) : readPasswordReport(value);
@@ -68,7 +71,10 @@ export function isStoredReport(part: ReportPart, value: string): boolean {
 
 const STORED_BOOT = z.object({ hostname: z.string(), fqdn: z.string(), keys: z.array(z.string()) });
 
-/** The form that gives a stored report; empty if the text is none, or the form would be too large. */
+/**
+ * Returns form data that would give this stored report. Empty if the text is not a report, or the form would be too
+ * large.
+ */
 function formOf(value: string): string {
   try {
     const { keys, ...names } = STORED_BOOT.parse(JSON.parse(value));
@@ -89,7 +95,7 @@ function publicKeyIn(text: string): string | null {
   return bytes.length > start.length && bytes.indexOf(start) === 0 ? `${type} ${base64}` : null;
 }
 
-/** Node.js skips what it can't decode. */
+/** Checks by a round trip, because Node.js skips the characters that it can't decode. */
 function isBase64(text: string): boolean {
   return Buffer.from(text, 'base64').toString('base64') === text;
 }

@@ -2,14 +2,16 @@ import type { StateView } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { readNetwork } from './networks.ts';
 
-/** The machine that has an address in a network with reports. */
+/** A host that may post reports, because it has an address in a network with `reports`. */
 export interface Reporter {
   readonly host: string;
   readonly address: string;
+  /** The id of the address lease. It is new each time that a host gets the address. */
   readonly tenure: string;
   readonly instanceId: string;
 }
 
+/** Returns null if no host has the address, or its network takes no reports. */
 export function readReporter(view: StateView, address: string): Reporter | null {
   const registry = view.registry();
   const binding = registry.binding(address);

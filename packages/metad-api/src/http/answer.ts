@@ -7,7 +7,7 @@ const NOT_MODIFIED = 304;
 
 const NO_HEADERS: Readonly<Record<string, string>> = {};
 
-/** A text. A large one is a list of buffers, which many connections can send without copying. */
+/** The body of an answer. A large body is a list of buffers, which many connections can send without copying. */
 export type Body = string | readonly Buffer[];
 
 export function bytesIn(body: Body): number {
@@ -27,7 +27,7 @@ export interface Answer {
   /** The version of the state in the body. Null when the body shows no state. */
   readonly version: Version | null;
   readonly headers: Readonly<Record<string, string>>;
-  /** That of its problem. */
+  /** For an error answer: the `summary` of its problem, which the request log stores instead of the message. */
   readonly summary?: string;
   /** The prepared header fields and body, for answers that are sent often. */
   readonly wire?: WireForm;
@@ -67,7 +67,7 @@ export function answerOf(options: {
   };
 }
 
-/** Returns the same answer with its `wire` form. `fields` are those of `fieldsOf`, if the caller has them. */
+/** Returns a copy of the answer with its `wire` form. Pass `fields` if the result of `fieldsOf` is at hand. */
 export function prepared(answer: Answer, fields = fieldsOf(answer)): Answer {
   const { status, contentType, body, length, version, headers } = answer;
   return { status, contentType, body, length, version, headers, wire: newWireForm(answer, fields) };
@@ -77,7 +77,7 @@ export function wireFormOf(answer: Answer): WireForm {
   return answer.wire ?? newWireForm(answer, fieldsOf(answer));
 }
 
-/** The header fields that don't describe the body. Names and values alternate. */
+/** Returns all header fields except `Content-Type` and `Content-Length`. Names and values alternate. */
 export function fieldsOf({ headers, version }: Pick<Answer, 'headers' | 'version'>): readonly string[] {
   const fields: string[] = [];
   for (const [name, value] of Object.entries(headers)) fields.push(name, value);

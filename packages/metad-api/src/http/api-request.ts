@@ -13,7 +13,7 @@ export interface ApiRequest {
   readonly network?: string | undefined;
   /** The connection, for what TLS knows of the client. Null for a request without one, as in tests. */
   readonly socket: Socket | null;
-  /** The client whose budgets this request uses. A getter that computes: few requests need it. */
+  /** The budget account that this request is charged to. It is computed at each access, as few requests need it. */
   readonly claimant: Claimant;
   /** Returns a header. `name` is in lower case. Repeated headers are joined by commas. */
   header(name: string): string | undefined;
@@ -34,6 +34,7 @@ export interface BodySource {
   read(sink: BodySink): void;
 }
 
+/** Receives the chunks of a request body. */
 export interface BodySink {
   /** Takes the next chunk. Returns false to stop reading. */
   take(chunk: Uint8Array): boolean;
@@ -50,12 +51,13 @@ export type Asker = Pick<ApiRequest, 'claimant' | 'onGone'>;
 /** The parts of a request that say who sent it. */
 export type Sender = Pick<ApiRequest, 'peerAddress' | 'network' | 'header'>;
 
+/** Finds the budget account that a request is charged to. */
 export type ClaimantOf = (request: Sender) => Claimant;
 
-/** On the manage and cluster ports every address is a client of its own. */
+/** Charges a request to the address of its connection, as the manage port and the cluster port do. */
 export const operatorOf: ClaimantOf = ({ peerAddress = '' }) => claimantAt(peerAddress);
 
-/** Sends the response to one request. Exactly one of the two is called, once. */
+/** Sends the response to one request. The caller calls either `answer` or `open`, exactly once. */
 export interface ResponseWriter {
   answer(answer: Answer, requestId: string): void;
   /** Sends status 200 with these header fields. Names and values alternate. The events follow. */

@@ -1,21 +1,28 @@
 import { networkOf } from './ip-address.ts';
 import { type Checked, ok, type Problem, refuse, tooManyRequests, unavailable } from './problem.ts';
 
-/** A client that uses budgets. */
+/**
+ * A budget account: the party whose share of a `Budget` a request or a connection uses. The manual calls it "claimant".
+ */
 export interface Claimant {
   /** The client's address, or its IPv6 network: see `networkOf`. Outside the default network, `@NETWORK` follows. */
   readonly name: string;
-  /** `proxy`: it carries many clients, so it has no share of its own. `stranger`: a client that may see nothing. */
+  /**
+   * - `client`: an ordinary client.
+   * - `proxy`: it carries the requests of many clients, so the limit per client does not apply to it.
+   * - `stranger`: an unknown client, which may see no data. All unknown clients together get a quarter of a budget.
+   */
   readonly rank: 'proxy' | 'client' | 'stranger';
 }
 
-/** A client of which only the address is known. */
+/** Returns the budget account of a client of which only the address is known. */
 export function claimantAt(address: string): Claimant {
   return { name: networkOf(address), rank: 'client' };
 }
 
-/** The amount that one client uses now. */
+/** The amount of a budget that one account uses at present. */
 export interface Share {
+  /** The account that is charged. */
   readonly claimant: Claimant;
   used: number;
 }
@@ -23,23 +30,25 @@ export interface Share {
 /** The figures of a budget, for metrics. */
 export type BudgetUse = Pick<Budget, 'used' | 'limit'>;
 
-/** The part of a budget that all strangers may use together. */
-const STRANGERS_PART = 1 / 4;
+/** The fraction of a budget that all unknown clients may use together. */
+const UNKNOWN_CLIENTS_FRACTION = 1 / 4;
 
 /**
  * Limits the total use of a resource, such as connections or bytes, and shares it fairly. A client gets no more once it
  * uses more than is left. So a single client gets at most half, and some is always left for the next client.
+ *
+ * Connections, waits, queued requests and the bytes of large bodies each have a budget.
  */
 export class Budget {
   readonly limit: number;
-  readonly #clientHasEnough: Problem;
-  readonly #allTaken: Problem;
+  readonly #shareExceeded: Problem;
+  readonly #exhausted: Problem;
   readonly #maxShare: number;
-  readonly #strangersLimit: number;
+  readonly #unknownClientsLimit: number;
   readonly #clients = new Map<string, Share>();
-  readonly #strangers = new Map<string, Share>();
+  readonly #unknownClients = new Map<string, Share>();
   #used = 0;
-  #usedByStrangers = 0;
+  #usedByUnknownClients = 0;
 
   constructor(options: {
     /** The name of the resource for error messages, in the plural: `connections`. */
@@ -49,50 +58,52 @@ export class Budget {
     readonly maxShare?: number;
   }) {
     this.limit = options.limit;
-    this.#clientHasEnough = tooManyRequests(`this address has too many ${options.things}`);
-    this.#allTaken = unavailable(`there are too many ${options.things}`);
+    this.#shareExceeded = tooManyRequests(`this address has too many ${options.things}`);
+    this.#exhausted = unavailable(`there are too many ${options.things}`);
     this.#maxShare = options.maxShare ?? options.limit;
-    this.#strangersLimit = Math.ceil(options.limit * STRANGERS_PART);
+    this.#unknownClientsLimit = Math.ceil(options.limit * UNKNOWN_CLIENTS_FRACTION);
   }
 
   get used(): number {
     return this.#used;
   }
 
-  /** Takes an amount, or returns the reason why the client can't have it. The caller must give it back once. */
-  take(claimant: Claimant, amount = 1): Checked<Share> {
-    const isStranger = claimant.rank === 'stranger';
-    const shares = isStranger ? this.#strangers : this.#clients;
-    const share = shares.get(claimant.name) ?? { claimant, used: 0 };
+  /** Charges an amount to an account, or returns the reason why it is refused. The caller must call `giveBack` once. */
+  take(account: Claimant, amount = 1): Checked<Share> {
+    const isUnknown = account.rank === 'stranger';
+    const shares = isUnknown ? this.#unknownClients : this.#clients;
+    const share = shares.get(account.name) ?? { claimant: account, used: 0 };
     const problem = this.findProblem(share, amount);
     if (problem !== null) return refuse(problem);
-    if (share.used === 0) shares.set(claimant.name, share);
+    if (share.used === 0) shares.set(account.name, share);
     share.used += amount;
     this.#used += amount;
-    if (isStranger) this.#usedByStrangers += amount;
+    if (isUnknown) this.#usedByUnknownClients += amount;
     return ok(share);
   }
 
   giveBack(share: Share, amount = 1): void {
     const { name, rank } = share.claimant;
-    const isStranger = rank === 'stranger';
+    const isUnknown = rank === 'stranger';
     share.used -= amount;
     this.#used -= amount;
-    if (isStranger) this.#usedByStrangers -= amount;
-    if (share.used === 0) (isStranger ? this.#strangers : this.#clients).delete(name);
+    if (isUnknown) this.#usedByUnknownClients -= amount;
+    if (share.used === 0) (isUnknown ? this.#unknownClients : this.#clients).delete(name);
   }
 
   /** Returns the reason why this client can't take the amount, or null if it can. */
-  findProblem({ claimant, used }: Share, amount = 1): Problem | null {
-    const left = this.#leftFor(claimant);
-    const isShared = claimant.rank !== 'proxy' && this.#maxShare > 0;
-    if (isShared && used >= this.#maxShare) return this.#clientHasEnough;
-    if (amount > left) return this.#allTaken;
-    return isShared && used > left ? this.#clientHasEnough : null;
+  findProblem({ claimant: account, used }: Share, amount = 1): Problem | null {
+    const left = this.#leftFor(account);
+    const isShared = account.rank !== 'proxy' && this.#maxShare > 0;
+    if (isShared && used >= this.#maxShare) return this.#shareExceeded;
+    if (amount > left) return this.#exhausted;
+    return isShared && used > left ? this.#shareExceeded : null;
   }
 
   #leftFor({ rank }: Claimant): number {
     const left = this.limit - this.#used;
-    return rank === 'stranger' ? Math.min(left, this.#strangersLimit - this.#usedByStrangers) : left;
+    return rank === 'stranger'
+      ? Math.min(left, this.#unknownClientsLimit - this.#usedByUnknownClients)
+      : left;
   }
 }

@@ -1,6 +1,9 @@
 import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
 import { canonicalAddress } from './ip-address.ts';
 
+// A client is named `ADDRESS` in the default network, and `ADDRESS@NETWORK` in any other network. Mappings, rules,
+// session tokens and budgets all use this name. Ranges are named in the same way: `10.0.8.0/24@red`.
+
 export const NETWORK_NAME = /^[a-z0-9][a-z0-9._-]{0,62}$/;
 export const EXPECTED_NETWORK =
   'expected the name of a network: up to 63 lower-case letters, digits, ".", "_" and "-"';
@@ -18,7 +21,7 @@ export function canonicalClient(text: string): string | null {
   return address !== null && NETWORK_NAME.test(network) ? inNetwork(address, network) : null;
 }
 
-/** A canonical client or range without its network. */
+/** Returns the name of a canonical client or range without its `@NETWORK`. */
 export function addressOf(client: string): string {
   const at = client.indexOf('@');
   return at < 0 ? client : client.slice(0, at);

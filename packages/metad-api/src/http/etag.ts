@@ -31,7 +31,7 @@ const TAG = /^(?:W\/)?"([\x21\x23-\x7e\x80-\xff]*)"$/;
 const OURS = /^(\d{1,16})(?:\.(text|json|yaml))?$/;
 const FORMATS: Readonly<Record<string, Format>> = { text: 'text', json: 'json', yaml: 'yaml' };
 
-/** Reads a list of ETags. Weak ones count like strong ones, as the version says enough. */
+/** Parses a list of ETags. A weak ETag counts like a strong one, because the version identifies the content. */
 export function readEtags(header: string): EtagList {
   const list = header.trim();
   if (list === '*') return { type: 'any' };

@@ -2,7 +2,7 @@ import type { Version } from '@metad/kv-store';
 import { etagOf } from './etag.ts';
 import type { Format } from './negotiate.ts';
 
-/** The original service spells its headers like this. HTTP ignores the case. */
+/** The original Metad spells its headers like this. HTTP ignores the case. */
 export const REQUEST_ID_HEADER = 'X-Metad-RequestID';
 export const VERSION_HEADER = 'X-Metad-Version';
 /** On errors of the metadata API: the reason, for programs. */
@@ -13,7 +13,10 @@ export const ENVELOPE_HEADER = 'X-Metad-Envelope';
 export const UNDO_HEADER = 'X-Metad-Undo';
 /** On answers of a node that has found no leader since it started. */
 export const LAST_STATE_HEADER = 'X-Metad-Last-State';
-/** `true` on answers of a node that is out of touch with the leader. A request with `refuse` gets 503 instead. */
+/**
+ * `true` on answers of a node that is out of touch with the leader. If the request has this header with the value
+ * `refuse`, it gets 503 instead of such an answer.
+ */
 export const STALE_HEADER = 'X-Metad-Stale';
 
 /** Returns the CORS headers that let pages of `origin` read an answer. Names and values alternate. */
@@ -62,5 +65,5 @@ export function tagHeaders(version: Version, format: Format): Readonly<Record<st
 
 /** A JSON list of texts about a write that was applied, but is probably a mistake. */
 export const WARNING_HEADER = 'X-Metad-Warning';
-/** A JSON list with the details of each of those texts, or null. Absent if none has details. */
+/** A JSON list with one item for each warning: its details, or null. The header is absent if no warning has details. */
 export const WARNING_DETAILS_HEADER = 'X-Metad-Warning-Details';

@@ -21,8 +21,8 @@ export function canonicalAddress(text: string): string | null {
 }
 
 /**
- * Returns a name for all the addresses that one machine can easily use: an IPv4 address, or the first 64 bits of an IPv6
- * address.
+ * Returns a name for all the addresses that one machine can easily use: an IPv4 address itself, or the /64 subnet of an
+ * IPv6 address. Budgets count by this name. It has nothing to do with the named networks in `ADDRESS@NETWORK`.
  */
 export function networkOf(address: string): string {
   const canonical = canonicalAddress(address.replace(/%.*$/s, '')) ?? address;
@@ -47,15 +47,16 @@ const MAX_REMEMBERED_LENGTH = 256;
 /** Limits the work per request. No real chain of proxies is longer. */
 const MAX_ELEMENTS = 32;
 
-/** Trusted by default. Any other host on the network could forge the header. */
+/** The proxies that are trusted by default. Any other machine on the network could forge the header. */
 const THIS_MACHINE = ['127.0.0.0/8', '::1'];
 
 /**
- * Throws a RangeError when `trustedProxies` contains something other than addresses and ranges.
+ * Returns a function that finds the client's address from the connection and `X-Forwarded-For`. Throws a RangeError
+ * when `trustedProxies` contains something other than addresses and ranges.
  *
  * Clients can write anything into X-Forwarded-For, and each proxy appends the address that it was called from. So the
- * client is the right-most address that is not a trusted proxy. If all addresses are trusted, the client may have written
- * the header itself, and is unknown.
+ * client is the right-most address that is not a trusted proxy. If all addresses are trusted, the client may have
+ * written the header itself, and is unknown.
  */
 export function createClientIp(settings: ProxySettings): ClientIp {
   const trusted = trustedPrefixes(settings);
@@ -102,13 +103,13 @@ export function createForwardCheck(
   };
 }
 
-interface Trusted {
+interface TrustedProxies {
   readonly prefixes: readonly Prefix[];
-  /** The IPv4 ones as numbers: the first address and the size. */
+  /** The IPv4 prefixes as numbers: the first address and the number of addresses. */
   readonly ranges: readonly { readonly first: number; readonly size: number }[];
 }
 
-function trustedPrefixes({ trustedProxies }: ProxySettings): Trusted {
+function trustedPrefixes({ trustedProxies }: ProxySettings): TrustedProxies {
   const prefixes = (trustedProxies.length > 0 ? trustedProxies : THIS_MACHINE).map(parsePrefix);
   const ranges = prefixes.flatMap(([address, bits]) => {
     const [number, size] = [ipv4Number(address.toString()), 2 ** (32 - bits)];
@@ -123,14 +124,17 @@ interface Peer {
   readonly isTrusted: boolean;
 }
 
-function createPeerReader(trusted: Trusted): (text: string) => Peer {
+function createPeerReader(trusted: TrustedProxies): (text: string) => Peer {
   const peers = new BoundedCache<Peer>({ maxWeight: MAX_REMEMBERED });
   const read = (text: string): Peer => readPeer(text, trusted);
   return (text) => readIpv4Peer(text, trusted) ?? remembered(peers, text, read);
 }
 
-/** This is in the path of every read, and faster than a cache that a fleet would overflow. Null for any other text. */
-function readIpv4Peer(text: string, { ranges }: Trusted): Peer | null {
+/**
+ * Parses an IPv4 address and checks whether it is trusted. Returns null for any other text. This is in the path of
+ * every read. It uses no cache, because a large fleet would overflow the cache, which is then slower.
+ */
+function readIpv4Peer(text: string, { ranges }: TrustedProxies): Peer | null {
   const address = text.startsWith(MAPPED) ? text.slice(MAPPED.length) : text;
   const number = ipv4Number(address);
   if (number < 0) return null;
@@ -157,7 +161,7 @@ function ipv4Number(text: string): number {
   return dots === 3 && octet >= 0 ? number * 256 + octet : -1;
 }
 
-function readPeer(text: string, trusted: Trusted): Peer {
+function readPeer(text: string, trusted: TrustedProxies): Peer {
   const address = readAddress(text);
   return { address, isTrusted: address !== null && isTrusted(address, trusted) };
 }
@@ -174,7 +178,7 @@ function remembered<T>(cache: BoundedCache<T>, text: string, read: (text: string
  * Returns the right-most address that is not trusted, or null if there is none or it is malformed. Returns the empty
  * string if the header has no elements. Empty elements are ignored.
  */
-function rightMostUntrusted(header: string, trusted: Trusted): string | null {
+function rightMostUntrusted(header: string, trusted: TrustedProxies): string | null {
   let rest = header;
   let isEmpty = true;
   for (let count = 0; count < MAX_ELEMENTS; count += 1) {
@@ -227,7 +231,7 @@ export function readPrefix(text: string): Prefix | null {
   return given >= 0 && given <= bits ? [parsed, given] : null;
 }
 
-function isTrusted(address: string, { prefixes }: Trusted): boolean {
+function isTrusted(address: string, { prefixes }: TrustedProxies): boolean {
   const parsed = ipaddr.parse(address);
   return prefixes.some(([network, bits]) => parsed.kind() === network.kind() && parsed.match(network, bits));
 }

@@ -8,7 +8,7 @@ export const CONTENT_TYPE: Readonly<Record<Format, string>> = {
   yaml: 'application/yaml',
 };
 
-/** How an answer is written. `pretty` matters for JSON only. */
+/** The format of an answer, and whether it is indented. `pretty` matters for JSON only. */
 export interface Form {
   readonly format: Format;
   readonly pretty: boolean;
@@ -24,7 +24,7 @@ const OFFERED: readonly (readonly [type: string, subtype: string, format: Format
   ['text', 'x-yaml', 'yaml'],
 ];
 
-interface Range {
+interface MediaRange {
   readonly type: string;
   readonly subtype: string;
   readonly quality: number;
@@ -33,7 +33,7 @@ interface Range {
 const EVENT_STREAM = 'text/event-stream';
 const MAX_REMEMBERED = 512;
 const MAX_ACCEPT_LENGTH = 1024;
-const answers = new BoundedCache<Format>({ maxWeight: MAX_REMEMBERED });
+const formatsByAccept = new BoundedCache<Format>({ maxWeight: MAX_REMEMBERED });
 
 /**
  * Chooses the format of an answer by its `Accept` header. The highest q wins. At equal q a full type wins over `type/*`,
@@ -42,10 +42,10 @@ const answers = new BoundedCache<Format>({ maxWeight: MAX_REMEMBERED });
 export function negotiate(accept: string | undefined): Format {
   if (accept === undefined || accept === '*/*' || accept === 'text/plain') return 'text';
   if (accept === 'application/json') return 'json';
-  const known = answers.get(accept);
+  const known = formatsByAccept.get(accept);
   if (known !== undefined) return known;
   const format = choose(parseAccept(accept.slice(0, MAX_ACCEPT_LENGTH)));
-  if (accept.length <= MAX_ACCEPT_LENGTH) answers.set(accept, format);
+  if (accept.length <= MAX_ACCEPT_LENGTH) formatsByAccept.set(accept, format);
   return format;
 }
 
@@ -62,7 +62,7 @@ export function prefersEvents(accept: string | undefined): boolean {
   return wanted > 0 && others.every(({ quality }) => quality < wanted);
 }
 
-function choose(ranges: readonly Range[]): Format {
+function choose(ranges: readonly MediaRange[]): Format {
   const refused = ranges.filter((range) => range.quality === 0);
   let best: { format: Format; quality: number; precision: number } | null = null;
   for (const [type, subtype, format] of OFFERED) {
@@ -82,7 +82,7 @@ function choose(ranges: readonly Range[]): Format {
 }
 
 /** 3 for the full type, 2 for `type/*`, 1 for the full wildcard, 0 for no match. */
-function matchPrecision(range: Range, type: string, subtype: string): number {
+function matchPrecision(range: MediaRange, type: string, subtype: string): number {
   if (range.type === '*' && range.subtype === '*') return 1;
   if (range.type !== type) return 0;
   if (range.subtype === '*') return 2;
@@ -90,8 +90,8 @@ function matchPrecision(range: Range, type: string, subtype: string): number {
 }
 
 /** Malformed entries are ignored. */
-function parseAccept(accept: string): Range[] {
-  const ranges: Range[] = [];
+function parseAccept(accept: string): MediaRange[] {
+  const ranges: MediaRange[] = [];
   for (const entry of accept.toLowerCase().split(',')) {
     const [name = '', ...parameters] = entry.split(';').map((part) => part.trim());
     const match = /^([^\s/]+)\/([^\s/]+)$/.exec(name);

@@ -10,26 +10,29 @@ import { FREE_BYTES } from './transfers.ts';
 /** A client that reads nothing of a large answer for this time is disconnected, as the answer takes memory. */
 export const MAX_PAUSE_MS = 60_000;
 
-/** A request of `node:http` and its response. The Web's Request and Response would cost more than most reads. */
+/**
+ * Adapts a request of `node:http` and its response to `ApiRequest` and `ResponseWriter`. The metadata port uses this
+ * class and not Hono, because the Web's Request and Response would cost more than most reads.
+ */
 export class NodeExchange implements ApiRequest, ResponseWriter {
   readonly method: string;
   readonly target: string;
   readonly network: string | undefined;
   readonly #incoming: IncomingMessage;
   readonly #outgoing: ServerResponse;
-  readonly #claimantOf: ClaimantOf;
+  readonly #accountOf: ClaimantOf;
 
-  constructor(incoming: IncomingMessage, outgoing: ServerResponse, claimantOf: ClaimantOf, network?: string) {
+  constructor(incoming: IncomingMessage, outgoing: ServerResponse, accountOf: ClaimantOf, network?: string) {
     this.method = incoming.method ?? 'GET';
     this.target = incoming.url ?? '/';
     this.network = network;
     this.#incoming = incoming;
     this.#outgoing = outgoing;
-    this.#claimantOf = claimantOf;
+    this.#accountOf = accountOf;
   }
 
   get claimant(): Claimant {
-    return this.#claimantOf(this);
+    return this.#accountOf(this);
   }
 
   get peerAddress(): string | undefined {
@@ -40,7 +43,9 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
     return this.#incoming.socket;
   }
 
-  /** For APIs that take no bodies. An unread body would stay in memory as long as the request. */
+  /**
+   * Discards the request body, for requests that take none. An unread body would stay in memory as long as the request.
+   */
   dropBody(): void {
     if (!this.#incoming.readableEnded) dropRest(this.#incoming);
   }

@@ -129,7 +129,7 @@ export function onSocketClose(socket: Socket, listener: () => void): () => void 
     listener();
     return () => undefined;
   }
-  if (!closeListeners.has(socket)) socket.on('end', closeIfWatched).on('close', tellListeners);
+  if (!closeListeners.has(socket)) socket.on('end', closeIfWatched).on('close', notifyListeners);
   closeListeners.set(socket, withItem(listenersOf(socket), listener));
   return () => closeListeners.set(socket, withoutItem(listenersOf(socket), listener));
 }
@@ -142,6 +142,6 @@ function closeIfWatched(this: Socket): void {
   if (listenersOf(this) !== null) this.destroy();
 }
 
-function tellListeners(this: Socket): void {
+function notifyListeners(this: Socket): void {
   for (const listener of itemsOf(listenersOf(this))) listener();
 }

@@ -1,11 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 
-/** The report on a request that was answered. */
+/** Describes an answered request, for metrics and logs. */
 export interface RequestReport {
   readonly app: 'metadata' | 'manage' | 'cluster';
   readonly method: string;
-  /** The path of the route, without its parameters except `wait`. There are only a few, so it can be a label of metrics. */
+  /**
+   * The route pattern, with `?wait=true` for a long poll. There are only a few routes, so they can be labels of
+   * metrics.
+   */
   readonly route: string;
   readonly status: number;
   readonly seconds: number;
@@ -30,10 +33,10 @@ export function isHeldRoute(route: string): boolean {
   return route === STREAM_ROUTE || route.endsWith(WAIT);
 }
 
-/** A refused request, or one that changed who may do what. */
+/** An entry of the audit log: a refused request, or a request that changed who may do what. */
 export interface AuditEntry {
   readonly app: RequestReport['app'];
-  /** The credential. Null: the port's own token, or an unknown client. */
+  /** The name of the credential. Null for the port's own token, and for an unknown client. */
   readonly name: string | null;
   /** The client's address. */
   readonly address: string | null;
@@ -47,7 +50,7 @@ export interface AuditEntry {
 /** Measures one request from its arrival to its answer. */
 export class Exchange {
   readonly requestId: string;
-  /** Whether the request belongs into the audit log even if it is answered. */
+  /** Whether the request belongs in the audit log even if it succeeds. */
   isAudited = false;
   client: string | undefined;
   readonly #observer: Observer;
@@ -109,8 +112,8 @@ export class Observer {
 }
 
 /**
- * Makes ids that are unique over all requests and processes: a random prefix and a counter. They help to find a request in
- * a log, and are not secret.
+ * Returns a generator of request ids: a random prefix and a counter, unique over all requests and processes. The ids
+ * help to find a request in a log, and are not secret.
  */
 export function createRequestIds(): () => string {
   const prefix = randomBytes(6).toString('hex');

@@ -3,7 +3,10 @@ import { readPrefix } from './ip-address.ts';
 
 const parsed = new BoundedCache<string>({ maxWeight: 8192 });
 
-/** The family, then one character for each bit of the prefix. So a range is the start of each of its addresses. */
+/**
+ * Encodes an address or a range as text: `4` or `6`, then one character for each bit of the prefix. So a range contains
+ * an address exactly if the text of the address starts with the text of the range.
+ */
 function bitsOf(text: string): string {
   const known = parsed.get(text);
   if (known !== undefined) return known;
@@ -19,12 +22,15 @@ export function prefixLengthOf(range: string): number {
   return bitsOf(range).length - 1;
 }
 
-/** Whether one of a few valid addresses or ranges contains the address. */
+/** Whether one of `ranges` contains the address. They must be valid addresses or ranges. For many, use a `PrefixSet`. */
 export function isAmong(address: string, ranges: readonly string[]): boolean {
   return ranges.some((range) => bitsOf(address).startsWith(bitsOf(range)));
 }
 
-/** Valid addresses and ranges; each may be added several times. The cost of a look-up does not depend on their number. */
+/**
+ * A set of IP addresses and ranges, which must be valid. An entry that was added several times must be deleted as
+ * often. The cost of a look-up depends on the number of different prefix lengths, not on the number of entries.
+ */
 export class PrefixSet {
   readonly #counts = new Map<string, number>();
   readonly #lengths = new Map<number, number>();

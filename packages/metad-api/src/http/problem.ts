@@ -29,6 +29,7 @@ export const STATUS_OF = {
   unavailable: 503,
   unreachable: 503,
   unknownOutcome: 504,
+  /** A disk has too little free space. */
   noRoom: 507,
   stateFull: 507,
 } as const;
@@ -40,14 +41,17 @@ export interface Problem {
   readonly reason: Reason;
   /** Says what is wrong and what to do. */
   readonly message: string;
-  /** For the request log, in place of a message that quotes the request. */
+  /** A short text that the request log stores instead of `message`, if the message quotes the request. */
   readonly summary?: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** For programs. The manage port sends those that have a `cause`; the cluster port has members of its own. */
+  /**
+   * Machine-readable details. The manage port sends them if they have a `cause`. The cluster port defines its own
+   * members.
+   */
   readonly details?: Partial<ProblemDetails> & Readonly<Record<string, Detail>>;
 }
 
-/** A problem or a warning. */
+/** The message and the details of a problem or a warning. */
 export type Worded = Pick<Problem, 'message' | 'details'>;
 
 type Detail = null | number | string | { readonly [name: string]: Detail };
@@ -61,8 +65,8 @@ export const CLIENT_GONE: Problem = { reason: 'clientGone', message: 'The client
 export const INTERNAL_ERROR: Problem = { reason: 'internal', message: 'Internal error' };
 
 const RETRY_AFTER_SECONDS = 1;
-/** Longer, as an operator must first free space on a disk. */
-const RETRY_AFTER_ROOM_SECONDS = 30;
+/** `Retry-After` for a full disk. It is longer, because an operator must first free space. */
+const RETRY_AFTER_DISK_FULL_SECONDS = 30;
 
 /** A message may quote the request, which can have megabytes. */
 const MAX_MESSAGE_CHARACTERS = 4096;
@@ -73,14 +77,17 @@ export function badRequest(text: string): Problem {
   return { reason: 'badRequest', message };
 }
 
-/** Adds details, and keeps the message. That is the cause, unless the details have one. */
-export function detailed<T extends Worded>(worded: T, more: Partial<ProblemDetails>): T & Worded {
-  return { ...worded, details: { cause: worded.message, ...worded.details, ...more } };
+/** Adds details to a problem or a warning. The message is unchanged, and is also the default of `details.cause`. */
+export function detailed<T extends Worded>(original: T, more: Partial<ProblemDetails>): T & Worded {
+  return { ...original, details: { cause: original.message, ...original.details, ...more } };
 }
 
-/** Ends the message with advice that other interfaces, such as `metadctl`, give in their own terms. */
-export function advised<T extends Worded>(worded: T, advice: string, remedy: Remedy): T & Worded {
-  return { ...detailed(worded, { advice, remedy }), message: `${worded.message}; ${advice}` };
+/**
+ * Appends advice to the message. `remedy` lets other interfaces, such as `metadctl`, give the advice in their own
+ * terms.
+ */
+export function advised<T extends Worded>(original: T, advice: string, remedy: Remedy): T & Worded {
+  return { ...detailed(original, { advice, remedy }), message: `${original.message}; ${advice}` };
 }
 
 /** Starts the message with the position of an item of a batch: `do[3]: `. */
@@ -91,7 +98,7 @@ export function atItem(list: 'if' | 'do', index: number, problem: Problem): Prob
   };
 }
 
-/** For a parameter or a header of the metadata port. */
+/** The problem for an invalid query parameter or header on the metadata port. */
 export function badOption(name: string, cause: string): Problem {
   return { ...badRequest(`${name}: ${cause}`), summary: `invalid ${name}` };
 }
@@ -118,7 +125,10 @@ export function unavailable(message: string): Problem {
   return { reason: 'unavailable', message };
 }
 
-/** The sender may be the new owner, at a node that was behind. It would take a 404 for an answer about its own data. */
+/**
+ * For a request whose address passed to another host while it was open. It is not a 404: on a node that was behind, the
+ * sender may be the new owner, and would conclude that its own data are missing.
+ */
 export const REASSIGNED: Problem = unavailable('this address got a new owner during the request; try again');
 
 /** This client uses too much. Other clients are still served. */
@@ -147,7 +157,7 @@ export function headersOf({ reason, headers = {} }: Problem): Readonly<Record<st
 /** Null when repeating the request does not help. */
 function retryAfterSeconds(reason: Reason): number | null {
   const status = STATUS_OF[reason];
-  if (reason === 'noRoom') return RETRY_AFTER_ROOM_SECONDS;
+  if (reason === 'noRoom') return RETRY_AFTER_DISK_FULL_SECONDS;
   return status === 503 || status === 429 ? RETRY_AFTER_SECONDS : null;
 }
 

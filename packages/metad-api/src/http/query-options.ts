@@ -14,19 +14,22 @@ export function isWait(query: URLSearchParams): boolean {
   return query.get('wait')?.toLowerCase() === 'true';
 }
 
-/** The value of `wait` if it starts no wait, although the client probably wants one. Consul's clients send `wait=5m`. */
+/**
+ * Returns the value of `wait` if it is neither `true` nor `false`, else null. Such a value starts no wait, although the
+ * client probably wants one: Consul's clients send `wait=5m`.
+ */
 export function findIgnoredWait(query: URLSearchParams): string | null {
   const value = query.get('wait');
   return value === null || /^(?:true|false)$/i.test(value) ? null : value;
 }
 
-export function readConsistency(query: URLSearchParams | null, standard: Consistency): Checked<Consistency> {
-  const value = query?.get('consistency') ?? standard;
+export function readConsistency(query: URLSearchParams | null, fallback: Consistency): Checked<Consistency> {
+  const value = query?.get('consistency') ?? fallback;
   if (value === 'local' || value === 'linearizable') return ok(value);
   return refuse(badOption('consistency', `expected "local" or "linearizable", not ${JSON.stringify(value)}`));
 }
 
-/** For metadata requests whose `consistency` was checked before. */
+/** Whether the query has `consistency=linearizable`. It does not check the parameter: `readConsistency` does. */
 export function isLinearizable(query: URLSearchParams): boolean {
   return query.get('consistency') === 'linearizable';
 }
@@ -41,7 +44,10 @@ export function readPreviousVersion(query: URLSearchParams): Version | null {
   return readVersion(query.get('prev_version') ?? query.get('pre_version'));
 }
 
-/** Whether the client wants the current state soon, without a change. confd asks like this after it switches nodes. */
+/**
+ * Whether the query has `prev_version=0`: the client wants the current state soon, even if nothing changes. confd asks
+ * like this after it switches nodes.
+ */
 export function wantsPresentState(query: URLSearchParams): boolean {
   return (query.get('prev_version') ?? query.get('pre_version')) === '0';
 }
@@ -63,6 +69,7 @@ export function readMinVersion(
   return ok(version(Math.max(asked, seen)));
 }
 
+/** Reads the `timeout` of a wait. A value above the maximum is reduced to the maximum, not refused. */
 export function readTimeoutMs(
   query: URLSearchParams,
   settings: { readonly waitTimeoutSeconds: number; readonly maxWaitTimeoutSeconds: number },
@@ -75,7 +82,10 @@ export function readTimeoutMs(
 /** Maximum delay of the answer to a wait after a change. */
 const MAX_JITTER_SECONDS = 60;
 
-/** The answer to a wait is delayed by a random part of this time, so that clients do not all return at once. */
+/**
+ * Reads `jitter`. After a change, the answer to a wait is delayed by a random fraction of this time, so that clients do
+ * not all return at once. A value above the maximum is reduced to the maximum.
+ */
 export function readJitterMs(
   query: URLSearchParams | null,
   settings: { readonly waitJitterSeconds: number },

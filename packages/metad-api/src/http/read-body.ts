@@ -24,23 +24,28 @@ export function readBody(
 ): Promise<Checked<string>> {
   return new Promise((resolve) => {
     const { body } = request;
-    const reading = new Reading(request, limits, body.announced, resolve);
+    const collector = new BodyCollector(request, limits, body.announced, resolve);
     const worthReading = limits.maxBytes * (body.awaitsContinue ? 1 : DROPPED_MULTIPLE);
-    if (body.announced <= worthReading) body.read(reading);
-    else reading.end('read');
+    if (body.announced <= worthReading) body.read(collector);
+    else collector.end('read');
   });
 }
 
-class Reading implements BodySink {
+/** Collects one body as text, and charges its bytes to the budget. */
+class BodyCollector implements BodySink {
   readonly #request: Pick<ApiRequest, 'claimant' | 'onDone'>;
   readonly #limits: BodyLimits;
   readonly #announced: number;
   readonly #resolve: (text: Checked<string>) => void;
   #text = new BodyText();
   #bytes = 0;
-  /** Keeps the client that was charged first: `request.claimant` changes when the connection closes. */
+  /**
+   * The share that the first chunk was charged to. It is kept, as `request.claimant` changes when the connection
+   * closes.
+   */
   #share: Share | null = null;
   #charged = 0;
+  /** Set when the budget has refused a chunk. */
   #excess: Problem | null = null;
 
   constructor(

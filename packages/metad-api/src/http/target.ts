@@ -1,7 +1,7 @@
 import { canonicalPath, segmentsOf } from '@metad/kv-store';
 import { badRequest, type Checked, ok, type Problem, refuse } from './problem.ts';
 
-/** A parsed request target. */
+/** A parsed request target: the path and the query of the request line. */
 export interface Target {
   /** Decoded and canonical. */
   readonly path: string;

@@ -24,7 +24,7 @@ export interface TransfersInUse {
   readonly sent: BudgetUse;
 }
 
-/** The memory of large requests and answers, on all ports of a thread. */
+/** Limits the memory that large request bodies and large answers take, on all ports of a thread. */
 export class Transfers implements TransfersInUse {
   /** Bytes of request bodies in memory. */
   readonly received: Budget;
@@ -55,10 +55,10 @@ export class Transfers implements TransfersInUse {
     return null;
   }
 
-  #begin(answer: Answer, claimant: Claimant): Sending | Problem {
+  #begin(answer: Answer, account: Claimant): Sending | Problem {
     // An answer larger than the whole budget is sent when there is no other.
     const bytes = Math.min(answer.length, MAX_SENT_BYTES);
-    const share = this.sent.take(claimant, bytes);
+    const share = this.sent.take(account, bytes);
     if (share.type === 'problem') return share.problem;
     const sending = { share: share.value, bytes, receivers: 0 };
     this.#sending.set(answer, sending);

@@ -3,10 +3,10 @@ import { z } from 'zod';
 import { type Document, record } from '../render/document.ts';
 
 const MAX_AUDIENCES = 16;
-const MAX_CLAIMS = 16;
+const MAX_JWT_CLAIMS = 16;
 
-/** The claims that the cluster sets. */
-const OWN_CLAIMS = ['iss', 'sub', 'aud', 'exp', 'nbf', 'iat', 'jti', 'name', 'network'];
+/** The JWT claims that the cluster sets. A host's identity must not use these names. */
+const RESERVED_JWT_CLAIMS = ['iss', 'sub', 'aud', 'exp', 'nbf', 'iat', 'jti', 'name', 'network'];
 
 const EXPECTED_AUDIENCE = 'expected 1 to 255 visible ASCII characters';
 const EXPECTED_AUDIENCES = `expected a list of 1 to ${MAX_AUDIENCES} audiences`;
@@ -21,17 +21,20 @@ export const IDENTITY_SHAPE = z.object({
   claims: z.record(z.string(), z.string()).describe('Further claims of its tokens'),
 });
 
-function findClaimsFault(claims: unknown): string | null {
+function findJwtClaimsFault(claims: unknown): string | null {
   if (typeof claims !== 'object' || claims === null || Array.isArray(claims)) return 'expected an object';
   const names = Object.keys(claims);
-  if (names.length > MAX_CLAIMS) return `expected at most ${MAX_CLAIMS} claims`;
-  const own = names.find((name) => OWN_CLAIMS.includes(name));
+  if (names.length > MAX_JWT_CLAIMS) return `expected at most ${MAX_JWT_CLAIMS} claims`;
+  const own = names.find((name) => RESERVED_JWT_CLAIMS.includes(name));
   if (own !== undefined) return `the cluster sets the claim "${own}"; choose another name`;
   const wrong = names.find((name) => !/^[A-Za-z][\w.:/-]{0,127}$/.test(name));
   return wrong === undefined ? null : `${JSON.stringify(wrong.slice(0, 130))}: ${EXPECTED_NAME}`;
 }
 
-/** The identity of a host, as it is written. The lengths are checked first, because zod would describe each wrong item. */
+/**
+ * The schema of a host's identity in a write: the audiences for which it may get tokens, and further JWT claims. The
+ * lengths are checked first, because zod would describe each wrong item.
+ */
 export const HOST_IDENTITY = z.strictObject({
   audiences: z
     .custom(
@@ -40,14 +43,14 @@ export const HOST_IDENTITY = z.strictObject({
     )
     .pipe(z.array(AUDIENCE)),
   claims: z
-    .custom((claims) => findClaimsFault(claims) === null, {
-      error: ({ input }) => findClaimsFault(input) ?? '',
+    .custom((claims) => findJwtClaimsFault(claims) === null, {
+      error: ({ input }) => findJwtClaimsFault(input) ?? '',
     })
     .pipe(z.record(z.string(), z.string(EXPECTED_VALUE).regex(/^\P{C}{0,255}$/u, EXPECTED_VALUE)))
     .default({}),
 });
 
-/** Sorted, so that equal identities have equal records. */
+/** Returns the identity in its stored form. It is sorted, so that equal identities have equal records. */
 export function storedIdentity({ audiences, claims }: z.output<typeof HOST_IDENTITY>): HostIdentity {
   return {
     audiences: [...new Set(audiences)].sort(),

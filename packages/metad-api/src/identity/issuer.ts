@@ -10,6 +10,13 @@ import {
 import { z } from 'zod';
 import type { Problem } from '../http/problem.ts';
 
+// The cluster as an OpenID Connect issuer of identity tokens: its settings, its signing keys and its discovery
+// documents.
+//
+// The manage port serves the documents. On the metadata port their paths would hide data, or data could replace the key
+// set. Each request for them passes a read barrier. So every node that answers has a key before that key signs, and
+// none shows a withdrawn key.
+
 export const CONFIGURATION_PATH = '/.well-known/openid-configuration';
 export const KEY_SET_PATH = '/.well-known/jwks.json';
 
@@ -18,7 +25,10 @@ export const MAX_ROTATION_SECONDS = 366 * DAY_SECONDS;
 
 const MAX_URL_LENGTH = 255;
 
-/** Why a text can't be an issuer, or null. Verifiers compare the issuer letter by letter, so it has only one spelling. */
+/**
+ * Returns why a text is not a valid issuer URL, or null. Verifiers compare the issuer letter by letter, so only one
+ * spelling is allowed.
+ */
 function findUrlFault(text: string): string | null {
   if (text.length > MAX_URL_LENGTH)
     return `the URL has ${text.length} characters; the maximum is ${MAX_URL_LENGTH}`;
@@ -33,7 +43,10 @@ function findUrlFault(text: string): string | null {
   return text === normal ? null : `the URL is not in its normal form; write ${normal}`;
 }
 
-/** A path is valid for a proxy or for exported files, which a node can't see. */
+/**
+ * Warns if the issuer URL has a path. That is no error: a proxy or exported files may serve it, which a node can't
+ * check.
+ */
 export function issuerWarnings(url: string): string[] {
   const { pathname } = new URL(url);
   if (pathname === '/') return [];
@@ -50,7 +63,7 @@ export function seconds(min: number, max: number): z.ZodInt {
 
 export const ALGORITHM = z.enum(SIGNING_ALGORITHMS, `expected ${SIGNING_ALGORITHMS.join(' or ')}`);
 
-/** The settings of the issuer, as they are written. */
+/** The schema of the issuer's settings in a write. */
 export const ISSUER = z
   .strictObject({
     issuer: z
@@ -87,7 +100,7 @@ export function publishedKeys({ keys }: KeySet, now: number): SigningKey[] {
   return keys.filter((key) => keyExpiry(key) > now);
 }
 
-/** The keys of a node that sign now or later, in that order. */
+/** Returns the keys of one node and algorithm that sign now or later, in the order in which they sign. */
 export function keysInLine(
   keys: readonly SigningKey[],
   { node, algorithm }: Pick<SigningKey, 'node' | 'algorithm'>,

@@ -1,16 +1,22 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** A read barrier costs the cluster as much as a signature. So under load many tokens share one, and wait this long at most. */
+/**
+ * Minimum time between two read barriers. A barrier costs the cluster as much as a signature. So under load many
+ * requests for tokens share one, and wait this long at most.
+ */
 const SPACING_MS = 10;
 
-/** Returns a function like `pass`, whose barriers begin at least `SPACING_MS` apart, and always after the call. */
-export function spacedBarriers<Outcome>(pass: () => Promise<Outcome>): () => Promise<Outcome> {
+/**
+ * Wraps `passBarrier`, so that calls share read barriers. The barriers begin at least `SPACING_MS` apart. Each caller
+ * gets the outcome of a barrier that began after its call.
+ */
+export function spacedBarriers<Outcome>(passBarrier: () => Promise<Outcome>): () => Promise<Outcome> {
   let begunAt = Number.NEGATIVE_INFINITY;
   let next: Promise<Outcome> | null = null;
   const begin = (): Promise<Outcome> => {
     next = null;
     begunAt = performance.now();
-    return pass();
+    return passBarrier();
   };
   return () => {
     if (next !== null) return next;

@@ -7,11 +7,13 @@ import { type Checked, ok, type Problem, REASSIGNED, refuse } from '../http/prob
 /** `POST` makes a token here. `GET` reads data, like everywhere. */
 export const IDENTITY_PATH = '/identity/token';
 
-/** A machine's request for a token, as nodes pass it on. */
+/** A host's request for an identity token, as a node hands it to its signer or forwards it to a voter. */
 export interface TokenOrder {
   /** `ADDRESS` or `ADDRESS@NETWORK`. */
   readonly client: string;
-  /** Of the address, when the request arrived. */
+  /**
+   * The id of the address lease ("tenure") when the request arrived. It is new each time that a host gets the address.
+   */
   readonly tenure: string;
   readonly audience: string;
   readonly algorithm: SigningAlgorithm;
@@ -23,6 +25,7 @@ export interface TokenSigner {
   sign(order: TokenOrder): Promise<Checked<string>>;
 }
 
+/** The JWT claims of an identity token. */
 export interface TokenClaims {
   readonly [name: string]: string | number;
   readonly sub: string;
@@ -40,15 +43,18 @@ export const NO_IDENTITY: Problem = {
   message: 'this client has no identity for that audience; an admin can run metadctl host edit --audience',
 };
 
-/** The claims for an order. They come only from the host's record, which no guest can write. `now` is in ms since 1970. */
+/**
+ * Returns the JWT claims of the requested token, or a problem if the host has lost the address or lacks the audience.
+ * They come only from the host's record, which no guest can write. `now` is in ms since 1970.
+ */
 export function readClaims(
   view: StateView,
-  { client, tenure, audience }: TokenOrder,
+  { client, tenure: leaseId, audience }: TokenOrder,
   { issuer, now }: { readonly issuer: Issuer; readonly now: number },
 ): Checked<TokenClaims> {
   const registry = view.registry();
   const binding = registry.binding(client);
-  if (binding?.tenure !== tenure) return refuse(REASSIGNED);
+  if (binding?.tenure !== leaseId) return refuse(REASSIGNED);
   const host = registry.host(binding.host);
   if (!host?.identity?.audiences.includes(audience)) return refuse(NO_IDENTITY);
   const signed = Math.floor(now / 1000);

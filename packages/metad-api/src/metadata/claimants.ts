@@ -9,18 +9,21 @@ import { networkOf } from '../http/ip-address.ts';
 import { type ClientProfile, type ClientProfiles, profileAt } from '../view/client-profiles.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 
-/** Finds the client whose budgets are charged on the metadata port. */
+/** Finds the budget account that a request or a connection of the metadata port is charged to. */
 export interface Claimants {
-  /** The client that sent a request, possibly through proxies. */
+  /** The account of the client that sent a request. Behind a trusted proxy, the client is charged and not the proxy. */
   readonly ofRequest: ClaimantOf;
-  /** The peer of a connection: a client or a proxy. `network` is that of its listener, if it has one. */
+  /** The account of the peer of a connection: a client or a proxy. `network` is set for the listener of one network. */
   readonly ofConnection: (peerAddress: string, network?: string) => Claimant;
 }
 
 const UNIDENTIFIED: Claimant = { name: '', rank: 'stranger' };
 
-/** A client with access of its own counts by its address. Others count by their IPv6 subnet, where they could use any address. */
-export function createClaimants(parts: {
+/**
+ * A client with access of its own has an account for its address. All other clients, including those of a range, count
+ * by their IPv4 address or their IPv6 /64, in which one machine could use any address.
+ */
+export function createBudgetAccounts(parts: {
   readonly feed: ChangeFeed;
   readonly profiles: ClientProfiles;
   readonly callers: Callers;
@@ -41,13 +44,13 @@ export function createClaimants(parts: {
     changedBy: ['owner', 'mapping', 'rules'],
     load(view, host) {
       const ofSelf = profiles.forSelf(view, host, atOf(view));
-      // That profile may lack the boot files.
+      // The profile from `forSelf` may lack the boot files.
       const profile = seesAnything(ofSelf) ? ofSelf : profileIn(view, host);
       return seesAnything(profile) && profile.range === undefined;
     },
   });
 
-  const claimantOf = (host: string | null): Claimant => {
+  const accountOf = (host: string | null): Claimant => {
     if (host === null) return UNIDENTIFIED;
     if (ownAccess.get(host)) return { name: host, rank: 'client' };
     const at = { version: feed.version, changesKnownTo: feed.deliveredVersion };
@@ -56,11 +59,11 @@ export function createClaimants(parts: {
     return { name: inNetwork(networkOf(addressOf(host)), networkNameOf(host)), rank };
   };
   return {
-    ofRequest: (request) => claimantOf(callers.identify(request).client),
+    ofRequest: (request) => accountOf(callers.identify(request).client),
     ofConnection: (peerAddress, network) =>
       network === undefined && callers.isProxy(peerAddress)
         ? { name: peerAddress, rank: 'proxy' }
-        : claimantOf(callers.peer(peerAddress, network)),
+        : accountOf(callers.peer(peerAddress, network)),
   };
 }
 

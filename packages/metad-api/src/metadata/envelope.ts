@@ -7,7 +7,9 @@ const NO_ENVELOPE = ok(false);
 const END = '}';
 const END_BYTES = Buffer.from(END);
 
-/** Whether the client wants the version in the body. Some proxies drop the headers of a response. */
+/**
+ * Reads the parameter `envelope`: whether the client wants the version in the body. Some proxies drop response headers.
+ */
 export function readEnvelope(query: URLSearchParams | null): Checked<boolean> {
   const text = query?.get('envelope')?.toLowerCase() ?? '';
   if (text === '' || text === 'false') return NO_ENVELOPE;
@@ -15,7 +17,10 @@ export function readEnvelope(query: URLSearchParams | null): Checked<boolean> {
   return refuse(badOption('envelope', `expected "true" or "false", not ${JSON.stringify(text)}`));
 }
 
-/** Puts a state, which is JSON or missing, into `{version, stale, value}`. The value is shared, not copied. */
+/**
+ * Wraps a JSON answer or a 404 in `{version, stale, value}`, and returns other answers unchanged. The body is not
+ * copied.
+ */
 export function inEnvelope(answer: Answer, stale: boolean): Answer {
   const { status, version, headers } = answer;
   const isMissing = status === STATUS_OF.notFound;

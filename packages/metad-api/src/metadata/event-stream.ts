@@ -21,8 +21,8 @@ interface StreamRequest extends WaitQuery {
   read(): Answer | Promise<Answer>;
   /** Reserves memory for an answer until the returned function is called; null when there is none. */
   admit(answer: Answer): (() => void) | null;
-  /** Withdraws the stream if the client may get no more data. */
-  checkPass(): void;
+  /** Ends the stream if its permit has ended, so that the client may get no more data. */
+  checkPermit(): void;
   /** Returns why this node must not serve the stream any longer; null if it may. */
   findProblem(): Problem | null | Promise<Problem | null>;
   onGone(listener: () => void): () => void;
@@ -34,9 +34,9 @@ interface StreamRequest extends WaitQuery {
 const MAX_UNREAD_HEARTBEATS = 4;
 
 /**
- * Sends a client the state that it sees, and every later one. After each event the stream waits from the version that it
- * sent, so the guarantees of waits apply: no change is missed. A slow client skips states. It gets the newest state when
- * it is ready, never a backlog.
+ * A stream of server-sent events. It sends a client the state that it sees, and every later one. After each event the
+ * stream waits from the version that it sent, so the guarantees of waits apply: no change is missed. A slow client
+ * skips states. It gets the newest state when it is ready, never a backlog.
  */
 export class EventStream implements Timed {
   /** The deadline of the next heartbeat. */
@@ -55,8 +55,9 @@ export class EventStream implements Timed {
   #lastId: Version | null;
   #lastDigest: string | null = null;
   #end: WaitEnd | null = null;
-  /** The version of the last state that was written, and of the last one that has left this process. */
+  /** The version of the last state that was written to the sink. */
   #written: number;
+  /** While the client is blocked: the version of the last state that has left this process. */
   #flushed: number;
 
   constructor(request: StreamRequest, streams: EventStreams) {
@@ -67,13 +68,13 @@ export class EventStream implements Timed {
     this.#written = this.#flushed = request.since ?? 0;
   }
 
-  /** See `OpenRequest`. */
+  /** For the request log: the client has been sent every change up to this version. See `OpenRequest`. */
   get sentVersion(): number {
     return this.#isBlocked ? this.#flushed : this.#written;
   }
 
   get isCurrent(): boolean {
-    return !this.#isBlocked && this.#waiter?.state === 'parked';
+    return !this.#isBlocked && this.#waiter?.state === 'waiting';
   }
 
   /** Resolves when the client or this node has ended the stream. */
@@ -96,7 +97,10 @@ export class EventStream implements Timed {
     this.#finish('stopped');
   }
 
-  /** Like `stop`, but does not wait for a read in progress, and drops data that are not sent yet. */
+  /**
+   * Ends the stream because its permit has ended. Unlike `stop`, it does not wait for a read in progress, and drops
+   * data that are not sent yet.
+   */
   withdraw(lastEvent: string): void {
     if (this.#end !== null) return;
     this.#finish('gone');
@@ -112,8 +116,8 @@ export class EventStream implements Timed {
   /** Sends a heartbeat. */
   async beat(): Promise<void> {
     const sink = this.#sink;
-    // The id of a heartbeat must not pass a handover.
-    if (this.#end === null) this.#request.checkPass();
+    // If the address has a new owner, the heartbeat must not carry an id from after that handover.
+    if (this.#end === null) this.#request.checkPermit();
     if (sink === null || this.#end !== null) return;
     if (this.#isBlocked) {
       this.#unreadHeartbeats += 1;
@@ -157,7 +161,10 @@ export class EventStream implements Timed {
     this.#unblock = null;
   }
 
-  /** Sends nothing when the state looks like the last one. A wait may end without a visible change. */
+  /**
+   * Reads the state, sends it as an event, and returns its version. Sends nothing if the content is the same as in the
+   * last event, because a wait may end without a visible change.
+   */
   async #sendState(sink: EventSink): Promise<Version> {
     const answer = await this.#request.read();
     assert(answer.version !== null, 'a state has a version');
@@ -166,7 +173,7 @@ export class EventStream implements Timed {
       return answer.version;
     }
     const { frame, digest } = await stateEventOf(answer);
-    if (this.#end === null) this.#request.checkPass();
+    if (this.#end === null) this.#request.checkPermit();
     if (this.#end !== null || digest === this.#lastDigest) return answer.version;
     const release = this.#request.admit(answer);
     if (release === null) {
@@ -192,10 +199,13 @@ export class EventStream implements Timed {
     this.#isWithinEvent = false;
   }
 
-  /** The version up to which the client has seen everything; null when it knows this already. */
+  /**
+   * Returns the id for a heartbeat: the version up to which the client has seen every change. Null if that version is
+   * unknown, or the client already has this id.
+   */
   #newId(): Version | null {
     // Once the wait has ended, there may be a change that is not sent yet.
-    if (this.#waiter?.state !== 'parked') return null;
+    if (this.#waiter?.state !== 'waiting') return null;
     const version = this.#streams.settledVersion;
     if (version === null || (this.#lastId !== null && version <= this.#lastId)) return null;
     this.#lastId = this.#written = version;
@@ -221,7 +231,7 @@ export class EventStream implements Timed {
   }
 }
 
-/** Proxies close connections that are silent for about a minute. */
+/** Proxies close connections that are idle for about a minute. */
 const HEARTBEAT_MS = 15_000;
 
 /** The open streams of one node. Their heartbeats share one timer. */

@@ -29,7 +29,7 @@ import type { Freshness } from '../read/freshness.ts';
 import type { Replica } from '../replica.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
-import { Pace } from './pace.ts';
+import { RateLimiter } from './pace.ts';
 
 const BOOT_PATH = '/phone-home';
 const PASSWORD_PATH = /^\/openstack\/(?:latest|\d{4}-\d\d-\d\d)\/password$/;
@@ -45,7 +45,9 @@ const BODIES = {
   password: { maxBytes: MAX_PASSWORD_BYTES, read: readPasswordReport },
 } as const;
 
-/** A host may post this often at once, and then once per interval. cloud-init repeats a post every three seconds. */
+/**
+ * A host may post this many reports at once, and then one per interval. cloud-init repeats a post every three seconds.
+ */
 const BURST_POSTS = 10;
 const POST_INTERVAL_MS = 3000;
 
@@ -78,17 +80,25 @@ interface ReportParts {
   readonly clock: Clock;
 }
 
-/** Takes the reports of guests. They have no version, so no cache may hold them. */
+/**
+ * Takes the reports of guests: cloud-init's `phone_home`, and the password that cloudbase-init posts. These are the
+ * only writes of the metadata port.
+ *
+ * The owner of the address is noted when the request arrives. After the body and a read barrier, the caller is
+ * identified again. So a stale node never files a report under the previous owner of the address.
+ *
+ * Reports have no version. So they are always read in a transaction of their own, never from a cache.
+ */
 export class GuestReports {
   readonly #parts: ReportParts;
-  readonly #pace: Pace;
+  readonly #rateLimiter: RateLimiter;
 
   constructor(parts: ReportParts) {
     this.#parts = parts;
-    this.#pace = new Pace(parts.clock, { burst: BURST_POSTS, intervalMs: POST_INTERVAL_MS });
+    this.#rateLimiter = new RateLimiter(parts.clock, { burst: BURST_POSTS, intervalMs: POST_INTERVAL_MS });
   }
 
-  /** Null if the caller may not report, as far as this node knows. */
+  /** Returns the host that has the caller's address. Null if the caller may not report, as far as this node knows. */
   findReporter({ client }: Caller): Reporter | null {
     if (client === null || !this.#parts.networks.get(networkNameOf(client))?.reports) return null;
     return this.#parts.feed.read((view) => readReporter(view, client));
@@ -114,10 +124,10 @@ export class GuestReports {
     const { callers, transfers } = this.#parts;
     const isOwn = caller.via === 'neutron' || callers.isOwnRequest(request, caller);
     if (!isOwn || request.header('origin') !== undefined) return refuse(RELAYED);
-    if (!this.#pace.allows(reporter.host)) return refuse(TOO_OFTEN);
+    if (!this.#rateLimiter.allows(reporter.host)) return refuse(TOO_OFTEN);
     const { maxBytes, read } = BODIES[part];
     const body = await readBody(request, { maxBytes, budget: transfers.received });
-    // Like Nova: Neutron's proxy can't pass on a 413.
+    // A body that is too large gets 400, as from Nova, because Neutron's proxy can't pass on a 413.
     if (body.type === 'problem')
       return body.problem.reason === 'clientGone' ? body : refuse(badRequest(body.problem.message));
     const sent = read(body.value);
@@ -129,23 +139,23 @@ export class GuestReports {
   async #store(
     request: ApiRequest,
     reporter: Reporter,
-    { part, value, instanceId: claimed }: SentReport & { readonly part: ReportPart },
+    { part, value, instanceId: sentInstanceId }: SentReport & { readonly part: ReportPart },
   ): Promise<Problem | null> {
     const { freshness, replica } = this.#parts;
     const stale = await freshness.passBarrier();
     if (stale !== null) return stale;
     let stored = this.#readStored(request, reporter, part);
     if (stored.type === 'problem') return stored.problem;
-    const { address, tenure, instanceId } = reporter;
-    if (claimed !== null && claimed !== instanceId) return OTHER_INSTANCE;
+    const { address, instanceId } = reporter;
+    if (sentInstanceId !== null && sentInstanceId !== instanceId) return OTHER_INSTANCE;
     if (stored.value === null) {
       const outcome = await replica.propose(
-        writeOf([{ type: 'addReport', address, tenure, instanceId, part, value }]),
+        writeOf([{ type: 'addReport', address, tenure: reporter.tenure, instanceId, part, value }]),
       );
       if (outcome.type === 'refused' && outcome.reason === 'forbidden') return NOT_PASSED_ON;
       // The report may be stored whatever the outcome: a leader of release 0.4.0 refuses the repeat of a learner.
       stored = this.#readStored(request, reporter, part);
-      // The reasons describe the cluster, which is none of a guest's business.
+      // The outcome's own message describes the cluster, which a guest must not learn about.
       if (outcome.type !== 'applied' && stored.type === 'ok' && stored.value === null)
         return unavailable('the report may not be stored; send it again');
     }
@@ -154,7 +164,7 @@ export class GuestReports {
     return stored.value === value ? null : REPORTED;
   }
 
-  /** Refuses if the request would now be another machine's than at its start. */
+  /** Reads the stored part of the report. Refuses if the sender is no longer the machine that it was at the start. */
   #readStored(request: ApiRequest, first: Reporter, part: ReportPart): Checked<string | null> {
     const { callers, feed } = this.#parts;
     const { client } = callers.identify(request);

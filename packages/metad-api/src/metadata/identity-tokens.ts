@@ -23,10 +23,10 @@ import { parseAtOnce } from '../routing/json-body.ts';
 import { type Sessions, TOKEN_NEEDED } from '../sessions/sessions.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
-import { Pace } from './pace.ts';
+import { RateLimiter } from './pace.ts';
 
 const MAX_BODY_BYTES = 1024;
-const PACE = { burst: 30, intervalMs: 500 };
+const RATE_LIMIT = { burst: 30, intervalMs: 500 };
 
 const BODY = z.strictObject(
   { audience: AUDIENCE, algorithm: ALGORITHM.optional() },
@@ -43,7 +43,7 @@ const RELAYED: Problem = {
 };
 const NOT_JSON = badRequest('expected the header Content-Type: application/json');
 const TOO_OFTEN = tooManyRequests(
-  `a host gets ${PACE.burst} tokens at once, then ${1000 / PACE.intervalMs} a second; keep a token until it expires`,
+  `a host gets ${RATE_LIMIT.burst} tokens at once, then ${1000 / RATE_LIMIT.intervalMs} a second; keep a token until it expires`,
 );
 
 interface TokenParts {
@@ -56,15 +56,19 @@ interface TokenParts {
   readonly signer: TokenSigner | undefined;
 }
 
-/** Takes the requests of machines for their identity tokens. */
+/**
+ * Answers `POST /identity/token`, with which a host gets a JWT. It notes the lease of the address when the request
+ * arrives, passes a read barrier, and identifies the caller again. Then the node's `TokenSigner` signs the token: this
+ * package has no private key.
+ */
 export class IdentityTokens {
   readonly #parts: TokenParts;
-  readonly #pace: Pace;
+  readonly #rateLimiter: RateLimiter;
   readonly #passBarrier: () => Promise<Problem | null>;
 
   constructor(parts: TokenParts) {
     this.#parts = parts;
-    this.#pace = new Pace(parts.clock, PACE);
+    this.#rateLimiter = new RateLimiter(parts.clock, RATE_LIMIT);
     this.#passBarrier = spacedBarriers(() => parts.freshness.passBarrier());
   }
 
@@ -79,7 +83,7 @@ export class IdentityTokens {
     const stored = feed.read((view) => view.setting(ISSUER_SETTING));
     if (stored === undefined || signer === undefined)
       return refuse({ ...OFF, message: (feed.read(findIdentityLevelProblem) ?? OFF).message });
-    // The barrier may have brought other proxies, instance ids, owners and session modes.
+    // The barrier may have applied changes to proxies, instance ids, address owners and session modes.
     const now = callers.identify(request);
     const { client } = now;
     const binding = this.#bindingOf(now);
@@ -90,7 +94,7 @@ export class IdentityTokens {
     const { audience, algorithm = algorithms[0] } = body.value;
     if (algorithm === undefined || !algorithms.includes(algorithm))
       return refuse(badRequest(`"algorithm": this cluster signs only with ${algorithms.join(' and ')}`));
-    if (!this.#pace.allows(binding.host)) return refuse(TOO_OFTEN);
+    if (!this.#rateLimiter.allows(binding.host)) return refuse(TOO_OFTEN);
     return await signer.sign({ client, tenure: binding.tenure, audience, algorithm });
   }
 
@@ -104,7 +108,7 @@ export class IdentityTokens {
     if (caller.via !== 'neutron') {
       if (!callers.isOwnRequest(request, caller) || request.header('origin') !== undefined)
         return refuse(RELAYED);
-      // A form in a browser can't have this type.
+      // A form in a browser can't send this content type.
       if (!/^application\/json\s*(?:;|$)/i.test(request.header('content-type') ?? ''))
         return refuse(NOT_JSON);
     }

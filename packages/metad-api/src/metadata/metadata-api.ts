@@ -39,9 +39,9 @@ import type { Transfers } from '../http/transfers.ts';
 import { IDENTITY_PATH } from '../identity/token-claims.ts';
 import type { Question } from '../read/answers.ts';
 import { conditionalAnswer, heldVersion } from '../read/conditional.ts';
-import type { Freshness, Verdict } from '../read/freshness.ts';
+import type { Freshness, FreshnessResult } from '../read/freshness.ts';
 import { problemAnswer } from '../render/render.ts';
-import type { OpenPasses } from '../sessions/open-passes.ts';
+import type { OpenPermits } from '../sessions/open-passes.ts';
 import { EC2_TOKEN_HEADER, type Sessions, TOKEN_NEEDED, TOKEN_PATH } from '../sessions/sessions.ts';
 import type { MetadSettings } from '../settings.ts';
 import { FAVICON } from '../view/mapping.ts';
@@ -53,7 +53,7 @@ import { readEnvelope } from './envelope.ts';
 import { type GuestReports, REPORTS_OFF, reportPartAt } from './guest-reports.ts';
 import type { IdentityTokens } from './identity-tokens.ts';
 import { OpenWait } from './open-wait.ts';
-import type { PermittedAnswers } from './permitted-answers.ts';
+import type { RecheckedAnswers } from './permitted-answers.ts';
 import { errorAnswer, Reply, type ReplyContext } from './reply.ts';
 import type { StreamOpener } from './stream-opener.ts';
 
@@ -65,11 +65,11 @@ const PRESENT_STATE_WAIT_MS = 1000;
 
 interface MetadataParts {
   readonly feed: ChangeFeed;
-  readonly answers: PermittedAnswers;
+  readonly answers: RecheckedAnswers;
   readonly freshness: Freshness;
   readonly catchUp: CatchUp;
-  /** Waits until all changes up to a version are delivered. */
-  readonly deliveries: CatchUp;
+  /** Waits until the feed has published all changes up to a version. */
+  readonly feedCatchUp: CatchUp;
   readonly waiters: Waiters;
   /** Limits the number of waits and streams. */
   readonly waits: Budget;
@@ -78,7 +78,7 @@ interface MetadataParts {
   readonly reports: GuestReports;
   readonly tokens: IdentityTokens;
   readonly sessions: Sessions;
-  readonly passes: OpenPasses;
+  readonly permits: OpenPermits;
   readonly transfers: Transfers;
   readonly observer: Observer;
   readonly recorder: Recorder;
@@ -96,7 +96,7 @@ interface Read extends Question, WaitQuery {
 
 /** A read that waits for a change. This, its reply and its waiter are all that is kept until the wait ends. */
 interface HeldRead extends Read {
-  /** The part of the budget of waits that this one uses. */
+  /** The client's share of the budget of waits, which this wait is charged to. */
   readonly share: Share;
   /** The query, if it demands a freshness that must be checked again after the wait. */
   readonly freshness: URLSearchParams | null;
@@ -106,11 +106,19 @@ interface HeldRead extends Read {
   unwatch: (() => void) | null;
 }
 
-/** The metadata API: answers reads, holds waits and opens streams. */
+/**
+ * The metadata API: answers reads, holds waits and opens streams.
+ *
+ * For each request it identifies the client (`Callers`), checks that this node is fresh enough (`Freshness`), checks
+ * the session token (`Sessions`), and sends the answer (`Answers`) through a `Reply`.
+ *
+ * A long poll first gives this node some time to reach the client's version (`CatchUp`). Then `Waiters` holds it, and
+ * calls `onWaitEnd` after a change or a time-out. The state is then read again, like for any request.
+ */
 export class MetadataApi implements WaitListener<HeldRead> {
   readonly #parts: MetadataParts;
   readonly #freshness: Freshness;
-  readonly #answers: PermittedAnswers;
+  readonly #answers: RecheckedAnswers;
   readonly #crossOrigin: CrossOrigin;
   readonly #replyContext: ReplyContext;
 
@@ -123,7 +131,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
       transfers: parts.transfers,
       feed: parts.feed,
       sessions: parts.sessions,
-      passes: parts.passes,
+      permits: parts.permits,
       recorder: parts.recorder,
       fieldsFor: (request) => this.#fieldsFor(request),
     };
@@ -136,30 +144,33 @@ export class MetadataApi implements WaitListener<HeldRead> {
     reply.send(() => this.#admit(reply));
   }
 
-  /** Freshness comes first: a node that lags would judge the caller and its token by the previous owner of the address. */
+  /**
+   * Identifies the caller and checks freshness, before the session token is checked. A node that lags would take the
+   * caller for the previous owner of the address. So after a read barrier the caller is identified again.
+   */
   #admit(reply: Reply): Answer | Promise<Answer | null> {
     const { request } = reply;
     const { callers } = this.#parts;
     const caller = callers.identify(request);
     callers.report(request, caller);
     // Proxies use this path for their health checks.
-    const verdict = request.target === FAVICON ? null : this.#freshness.admit(request, caller.client);
-    if (verdict === null) return this.#answer(reply, caller);
+    const check = request.target === FAVICON ? null : this.#freshness.admit(request, caller.client);
+    if (check === null) return this.#answer(reply, caller);
     reply.addressTo(caller, PLAIN_TEXT);
-    return this.#sendAfter(verdict, reply, () => this.#answer(reply, callers.identify(request)));
+    return this.#sendAfter(check, reply, () => this.#answer(reply, callers.identify(request)));
   }
 
   async #sendAfter(
-    verdict: Verdict,
+    check: FreshnessResult,
     reply: Reply,
     make: () => Answer | Promise<Answer | null>,
   ): Promise<null> {
-    const problem = await verdict;
+    const problem = await check;
     reply.send(() => (problem === null ? make() : this.#problem(problem, PLAIN_TEXT)));
     return null;
   }
 
-  /** Null: the reply is sent later, by a wait or a stream. */
+  /** Routes a request and returns its answer. The promise gives null if a wait or a stream sends the reply later. */
   #answer(reply: Reply, caller: Caller): Answer | Promise<Answer | null> {
     const { request } = reply;
     const accept = request.header('accept');
@@ -185,8 +196,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (path === FAVICON) return this.#problem(NOT_FOUND, form);
     const { client: host, namedBy } = caller;
     reply.isLinearizable = query !== null && isLinearizable(query);
-    reply.pass = this.#parts.sessions.admit(request, caller);
-    if (reply.pass === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
+    reply.permit = this.#parts.sessions.admit(request, caller);
+    if (reply.permit === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
     if (path === ROOT && query === null && this.#wantsEc2Versions(request)) return EC2_VERSIONS;
     if (prefersEvents(accept)) return this.#openStream({ host, path, namedBy, form }, query, reply);
     if (query !== null || hasConditions(request)) {
@@ -203,7 +214,9 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return this.#parts.settings.listsEc2Versions === true && request.header(EC2_TOKEN_HEADER) !== undefined;
   }
 
-  /** Null: it is an ordinary request after all. */
+  /**
+   * Answers a request at the path of a guest report. Returns null if it must be handled as an ordinary request instead.
+   */
   #answerReport(reply: Reply, caller: Caller, part: ReportPart, form: Form): Answer | Promise<Answer> | null {
     const { request } = reply;
     const { reports, sessions } = this.#parts;
@@ -212,10 +225,10 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const reporter = reports.findReporter(caller);
     if (reporter === null)
       return isPost ? this.#problem(this.#freshness.findProblem() ?? REPORTS_OFF, form) : null;
-    // `phone_home` can't send a token. It must know the instance id instead.
+    // Only the password needs a session token. `phone_home` can't send one, and must know the instance id instead.
     if (part === 'password') {
-      reply.pass = sessions.admit(request, caller);
-      if (reply.pass === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
+      reply.permit = sessions.admit(request, caller);
+      if (reply.permit === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
     }
     const result = isPost
       ? reports.take(request, { caller, reporter, part })
@@ -230,7 +243,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
       : this.#problem(done.problem, form);
   }
 
-  /** Answers a request that reads nothing. */
+  /** Answers methods other than GET and HEAD: requests for identity and session tokens, and CORS preflights. */
   #answerOther(reply: Reply, caller: Caller, target: Checked<Target>, form: Form): Answer | Promise<Answer> {
     const { request } = reply;
     const { method } = request;
@@ -283,7 +296,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
       return made instanceof Promise ? made.then(ifNew) : ifNew(made);
     };
     const isOld = typeof has === 'number' && has < this.#parts.feed.version;
-    return isOld ? this.#untilDelivered(request).then(answer) : answer();
+    return isOld ? this.#untilPublished(request).then(answer) : answer();
   }
 
   /** Holds the read until its answer may have changed. Returns an answer only when the read can't be held. */
@@ -301,8 +314,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
       const problem = await this.#catchUp(since, request, timeoutMs.value);
       if (problem !== null) return this.#problem(problem, form);
     }
-    // This also notes that the pass is valid at the client's version, so that its end does not go back.
-    reply.checkPass();
+    // The check also advances `permit.validAt`, so the 404 of a later handover is not older than the client's version.
+    reply.checkPermit();
     if (reply.hasBegun) return null;
     // The client has seen a version that this node can't reach: it gets what this node has.
     if (since !== null && since > feed.version) return this.#answerIfNew(read);
@@ -339,14 +352,15 @@ export class MetadataApi implements WaitListener<HeldRead> {
       read.reply.onWithdrawn = drop;
       read.reply.noteOpen('wait', new OpenWait(waiter, options.since));
       read.leave = read.reply.request.onGone(drop);
-      // These clients get no body that they would take for a change: 304, or 503.
+      // End the wait when this node is stale, but only for clients that then get 304 or 503. Other clients would take
+      // the body for a change.
       if (read.has !== null || read.reply.request.header('x-metad-stale') === 'refuse')
         read.unwatch = this.#freshness.watchStaleness(() => waiters.end(waiter, 'timedOut'));
     } catch (error) {
       waits.giveBack(read.share);
       throw error;
     }
-    // One change may end thousands of waits. Each of them then needs only what the change touched.
+    // Cache the answer now. One change may end thousands of waits, and each then needs only the fragments that changed.
     this.#answers.prepare(read);
   }
 
@@ -359,8 +373,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const answer = () =>
       freshness === null ? this.#answerAfter(end, read) : this.#answerFresh(end, read, freshness);
     reply.send(() => {
-      const verdict = end === 'gone' ? null : this.#freshness.admit(reply.request, host);
-      return verdict === null ? answer() : this.#sendAfter(verdict, reply, answer);
+      const check = end === 'gone' ? null : this.#freshness.admit(reply.request, host);
+      return check === null ? answer() : this.#sendAfter(check, reply, answer);
     });
   }
 
@@ -370,7 +384,10 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return problem === null ? this.#answerAfter(end, read) : this.#problem(problem, read.form);
   }
 
-  /** A stopping node answers as if the wait had timed out. The client then asks the next node. */
+  /**
+   * Returns the answer at the end of a wait. A stopping node answers as after a time-out; the client then asks the next
+   * node.
+   */
   #answerAfter(end: WaitEnd, read: Read): Answer | Promise<Answer> {
     const problem = end === 'gone' ? CLIENT_GONE : this.#freshness.findProblem();
     return problem === null ? this.#answerIfNew(read) : this.#problem(problem, read.form);
@@ -383,9 +400,9 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return outcome === 'stopped' ? unavailable('this node is stopping') : null;
   }
 
-  /** The state can be ahead of the delivered changes. Only delivered changes prove that an answer is unchanged. */
-  async #untilDelivered(request: ApiRequest): Promise<void> {
-    await this.#parts.deliveries.reaches(this.#parts.feed.version, request);
+  /** Waits a moment for the feed to catch up with the state. Only published changes prove that an answer is unchanged. */
+  async #untilPublished(request: ApiRequest): Promise<void> {
+    await this.#parts.feedCatchUp.reaches(this.#parts.feed.version, request);
   }
 
   #fieldsFor(request: ApiRequest): readonly string[] {
@@ -417,7 +434,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
 const NO_FIELDS: readonly string[] = [];
 const PLAIN_TEXT: Form = { format: 'text', pretty: false };
 const NO_STORE = { 'Cache-Control': 'no-store' };
-/** Ohai takes the latest date that it knows. Every date has the same files. */
+/** The EC2 versions at `/`. Chef's Ohai takes the latest date that it knows. Every date has the same files. */
 const EC2_VERSIONS = answerOf({
   form: PLAIN_TEXT,
   body: '2009-04-04\n2016-09-02\nlatest',

@@ -2,7 +2,7 @@ import type { Version } from '@metad/kv-store';
 import type { OpenRequest } from '../delivery/request-log/client-record.ts';
 import type { Waiter } from '../wait/waiter.ts';
 
-/** A long poll in the request log. */
+/** Tells the request log how far the client of an open long poll is up to date. */
 export class OpenWait implements OpenRequest {
   readonly sentVersion: number;
   readonly #waiter: Waiter;
@@ -14,6 +14,6 @@ export class OpenWait implements OpenRequest {
   }
 
   get isCurrent(): boolean {
-    return this.sentVersion > 0 && this.#waiter.state === 'parked';
+    return this.sentVersion > 0 && this.#waiter.state === 'waiting';
   }
 }

@@ -1,15 +1,15 @@
 import { BoundedCache } from '../bounded-cache.ts';
 import type { Clock } from '../wait/deadlines.ts';
 
-const MAX_PACED_HOSTS = 10_000;
+const MAX_TRACKED_HOSTS = 10_000;
 
-/** Lets each host do something `burst` times at once, and then once per interval. */
-export class Pace {
+/** A rate limit per host, like a token bucket: `burst` attempts at once, and then one per interval. */
+export class RateLimiter {
   readonly #clock: Clock;
   readonly #burst: number;
   readonly #intervalMs: number;
-  /** By host, the time at which it has its whole burst again. */
-  readonly #restedAt = new BoundedCache<number>({ maxWeight: MAX_PACED_HOSTS });
+  /** For each host, the time at which it has its whole burst again. */
+  readonly #refilledAt = new BoundedCache<number>({ maxWeight: MAX_TRACKED_HOSTS });
 
   constructor(clock: Clock, { burst, intervalMs }: { readonly burst: number; readonly intervalMs: number }) {
     this.#clock = clock;
@@ -17,12 +17,12 @@ export class Pace {
     this.#intervalMs = intervalMs;
   }
 
-  /** Counts the attempt if it is allowed. */
+  /** Returns whether the host may make an attempt now. Only an allowed attempt is counted. */
   allows(host: string): boolean {
     const now = this.#clock.now();
-    const restedAt = Math.max(this.#restedAt.get(host) ?? now, now) + this.#intervalMs;
-    if (restedAt - now > this.#burst * this.#intervalMs) return false;
-    this.#restedAt.set(host, restedAt);
+    const refilledAt = Math.max(this.#refilledAt.get(host) ?? now, now) + this.#intervalMs;
+    if (refilledAt - now > this.#burst * this.#intervalMs) return false;
+    this.#refilledAt.set(host, refilledAt);
     return true;
   }
 }

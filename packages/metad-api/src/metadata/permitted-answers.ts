@@ -9,30 +9,33 @@ import { errorAnswer } from './reply.ts';
 const MAX_READS = 4;
 const UNSETTLED = unavailable('the rules or the mapping of this client keep changing; try again');
 
-interface PermittedParts {
+interface RecheckParts {
   readonly answers: Answers;
   readonly feed: ChangeFeed;
   readonly profiles: ClientProfiles;
 }
 
-/** A large answer takes many turns. It is read again if the client's rules or mapping change before it is complete. */
-export class PermittedAnswers {
-  readonly #parts: PermittedParts;
+/**
+ * Wraps `Answers`, so that no client gets data that it may no longer see. A large answer takes many turns of the event
+ * loop. It is read again if the client's rules or mapping change before it is complete.
+ */
+export class RecheckedAnswers {
+  readonly #parts: RecheckParts;
 
-  constructor(parts: PermittedParts) {
+  constructor(parts: RecheckParts) {
     this.#parts = parts;
   }
 
   /** Returns a promise only for a large answer. */
-  answer(question: Question, asker: Asker, readsLeft = MAX_READS): Answer | Promise<Answer> {
-    const made = this.#parts.answers.answer(question, asker);
+  answer(question: Question, requester: Asker, readsLeft = MAX_READS): Answer | Promise<Answer> {
+    const made = this.#parts.answers.answer(question, requester);
     const { host } = question;
     if (!(made instanceof Promise) || host === null) return made;
     const profile = this.#profileOf(host);
     return made.then((answer) => {
-      if (this.#isPermitted(answer, host, profile)) return answer;
+      if (this.#isStillAllowed(answer, host, profile)) return answer;
       if (readsLeft === 1) return errorAnswer(UNSETTLED, this.#parts.feed.version);
-      return this.answer(question, asker, readsLeft - 1);
+      return this.answer(question, requester, readsLeft - 1);
     });
   }
 
@@ -41,10 +44,10 @@ export class PermittedAnswers {
     this.#parts.answers.prepare(question);
   }
 
-  #isPermitted({ status, version }: Answer, host: string, before: ClientProfile): boolean {
+  #isStillAllowed({ status, version }: Answer, host: string, before: ClientProfile): boolean {
     const { feed } = this.#parts;
     if (status !== 200 || version === null || version === feed.version) return true;
-    // Equal profiles are no proof: a queued read may have begun under a third one.
+    // Comparing the profiles before and after is not enough: a queued read may have begun under a third profile.
     if (feed.covers(version) && feed.latest.concernsClient(host, before, version)) return false;
     return this.#profileOf(host) === before;
   }

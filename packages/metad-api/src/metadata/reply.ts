@@ -20,26 +20,32 @@ import { readPreviousVersion } from '../http/query-options.ts';
 import type { Transfers } from '../http/transfers.ts';
 import { IDENTITY_PATH } from '../identity/token-claims.ts';
 import { problemAnswer } from '../render/render.ts';
-import type { OpenPasses } from '../sessions/open-passes.ts';
-import { PASS_ENDED, type Pass, type PassEnd, type Sessions } from '../sessions/sessions.ts';
+import type { OpenPermits } from '../sessions/open-passes.ts';
+import { PERMIT_ENDED, type Permit, type PermitEnd, type Sessions } from '../sessions/sessions.ts';
 import { SELF } from '../view/mapping.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { inEnvelope } from './envelope.ts';
 import type { EventStream } from './event-stream.ts';
-import { farewell, STOPPING } from './state-event.ts';
+import { handoverEvent, STOPPING } from './state-event.ts';
 
 /** Shared by all replies of a node. */
 export interface ReplyContext {
   readonly transfers: Transfers;
   readonly feed: ChangeFeed;
   readonly sessions: Sessions;
-  readonly passes: OpenPasses;
+  readonly permits: OpenPermits;
   readonly recorder: Recorder;
   /** Header fields for any answer to this request: alternating names and values. */
   fieldsFor(request: ApiRequest): readonly string[];
 }
 
-/** The way back to the client of one request. It sends one answer or one stream, and reports how the request ended. */
+/**
+ * The response to one request of the metadata port. It sends one answer or one stream, and reports the result to the
+ * observer and the request log.
+ *
+ * It checks the request's `Permit` after the data are read and before they are sent. If the permit has ended, the
+ * request is withdrawn: it gets a refusal instead.
+ */
 export class Reply implements Visit {
   readonly request: ApiRequest;
   caller: Caller | null = null;
@@ -48,11 +54,14 @@ export class Reply implements Visit {
   entry: Visit['entry'];
   bookmark: Visit['bookmark'] = null;
   sameSince: Visit['sameSince'] = null;
-  /** Set when a read is admitted. No data are sent after it has ended. */
-  pass: Pass | null = null;
-  /** Ends the wait or the stream of this request, when its pass ends. */
-  onWithdrawn: ((end: PassEnd) => void) | null = null;
-  /** The owner before the barrier of a linearizable read may be out of date. Such a read calls `followOwner` after it. */
+  /** Set when a read is admitted. No data are sent after the permit has ended. */
+  permit: Permit | null = null;
+  /** Ends the wait or the stream of this request, when its permit ends. */
+  onWithdrawn: ((end: PermitEnd) => void) | null = null;
+  /**
+   * A linearizable read calls `followOwner` only after its read barrier, because the owner may be out of date before
+   * it.
+   */
   isLinearizable = false;
   hasEnvelope = false;
   #form: Form = PLAIN_TEXT;
@@ -91,7 +100,10 @@ export class Reply implements Visit {
     return this.#open?.sentVersion ?? 0;
   }
 
-  /** After a handover the wait of the previous owner may still be parked for a moment. */
+  /**
+   * Whether the client of an open request has missed no change. It also checks the permit: after a handover, the wait
+   * of the previous owner may stay open for a moment.
+   */
   get isCurrent(): boolean {
     return this.#open?.isCurrent === true && this.#findEnd() === null;
   }
@@ -107,7 +119,7 @@ export class Reply implements Visit {
     this.#context.recorder.noteProgress(this);
   }
 
-  /** Names the receiver, and the format that it accepts. */
+  /** Sets the client that gets the response, and the format that it accepts. */
   addressTo(caller: Caller, form: Form): void {
     const { client, via } = caller;
     this.caller = caller;
@@ -121,19 +133,19 @@ export class Reply implements Visit {
     this.#route = IDENTITY_PATH;
   }
 
-  /** From now on, the request ends when its address changes hands. */
+  /** From now on, the request ends when its address gets another owner. */
   followOwner(): void {
-    if (this.pass !== null) this.#context.sessions.follow(this.pass);
+    if (this.permit !== null) this.#context.sessions.follow(this.permit);
   }
 
   /** Withdraws the request if the client may get no more data. */
-  checkPass(): void {
+  checkPermit(): void {
     const end = this.#findEnd();
     if (end !== null) this.withdraw(end);
   }
 
   /** Refuses the request now, whatever it waits for. */
-  withdraw(end: PassEnd): void {
+  withdraw(end: PermitEnd): void {
     this.#isWithdrawn = true;
     this.send(() => this.#refusal(end));
     this.onWithdrawn?.(end);
@@ -145,7 +157,7 @@ export class Reply implements Visit {
       const made = make();
       if (made instanceof Promise) {
         made.then((answer) => this.#send(answer)).catch((error) => this.#fail(error));
-        this.#watchPass();
+        this.#watchPermit();
       } else this.#send(made);
     } catch (error) {
       this.#fail(error);
@@ -159,11 +171,11 @@ export class Reply implements Visit {
     const sink = this.#writer.open(fields, this.#exchange.requestId);
     this.#hasBegun = true;
     this.onWithdrawn = (end) =>
-      stream.withdraw(end === 'tokenNeeded' ? STOPPING : farewell(this.#lastOwnVersion));
+      stream.withdraw(end === 'tokenNeeded' ? STOPPING : handoverEvent(this.#lastOwnVersion));
     stream
       .run(sink)
       .finally(() => {
-        this.#releasePass();
+        this.#releasePermit();
         this.#context.recorder.release(this);
       })
       .then(
@@ -176,40 +188,42 @@ export class Reply implements Visit {
       );
   }
 
-  #watchPass(): void {
-    if (this.pass === null || this.#hasBegun) return;
+  #watchPermit(): void {
+    if (this.permit === null || this.#hasBegun) return;
     this.#isWatched = true;
     if (!this.isLinearizable) this.followOwner();
-    this.#context.passes.add(this.pass, this);
+    this.#context.permits.add(this.permit, this);
   }
 
-  #releasePass(): void {
-    if (this.#isWatched && this.pass !== null) this.#context.passes.delete(this.pass);
+  #releasePermit(): void {
+    if (this.#isWatched && this.permit !== null) this.#context.permits.delete(this.permit);
   }
 
-  #findEnd(): PassEnd | null {
-    return this.pass && this.#context.sessions.findEnd(this.pass);
+  #findEnd(): PermitEnd | null {
+    return this.permit && this.#context.sessions.findEnd(this.permit);
   }
 
-  #refusal(end: PassEnd): Answer {
+  #refusal(end: PermitEnd): Answer {
     const { version } = this.#context.feed;
-    if (end === 'tokenNeeded') return errorAnswer(PASS_ENDED, version);
+    if (end === 'tokenNeeded') return errorAnswer(PERMIT_ENDED, version);
     if (isHeldRoute(this.#route)) return problemAnswer(MISSING, this.#form, this.#lastOwnVersion);
-    // Any other read shows the state at its version, or must be repeated.
+    // The response to any other read must be true at its version. So it is a 404 only if the sender certainly sees
+    // nothing at that version. Otherwise the client must repeat the request.
     const emptyAt = this.#context.sessions.findVersionWithoutData(this.request);
     return emptyAt === null ? errorAnswer(REASSIGNED, version) : problemAnswer(MISSING, this.#form, emptyAt);
   }
 
   /** The version of the 404 that ends a wait or a stream at a handover. It is older than the handover: see `mayFollowHandover`. */
   get #lastOwnVersion(): Version {
-    assert(this.pass !== null, 'only a request with a pass is withdrawn');
-    return this.pass.validAt;
+    assert(this.permit !== null, 'only a request with a permit is withdrawn');
+    return this.permit.validAt;
   }
 
   #send(ready: Answer | null): void {
     if (ready === null || this.#hasBegun) return;
-    this.#releasePass();
-    // A failure shows no data, and the state that has the policy may be unreadable.
+    this.#releasePermit();
+    // A failure needs no check of the permit: it shows no data, and the state with the session policy may be
+    // unreadable.
     const end = ready.status >= STATUS_OF.clientGone ? null : this.#findEnd();
     const made = end === null ? ready : this.#refusal(end);
     const { transfers, fieldsFor } = this.#context;
@@ -242,7 +256,7 @@ const PLAIN_TEXT = { format: 'text', pretty: false } as const;
 
 const MISSING: Problem = { ...NOT_FOUND, headers: CACHE_HEADERS };
 
-/** Neutron's proxy raises an exception for the statuses on the left. */
+/** The problems to send instead of statuses for which Neutron's proxy raises an exception. */
 const NEUTRON_SUBSTITUTES = new Map<number, Problem>([
   [
     STATUS_OF.unauthorized,
@@ -258,7 +272,10 @@ function isDenial({ status }: Answer): boolean {
   return status === STATUS_OF.unauthorized || status === STATUS_OF.forbidden;
 }
 
-/** A refusal shows no state. If it had a newer version than `prev_version`, the client's next wait would skip changes. */
+/**
+ * Lowers the version of an error to the request's `prev_version`, because the error shows no state. With a newer
+ * version, the client's next wait would skip changes. 404 and 413 depend on the state, and keep their version.
+ */
 function forRetry(error: Answer, { target }: ApiRequest): Answer {
   const { status, version } = error;
   const mark = target.indexOf('?');
@@ -270,18 +287,19 @@ function forRetry(error: Answer, { target }: ApiRequest): Answer {
   return { ...unprepared, version: seen };
 }
 
+/** Adapts an answer to the statuses and content types that Neutron's proxy can pass on. */
 function forNeutron(answer: Answer): Answer {
   const substitute = NEUTRON_SUBSTITUTES.get(answer.status);
   if (substitute !== undefined) return errorAnswer(substitute, answer.version);
   if (answer.contentType !== 'application/octet-stream') return answer;
-  // The proxy decodes each body and encodes it again, and fails without a charset. This one keeps all bytes.
+  // The proxy decodes each body and encodes it again, and fails without a charset. ISO-8859-1 preserves all bytes.
   const { wire: _, ...binary } = answer;
   return { ...binary, contentType: `${answer.contentType}; charset=iso-8859-1` };
 }
 
 /**
- * Any error of the metadata API except 404, which has a format of its own. It is plain text, because clients that ignore
- * the status would take JSON for data.
+ * Makes the answer for any error of the metadata API except 404, which has a format of its own. It is plain text,
+ * because clients that ignore the status would take JSON for data.
  */
 export function errorAnswer(problem: Problem, version: Version | null): Answer {
   const headers = { ...problem.headers, [ERROR_HEADER]: problem.reason };

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { Answer } from '../http/answer.ts';
 import { nextTurn } from '../steps.ts';
 
-/** One event of a stream that shows a state. */
+/** A server-sent event that shows a state. */
 export interface StateEvent {
   /** The bytes to send, in pieces. */
   readonly frame: readonly (string | Buffer)[];
@@ -17,17 +17,21 @@ export const OPENING = 'retry: 1000\n\n';
 export const STOPPING = 'event: stopping\ndata: null\n\n';
 
 /**
- * The last event for a machine that has lost its address. A client that connects again is the next owner, and has seen nothing.
- * So the empty `id` clears its `Last-Event-ID`. Some clients ignore that, so `version` must be from before the handover.
+ * The last event for a machine that has lost its address. A client that connects again from that address is the next
+ * owner, and has seen nothing. So the empty `id` clears its `Last-Event-ID`. Some clients ignore an empty `id`, so
+ * `version` must be from before the handover.
  */
-export function farewell(version: number): string {
+export function handoverEvent(version: number): string {
   return `event: missing\nid: ${version}\ndata: null\n\nid\n\n`;
 }
 
 /** Cached answers are shared between clients, and so are their events. */
 const events = new WeakMap<Answer, Promise<StateEvent>>();
 
-/** `answer` must be compact JSON, which is a single line. Any status but 200 makes an event of type `missing`. */
+/**
+ * Returns the event for an answer, which must be compact JSON: a single line. Any status but 200 gives a `missing`
+ * event.
+ */
 export function stateEventOf(answer: Answer): Promise<StateEvent> {
   const event = events.get(answer) ?? makeEvent(answer);
   events.set(answer, event);

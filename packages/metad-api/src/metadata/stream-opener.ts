@@ -12,7 +12,7 @@ import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { WaitQuery } from '../wait/waiter.ts';
 import { EventStream, type EventStreams } from './event-stream.ts';
-import type { PermittedAnswers } from './permitted-answers.ts';
+import type { RecheckedAnswers } from './permitted-answers.ts';
 import type { Reply } from './reply.ts';
 
 const EVENT_STREAM = 'text/event-stream';
@@ -29,7 +29,7 @@ const EVENT_FORM = { format: 'json', pretty: false } as const;
 
 interface OpenerParts {
   readonly feed: ChangeFeed;
-  readonly answers: PermittedAnswers;
+  readonly answers: RecheckedAnswers;
   readonly freshness: Freshness;
   readonly catchUp: CatchUp;
   readonly waits: Budget;
@@ -64,7 +64,7 @@ export class StreamOpener {
     const since = readLastEventId(query, request.header('last-event-id'));
     const refused = await this.#reach(since, request);
     if (refused !== null) return refuse(refused);
-    reply.checkPass();
+    reply.checkPermit();
     if (reply.hasBegun) return ok(null);
     const fields = [...FIELDS, VERSION_HEADER, String(feed.version)];
     if (request.method === 'HEAD') return ok(headersOnly(fields, feed.version));
@@ -90,7 +90,7 @@ export class StreamOpener {
           };
           return transfers.admit(answer, { claimant, onDone }) === null ? release : null;
         },
-        checkPass: () => reply.checkPass(),
+        checkPermit: () => reply.checkPermit(),
         findProblem: freshness.streamCheck(host, maxLagMs.value),
         onGone: (listener) => request.onGone(listener),
         onClosed: () => waits.giveBack(share.value),
@@ -101,7 +101,10 @@ export class StreamOpener {
     return ok(null);
   }
 
-  /** A stream never shows an older state than the client has seen. If this node stays behind, the client must use another. */
+  /**
+   * Waits until this node reaches the version that the client has seen, because a stream must never show an older
+   * state. Returns a problem if this node stays behind or stops. The client must then use another node.
+   */
   async #reach(since: Version | null, request: ApiRequest): Promise<Problem | null> {
     const { catchUp, streams } = this.#parts;
     const stopping = unavailable('this node is stopping');

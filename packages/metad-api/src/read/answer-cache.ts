@@ -10,22 +10,27 @@ import type { Asked } from './answer-keys.ts';
 import { type ChangeStamps, hashOf, type Slots, slotOf, slotsOfPaths } from './change-stamps.ts';
 import { type Cached, SecondChanceCache } from './second-chance-cache.ts';
 
-/** A whole answer without its version, or some members of a document. */
+/** Rendered content: a whole answer without its version, or the text of one top-level member of a document. */
 export type Content = Pick<Answer, 'status' | 'contentType' | 'body' | 'length'>;
 
-/** It is valid from `readAt` until a change of one of its slots. */
+/** An entry of the cache. It is valid from version `readAt` until a change stamps one of its slots in `ChangeStamps`. */
 interface Entry extends Cached {
   readonly readAt: Version;
   readonly slots: Slots;
 }
 
-/** Rendered data. It is renewed in place, so one read serves all clients whose recipes contain it. */
-export class Part implements Entry, Content {
+/**
+ * Rendered text that clients share: a whole answer, or one name in the top level of `/self`. Its key describes its
+ * targets and the rules below them, so all hosts that see the same data share one fragment.
+ *
+ * It is renewed in place. After a change, the first reader renews it for all cached answers that contain it.
+ */
+export class Fragment implements Entry, Content {
   isUsed = false;
   weight = 0;
   readAt: Version;
   readonly slots: Slots;
-  /** Empty once it is evicted. */
+  /** From `answerKey` or `membersOf`. Empty once the fragment is evicted. */
   key: string;
   status = EVICTED;
   contentType = '';
@@ -39,39 +44,42 @@ export class Part implements Entry, Content {
   }
 }
 
-/** The status of a part that has no content. */
+/** The status of a fragment that has no content. */
 const EVICTED = 0;
 
-/** The parts of one client's answer to one question. Its slots are those of the client's profile. */
+/** One client's answer to one question, as a list of shared fragments. Its slots are those of the client's profile. */
 export class Recipe implements Entry, Bookmark {
   isUsed = false;
   weight = 0;
   entry: Bookmark['entry'] = null;
   readonly readAt: Version;
   readonly slots: Slots;
-  /** A list: the members of a document. */
-  readonly parts: Part | readonly Part[];
+  /** One fragment for a whole answer, or one fragment for each top-level member of a document. */
+  readonly fragments: Fragment | readonly Fragment[];
   readonly #form: number;
   /** The client and the path. */
   readonly #text: string;
 
-  constructor(host: string, asked: Asked, entry: Pick<Recipe, 'readAt' | 'slots' | 'parts'>) {
+  constructor(host: string, resource: Asked, entry: Pick<Recipe, 'readAt' | 'slots' | 'fragments'>) {
     this.readAt = entry.readAt;
     this.slots = entry.slots;
-    this.parts = entry.parts;
-    this.#form = formOf(asked);
-    // `join` copies. Both texts may be slices that keep a long header in memory.
-    this.#text = [host, asked.path].join('');
+    this.fragments = entry.fragments;
+    this.#form = formOf(resource);
+    // `join` makes a copy. Both strings may be slices, which would keep a long header in memory.
+    this.#text = [host, resource.path].join('');
   }
 
-  /** A path starts with a slash, and a client has none. */
-  isFor(host: string, asked: Asked): boolean {
+  /**
+   * Whether this is the answer to that question. `#text` is unambiguous: a path starts with a slash, and a client has
+   * none.
+   */
+  isFor(host: string, resource: Asked): boolean {
     const text = this.#text;
     return (
-      this.#form === formOf(asked) &&
-      text.length === host.length + asked.path.length &&
+      this.#form === formOf(resource) &&
+      text.length === host.length + resource.path.length &&
       text.startsWith(host) &&
-      text.endsWith(asked.path)
+      text.endsWith(resource.path)
     );
   }
 }
@@ -82,16 +90,22 @@ function formOf({ form, isEmbedded }: Asked): number {
   return FORMATS[form.format] + (form.pretty ? 4 : 0) + (isEmbedded ? 8 : 0);
 }
 
-/** Random, so that no client can choose paths that replace the recipes of another one. */
+/**
+ * The seed of the hashes is random, so that no client can choose paths that evict the cached answers of another client.
+ */
 const SEED = randomInt(2 ** 30);
 
-/** Equal keys only replace each other. A Map would take 2 µs for a new string, a tenth of a read. */
-export function recipeKey(host: string, asked: Asked): number {
-  return hashOf(asked.path, hashOf(host, SEED + formOf(asked))) >>> 1;
+/**
+ * The key of a cached answer in the cache. It is a hash, because V8 interns each new string that is used as the key of
+ * a Map. That takes up to 2 µs, a tenth of a read. Answers with equal hashes only evict each other: `isFor` tells them
+ * apart.
+ */
+export function cachedAnswerKey(host: string, resource: Asked): number {
+  return hashOf(resource.path, hashOf(host, SEED + formOf(resource))) >>> 1;
 }
 
-/** Negative, so it is never the key of a recipe. */
-export function partHash(key: string): number {
+/** The hash of a fragment's key. It is negative, so it never equals the key of a cached answer. */
+export function fragmentHash(key: string): number {
   return ~(hashOf(key, SEED) >>> 1);
 }
 
@@ -99,23 +113,30 @@ export function partHash(key: string): number {
 const OVERHEAD_BYTES = 200;
 
 /**
- * Rendered answers, which outlive the writes that don't concern them. A read that finds its recipe needs neither the state nor
+ * The cache of rendered answers of the metadata API. It has two kinds of entries: a `Fragment` is rendered text that
+ * many clients share, and a `CachedAnswer` lists the fragments of one client's answer. A hit needs neither SQLite nor
  * the client's profile.
+ *
+ * A write never searches the cache. It only updates `ChangeStamps`, and each use of an entry checks the stamps. So
+ * entries outlive the writes that don't concern them.
+ *
+ * The first read fills the cache, although a booting guest never repeats it. Waiting for a second read saves no
+ * measurable time.
  */
 export class AnswerCache {
   readonly maxBytes: number;
   readonly seeds = new RecentSeeds();
   readonly #feed: Pick<ChangeFeed, 'deliveredVersion'>;
   readonly #stamps: ChangeStamps;
-  readonly #entries: SecondChanceCache<string | number, Part | Recipe>;
+  readonly #entries: SecondChanceCache<string | number, Fragment | Recipe>;
 
   constructor(feed: Pick<ChangeFeed, 'deliveredVersion'>, stamps: ChangeStamps, maxBytes: number) {
     this.maxBytes = maxBytes;
     this.#feed = feed;
     this.#stamps = stamps;
     this.#entries = new SecondChanceCache(maxBytes, (entry) => {
-      if (!(entry instanceof Part)) return;
-      // Recipes may still refer to it.
+      if (!(entry instanceof Fragment)) return;
+      // Cached answers may still refer to the evicted fragment.
       entry.key = '';
       fill(entry, NO_CONTENT);
     });
@@ -125,89 +146,103 @@ export class AnswerCache {
     return this.#entries.weight;
   }
 
-  /** The parts of an answer, if all of them show `version`. This is in the path of every read. */
-  partsOf(host: string, asked: Asked, version: Version): Recipe['parts'] | undefined {
-    const recipe = this.#entries.get(recipeKey(host, asked));
+  /** Returns the fragments of a cached answer, if all are valid at `version`. This is in the path of every read. */
+  fragmentsOf(host: string, resource: Asked, version: Version): Recipe['fragments'] | undefined {
+    const cached = this.#entries.get(cachedAnswerKey(host, resource));
     const found =
-      recipe instanceof Recipe && recipe.isFor(host, asked) && this.#useRecipe(recipe, version)
-        ? recipe
+      cached instanceof Recipe && cached.isFor(host, resource) && this.#useAnswer(cached, version)
+        ? cached
         : null;
-    this.#tell(asked, found, version);
-    return found?.parts;
+    this.#noteInReply(resource, found, version);
+    return found?.fragments;
   }
 
-  #tell({ reply }: Asked, recipe: Recipe | null, version: Version): void {
+  #noteInReply({ reply }: Asked, cached: Recipe | null, version: Version): void {
     if (reply === undefined) return;
-    reply.bookmark = recipe;
-    reply.sameSince = recipe && this.#lastChange(recipe, version);
+    reply.bookmark = cached;
+    reply.sameSince = cached && this.#lastChange(cached, version);
   }
 
-  /** `readAt` would not do: one read of a state that is ahead of the delivered changes renews the part that all hosts share. */
-  #lastChange({ slots, parts }: Recipe, version: Version): number {
+  /**
+   * Returns the version from which the answer has been unchanged. `readAt` can't tell this: any read of a state that is
+   * ahead of the change feed renews the shared fragments, even if their content is the same.
+   */
+  #lastChange({ slots, fragments }: Recipe, version: Version): number {
     if (version > this.#feed.deliveredVersion) return version;
     const stamps = this.#stamps;
     let last = stamps.lastChange(slots);
-    if (parts instanceof Part) return Math.max(last, stamps.lastChange(parts.slots));
-    for (const part of parts) last = Math.max(last, stamps.lastChange(part.slots));
+    if (fragments instanceof Fragment) return Math.max(last, stamps.lastChange(fragments.slots));
+    for (const fragment of fragments) last = Math.max(last, stamps.lastChange(fragment.slots));
     return last;
   }
 
-  #useRecipe(recipe: Recipe, version: Version): boolean {
-    if (!this.#use(recipe, version)) return false;
-    const { parts } = recipe;
-    if (parts instanceof Part) return this.#usePart(parts, version);
-    for (const part of parts) if (!this.#usePart(part, version)) return false;
+  #useAnswer(cached: Recipe, version: Version): boolean {
+    if (!this.#use(cached, version)) return false;
+    const { fragments } = cached;
+    if (fragments instanceof Fragment) return this.#useFragment(fragments, version);
+    for (const fragment of fragments) if (!this.#useFragment(fragment, version)) return false;
     return true;
   }
 
-  /** The part, if it shows `version`. Its content can change in the next turn. */
-  part(key: string, version: Version): Part | undefined {
-    const part = this.#entries.get(this.#placeOf(key));
-    return part instanceof Part && this.#usePart(part, version) ? part : undefined;
+  /** Returns the fragment if it is valid at `version`. Its content can change in the next turn of the event loop. */
+  fragment(key: string, version: Version): Fragment | undefined {
+    const fragment = this.#entries.get(this.#storageKeyOf(key));
+    return fragment instanceof Fragment && this.#useFragment(fragment, version) ? fragment : undefined;
   }
 
-  /** `content` was read at `version`, and only changes at or below `interests` can change it. */
-  setPart(key: string, content: Content, version: Version, interests: readonly string[]): Part {
-    const place = this.#placeOf(key);
-    const known = this.#entries.get(place);
-    const part = known instanceof Part ? known : new Part(key, version, slotsOfPaths(interests));
+  /** Stores or renews a fragment. `content` was read at `version`, and depends only on data at or below `interests`. */
+  setFragment(key: string, content: Content, version: Version, interests: readonly string[]): Fragment {
+    const storageKey = this.#storageKeyOf(key);
+    const known = this.#entries.get(storageKey);
+    const fragment = known instanceof Fragment ? known : new Fragment(key, version, slotsOfPaths(interests));
     // A long read may end after a newer one.
-    if (part.readAt > version) return part;
-    part.readAt = version;
-    fill(part, content);
+    if (fragment.readAt > version) return fragment;
+    fragment.readAt = version;
+    fill(fragment, content);
     const { body, length } = content;
     // V8 takes two bytes for each character of a text that is not Latin-1.
     const bodyBytes = typeof body === 'string' && body.length !== length ? 2 * body.length : length;
-    this.#entries.set(place, part, OVERHEAD_BYTES + key.length + bodyBytes + bytesOf(part.slots));
-    return part;
+    this.#entries.set(
+      storageKey,
+      fragment,
+      OVERHEAD_BYTES + key.length + bodyBytes + bytesOf(fragment.slots),
+    );
+    return fragment;
   }
 
-  /** The client had `profile` at `version`. */
-  setRecipe(
-    asked: Asked,
-    parts: Recipe['parts'],
+  /** Stores the list of fragments that make a client's answer. The client had `profile` at `version`. */
+  setAnswer(
+    resource: Asked,
+    fragments: Recipe['fragments'],
     { host, profile, version }: { host: string; profile: ClientProfile; version: Version },
   ): void {
     const own = slotOf('client', host);
     const slots = followsRanges(profile) ? [own, slotOf('network', networkNameOf(host))] : own;
-    const bytes = OVERHEAD_BYTES + host.length + 2 * asked.path.length + bytesOf(parts) + bytesOf(slots);
-    const recipe = new Recipe(host, asked, { readAt: version, slots, parts });
-    this.#entries.set(recipeKey(host, asked), recipe, bytes);
-    this.#tell(asked, recipe, version);
+    const bytes =
+      OVERHEAD_BYTES + host.length + 2 * resource.path.length + bytesOf(fragments) + bytesOf(slots);
+    const cached = new Recipe(host, resource, { readAt: version, slots, fragments });
+    this.#entries.set(cachedAnswerKey(host, resource), cached, bytes);
+    this.#noteInReply(resource, cached, version);
   }
 
-  /** The hash of the key, unless another part has it. Replacing that one could cost a whole fleet its cached answers. */
-  #placeOf(key: string): string | number {
-    const hash = partHash(key);
+  /**
+   * Returns the key under which a fragment is stored: the hash of `key`, or `key` itself if another fragment has that
+   * hash. Evicting the other fragment could cost a whole fleet its cached answers.
+   */
+  #storageKeyOf(key: string): string | number {
+    const hash = fragmentHash(key);
     const holder = this.#entries.get(hash);
-    return holder instanceof Part && holder.key !== key ? key : hash;
+    return holder instanceof Fragment && holder.key !== key ? key : hash;
   }
 
-  #usePart(part: Part, version: Version): boolean {
-    return part.status !== EVICTED && this.#use(part, version);
+  #useFragment(fragment: Fragment, version: Version): boolean {
+    return fragment.status !== EVICTED && this.#use(fragment, version);
   }
 
-  /** Only delivered changes prove that an entry is still valid. */
+  /**
+   * Marks the entry as used, and returns whether it is valid at `version`. Only published changes prove that. While the
+   * state is ahead of the change feed, older entries are misses, so a withdrawn rule takes effect at once.
+   */
   #use(entry: Entry, version: Version): boolean {
     entry.isUsed = true;
     const { readAt } = entry;
@@ -218,11 +253,11 @@ export class AnswerCache {
 
 const NO_CONTENT: Content = { status: EVICTED, contentType: '', body: '', length: 0 };
 
-function fill(part: Part, { status, contentType, body, length }: Content): void {
-  part.status = status;
-  part.contentType = contentType;
-  part.body = body;
-  part.length = length;
+function fill(fragment: Fragment, { status, contentType, body, length }: Content): void {
+  fragment.status = status;
+  fragment.contentType = contentType;
+  fragment.body = body;
+  fragment.length = length;
 }
 
 function bytesOf(list: unknown): number {

@@ -20,11 +20,13 @@ export interface Question {
   readonly reply?: CacheNotes;
 }
 
+/** A question without its client: the path and the form of the answer. */
 export type Asked = Omit<Question, 'host'>;
 
 /**
- * Two reads with equal keys have the same answer at the same version, and depend on the same paths. So the thousands of
- * machines of one cluster share the answer for `/self/cluster`, whatever their other rules are.
+ * Returns the cache key of the fragment that holds a whole answer. Two reads with equal keys have the same answer at
+ * the same version, and depend on the same paths. So the thousands of machines of one cluster share the answer for
+ * `/self/cluster`, whatever their other rules are.
  */
 export function answerKey(profile: ClientProfile, { path, form, isEmbedded }: Asked): string {
   const source = onlySourceOf(profile, path);
@@ -37,17 +39,17 @@ export function answerKey(profile: ClientProfile, { path, form, isEmbedded }: As
   ]);
 }
 
-/** One name in the top level of `/self`, or of a group in it. */
+/** One name in the top level of `/self`, or of a group in it. Each member is cached as a fragment of its own. */
 export interface Member {
-  /** Like `answerKey`. */
+  /** The cache key of the member's fragment. It has the properties of an `answerKey`. */
   readonly key: string;
-  /** One, or those of a group. */
+  /** The mapping keys that the member shows: a single key, or all keys of a group. */
   readonly keys: readonly MappedKey[];
 }
 
 export const MAX_MEMBERS = 64;
 
-/** The members of the answer, in their order. Null if it must be read whole. */
+/** Splits an answer into its members, in their order. Returns null if the answer must be read and cached as a whole. */
 export function membersOf({ id, access, mapping }: ClientProfile, { path, form }: Asked): Member[] | null {
   const mapped = isAtOrBelow(path, SELF) ? findMapped(mapping, belowSelf(path)) : null;
   if (mapped?.type !== 'group' || access === null) return null;
@@ -63,12 +65,15 @@ export function membersOf({ id, access, mapping }: ClientProfile, { path, form }
   });
 }
 
-/** The text format sorts whole paths: `/a-b` comes after the value `/a`, but before `/a/x`. */
+/**
+ * Whether lines of the member `name` may sort before lines of the previous member, so that the two can't be joined. The
+ * text format sorts whole paths: `/a-b` comes after the value `/a`, but before `/a/x`.
+ */
 function mayComeFirst(name: string, before: string | undefined): boolean {
   return before !== undefined && name.startsWith(before) && name.charAt(before.length) < '/';
 }
 
-/** Everything that decides what a source shows. Null if the rules are too many to describe. */
+/** Returns texts that describe everything that decides what a source shows. Null if too many rules apply there. */
 function describe({ targets, below }: MappedSource, access: Access): string[] | null {
   const texts = [below];
   for (const target of targets) {

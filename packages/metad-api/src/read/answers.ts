@@ -16,9 +16,9 @@ import { SELF } from '../view/mapping.ts';
 import { readGroup, readMetadata } from '../view/metadata-read.ts';
 import { scopeOf } from '../view/scope.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
-import { AnswerCache, type Content, Part, type Recipe } from './answer-cache.ts';
+import { AnswerCache, type Content, Fragment, type Recipe } from './answer-cache.ts';
 import { answerKey, MAX_MEMBERS, type Member, membersOf, type Question } from './answer-keys.ts';
-import { Assembly } from './assembly.ts';
+import { AnswerAssembler } from './assembly.ts';
 import { ChangeStamps } from './change-stamps.ts';
 import type { Reading, TreeAnswers, TreeQuestion } from './tree-answers.ts';
 
@@ -32,32 +32,43 @@ const TOO_LARGE: Problem = {
   headers: CACHE_HEADERS,
 };
 
-/** So members that were read at different times are within the limits of one answer together. */
+/**
+ * The limits of one member of an answer. Members are read and cached separately, so each gets an equal share of the
+ * limits. Any combination of them is then within the limits of one answer.
+ */
 const MEMBER_LIMITS: ReadLimits = {
   maxLeaves: Math.floor(METADATA_LIMITS.maxLeaves / MAX_MEMBERS),
   maxBytes: METADATA_LIMITS.maxBytes / MAX_MEMBERS,
 };
 
-/** An attempt to prepare a large answer wastes milliseconds, and the next client probably has the same question. */
+/**
+ * The number of calls that `prepare` skips after it has met a large answer. Such an attempt wastes milliseconds, and
+ * the next client probably has the same question.
+ */
 const SKIPPED_AFTER_LARGE = 100;
 
 export interface CacheUse {
   readonly bytes: number;
   readonly limitBytes: number;
-  /** Reads that needed neither the state nor a profile. */
+  /** The number of reads that needed neither the state nor a profile. */
   readonly hits: number;
   readonly misses: number;
 }
 
-/** Answers reads of the metadata API with the newest state of this node, from a cache where possible. */
+/**
+ * Answers reads of the metadata API with the newest state of this node, from a cache where possible.
+ *
+ * It first looks for the client's answer in the `AnswerCache`. On a miss it takes the client's profile, and reads and
+ * renders only the fragments that are missing.
+ */
 export class Answers {
   readonly #feed: ChangeFeed;
   readonly #profiles: ClientProfiles;
   readonly #trees: TreeAnswers;
-  readonly #assembly = new Assembly();
+  readonly #assembler = new AnswerAssembler();
   #cache: AnswerCache;
   /** The number of calls that `prepare` will skip. */
-  #unprepared = 0;
+  #preparesToSkip = 0;
   #hits = 0;
   #misses = 0;
 
@@ -92,31 +103,35 @@ export class Answers {
   }
 
   /** The body shows the state at the version of the answer. Returns a promise only for a large answer. */
-  answer(question: Question, asker: Asker): Answer | Promise<Answer> {
+  answer(question: Question, requester: Asker): Answer | Promise<Answer> {
     const { version } = this.#feed;
-    const parts = this.#cachedParts(question, version);
-    if (parts === undefined) {
+    const fragments = this.#cachedFragments(question, version);
+    if (fragments === undefined) {
       this.#misses += 1;
-      return this.#trees.answer((view, newest) => this.#ask(question, view, newest), question.form, asker);
+      return this.#trees.answer(
+        (view, newest) => this.#ask(question, view, newest),
+        question.form,
+        requester,
+      );
     }
     this.#hits += 1;
-    return parts instanceof Part
-      ? this.#assembly.whole(parts, question.form, version)
-      : this.#assembly.joined(parts, question.form, version);
+    return fragments instanceof Fragment
+      ? this.#assembler.whole(fragments, question.form, version)
+      : this.#assembler.joined(fragments, question.form, version);
   }
 
   /** Caches a small answer that will be needed later, perhaps together with thousands of others. */
   prepare(question: Question): void {
-    if (this.#cachedParts(question, this.#feed.version) !== undefined) return;
-    if (this.#unprepared > 0) this.#unprepared -= 1;
+    if (this.#cachedFragments(question, this.#feed.version) !== undefined) return;
+    if (this.#preparesToSkip > 0) this.#preparesToSkip -= 1;
     else if (!this.#trees.tryAtOnce((view, version) => this.#ask(question, view, version)))
-      this.#unprepared = SKIPPED_AFTER_LARGE;
+      this.#preparesToSkip = SKIPPED_AFTER_LARGE;
   }
 
-  #cachedParts(question: Question, version: Version): Recipe['parts'] | undefined {
-    // Without the feed, nobody says when an answer is out of date.
+  #cachedFragments(question: Question, version: Version): Recipe['fragments'] | undefined {
+    // A stopped feed publishes no changes, so nothing would invalidate a cached answer.
     if (!this.#feed.isLive || question.host === null) return undefined;
-    return this.#cache.partsOf(question.host, question, version);
+    return this.#cache.fragmentsOf(question.host, question, version);
   }
 
   #ask(question: Question, view: StateView, version: Version): TreeQuestion {
@@ -126,12 +141,21 @@ export class Answers {
       host !== null && isAtOrBelow(path, SELF)
         ? this.#profiles.forSelf(view, host, at)
         : profileAt(this.#profiles, host, at);
-    return new Look(question, { view, version, profile, cache: this.#cache, assembly: this.#assembly });
+    return new UncachedRead(question, {
+      view,
+      version,
+      profile,
+      cache: this.#cache,
+      assembler: this.#assembler,
+    });
   }
 }
 
-/** A question within one read transaction. A class, because V8 makes a prototype for each literal with a generator. */
-class Look implements TreeQuestion {
+/**
+ * One read of the metadata API that has missed the cache, within one read transaction. It is a class, because V8 makes
+ * a prototype for each object literal with a generator.
+ */
+class UncachedRead implements TreeQuestion {
   readonly key: string;
   readonly form: Form;
   readonly known: Answer | undefined;
@@ -139,14 +163,17 @@ class Look implements TreeQuestion {
   readonly view: StateView;
   readonly version: Version;
   readonly profile: ClientProfile;
-  /** The cache at the start. If the whole state is replaced meanwhile, the results go into a cache that nobody reads. */
+  /**
+   * The cache when the read began. If the whole state is replaced meanwhile, the results go into a cache that nobody
+   * reads.
+   */
   readonly cache: AnswerCache;
-  readonly #assembly: Assembly;
+  readonly #assembler: AnswerAssembler;
   #joined: Answer | null = null;
 
   constructor(
     question: Question,
-    parts: Pick<Look, 'view' | 'version' | 'profile' | 'cache'> & { assembly: Assembly },
+    parts: Pick<UncachedRead, 'view' | 'version' | 'profile' | 'cache'> & { assembler: AnswerAssembler },
   ) {
     this.question = question;
     this.form = question.form;
@@ -154,18 +181,18 @@ class Look implements TreeQuestion {
     this.version = parts.version;
     this.profile = parts.profile;
     this.cache = parts.cache;
-    this.#assembly = parts.assembly;
+    this.#assembler = parts.assembler;
     this.key = answerKey(this.profile, question);
-    const part = this.cache.part(this.key, this.version);
-    if (part !== undefined) noteRecipe(this, part);
-    this.known = part && this.#assembly.whole(part, this.form, this.version);
+    const fragment = this.cache.fragment(this.key, this.version);
+    if (fragment !== undefined) cacheAnswer(this, fragment);
+    this.known = fragment && this.#assembler.whole(fragment, this.form, this.version);
   }
 
   *read(): Steps<Reading> {
     const members = membersOf(this.profile, this.question);
     const contents = members && (yield* readMembers(this, members));
     if (contents === null) return yield* readWhole(this);
-    this.#joined = this.#assembly.joined(contents, this.form, this.version);
+    this.#joined = this.#assembler.joined(contents, this.form, this.version);
     return { type: 'made', answer: this.#joined };
   }
 
@@ -173,26 +200,32 @@ class Look implements TreeQuestion {
     if (made === this.#joined) return made;
     const { key, version, profile, question } = this;
     const content = { ...made, body: shareable(made) };
-    noteRecipe(this, this.cache.setPart(key, content, version, scopeOf(profile, question.path).interests));
-    return this.#assembly.whole(content, this.form, version);
+    cacheAnswer(
+      this,
+      this.cache.setFragment(key, content, version, scopeOf(profile, question.path).interests),
+    );
+    return this.#assembler.whole(content, this.form, version);
   }
 }
 
-function noteRecipe({ question, profile, version, cache }: Look, parts: Recipe['parts']): void {
+function cacheAnswer(
+  { question, profile, version, cache }: UncachedRead,
+  fragments: Recipe['fragments'],
+): void {
   const { host } = question;
-  if (host !== null) cache.setRecipe(question, parts, { host, profile, version });
+  if (host !== null) cache.setAnswer(question, fragments, { host, profile, version });
 }
 
-/** Reads only the members that are not cached. Null: one of them is too large. */
-function* readMembers(look: Look, members: readonly Member[]): Steps<Content[] | null> {
-  const { question, view, version, profile, cache } = look;
-  const parts = new Array<Part>(members.length);
+/** Returns the content of each member, and reads only those that are not cached. Null if a member is too large. */
+function* readMembers(read: UncachedRead, members: readonly Member[]): Steps<Content[] | null> {
+  const { question, view, version, profile, cache } = read;
+  const fragments = new Array<Fragment>(members.length);
   const contents: Content[] = [];
   let steps = 0;
   for (const [i, { key, keys }] of members.entries()) {
-    const known = cache.part(key, version);
+    const known = cache.fragment(key, version);
     if (known !== undefined) {
-      parts[i] = known;
+      fragments[i] = known;
       contents.push({
         status: known.status,
         contentType: known.contentType,
@@ -208,15 +241,15 @@ function* readMembers(look: Look, members: readonly Member[]): Steps<Content[] |
     const interests: string[] = [];
     for (const { targets } of keys)
       for (const target of targets) interests.push(...(profile.access?.searchPaths(target) ?? []));
-    parts[i] = cache.setPart(key, content, version, interests);
+    fragments[i] = cache.setFragment(key, content, version, interests);
     contents.push(content);
-    // Each reader measures only its own member.
+    // Each reader measures only its own member, so add up the fractions of steps.
     steps += reader.steps % 1;
     if (steps < 1) continue;
     steps = 0;
     yield;
   }
-  noteRecipe(look, parts);
+  cacheAnswer(read, fragments);
   return contents;
 }
 
@@ -230,7 +263,7 @@ function* contentOf(pieces: Iterable<string>, form: Form): Steps<Content> {
   return { ...made, body: shareable(made) };
 }
 
-function* readWhole({ question, view, version, profile, cache }: Look): Steps<Reading> {
+function* readWhole({ question, view, version, profile, cache }: UncachedRead): Steps<Reading> {
   const { path } = question;
   const boot = bootAt(profile, path);
   if (boot !== null)

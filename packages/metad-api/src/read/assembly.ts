@@ -6,26 +6,33 @@ import { frameOf } from '../render/render.ts';
 import type { Content } from './answer-cache.ts';
 
 /** The headers of all answers with one version and format. */
-interface Tag {
+interface VersionHeaders {
   readonly version: Version;
   readonly headers: Answer['headers'];
   readonly fields: readonly string[];
 }
 
-/** An answer, and the bodies from which it was made. */
-interface Made {
+/** An answer, and the bodies of the fragments from which it was assembled. */
+interface Assembled {
   readonly bodies: readonly Body[];
-  readonly tag: Tag;
+  readonly tag: VersionHeaders;
   readonly answer: Answer;
 }
 
-/** Makes answers from cached contents. This is in the path of every read. */
-export class Assembly {
-  readonly #tags: Partial<Record<Format, Tag>> = {};
-  /** By the body of a large part. Clients that get the same object share its budget, and its event in a stream. */
-  #large = new WeakMap<object, Made>();
-  #last: Made | null = null;
+/**
+ * Turns cached fragments into an answer: joins their bodies, and adds the headers of the newest version. This is in the
+ * path of every read.
+ */
+export class AnswerAssembler {
+  readonly #tags: Partial<Record<Format, VersionHeaders>> = {};
+  /**
+   * Recent large answers, by the body of a large fragment in them. Clients that get the same answer object share its
+   * charge in `Transfers`, and its event in a stream.
+   */
+  #large = new WeakMap<object, Assembled>();
+  #last: Assembled | null = null;
 
+  /** Returns the answer that consists of one fragment. */
   whole(content: Content, { format }: Form, version: Version): Answer {
     const { status, contentType, body, length } = content;
     if (status !== 200)
@@ -34,13 +41,13 @@ export class Assembly {
     const known = typeof body === 'string' ? this.#last : this.#large.get(body);
     if (known?.tag === tag && known.bodies[0] === body && known.answer.contentType === contentType)
       return known.answer;
-    const made = { bodies: [body], tag, answer: tagged(content, tag) };
-    if (typeof body === 'string') this.#last = made;
-    else this.#large.set(body, made);
-    return made.answer;
+    const assembled = { bodies: [body], tag, answer: tagged(content, tag) };
+    if (typeof body === 'string') this.#last = assembled;
+    else this.#large.set(body, assembled);
+    return assembled.answer;
   }
 
-  /** A document with these members. */
+  /** Returns the answer whose document has these top-level members. */
   joined(members: readonly Content[], form: Form, version: Version): Answer {
     const tag = this.#tagOf(version, form.format);
     const { start, between, end, empty } = frameOf(form);
@@ -70,22 +77,25 @@ export class Assembly {
     return answer;
   }
 
-  #tagOf(version: Version, format: Format): Tag {
+  #tagOf(version: Version, format: Format): VersionHeaders {
     const known = this.#tags[format];
     if (known?.version === version) return known;
     const headers = tagHeaders(version, format);
     const tag = { version, headers, fields: fieldsOf({ version, headers }) };
     this.#tags[format] = tag;
-    // Old answers would keep replaced parts in memory.
+    // Old answers would keep replaced fragments in memory.
     if (known !== undefined) this.#large = new WeakMap();
     return tag;
   }
 }
 
-function isMadeOf({ bodies }: Made, members: readonly Content[]): boolean {
+function isMadeOf({ bodies }: Assembled, members: readonly Content[]): boolean {
   return bodies.length === members.length && members.every(({ body }, i) => body === bodies[i]);
 }
 
-function tagged({ status, contentType, body, length }: Content, { version, headers, fields }: Tag): Answer {
+function tagged(
+  { status, contentType, body, length }: Content,
+  { version, headers, fields }: VersionHeaders,
+): Answer {
   return prepared({ status, contentType, body, length, version, headers }, fields);
 }

@@ -1,6 +1,6 @@
 import type { Change, Version } from '@metad/kv-store';
 
-/** With fewer, a thousand writes a second would hit the slots of too many other names. */
+/** The size of the table. With fewer slots, a thousand writes a second would invalidate too many unrelated entries. */
 const SLOTS = 2 ** 20;
 
 const SLASH = 0x2f;
@@ -8,19 +8,21 @@ const FNV_PRIME = 16_777_619;
 /** Where the hash of each kind of name starts. */
 const START = { path: 0x811c_9dc5 | 0, client: 0x1b87_3593, network: 0x2545_f491 } as const;
 
-/** The slots of the names on which something depends. Most have one, which saves a list. */
+/** The slots of the names on which a cache entry depends. Most entries have a single slot, which needs no list. */
 export type Slots = number | readonly number[];
 
 /**
- * The version of the last delivered change at or below each path, and of each client and network. Names are hashed into a
- * fixed table, so nothing is stored for a reader, and a write costs the same however much is cached. Names that share a
- * slot only cause an unnecessary read.
+ * Tells the answer cache whether an entry is still valid. It has the version of the last published change at or below
+ * each path, and of each client and network.
+ *
+ * Names are hashed into the slots of a fixed table. So nothing is stored for a reader, and a write costs the same
+ * however much is cached. Names that share a slot only cause an unnecessary read.
  */
 export class ChangeStamps {
   readonly #versions = new Float64Array(SLOTS);
   #resetAt = 0;
 
-  /** Must be called for each delivered change. */
+  /** Must be called for each published change. */
   follow(change: Change): void {
     if (change.type === 'reset') {
       this.#resetAt = change.version;
@@ -34,7 +36,7 @@ export class ChangeStamps {
     for (const name of change.hosts) this.#versions[slotOf(kind, name)] = change.version;
   }
 
-  /** The version of the last delivered change that may concern one of the slots. This is in the path of every read. */
+  /** The version of the last published change that may concern one of the slots. This is in the path of every read. */
   lastChange(slots: Slots): number {
     if (typeof slots === 'number') return Math.max(this.#resetAt, this.#versions[slots] ?? 0);
     let last = this.#resetAt;
@@ -42,7 +44,10 @@ export class ChangeStamps {
     return last;
   }
 
-  /** The hash of a path passes through those of its ancestors. */
+  /**
+   * Stamps the path and all its ancestors. Their hashes are intermediate values of the path's hash, so one loop is
+   * enough.
+   */
   #stampPath(path: string, version: Version): void {
     let hash: number = START.path;
     for (let i = 0; i < path.length; i += 1) {
@@ -54,7 +59,7 @@ export class ChangeStamps {
   }
 }
 
-/** A path must be canonical. */
+/** Returns the slot of a path, a client or a network. A path must be canonical. */
 export function slotOf(kind: keyof typeof START, name: string): number {
   return slotAt(hashOf(name, START[kind]));
 }

@@ -19,7 +19,10 @@ export function heldVersion(request: ApiRequest, format: Format): Version | 'any
   return newest;
 }
 
-/** Returns 304 instead of `answer` when the client already has it. `mayDiffer` tells whether an older version may differ. */
+/**
+ * Returns 304 instead of `answer` when the client already has it. `held` is from `heldVersion`. `mayDiffer` tells
+ * whether the answer may have changed since an older version; it must say yes unless all changes since then are known.
+ */
 export function conditionalAnswer(
   answer: Answer,
   format: Format,

@@ -16,8 +16,8 @@ export class FairQueue {
   }
 
   /** Resolves when the request is admitted. The caller must then call `next`, once another request can be admitted. */
-  join(asker: Asker): Promise<Checked<null>> {
-    const taken = this.#budget.take(asker.claimant);
+  join(requester: Asker): Promise<Checked<null>> {
+    const taken = this.#budget.take(requester.claimant);
     if (taken.type === 'problem') return Promise.resolve(taken);
     const share = taken.value;
     return new Promise((resolve) => {
@@ -27,7 +27,7 @@ export class FairQueue {
         resolve(ok(null));
       };
       this.#byClient.set(share, (this.#byClient.get(share) ?? new Set()).add(admit));
-      const leave = asker.onGone(() => {
+      const leave = requester.onGone(() => {
         this.#remove(share, admit);
         resolve(refuse(CLIENT_GONE));
       });

@@ -17,15 +17,18 @@ interface Barrier {
   readonly outcome: Promise<Problem | null>;
 }
 
-/** A problem, or null on success. It is a promise only if a read barrier is needed. */
-export type Verdict = Problem | null | Promise<Problem | null>;
+/** The result of a freshness check: a problem, or null on success. It is a promise only if a read barrier is needed. */
+export type FreshnessResult = Problem | null | Promise<Problem | null>;
 
 const STALE = unavailable('this node is stale: ask another one');
 
 /** A stream that opened on a stale node ends after this time, because another node may be current by then. */
 const STALE_STREAM_MS = 30_000;
 
-/** The same for a long poll. Its client can ask other nodes without giving up this one. */
+/**
+ * A long poll that began on a stale node ends after this time. It is shorter than for a stream, because its client can
+ * ask other nodes without giving up this one.
+ */
 const STALE_WAIT_MS = 5000;
 
 function notServing(message: string): Problem {
@@ -43,7 +46,13 @@ export function findServingProblem(status: ReplicaStatus): Problem | null {
   return caughtUp || showsLastState ? null : notServing('this node has not caught up yet');
 }
 
-/** Makes sure that the next read is as fresh as the request demands. */
+/**
+ * Makes sure that the next read is as fresh as the request demands.
+ *
+ * A read barrier proves that this node shows everything that was committed before the barrier began.
+ * `consistency=linearizable` passes a new barrier. `max_lag=S`, and the `maxLag` of a network, accept a barrier that
+ * began in the last S seconds.
+ */
 export class Freshness {
   readonly #replica: Replica;
   readonly #feed: ChangeFeed;
@@ -91,7 +100,7 @@ export class Freshness {
   }
 
   /** Enforces the `maxLag` of the client's network, and `X-Metad-Stale: refuse`. This is in the path of every read. */
-  admit(request: ApiRequest, client: string | null): Verdict {
+  admit(request: ApiRequest, client: string | null): FreshnessResult {
     if (this.isStale && request.header('x-metad-stale') === 'refuse') return this.findProblem() ?? STALE;
     const maxLagMs = this.#lagLimitMs(client, null);
     return maxLagMs === null ? null : this.ensureLag(maxLagMs);
@@ -101,9 +110,9 @@ export class Freshness {
   async ensure(
     request: ApiRequest,
     query: URLSearchParams | null,
-    standard: Consistency,
+    fallback: Consistency,
   ): Promise<Problem | null> {
-    const consistency = readConsistency(query, standard);
+    const consistency = readConsistency(query, fallback);
     if (consistency.type === 'problem') return consistency.problem;
     const minVersion = readMinVersion(query, request.header('x-metad-version'));
     if (minVersion.type === 'problem') return minVersion.problem;
@@ -140,7 +149,7 @@ export class Freshness {
    * Repeats the checks of `ensure` at the end of a wait. A change that ends a wait is newer than the request, so the answer
    * is linearizable. After a time-out a read barrier is needed: perhaps nothing arrived because this node is cut off.
    */
-  ensureAfterWait(query: URLSearchParams, end: Extract<WaitEnd, 'changed' | 'timedOut'>): Verdict {
+  ensureAfterWait(query: URLSearchParams, end: Extract<WaitEnd, 'changed' | 'timedOut'>): FreshnessResult {
     const consistency = readConsistency(query, 'local');
     if (consistency.type === 'problem') return consistency.problem;
     const maxLagMs = readMaxLagMs(query);
@@ -154,7 +163,7 @@ export class Freshness {
    * can answer reads at all. The proof is a read barrier, shared by all requests within that time. It depends on no clock
    * of another node.
    */
-  ensureLag(maxLagMs: number | null): Verdict {
+  ensureLag(maxLagMs: number | null): FreshnessResult {
     const problem = this.findProblem();
     if (problem !== null || maxLagMs === null) return problem;
     const oldest = this.#clock.now() - maxLagMs;
@@ -169,7 +178,7 @@ export class Freshness {
    * Returns the check that a stream makes before each event and heartbeat. Its headers can't change, so a stream that opened
    * without the stale mark ends when this node becomes stale.
    */
-  streamCheck(client: string | null, maxLagMs: number | null): () => Verdict {
+  streamCheck(client: string | null, maxLagMs: number | null): () => FreshnessResult {
     const staleUntil = this.#clock.now() + (this.isStale ? STALE_STREAM_MS : 0);
     return () =>
       this.isStale && this.#clock.now() >= staleUntil
@@ -188,7 +197,7 @@ export class Freshness {
     });
   }
 
-  /** The lower one of the client's own limit and that of its network. */
+  /** Returns the lower of the request's `max_lag` and the `maxLag` of the client's network; null if neither is set. */
   #lagLimitMs(client: string | null, ownMs: number | null): number | null {
     const seconds = client === null ? null : (this.#networks.get(networkNameOf(client))?.maxLag ?? null);
     return seconds === null ? ownMs : Math.min(seconds * 1000, ownMs ?? Number.POSITIVE_INFINITY);
@@ -213,7 +222,7 @@ export class Freshness {
     const barrier = await this.#replica.readBarrier();
     if (barrier.type === 'unavailable') return this.findProblem() ?? unavailable(barrier.message);
     this.#staleness.noteProof(begunAt);
-    // The state may be ahead of the delivered changes. This read makes its version known to the feed.
+    // The state may be ahead of the published changes. This read makes its version known to the feed.
     this.#feed.read(() => undefined);
     return null;
   }

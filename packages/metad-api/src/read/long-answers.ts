@@ -8,12 +8,13 @@ import type { Clock } from '../wait/deadlines.ts';
 /** Maximum number of long answers in progress. Each holds a read transaction and its result in memory. */
 const MAX_AT_ONCE = 8;
 
-/** An open read transaction keeps the write-ahead log from being truncated. */
+/** A long answer is given up after this time. Its read transaction keeps the write-ahead log from being truncated. */
 const MAX_DURATION_MS = 60_000;
 
 /**
- * The long answers in progress. Each turn of the event loop runs one step of one of them, in rotation. So other requests
- * are delayed by one step at most, whatever the number of long answers.
+ * The long answers in progress: answers that are too large to read and render in one turn of the event loop. Each turn
+ * runs one step of one of them, in rotation. So other requests are delayed by one step at most, whatever the number of
+ * long answers.
  */
 export class LongAnswers {
   readonly #clock: Clock;
@@ -39,7 +40,10 @@ export class LongAnswers {
     return null;
   }
 
-  /** The caller must join the answer in the same turn. An answer that nobody waits for is given up. */
+  /**
+   * Starts a long answer. The caller must join it in the same turn, because an answer that nobody waits for is given
+   * up.
+   */
   begin(work: Omit<LongWork, 'endsAt'>): LongAnswer {
     const answer = new LongAnswer({ ...work, endsAt: this.#clock.now() + MAX_DURATION_MS });
     this.#running.push(answer);
@@ -47,7 +51,10 @@ export class LongAnswers {
     return answer;
   }
 
-  /** Must be called when the whole state is replaced, because the same version may then have different content. */
+  /**
+   * Keeps later requests from joining the running answers. Must be called when the whole state is replaced, because the
+   * same version may then have different content.
+   */
   forget(): void {
     for (const answer of this.#running) this.#outdated.add(answer);
   }
@@ -83,7 +90,7 @@ type Outcome =
   | { readonly type: 'failed'; readonly error: unknown };
 
 /** A request that waits for the answer. */
-interface Taker {
+interface WaitingRequest {
   resolve(answer: Checked<Answer>): void;
   reject(error: unknown): void;
   /** Stops watching the client's connection. */
@@ -95,10 +102,13 @@ const MAX_RELEASED_PER_TURN = 16;
 
 const LATE = unavailable('the answer took too long; request less, or try again later');
 
-/** An answer that takes many turns of the event loop. All requests for it share the work. */
+/**
+ * An answer that takes many turns of the event loop. All requests for it share the work. It is sent only when it is
+ * complete. So it has a `Content-Length`, and a fault still gives a clean 500.
+ */
 export class LongAnswer {
   readonly #work: LongWork;
-  readonly #takers = new Set<Taker>();
+  readonly #requests = new Set<WaitingRequest>();
   #outcome: Outcome | null = null;
 
   constructor(work: LongWork) {
@@ -109,12 +119,12 @@ export class LongAnswer {
     return version === this.#work.version && key === this.#work.key;
   }
 
-  join(asker: Asker): Promise<Checked<Answer>> {
+  join(requester: Asker): Promise<Checked<Answer>> {
     return new Promise((resolve, reject) => {
-      const taker: Taker = { resolve, reject, leave: () => undefined };
-      this.#takers.add(taker);
-      taker.leave = asker.onGone(() => {
-        this.#takers.delete(taker);
+      const request: WaitingRequest = { resolve, reject, leave: () => undefined };
+      this.#requests.add(request);
+      request.leave = requester.onGone(() => {
+        this.#requests.delete(request);
         resolve(refuse(CLIENT_GONE));
       });
     });
@@ -123,9 +133,9 @@ export class LongAnswer {
   /** Takes one step. Returns false when there is nothing left to do, also because all clients are gone. */
   proceed(now: number): boolean {
     if (this.#outcome !== null) this.#release(this.#outcome);
-    else if (this.#takers.size > 0) this.#outcome = this.#step(now);
-    if (this.#outcome !== null || this.#takers.size === 0) this.#work.close();
-    return this.#takers.size > 0;
+    else if (this.#requests.size > 0) this.#outcome = this.#step(now);
+    if (this.#outcome !== null || this.#requests.size === 0) this.#work.close();
+    return this.#requests.size > 0;
   }
 
   #step(now: number): Outcome | null {
@@ -140,13 +150,13 @@ export class LongAnswer {
 
   #release(outcome: Outcome): void {
     let count = 0;
-    for (const taker of this.#takers) {
+    for (const request of this.#requests) {
       if (count === MAX_RELEASED_PER_TURN) return;
       count += 1;
-      this.#takers.delete(taker);
-      taker.leave();
-      if (outcome.type === 'failed') taker.reject(outcome.error);
-      else taker.resolve(outcome.type === 'made' ? ok(outcome.answer) : refuse(LATE));
+      this.#requests.delete(request);
+      request.leave();
+      if (outcome.type === 'failed') request.reject(outcome.error);
+      else request.resolve(outcome.type === 'made' ? ok(outcome.answer) : refuse(LATE));
     }
   }
 }

@@ -1,5 +1,5 @@
 export interface Cached {
-  /** Set by each use. Such an entry is kept for another round. */
+  /** The user of the cache sets this at each use. Eviction clears it, and spares the entry once. */
   isUsed: boolean;
   /** Set by the cache. */
   weight: number;
@@ -9,8 +9,8 @@ export interface Cached {
 const MAX_CHANCES = 1000;
 
 /**
- * A cache with a maximum weight. Unlike in an LRU list, using an entry is one assignment and needs no look-up. So entries can
- * refer to each other directly.
+ * A cache with a maximum weight and second-chance (CLOCK) eviction. Unlike in an LRU list, marking an entry as used is
+ * one assignment and needs no look-up. So entries can refer to each other directly.
  */
 export class SecondChanceCache<K, V extends Cached> {
   readonly #maxWeight: number;

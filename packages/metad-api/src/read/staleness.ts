@@ -1,18 +1,25 @@
 import type { Replica } from '../replica.ts';
 import type { Clock } from '../wait/deadlines.ts';
 
-/** Four probes in a row may fail, as in an election, before the node is stale. */
+/** The number of probes within `staleAfterMs`. Four in a row may fail, as in an election, before the node is stale. */
 const PROBES_PER_BOUND = 5;
 
 /** An election ends within this many intervals after the last successful probe. */
 const PROBES_PER_ELECTION = 3;
 
-/** Probes overlap, so that a slow one does not delay the next. A stuck consensus thread ends none of them. */
+/**
+ * Limits the probes in progress. They overlap, so that a slow probe does not delay the next. With a stuck consensus
+ * thread none of them ends.
+ */
 const MAX_OPEN_PROBES = 32;
 
 /**
- * Knows how old the state of this node may be. The only evidence is a read barrier. It needs a leader with a quorum, a link
- * to it, and all committed entries applied here. So no cause of lag needs a check of its own.
+ * Knows how old the state of this node may be. It passes a read barrier at regular intervals (a probe), and each
+ * barrier that succeeds is a proof of freshness. A plain read only compares two times.
+ *
+ * A barrier needs a leader with a quorum, a link to it, and all committed entries applied here. So no cause of lag
+ * needs a check of its own. Heartbeats would prove less: they also reach a node that applies nothing, and a deposed
+ * leader still sends them. The probes run in the HTTP thread, so they also notice a stuck consensus thread.
  */
 export class Staleness {
   readonly #replica: Replica;
@@ -44,7 +51,10 @@ export class Staleness {
     return this.#clock.now() - Math.max(this.#provenAt, this.#startedAt);
   }
 
-  /** Hot path. It reads the clock, because a process that was paused may get a request before its timers run. */
+  /**
+   * Whether the node has not caught up, or its last proof is too old. This is in the path of every read. It reads the
+   * clock, because a process that was paused may get a request before its timers run.
+   */
   get isStale(): boolean {
     return this.ageMs > this.#staleAfterMs || !this.#replica.status().caughtUp;
   }
@@ -55,7 +65,7 @@ export class Staleness {
     return Number.isFinite(electionMs) && this.#clock.now() - this.#provenAt < electionMs;
   }
 
-  /** A read barrier that began at this time has succeeded. */
+  /** Notes that a read barrier which began at this time has succeeded. */
   noteProof(begunAt: number): void {
     this.#provenAt = Math.max(this.#provenAt, begunAt);
   }

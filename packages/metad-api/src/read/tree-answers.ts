@@ -37,13 +37,19 @@ export interface TreeQuestion {
   keep?(answer: Answer): Answer;
 }
 
-/** Makes the question for a view. It is called again if the read has to begin anew. */
+/** Makes the question for a view of the state. It is called again if the read restarts as a long answer. */
 type Ask = (view: StateView, version: Version) => TreeQuestion;
 
-/** A request in the queue costs no more than its connection. */
+/** Maximum number of requests in the queue for large answers. Each costs no more than its connection. */
 const MAX_QUEUED = 4096;
 
-/** Answers reads of the state. Each answer shows a single version, and none blocks the event loop for long. */
+/**
+ * Answers reads of the state. Each answer shows a single version, and none blocks the event loop for long.
+ *
+ * Both APIs use it. Each read begins as a small one. If it needs more than `MAX_STEPS_AT_ONCE`, it is given up and
+ * restarts as a `LongAnswer`. That reads through a cursor, a transaction that stays open over many turns of the event
+ * loop. When too many long answers are running, further requests wait in a `FairQueue`.
+ */
 export class TreeAnswers {
   readonly #state: StateSource;
   readonly #feed: ChangeFeed;
@@ -62,39 +68,45 @@ export class TreeAnswers {
   }
 
   /** Answers in the same turn unless the answer is large. `form` is the format of a problem. */
-  answer(ask: Ask, form: Form, asker: Asker): Answer | Promise<Answer> {
+  answer(ask: Ask, form: Form, requester: Asker): Answer | Promise<Answer> {
     const first = this.#feed.read((view, version) => this.#answerAtOnce(view, version, ask));
     if (first !== null && !(first instanceof LongAnswer)) return first;
-    if (first === null && this.#long.isFull) return this.#answerQueued(ask, form, asker);
-    return this.#outcomeOf(first ?? this.#begin(ask), form, asker);
+    if (first === null && this.#long.isFull) return this.#answerQueued(ask, form, requester);
+    return this.#outcomeOf(first ?? this.#begin(ask), form, requester);
   }
 
-  /** Reads the answer if it is small, only so that the question can keep it. Returns false for a large one. */
+  /**
+   * Reads a small answer without sending it, so that the question's `keep` can cache it. Returns false for a large
+   * answer.
+   */
   tryAtOnce(ask: Ask): boolean {
     return this.#feed.read((view, version) => this.#answerAtOnce(view, version, ask)) !== null;
   }
 
-  async #answerQueued(ask: Ask, form: Form, asker: Asker): Promise<Answer> {
-    const turn = await this.#queue.join(asker);
+  async #answerQueued(ask: Ask, form: Form, requester: Asker): Promise<Answer> {
+    const turn = await this.#queue.join(requester);
     if (turn.type !== 'ok') return problemAnswer(turn.problem, form, this.#feed.version);
     // By now another request may have made the same answer, or may be making it.
-    const answer = this.answer(ask, form, asker);
+    const answer = this.answer(ask, form, requester);
     if (!this.#long.isFull) this.#queue.next();
     return answer;
   }
 
-  /** Returns an answer, or the same long answer if it is in progress; null when a long answer must begin. */
+  /**
+   * Returns a small answer, or the long answer with the same key if one is in progress. Null if a long answer must
+   * begin.
+   */
   #answerAtOnce(view: StateView, version: Version, ask: Ask): Answer | LongAnswer | null {
     const question = ask(view, version);
     if (question.known !== undefined) return question.known;
     const running = this.#long.find(version, question.key);
-    const reading = running === null ? finishWithin(question.read(), MAX_STEPS_AT_ONCE) : null;
-    if (reading === null) return question.unchanged?.() ?? running;
-    if (reading.type === 'made' || reading.type === 'problem')
-      return kept(madeOf(reading, question), question);
+    const result = running === null ? finishWithin(question.read(), MAX_STEPS_AT_ONCE) : null;
+    if (result === null) return question.unchanged?.() ?? running;
+    if (result.type === 'made' || result.type === 'problem')
+      return kept(finishedAnswerOf(result, question), question);
     const unchanged = question.unchanged?.() ?? null;
     return (
-      unchanged ?? kept(answerShowing([...renderFound(reading, question.form)].join(''), question), question)
+      unchanged ?? kept(answerShowing([...renderFound(result, question.form)].join(''), question), question)
     );
   }
 
@@ -116,31 +128,32 @@ export class TreeAnswers {
     }
   }
 
-  async #outcomeOf(long: LongAnswer, form: Form, asker: Asker): Promise<Answer> {
-    const outcome = await long.join(asker);
+  async #outcomeOf(long: LongAnswer, form: Form, requester: Asker): Promise<Answer> {
+    const outcome = await long.join(requester);
     return outcome.type === 'ok' ? outcome.value : problemAnswer(outcome.problem, form, this.#feed.version);
   }
 }
 
-/** Calls `close` after the read. Rendering does not need the read transaction. */
+/** Reads and renders in steps. Calls `close` between the two, because rendering does not need the read transaction. */
 function* longAnswer(question: TreeQuestion, close: () => void): Steps<Answer> {
-  const reading = yield* question.read();
+  const result = yield* question.read();
   close();
-  if (reading.type === 'made' || reading.type === 'problem') return kept(madeOf(reading, question), question);
+  if (result.type === 'made' || result.type === 'problem')
+    return kept(finishedAnswerOf(result, question), question);
   const pieces: Buffer[] = [];
-  for (const piece of renderFound(reading, question.form)) {
+  for (const piece of renderFound(result, question.form)) {
     if (piece !== '') pieces.push(Buffer.from(piece));
     yield;
   }
   return kept(answerShowing(pieces, question), question);
 }
 
-function madeOf(
-  reading: Extract<Reading, { type: 'made' | 'problem' }>,
+function finishedAnswerOf(
+  result: Extract<Reading, { type: 'made' | 'problem' }>,
   { form, version }: TreeQuestion,
 ): Answer {
-  if (reading.type === 'made') return reading.answer;
-  return problemAnswer(reading.problem, form, reading.version ?? version);
+  if (result.type === 'made') return result.answer;
+  return problemAnswer(result.problem, form, result.version ?? version);
 }
 
 function answerShowing(body: Body, { form, version }: TreeQuestion): Answer {

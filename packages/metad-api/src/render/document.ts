@@ -21,7 +21,7 @@ export function record(members: Readonly<Record<string, Document>>): Document {
   return new Map(Object.entries(members));
 }
 
-/** For values without undefined members. */
+/** Converts a plain JSON value to a document. No member may be undefined. */
 export function documentOf(value: unknown): Document {
   if (Array.isArray(value)) return value.map(documentOf);
   if (typeof value !== 'object' || value === null) return value as Document;

@@ -3,7 +3,7 @@ import { isSameGrant } from '@metad/kv-store/internal/host-model';
 import { type Document, record } from './document.ts';
 import { documentOf } from './read-result.ts';
 
-/** Shows a grant in the form in which it is written. */
+/** Returns a grant (a mapping and its rules) in the form in which the manage API takes it. */
 export function grantDocument({ mapping, rules }: Grant): { mapping: Document; rules: Document } {
   return {
     mapping: withLists(documentOf({ type: 'tree', leaves: mapping, emptyTrees: [] })),
@@ -11,12 +11,16 @@ export function grantDocument({ mapping, rules }: Grant): { mapping: Document; r
   };
 }
 
-/** The member `next` of a host. It is left out if its grants are all like the one that the host has `everywhere`. */
+/**
+ * Returns the member `next` of a host's document: the grants for its next addresses, by network. It is left out if they
+ * all equal `everywhere`, the grant that the host has at all its addresses.
+ */
 export function nextDocument({ next = [] }: HostRecord, everywhere: Grant | null): { next?: Document } {
   if (next.every(([, grant]) => everywhere !== null && isSameGrant(grant, everywhere))) return {};
   return { next: new Map(next.map(([network, grant]) => [network, record(grantDocument(grant))])) };
 }
 
+/** Shows each mapping value with several layers as a list of targets. */
 function withLists(node: Document): Document {
   if (node instanceof Map) return new Map([...node].map(([key, member]) => [key, withLists(member)]));
   return typeof node === 'string' && hasLayers(node) ? targetsOf(node) : node;

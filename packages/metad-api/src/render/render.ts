@@ -27,14 +27,16 @@ export function* renderFound(found: Exclude<Found, { type: 'missing' }>, form: F
   else yield* writeTree(found, writerOf(form));
 }
 
-/** Like `renderFound`, without the frame around the members of the tree. */
+/**
+ * Renders only the members of a tree, without the braces of JSON, so that they can be cached and joined. See `frameOf`.
+ */
 export function renderMembers(tree: Tree, form: Form): Generator<string> {
   return form.format === 'text'
     ? textLines(tree.leaves)
     : writeTree(tree, writerOf(form), { hasFrame: false });
 }
 
-/** The ASCII texts that make a document of rendered members. `empty` is the document without any. */
+/** The ASCII texts that join rendered members into a document. `empty` is the document without members. */
 type Frame = Readonly<Record<'start' | 'between' | 'end' | 'empty', string>>;
 
 const FRAMES = {

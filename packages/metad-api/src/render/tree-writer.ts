@@ -50,7 +50,7 @@ function entriesOf({ leaves, emptyTrees }: Tree): readonly Entry[] {
   return emptyTrees.length === 0 ? leaves : [...leaves, ...emptyTrees.map((path): Entry => [path, null])];
 }
 
-/** The open objects: the root and one for each name in `path`, which ends with a slash. */
+/** Tracks the objects that are open in the output: the root, and one for each name in `path`, which ends with a slash. */
 class ObjectPath {
   path = '/';
   readonly #writer: DocumentWriter;

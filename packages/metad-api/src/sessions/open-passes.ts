@@ -4,92 +4,100 @@ import { Groups } from '../few.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import type { SessionPolicy } from './policy.ts';
-import type { Pass, PassHolder, Sessions } from './sessions.ts';
+import type { Permit, PermitHolder, Sessions } from './sessions.ts';
 
-/** Tokens expire by the cluster's time, which can jump. So expiry is polled, not scheduled. */
+/** How often expiry is polled. It is not scheduled, because tokens expire by the cluster's time, which can jump. */
 const SWEEP_EVERY_MS = 100;
 
 /** Each check may verify a signature and write a response. */
 const MAX_CHECKS_PER_TURN = 64;
 
-interface PassParts {
+interface PermitParts {
   readonly sessions: Sessions;
   readonly feed: ChangeFeed;
   readonly clock: Clock;
 }
 
-/** The passes of all open requests and streams. Tells their holders when they end. */
-export class OpenPasses {
-  readonly #parts: PassParts;
+/**
+ * The permits of all open requests and streams. It ends a request promptly when its token expires, the session policy
+ * changes, or its address gets another owner. After a change it checks only the clients that the change concerns.
+ *
+ * Safety does not depend on this class: each holder checks its permit before it sends anything.
+ */
+export class OpenPermits {
+  readonly #parts: PermitParts;
   /** By client, so that a change of one client costs the others nothing. */
-  readonly #passes = new Groups<string | null, Pass>();
-  /** Those that an instance id has named. Any host may get or lose that id, and no change says so. */
-  readonly #ofInstances = new Set<Pass>();
-  /** These may wait some turns for their check. Nothing leaks meanwhile, because each holder checks its pass before it sends. */
-  readonly #doubted = new Set<Pass>();
-  /** The last policy for which all passes were doubted. */
+  readonly #permits = new Groups<string | null, Permit>();
+  /**
+   * The permits of clients that were identified by an instance id. Any host may get or lose that id, and the change
+   * does not name the client.
+   */
+  readonly #ofInstances = new Set<Permit>();
+  /** The permits that must be checked again. This may take some turns of the event loop. */
+  readonly #toRecheck = new Set<Permit>();
+  /** The policy for which all permits were last marked for a check. */
   #policy: SessionPolicy | null = null;
   /** The next sweep is due at this time, in ms since 1970. */
   #nextExpiry = Number.POSITIVE_INFINITY;
   #isChecking = false;
   #stopTimer: (() => void) | null = null;
 
-  constructor(parts: PassParts) {
+  constructor(parts: PermitParts) {
     this.#parts = parts;
     parts.feed.listen((changes) => {
-      if (!this.#passes.isEmpty) this.#deliver(changes);
+      if (!this.#permits.isEmpty) this.#onChanges(changes);
     });
   }
 
-  add(pass: Pass, holder: PassHolder): void {
-    pass.holder = holder;
-    this.#passes.add(pass.caller.client, pass);
-    if (pass.caller.namedBy === 'instance') this.#ofInstances.add(pass);
-    this.#expect(pass);
+  add(permit: Permit, holder: PermitHolder): void {
+    permit.holder = holder;
+    this.#permits.add(permit.caller.client, permit);
+    if (permit.caller.namedBy === 'instance') this.#ofInstances.add(permit);
+    this.#watchExpiry(permit);
   }
 
-  delete(pass: Pass): void {
-    this.#passes.delete(pass.caller.client, pass);
-    this.#ofInstances.delete(pass);
-    this.#doubted.delete(pass);
+  delete(permit: Permit): void {
+    this.#permits.delete(permit.caller.client, permit);
+    this.#ofInstances.delete(permit);
+    this.#toRecheck.delete(permit);
   }
 
-  /** Judges all passes again, after a change of trust that is not in the state. */
-  doubtAll(): void {
-    this.#parts.sessions.forgetJudgements();
-    for (const client of this.#passes.keys()) this.#doubt(client);
+  /** Checks all permits again. Call it after a change of trust that is not in the state, such as new Neutron secrets. */
+  recheckAll(): void {
+    this.#parts.sessions.invalidateChecks();
+    for (const client of this.#permits.keys()) this.#markForRecheck(client);
     if (!this.#isChecking) this.#check();
   }
 
   stop(): void {
-    this.#passes.clear();
+    this.#permits.clear();
     this.#ofInstances.clear();
-    this.#doubted.clear();
+    this.#toRecheck.clear();
     this.#forgetExpiry();
   }
 
-  #deliver(changes: readonly Change[]): void {
+  #onChanges(changes: readonly Change[]): void {
     // The store reports a write of settings as a change of data without paths.
     if (changes.every((change) => change.type === 'data' && change.paths.length > 0)) return;
     const { policy } = this.#parts.sessions;
     const concernsAll = policy !== this.#policy || changes.some(({ type }) => type === 'reset');
     this.#policy = policy;
     const networks = new Set(changes.flatMap((change) => (change.type === 'network' ? change.hosts : [])));
-    for (const client of concernsAll || networks.size > 0 ? this.#passes.keys() : [])
-      if (concernsAll || client === null || networks.has(networkNameOf(client))) this.#doubt(client);
+    for (const client of concernsAll || networks.size > 0 ? this.#permits.keys() : [])
+      if (concernsAll || client === null || networks.has(networkNameOf(client))) this.#markForRecheck(client);
     for (const change of changes)
       if ('hosts' in change && change.type !== 'network')
-        for (const client of change.hosts) this.#doubt(client);
+        for (const client of change.hosts) this.#markForRecheck(client);
     if (changes.some(({ type }) => type === 'owner'))
-      for (const pass of this.#ofInstances) this.#doubted.add(pass);
+      for (const permit of this.#ofInstances) this.#toRecheck.add(permit);
     if (!this.#isChecking) this.#check();
   }
 
-  #doubt(client: string | null): void {
-    for (const pass of this.#passes.get(client)) this.#doubted.add(pass);
+  #markForRecheck(client: string | null): void {
+    for (const permit of this.#permits.get(client)) this.#toRecheck.add(permit);
   }
 
-  #expect({ expiresAt }: Pass): void {
+  #watchExpiry({ expiresAt }: Permit): void {
     if (expiresAt >= this.#nextExpiry || !this.#parts.feed.isLive) return;
     this.#nextExpiry = expiresAt;
     this.#stopTimer ??= this.#parts.clock.every(SWEEP_EVERY_MS, () => this.#sweepIfDue());
@@ -103,12 +111,12 @@ export class OpenPasses {
 
   #sweepIfDue(): void {
     const now = this.#parts.sessions.now();
-    if (!this.#passes.isEmpty && now < this.#nextExpiry) return;
+    if (!this.#permits.isEmpty && now < this.#nextExpiry) return;
     this.#forgetExpiry();
-    for (const client of this.#passes.keys()) {
-      for (const pass of this.#passes.get(client)) {
-        if (pass.expiresAt <= now) this.#doubted.add(pass);
-        else this.#expect(pass);
+    for (const client of this.#permits.keys()) {
+      for (const permit of this.#permits.get(client)) {
+        if (permit.expiresAt <= now) this.#toRecheck.add(permit);
+        else this.#watchExpiry(permit);
       }
     }
     if (!this.#isChecking) this.#check();
@@ -116,18 +124,18 @@ export class OpenPasses {
 
   #check(): void {
     let checks = 0;
-    for (const pass of this.#doubted) {
+    for (const permit of this.#toRecheck) {
       checks += 1;
       if (checks > MAX_CHECKS_PER_TURN) break;
-      this.#doubted.delete(pass);
-      const end = this.#parts.sessions.findEnd(pass);
-      if (end === null) this.#expect(pass);
+      this.#toRecheck.delete(permit);
+      const end = this.#parts.sessions.findEnd(permit);
+      if (end === null) this.#watchExpiry(permit);
       else {
-        this.delete(pass);
-        pass.holder?.withdraw(end);
+        this.delete(permit);
+        permit.holder?.withdraw(end);
       }
     }
-    this.#isChecking = this.#doubted.size > 0;
+    this.#isChecking = this.#toRecheck.size > 0;
     if (this.#isChecking) setImmediate(() => this.#check());
   }
 }

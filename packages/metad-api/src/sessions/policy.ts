@@ -22,15 +22,15 @@ export type Mode = z.output<typeof MODE>;
 export interface SessionPolicy {
   /** Signs the tokens. Null until sessions are first set up. */
   readonly key: KeyObject | null;
-  /** The mode of clients that have none in `clients`, from their host or from their network. */
+  /** The default mode, for clients that have no mode in `clients`, none from their host and none from their network. */
   readonly standard: Mode;
-  /** By canonical client. */
+  /** The modes of single clients, by canonical client name. */
   readonly clients: ReadonlyMap<string, Mode>;
 }
 
 export const NO_POLICY: SessionPolicy = { key: null, standard: 'off', clients: new Map() };
 
-/** The modes that are stored in records. Undefined or null: the record has none. */
+/** Looks up the modes in the records of hosts and networks. Undefined or null: the record has no mode. */
 export interface RecordModes<Guest> {
   ofHost(guest: Guest): Mode | null | undefined;
   ofNetwork(name: string): Mode | null | undefined;
@@ -96,7 +96,10 @@ export function settingsFor({ standard, clients, hasNewKey }: PolicyChange): Set
   ];
 }
 
-/** Belongs into each write that gives a host or a network a mode: tokens need the signing key. */
+/**
+ * Returns the command that creates the signing key, if there is no key yet. Each write that gives a host or a network a
+ * mode must include it, because tokens need the key.
+ */
 export function keyCommands({ key }: SessionPolicy): ContentCommand[] {
   if (key !== null) return [];
   return [

@@ -29,7 +29,10 @@ const TOKEN_HEADERS = [TOKEN_HEADER, EC2_TOKEN_HEADER];
 const EC2_TTL_HEADER = 'X-aws-ec2-metadata-token-ttl-seconds';
 const TTL_HEADERS = ['X-Metad-Token-TTL-Seconds', EC2_TTL_HEADER] as const;
 const MAX_TTL_SECONDS = 6 * 60 * 60;
-/** A token with more time left was made while the time was ahead. The margin is for nodes of older releases, which use their own clocks. */
+/**
+ * A token with more time left is refused: it was made while the time was ahead. The margin is for nodes of older
+ * releases, which use their own clocks.
+ */
 const MAX_LEFT_MS = (MAX_TTL_SECONDS + 600) * 1000;
 
 const CHALLENGE = 'Metad-Token realm="metadata"';
@@ -40,8 +43,11 @@ export const TOKEN_NEEDED: Problem = {
   message: `the session token is missing, has expired or belongs to another client; ${ADVICE}`,
   headers: { 'WWW-Authenticate': CHALLENGE },
 };
-/** For a request that was admitted. As in Digest authentication, `stale` says that a retry with a new token will work. */
-export const PASS_ENDED: Problem = {
+/**
+ * For an admitted request whose token is no longer valid. As in Digest authentication, `stale` says that a retry with a
+ * new token will work.
+ */
+export const PERMIT_ENDED: Problem = {
   reason: 'unauthorized',
   message: `this request needs a new session token; ${ADVICE}`,
   headers: { 'WWW-Authenticate': `${CHALLENGE}, stale=true` },
@@ -56,33 +62,42 @@ const FORWARDED: Problem = {
     'a forwarded request gets no session token; ask without a proxy, or start the nodes with --xff and name the proxy in --trusted_proxies',
 };
 
-/** Why a pass has ended. `handover`: its machine has lost the address, or its sender has another name now. */
-export type PassEnd = 'tokenNeeded' | 'handover';
+/** Why a permit has ended. `handover`: the machine has lost the address, or the request now identifies another client. */
+export type PermitEnd = 'tokenNeeded' | 'handover';
 
-/** The right of an admitted request to its answer. It ends when a new request like it would be refused, or be another machine's. */
-export interface Pass {
+/**
+ * The right of an admitted request to its answer. It is checked before each response or event. It ends when a new
+ * request like it would be refused, or would be from another machine.
+ *
+ * An open request keeps the first address lease that it meets, and ends with that lease. Lease ids never repeat, so an
+ * equal id after the read proves that the data are those of the same owner.
+ */
+export interface Permit {
   readonly request: Sender;
   readonly caller: Caller;
   /** The first owner of the address that the request has met. Null: none yet. Undefined: the request does not follow owners. */
   owner: Owner | null | undefined;
-  /** The text for which its token must be signed. It stays, so a token from before the registration of a host ends no wait. */
+  /**
+   * The text for which the token must be signed: see `subjectOf`. It is set only once, so a wait with a token from
+   * before the registration of a host goes on.
+   */
   subject: string | null;
   /** The key with which the token was verified. */
   key: KeyObject | null;
-  /** In ms since 1970. `Infinity` if the client needs no token. */
+  /** When the token expires, in ms since 1970. `Infinity` if the client needs no token. */
   expiresAt: number;
-  /** The value of `Sessions.#epoch` at the last judgement. */
-  judgedAt: number;
-  /** The last version at which the pass is known to have been valid. Its end came later. */
+  /** The value of `Sessions.#epoch` at the last check. */
+  checkedEpoch: number;
+  /** The last version at which the permit is known to have been valid. Its end came later. */
   validAt: Version;
-  end: PassEnd | null;
-  /** Set by `OpenPasses`, for a request that stays open. */
-  holder: PassHolder | null;
+  end: PermitEnd | null;
+  /** Set by `OpenPermits`, for a request that stays open. */
+  holder: PermitHolder | null;
 }
 
-export interface PassHolder {
-  /** Called once, when the pass has ended. Must not throw. */
-  withdraw(end: PassEnd): void;
+export interface PermitHolder {
+  /** Called once, when the permit has ended. Must not throw. */
+  withdraw(end: PermitEnd): void;
 }
 
 interface SessionParts {
@@ -90,7 +105,7 @@ interface SessionParts {
   readonly callers: Callers;
   readonly networks: Networks;
   readonly owners: Owners;
-  /** The cluster's time, so that a node with a wrong clock judges tokens like the others. */
+  /** The cluster's time, so that a node with a wrong clock checks the expiry of tokens like the others. */
   readonly now: () => number;
 }
 
@@ -102,6 +117,9 @@ export type ReadsWithoutToken = Readonly<Record<Exclude<Mode, 'off'>, number>>;
 /**
  * Session tokens of the metadata port. A web application that can be tricked into sending a GET can't get a token, because
  * that takes a PUT with a header. Nothing is stored for a token: any node checks it with the key in the replicated state.
+ *
+ * `admit` checks each read and gives it a `Permit`. The modes are read from the state once per version. Without session
+ * tokens, that is all the work.
  */
 export class Sessions {
   readonly clientsWithoutToken = new RecentClients();
@@ -116,7 +134,7 @@ export class Sessions {
   #stamp = '';
   /** While no host has a mode, a plain read needs no look-up of its host. */
   #hasHostModes = false;
-  /** Grows with each new state. */
+  /** Grows with each new state. A permit that was checked in an earlier epoch must be checked again. */
   #epoch = 0;
   /** The version up to which `#policy` is known to be current. */
   #readAt = version(0);
@@ -145,55 +163,58 @@ export class Sessions {
     return this.#counts;
   }
 
-  /** The mode by which `admit` judges this client. */
+  /** Returns the mode that `admit` applies to this client. */
   modeOf(client: string): Mode {
     this.#refresh();
     return this.#modeOf({ client });
   }
 
-  /** Judges a new read, and counts it if it has no valid token. Null: it must be refused. */
-  admit(request: Sender, caller: Caller): Pass | null {
+  /** Checks a new read, and counts it if it has no valid token. Returns its permit, or null if it must be refused. */
+  admit(request: Sender, caller: Caller): Permit | null {
     this.#refresh();
     const { client, owner, namedAt: validAt = this.#readAt } = caller;
-    // The caller may have been named by a state that is older than this epoch.
-    const judgedAt = validAt === this.#readAt ? this.#epoch : 0;
-    const pass: Pass = {
+    // If the caller was identified in an older state, the permit starts as unchecked.
+    const checkedEpoch = validAt === this.#readAt ? this.#epoch : 0;
+    const permit: Permit = {
       request,
       caller,
       owner,
       subject: null,
       key: null,
       expiresAt: NEVER,
-      judgedAt,
+      checkedEpoch,
       validAt,
       end: null,
       holder: null,
     };
     const mode = this.#modeOf(caller);
-    if (mode === 'off') return pass;
+    if (mode === 'off') return permit;
     const expiresAt =
       mode === 'required'
-        ? this.#verify(pass)
+        ? this.#verify(permit)
         : this.#tokenExpiry(request, client && subjectOf(client, this.#parts.owners.get(client)));
     if (expiresAt === 0) {
       this.#counts[mode] += 1;
       if (client !== null) this.clientsWithoutToken.add(client);
     }
-    return pass.expiresAt === 0 ? null : pass;
+    return permit.expiresAt === 0 ? null : permit;
   }
 
-  /** Ties a pass to the present owner of its address, or to the first one. Every request that stays open needs this. */
-  follow(pass: Pass): void {
-    const { client } = pass.caller;
-    if (client !== null) pass.owner ??= this.#parts.owners.get(client);
+  /** Ties a permit to the owner of its address or, if it is free, to the next owner. Every request that stays open needs this. */
+  follow(permit: Permit): void {
+    const { client } = permit.caller;
+    if (client !== null) permit.owner ??= this.#parts.owners.get(client);
   }
 
-  /** Null if an admitted request may still get data. Call it after the data are read: it then sees a state at least as new. */
-  findEnd(pass: Pass): PassEnd | null {
+  /**
+   * Returns why the permit has ended, or null if the request may still get data. Call it after the data are read: it
+   * then checks against a state that is at least as new as the data.
+   */
+  findEnd(permit: Permit): PermitEnd | null {
     this.#refresh();
-    if (pass.end === null && pass.judgedAt !== this.#epoch) this.#judge(pass);
-    if (pass.expiresAt !== NEVER && this.now() >= pass.expiresAt) pass.end ??= 'tokenNeeded';
-    return pass.end;
+    if (permit.end === null && permit.checkedEpoch !== this.#epoch) this.#recheck(permit);
+    if (permit.expiresAt !== NEVER && this.now() >= permit.expiresAt) permit.end ??= 'tokenNeeded';
+    return permit.end;
   }
 
   /** The present version, if a new request of this sender would certainly see nothing at it. Otherwise null. */
@@ -206,8 +227,8 @@ export class Sessions {
     });
   }
 
-  /** Makes `findEnd` judge each pass again, as a new state does. */
-  forgetJudgements(): void {
+  /** Makes `findEnd` check each permit again, as a new state does. */
+  invalidateChecks(): void {
     this.#epoch += 1;
   }
 
@@ -230,34 +251,37 @@ export class Sessions {
     return ok(answerOf({ form: { format: 'text', pretty: false }, body, version: null, headers }));
   }
 
-  #judge(pass: Pass): void {
-    pass.judgedAt = this.#epoch;
-    pass.end = this.#findNewOwner(pass);
-    if (pass.end !== null) return;
-    pass.validAt = this.#readAt;
-    if (this.#modeOf(pass.caller) !== 'required') pass.expiresAt = NEVER;
-    else if (pass.expiresAt === NEVER || pass.key !== this.#policy.key) this.#verify(pass);
+  #recheck(permit: Permit): void {
+    permit.checkedEpoch = this.#epoch;
+    permit.end = this.#findNewOwner(permit);
+    if (permit.end !== null) return;
+    permit.validAt = this.#readAt;
+    if (this.#modeOf(permit.caller) !== 'required') permit.expiresAt = NEVER;
+    else if (permit.expiresAt === NEVER || permit.key !== this.#policy.key) this.#verify(permit);
   }
 
-  #findNewOwner(pass: Pass): PassEnd | null {
-    const { client, namedBy } = pass.caller;
+  #findNewOwner(permit: Permit): PermitEnd | null {
+    const { client, namedBy } = permit.caller;
     const { callers, owners } = this.#parts;
-    if (namedBy !== undefined && callers.identify(pass.request).client !== client) return 'handover';
-    if (client === null || pass.owner === undefined) return null;
+    if (namedBy !== undefined && callers.identify(permit.request).client !== client) return 'handover';
+    if (client === null || permit.owner === undefined) return null;
     const now = owners.get(client);
-    if (pass.owner !== null && !isSameMachine(pass.owner, now)) return 'handover';
-    pass.owner = now ?? pass.owner;
+    if (permit.owner !== null && !isSameMachine(permit.owner, now)) return 'handover';
+    permit.owner = now ?? permit.owner;
     return null;
   }
 
-  /** Lets the pass expire with its token, and returns that time. */
-  #verify(pass: Pass): number {
-    const { client } = pass.caller;
-    this.follow(pass);
-    pass.subject ??= client && subjectOf(client, pass.owner ?? null);
-    pass.key = this.#policy.key;
-    pass.expiresAt = this.#tokenExpiry(pass.request, pass.subject);
-    return pass.expiresAt;
+  /**
+   * Verifies the token of the request, and makes the permit expire with it. Returns that time, or 0 without a valid
+   * token.
+   */
+  #verify(permit: Permit): number {
+    const { client } = permit.caller;
+    this.follow(permit);
+    permit.subject ??= client && subjectOf(client, permit.owner ?? null);
+    permit.key = this.#policy.key;
+    permit.expiresAt = this.#tokenExpiry(permit.request, permit.subject);
+    return permit.expiresAt;
   }
 
   /** When the token of the request expires, in ms since 1970; 0 without a valid token. */
@@ -280,7 +304,7 @@ export class Sessions {
     return findMode(this.#policy, this.#recordModes, client, client);
   }
 
-  /** This is in the path of every read, so it reads the state only once per version. */
+  /** Brings the policy up to date. This is in the path of every read, so it reads the state only once per version. */
   #refresh(): void {
     if (!this.#mustRead && this.#readAt >= this.#feed.version) return;
     this.#feed.read((view, version) => {
@@ -300,9 +324,13 @@ export function hasToken(request: Sender): boolean {
   return (request.header(TOKEN_HEADER) ?? request.header(EC2_TOKEN_HEADER)) !== undefined;
 }
 
-/** Without a tenure, it is the text that release 0.2.0 signs. So its tokens stay valid during an upgrade. */
+/**
+ * Returns the text for which a client's tokens are signed: the client and the id of its address lease. So a token is
+ * useless to the next owner of the address. If the lease does not bind tokens, the text is the client alone, as in
+ * release 0.2.0. So the tokens of that release stay valid during an upgrade.
+ */
 function subjectOf(client: string, owner: Owner | null): string {
-  return owner?.bindsTokens ? `${client} ${owner.tenure}` : client;
+  return owner?.bindsTokens ? `${client} ${owner.leaseId}` : client;
 }
 
 const MAX_RECENT_CLIENTS = 10_000;
@@ -316,7 +344,7 @@ interface SeenClient {
 
 /** The clients that this node has seen last. It forgets the others. */
 class RecentClients {
-  /** The one that was seen last is the last one. */
+  /** In the order in which the clients were last seen, oldest first. */
   readonly #clients = new Map<string, SeenClient>();
 
   add(client: string): void {
@@ -330,7 +358,7 @@ class RecentClients {
     }
   }
 
-  /** The one that was seen last comes first. */
+  /** Returns the clients, the most recent first. */
   list(): SeenClient[] {
     return [...this.#clients.values()].reverse();
   }

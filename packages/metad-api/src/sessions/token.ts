@@ -16,7 +16,10 @@ export function keyOf(text: string): KeyObject {
   return createSecretKey(text, 'base64url');
 }
 
-/** The client's address is part of the signature, not of the token. So the token is useless to any other client. */
+/**
+ * Makes a session token: its expiry, and an HMAC of the expiry and the client. The client is part of the signature, not
+ * of the token. So the token is useless to any other client.
+ */
 export function makeToken(
   key: KeyObject,
   { client, expiresAt }: { readonly client: string; readonly expiresAt: number },

@@ -1,12 +1,12 @@
-// The console runs this in a browser, to preview a change of rules.
+// The console also runs this file, in a browser, to preview a change of rules. So it must not import Node.js modules.
 
 import type { AccessRule } from '@metad/kv-store';
 import { joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/path';
 
-/** A rule, or a target of a mapping. It decides about its path and everything below it. */
+/** An access rule, or a target of a mapping, which allows its path. It applies to its path and everything below it. */
 export interface Ruling {
   readonly allows: boolean;
-  /** As given by the operator. */
+  /** The path as the operator wrote it. */
   readonly path: string;
   /** Index in the list of rules or targets. */
   readonly index: number;
@@ -15,10 +15,13 @@ export interface Ruling {
 interface RuleNode {
   /** Empty for the root and for a wildcard. */
   readonly name: string;
-  /** A list while they are few: a Map takes more memory than the rest of a rule, and longer to find a new text. */
+  /**
+   * The children with exact names. They are a list while they are few: a Map takes more memory than the rest of a rule,
+   * and more time to look up a new string.
+   */
   exact: readonly RuleNode[] | Map<string, RuleNode>;
   wildcard: RuleNode | null;
-  ruling: Ruling | null;
+  rule: Ruling | null;
 }
 
 const NO_NODES: readonly RuleNode[] = [];
@@ -28,7 +31,7 @@ const MAX_LISTED = 8;
 const MAX_SEARCH_PATHS = 32;
 /** Wildcards at several levels have more combinations than there are rules. The search gives up after this many. */
 const MAX_VISITED = 1000;
-/** Limits `describeBelow`. A name in a rule takes three. */
+/** Limits the result of `describeBelow`. Each name in a rule takes three words. */
 const MAX_WORDS = 200;
 
 /**
@@ -69,20 +72,26 @@ export class Access {
 
   /** The rule that decides about a canonical path; null without one, which means forbidden. */
   ruling(path: string): Ruling | null {
-    return this.#match(path).ruling;
+    return this.#match(path).rule;
   }
 
-  /** True or false when this is the answer for everything at and below `path`; null when it depends on the leaf. */
+  /**
+   * Returns true if everything at and below `path` is allowed, false if it is all forbidden, and null if rules below it
+   * decide.
+   */
   allowsAllBelow(path: string): boolean | null {
-    const { nodes, ruling } = this.#match(path);
-    return nodes.every(isLast) ? (ruling?.allows ?? false) : null;
+    const { nodes, rule } = this.#match(path);
+    return nodes.every(hasNoChildren) ? (rule?.allows ?? false) : null;
   }
 
-  /** Clients with equal texts for a path may read the same leaves at and below it. Null if too many rules matter there. */
+  /**
+   * Describes the rules at and below `path` as a text, for cache keys. Clients with equal texts may read the same
+   * leaves there. Returns null if too many rules apply.
+   */
   describeBelow(path: string): string | null {
-    const { nodes, ruling } = this.#match(path);
-    const words = [ruling?.allows ? '+' : '-'];
-    return nodes.every((node) => isLast(node) || describe(node, words)) ? words.join('') : null;
+    const { nodes, rule } = this.#match(path);
+    const words = [rule?.allows ? '+' : '-'];
+    return nodes.every((node) => hasNoChildren(node) || describe(node, words)) ? words.join('') : null;
   }
 
   /**
@@ -92,7 +101,7 @@ export class Access {
    */
   searchPaths(path: string): readonly string[] {
     const match = this.#match(path);
-    if (match.ruling?.allows) return [path];
+    if (match.rule?.allows) return [path];
     const search = new PathSearch();
     search.collect(match, path);
     return search.isOver ? [path] : search.found;
@@ -109,14 +118,14 @@ export class Access {
   }
 
   #match(path: string): Match {
-    let match: Match = { nodes: [this.#root], ruling: this.#root.ruling };
+    let match: Match = { nodes: [this.#root], rule: this.#root.rule };
     for (const segment of segmentsOf(path)) match = matchBelow(match, segment);
     return match;
   }
 
-  #add(ruling: Ruling, wildcard: string | null): void {
+  #add(rule: Ruling, wildcard: string | null): void {
     let node = this.#root;
-    for (const segment of segmentsOf(ruling.path)) {
+    for (const segment of segmentsOf(rule.path)) {
       if (segment === wildcard) {
         node.wildcard ??= createNode();
         node = node.wildcard;
@@ -124,14 +133,15 @@ export class Access {
         node = findChild(node, segment) ?? addChild(node, segment);
       }
     }
-    node.ruling = ruling;
-    this.#allowsAnything ||= ruling.allows;
+    node.rule = rule;
+    this.#allowsAnything ||= rule.allows;
   }
 }
 
 /**
- * Returns the paths that both rules match, in the form of a rule, if the allowing one wins there. Returns null for an exception:
- * an allowing rule that matches only a part of what the other one forbids.
+ * Finds where an allowing rule overrules a forbidding rule, because it has an exact name where the other has `*`.
+ * Returns the paths that both rules match, in the form of a rule. Returns null if there are none, or if the allowing
+ * rule is an ordinary exception: everything that it matches is within what the other rule forbids.
  */
 export function overruledPart(rules: {
   readonly forbidden: string;
@@ -150,16 +160,16 @@ export function overruledPart(rules: {
 }
 
 function createNode(name = ''): RuleNode {
-  return { name, exact: NO_NODES, wildcard: null, ruling: null };
+  return { name, exact: NO_NODES, wildcard: null, rule: null };
 }
 
-function isLast({ exact, wildcard }: RuleNode): boolean {
+function hasNoChildren({ exact, wildcard }: RuleNode): boolean {
   return exact === NO_NODES && wildcard === null;
 }
 
 /** Adds the node and all below it to `words`. Returns false when these become too many. */
-function describe({ exact, wildcard, ruling }: RuleNode, words: string[]): boolean {
-  words.push(ruling === null ? '(' : ruling.allows ? '(+' : '(-');
+function describe({ exact, wildcard, rule }: RuleNode, words: string[]): boolean {
+  words.push(rule === null ? '(' : rule.allows ? '(+' : '(-');
   for (const child of exact.values()) {
     if (words.push(JSON.stringify(child.name)) > MAX_WORDS || !describe(child, words)) return false;
   }
@@ -175,7 +185,7 @@ function addChild(node: RuleNode, name: string): RuleNode {
   const child = createNode(name);
   const { exact } = node;
   if (exact instanceof Map) exact.set(name, child);
-  // Unlike `push`, this leaves no spare room in the list.
+  // Unlike `push`, this leaves no spare capacity in the list.
   else if (exact.length < MAX_LISTED) node.exact = exact.toSpliced(exact.length, 0, child);
   else node.exact = new Map([...exact, child].map((one) => [one.name, one]));
   return child;
@@ -186,21 +196,21 @@ interface Match {
   /** The nodes that match the path, strongest first. Their children may decide about paths below it. */
   readonly nodes: readonly RuleNode[];
   /** The rule that decides about the path itself; null if no rule matches. */
-  readonly ruling: Ruling | null;
+  readonly rule: Ruling | null;
 }
 
 /** Matches a child of the path. `name` is null for any name that no rule mentions. */
-function matchBelow({ nodes, ruling }: Match, name: string | null): Match {
+function matchBelow({ nodes, rule }: Match, name: string | null): Match {
   const below: RuleNode[] = [];
   for (const parent of nodes) {
     for (const node of [name === null ? undefined : findChild(parent, name), parent.wildcard]) {
       if (node == null) continue;
       below.push(node);
       // This rule beats all weaker nodes, including their children.
-      if (node.ruling !== null) return { nodes: below, ruling: node.ruling };
+      if (node.rule !== null) return { nodes: below, rule: node.rule };
     }
   }
-  return { nodes: below, ruling };
+  return { nodes: below, rule };
 }
 
 /** Searches the rules below a path for branches with readable leaves. */
@@ -215,7 +225,7 @@ class PathSearch {
 
   collect(match: Match, path: string): void {
     if (this.isOver) return;
-    if (match.ruling?.allows || this.#allowsSomething(matchBelow(match, null))) {
+    if (match.rule?.allows || this.#allowsSomething(matchBelow(match, null))) {
       this.found.push(path);
       return;
     }
@@ -224,7 +234,7 @@ class PathSearch {
 
   #allowsSomething(match: Match): boolean {
     this.#visited += 1;
-    if (match.ruling?.allows || this.isOver) return true;
+    if (match.rule?.allows || this.isOver) return true;
     if (match.nodes.length === 0) return false;
     if (this.#allowsSomething(matchBelow(match, null))) return true;
     for (const name of namesBelow(match)) {

@@ -7,12 +7,15 @@ import type { HostFacts, Seed } from '../boot/views/seed.ts';
 import { addressOf } from '../http/client-name.ts';
 import { type Document, record } from '../render/document.ts';
 
-/** Everything that decides the documents for the guest agent of one client. */
+/**
+ * Everything that decides which documents a guest agent, such as cloud-init, gets: the versions of the host's boot
+ * files, and facts from its record. It is part of the client's profile, so no two hosts share these answers.
+ */
 export interface Boot extends HostFacts {
   readonly files: ReturnType<RegistryView['files']>;
 }
 
-/** Null if the host has no boot files. `client` is one of its addresses. */
+/** Reads the `Boot` of a host; null if the host has no boot files. `client` is one of its addresses. */
 export function bootOf(
   registry: Pick<RegistryView, 'files' | 'host'>,
   host: string,
@@ -25,7 +28,7 @@ export function bootOf(
   return { host, instanceId, tenant, ...addressesOf(record, client), files };
 }
 
-/** Prefers the client's own address, and then one in its network. */
+/** Chooses the IPv4 and the IPv6 address that the guest is shown: the client's own, else one in its network, else any. */
 function addressesOf({ addresses }: HostRecord, client: string): Pick<HostFacts, 'ipv4' | 'ipv6'> {
   const near = addresses.filter((one) => networkNameOf(one) === networkNameOf(client));
   const all = [client, ...near, ...addresses].map(addressOf);
@@ -36,25 +39,31 @@ function addressesOf({ addresses }: HostRecord, client: string): Pick<HostFacts,
 }
 
 /** The part of a seed that needs no read transaction. */
-type Prepared = Required<Pick<Seed, 'metaData' | 'kept'>>;
+type ParsedSeed = Required<Pick<Seed, 'metaData' | 'cache'>>;
 
 const MAX_RECENT = 128;
-/** The views of a larger `meta-data` are made anew for each request. The weight is that of 100 values. */
+/**
+ * Limits of a cached `meta-data`; the weight is that of 100 values. For a larger file, each request makes its view
+ * anew.
+ */
 const [MAX_RECENT_BYTES, MAX_RECENT_WEIGHT] = [4096, 100 * VALUE_WEIGHT];
 
-/** The parsed `meta-data` of the hosts that have asked last. cloud-init asks for a dozen paths in a row. */
+/**
+ * Caches the parsed `meta-data` and the EC2 view of the hosts that are booting. cloud-init asks for a dozen paths in a
+ * row.
+ */
 export class RecentSeeds {
-  readonly #byBoot = new Map<Boot, Prepared>();
+  readonly #byBoot = new Map<Boot, ParsedSeed>();
 
-  of(boot: Boot, read: () => Buffer | undefined): Prepared {
+  of(boot: Boot, read: () => Buffer | undefined): ParsedSeed {
     const known = this.#byBoot.get(boot);
     if (known !== undefined) return known;
     const bytes = read();
-    const prepared = { metaData: membersIn(bytes), kept: {} };
+    const parsed = { metaData: membersIn(bytes), cache: {} };
     if (this.#byBoot.size === MAX_RECENT) this.#byBoot.clear();
-    if ((bytes?.length ?? 0) <= MAX_RECENT_BYTES && weigh(prepared.metaData) <= MAX_RECENT_WEIGHT)
-      this.#byBoot.set(boot, prepared);
-    return prepared;
+    if ((bytes?.length ?? 0) <= MAX_RECENT_BYTES && weigh(parsed.metaData) <= MAX_RECENT_WEIGHT)
+      this.#byBoot.set(boot, parsed);
+    return parsed;
   }
 }
 
@@ -67,20 +76,23 @@ export function readBootFile(
 ): Buffer | null {
   const file = (name: string) =>
     boot.files.some((one) => one.name === name) ? registry.file(boot.host, name) : undefined;
-  const { metaData, kept } = recent.of(boot, () => file('meta-data'));
-  const found = findInSeed({ metaData, kept, file, host: boot }, path);
+  const { metaData, cache } = recent.of(boot, () => file('meta-data'));
+  const found = findInSeed({ metaData, cache, file, host: boot }, path);
   return typeof found === 'string' ? Buffer.from(found) : found;
 }
 
 function membersIn(metaData: Buffer | undefined): Members {
   if (metaData === undefined) return NO_MEMBERS;
   const read = readMetaData(metaData);
-  // Writes are checked. Serving the defaults instead would boot the machine without its keys.
+  // This can't happen, as writes are checked. Fail anyway: with the defaults, the machine would boot without its SSH
+  // keys.
   if (read.type === 'problem') throw new Error(`the stored ${read.problem.message}`);
   return read.value.members;
 }
 
-/** A file where only JSON fits: in an event or an explanation. */
+/**
+ * Returns a file as a JSON value, for an event, an envelope or an explanation: its text, or `{base64}` if it is binary.
+ */
 export function fileDocument(bytes: Buffer): Document {
   return isUtf8(bytes) ? bytes.toString() : record({ base64: bytes.toString('base64') });
 }

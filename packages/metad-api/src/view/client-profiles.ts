@@ -9,7 +9,7 @@ import { findRange, type StoredRange } from './ranges.ts';
 
 /** Everything that decides what a client sees. Immutable. Clients with equal rules and mapping and no boot files share one. */
 export interface ClientProfile {
-  /** Different for different profiles. */
+  /** Identifies the profile in cache keys. No two profiles have the same id. */
   readonly id: number;
   /** Null for a client without rules and mapping, which sees no data. */
   readonly access: Access | null;
@@ -37,37 +37,42 @@ interface CachedProfile {
   readonly ranges: RangePeriod | null;
 }
 
-/** The time between two changes of a network. Ending it invalidates all profiles that were read in it, at once. */
+/**
+ * The versions between two changes of a network or its ranges. Ending the period invalidates, in one step, the profiles
+ * of all clients that depend on the network's ranges.
+ */
 interface RangePeriod {
   /** Its last version; infinite while it lasts. */
   until: number;
 }
 
 /** The version of the state for which a profile is needed, and the newest version up to which all changes are known. */
-interface At {
+interface VersionBounds {
   readonly version: Version;
   readonly changesKnownTo: Version;
 }
 
-/** The rules and mapping keys of a profile that counts as one client. */
+/** A profile with this many rules and mapping keys weighs as much as one client in the cache. */
 const SIZE_PER_CLIENT = 6;
-/** Larger profiles cost too much to compile for one read. */
+/** Heavier profiles are always cached, because they cost too much to compile for one read. */
 const MAX_UNSHARED_WEIGHT = 4;
-/** Enough for the reads that follow a connection or each other. */
-const MAX_PASSING = 256;
-/** Plain reads fill this part of the cache with different profiles. The rest is for waits and other paths. */
+/** The number of short-lived profiles. It is enough for the reads that follow a new connection, or each other. */
+const MAX_SHORT_LIVED = 256;
+/** Connections and reads below `/self` may fill this fraction of the cache. The rest is for waits and other paths. */
 const SHARE_OF_READERS = 1 / 8;
-/** Beyond this, new entries soon evict others. */
+/** From this fill on, the cache counts as full: new entries would soon evict others. */
 const FULL = 0.95;
 
-/** A request may name any network. Beyond this number, the cache starts again. */
+/** Limits `#periods`, as a request may name any network. Beyond this number, the cache is cleared. */
 const MAX_NETWORKS = 100_000;
 
 /**
- * A cache of compiled profiles.
+ * Reads, compiles and caches the profiles of clients. A profile comes from the client's own mapping and rules. A client
+ * without these and without a host gets those of the longest range that contains its address.
  *
- * A cached profile is valid for the version at which it was read, and for later versions up to `changesKnownTo`: the owner
- * calls `follow` for every change.
+ * A cached profile is valid for the version at which it was read, and for later versions up to `changesKnownTo`. This
+ * relies on a call of `follow` for every change. Each change names the clients or networks that it concerns, so a write
+ * invalidates nothing of other clients.
  */
 export class ClientProfiles {
   readonly #byHost: BoundedCache<CachedProfile>;
@@ -75,8 +80,8 @@ export class ClientProfiles {
   readonly #byContent: BoundedCache<ClientProfile>;
   /** Equal rule lists are one `Access`, even for clients with different mappings. `scopeKey` relies on this. */
   readonly #byRules: BoundedCache<Access>;
-  /** The unshared profiles of `forSelf`. */
-  readonly #passing = new BoundedCache<CachedProfile>({ maxWeight: MAX_PASSING });
+  /** Profiles that `forSelf` keeps only for the next few requests. They are not shared between clients. */
+  readonly #shortLived = new BoundedCache<CachedProfile>({ maxWeight: MAX_SHORT_LIVED });
   readonly #history: ProfileHistory<ClientProfile>;
   /** The current period of each network. */
   readonly #periods = new Map<string, RangePeriod>();
@@ -92,7 +97,7 @@ export class ClientProfiles {
   }
 
   /** The cached profile; null when it is missing or may be out of date. */
-  known(host: string, at: At): ClientProfile | null {
+  known(host: string, at: VersionBounds): ClientProfile | null {
     return validProfile(this.#byHost.get(host), at);
   }
 
@@ -102,10 +107,11 @@ export class ClientProfiles {
   }
 
   /**
-   * Returns a profile for a connection, or for a read below `/self`, whose answer is then cached. In a large fleet, keeping each
-   * would cost a third of that read, and evict those of waiting clients. So it may be unshared, and lack `boot`.
+   * Returns a profile for a connection, or for a read below `/self`, whose answer is then cached. In a large fleet,
+   * caching each such profile would cost a third of that read, and evict the profiles of waiting clients. So once the
+   * cache is well filled, the result is a short-lived profile, which is not shared and lacks `boot`.
    */
-  forSelf(view: StateView, host: string, at: At): ClientProfile {
+  forSelf(view: StateView, host: string, at: VersionBounds): ClientProfile {
     const known = this.knownForSelf(host, at);
     if (known !== null) return known;
     if (this.#byHost.fill < FULL && this.#byContent.fill < SHARE_OF_READERS) return this.load(view, host, at);
@@ -114,19 +120,19 @@ export class ClientProfiles {
       return this.load(view, host, at);
     this.#lastId += 1;
     const profile = compileProfile(this.#lastId, rules ?? null, mapping);
-    this.#passing.set(host, { profile, readAt: at.version, ranges: null });
+    this.#shortLived.set(host, { profile, readAt: at.version, ranges: null });
     return profile;
   }
 
   /** Like `known`, but also finds what `forSelf` has recently returned. */
-  knownForSelf(host: string, at: At): ClientProfile | null {
-    return validProfile(this.#passing.get(host), at) ?? this.known(host, at);
+  knownForSelf(host: string, at: VersionBounds): ClientProfile | null {
+    return validProfile(this.#shortLived.get(host), at) ?? this.known(host, at);
   }
 
   /** Reads the profile from the view and caches it. */
-  load(view: StateView, host: string, at: At): ClientProfile {
+  load(view: StateView, host: string, at: VersionBounds): ClientProfile {
     this.#remember(host, at.changesKnownTo);
-    this.#passing.delete(host);
+    this.#shortLived.delete(host);
     const { rules, mapping } = readOwn(view, host);
     const registry = view.registry();
     const owner = registry.binding(host)?.host;
@@ -143,7 +149,7 @@ export class ClientProfiles {
     return profile;
   }
 
-  /** Must be called for each delivered change. */
+  /** Must be called for each published change. */
   follow(change: Change): void {
     if (change.type === 'reset') this.#clear();
     else if (change.type === 'network')
@@ -151,7 +157,10 @@ export class ClientProfiles {
     else if (change.type !== 'data') for (const host of change.hosts) this.#forget(host, change.version);
   }
 
-  /** A large profile counts as several clients. Even the largest is cached, because it costs most to compile. */
+  /**
+   * Returns the weight of a profile in the cache, where a large profile counts as several clients. The weight is
+   * capped, so even the largest profile is cached: it costs most to compile.
+   */
   #weightOf(rules: Grant['rules'] | undefined, mapping: Mapping | null): number {
     const size = (rules?.length ?? 0) + (mapping?.length ?? 0);
     return Math.max(1, Math.min(Math.round(size / SIZE_PER_CLIENT), this.#maxWeight));
@@ -171,7 +180,7 @@ export class ClientProfiles {
   }
 
   #forget(host: string, changed: Version): void {
-    this.#passing.delete(host);
+    this.#shortLived.delete(host);
     const cached = this.#byHost.get(host);
     // A profile that was read at this version or later already includes the change.
     if (cached === undefined || cached.readAt >= changed) return;
@@ -182,7 +191,7 @@ export class ClientProfiles {
   #clear(): void {
     this.#periods.clear();
     this.#byHost.clear();
-    this.#passing.clear();
+    this.#shortLived.clear();
     this.#history.clear();
   }
 
@@ -238,7 +247,7 @@ function readOwn(
   return { rules: view.rules(host), mapping: readMapping(hostPath, view.leaves('mapping', hostPath)) };
 }
 
-/** A profile that shares nothing with others. */
+/** Compiles a profile without any cache, so that it shares nothing with other profiles. */
 export function compileProfile(id: number, rules: Grant['rules'], mapping: Mapping | null): ClientProfile {
   const access = rules ? Access.ofRules(rules) : mapping && accessToTargets(mapping);
   return { id, access, mapping, hasRules: rules !== null };
@@ -248,7 +257,7 @@ function accessToTargets(mapping: Mapping): Access {
   return Access.ofTargets(mapping.flatMap(({ targets }) => targets));
 }
 
-function validProfile(cached: CachedProfile | undefined, at: At): ClientProfile | null {
+function validProfile(cached: CachedProfile | undefined, at: VersionBounds): ClientProfile | null {
   return cached !== undefined && at.version <= validTo(cached, at.changesKnownTo) ? cached.profile : null;
 }
 
@@ -261,7 +270,7 @@ function validTo({ readAt, ranges }: CachedProfile, unchangedTo: Version): numbe
 export function profileAt(
   profiles: ClientProfiles,
   host: string | null,
-  at: At & { readonly view: StateView },
+  at: VersionBounds & { readonly view: StateView },
 ): ClientProfile {
   if (host === null) return NO_PROFILE;
   return profiles.known(host, at) ?? profiles.load(at.view, host, at);

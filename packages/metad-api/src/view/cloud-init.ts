@@ -5,6 +5,10 @@ import type { Boot } from './boot-files.ts';
 import type { ClientProfile } from './client-profiles.ts';
 import { belowSelf, findMapped, SELF } from './mapping.ts';
 
+// Decides whether a request gets documents for cloud-init or ordinary data. A "source path" is a path that one of
+// cloud-init's data sources requests, such as `/latest/meta-data/`. A "seed" is the input of these documents: the boot
+// files of a host, or the branch of the data that a client maps as `cloud-init`. `boot/views` makes the documents.
+
 /** A client with a seed at this path gets the documents of cloud-init. The others read ordinary data at source paths. */
 const SEED = `${SELF}/cloud-init`;
 
@@ -30,7 +34,7 @@ export function seedPath({ mapping, range }: ClientProfile, path: string): strin
   return findMapped(mapping, belowSelf(SEED)).type === 'unmapped' ? path : SEED;
 }
 
-/** Like `findInSeed`, for the content of `SEED`. */
+/** Returns the file at a source path, made from `seed`: the data that the client sees at `/self/cloud-init`. */
 export function findSourceFile(seed: Found, path: string): Found {
   if (seed.type !== 'tree') return MISSING;
   // The data tree has only texts and branches.

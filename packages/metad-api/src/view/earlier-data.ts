@@ -5,12 +5,18 @@ import { type LeafPages, NO_VALUE } from './leaf-reader.ts';
 /** Stands for an old value that is not known. It is a lone surrogate, so it equals no stored value. */
 export const UNKNOWN_VALUE = '\ud800';
 
-/** The data with leaves put back that have since been changed or removed. Their values are unknown. */
+/**
+ * Returns a view of the data in which the leaves at `paths` have `UNKNOWN_VALUE`. This approximates an earlier state,
+ * from before these leaves were changed or removed.
+ */
 export function withEarlierLeaves(view: LeafPages, paths: readonly string[]): LeafPages {
   return withEarlierValues(view, paths.toSorted(compareUtf8), () => UNKNOWN_VALUE);
 }
 
-/** The data with other values at some paths, which must be in byte order. Null stands for no value. */
+/**
+ * Returns a view of the data with other values at the paths `inOrder`, which must be in byte order. `valueAt` returns
+ * null for a leaf that is missing in that view.
+ */
 export function withEarlierValues(
   view: LeafPages,
   inOrder: readonly string[],

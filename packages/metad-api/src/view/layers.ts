@@ -16,14 +16,23 @@ export interface Overlay {
   readonly winner: number;
 }
 
-/** Only branches merge. A value or a list replaces all earlier layers, and any later layer replaces it. */
+/**
+ * Combines the shapes that the layers have at one path. Only branches merge. A value or a list replaces all earlier
+ * layers, and any later layer replaces it.
+ */
 function overlayOf(shapes: readonly Shape[]): Overlay {
   const winner = shapes.findLastIndex((shape) => shape !== 'missing');
   const whole = shapes.findLastIndex((shape) => shape === 'value' || shape === 'list');
   return { first: Math.min(whole + 1, Math.max(winner, 0)), winner };
 }
 
-/** The targets of one mapping key, as one client sees them in one state. Paths are relative to the key. */
+/**
+ * Merges the layers of one mapping key, as one client sees them in one state. The layers are the key's targets, and
+ * later ones win. Paths are relative to the key.
+ *
+ * A read below the key first finds what each layer has above the requested path: a value, a list or a branch. That
+ * tells which layers count, without reading them whole.
+ */
 export class Layers {
   readonly #reader: LeafReader;
   readonly #access: Access | null;
@@ -55,7 +64,10 @@ export class Layers {
     return (yield* this.overlaysTo(path)).some(({ first }) => first > layer);
   }
 
-  /** One overlay for the key, and one for each name in `path`. */
+  /**
+   * Returns how the layers combine on the way to `path`: one overlay for the key itself, and one for each name in
+   * `path`.
+   */
   *overlaysTo(path: string): Steps<readonly Overlay[]> {
     const overlays: Overlay[] = [];
     let at = ROOT;
@@ -78,19 +90,22 @@ export class Layers {
     return { first: Math.max(first, from), winner };
   }
 
-  /** Most branches show by their first leaf that they are no list. */
+  /** Finds the shape of the data at a path. For most branches, the first leaf already shows that they are not a list. */
   *#shapeAt(path: string): Steps<Shape> {
     const first = yield* this.#findName(path, () => true);
     if (first === null) return 'missing';
     if (first === '') return 'value';
     if (!INDEX.test(first) || (yield* this.#findName(joinPath(path, '/0'), () => true)) === null)
       return 'branch';
-    const names = new Names();
+    const names = new ListDetector();
     yield* this.#findName(path, (name) => !names.add(name));
     return names.shape;
   }
 
-  /** The name of a readable child of a data path that matches; empty for a value at the path itself. */
+  /**
+   * Returns the first name that matches among the readable children of a data path; null if none matches. A value at
+   * the path itself has the empty name.
+   */
   *#findName(path: string, matches: (name: string) => boolean): Steps<string | null> {
     let found: string | null = null;
     const until = (leaf: string): boolean => {
@@ -108,7 +123,7 @@ class Merge {
   readonly leaves: Leaf[] = [];
   readonly #meter = new StepMeter();
 
-  /** Each part has the leaves of one layer at or below `path`. */
+  /** Merges the layers at `path` into `leaves`. Each item of `parts` has the leaves of one layer at or below `path`. */
   *add(parts: readonly (readonly Leaf[])[], path: string): Steps<void> {
     if (parts.length === 1) return yield* this.#take(parts[0]);
     const layers: Children[] = [];
@@ -134,7 +149,7 @@ class Merge {
 
   *#childrenOf(leaves: readonly Leaf[], path: string): Steps<Children> {
     const byName = new Map<string, Leaf[]>();
-    const names = new Names();
+    const names = new ListDetector();
     for (const leaf of leaves) {
       const name = nameBelow(leaf[0], path);
       names.add(name);
@@ -156,7 +171,7 @@ interface Children {
 const INDEX = /^(?:0|[1-9]\d*)$/;
 
 /** Tells from the names in a branch whether it is a list. */
-class Names {
+class ListDetector {
   readonly #indexes = new Set<string>();
   #highest = -1;
   #hasOthers = false;

@@ -4,7 +4,7 @@ import { LOOK_LEAVES, MAX_STEP_CHARACTERS, StepMeter, type Steps } from '../step
 /** The maximum size of one answer, or of one page of it. */
 export interface ReadLimits {
   readonly maxLeaves: number;
-  /** Limits the values. The last value may exceed it. */
+  /** Maximum total size of the values. The last value may exceed it. */
   readonly maxBytes: number;
 }
 
@@ -13,7 +13,10 @@ export const METADATA_LIMITS: ReadLimits = { maxLeaves: 500_000, maxBytes: 64 * 
 
 export type LeafPages = Pick<StateView, 'leavesPage'>;
 
-/** Marks a leaf of a page as missing. The reader skips it, and so measures that work. No stored value is a lone surrogate. */
+/**
+ * A value that marks a leaf of a page as missing. The reader skips the leaf, but counts it as work. It is a lone
+ * surrogate, so it equals no stored value.
+ */
 export const NO_VALUE = '\udc00';
 
 /** Which leaves to read, and their names in the answer. */
@@ -61,7 +64,7 @@ export class LeafReader {
     return this.#isOver;
   }
 
-  /** The cost so far, in steps. The last step counts in part. */
+  /** The cost so far, in steps, with the current step as a fraction. */
   get steps(): number {
     return this.#meter.steps;
   }
@@ -83,7 +86,7 @@ export class LeafReader {
           isFound ||= until(leaf);
           continue;
         }
-        if (!this.#makeRoom(value)) break;
+        if (!this.#countValue(value)) break;
         taken.push([as === null ? leaf : as + leaf.slice(start), value]);
       }
       if (this.#meter.isFullWith(LOOK_LEAVES + page.length, characters)) yield;
@@ -97,7 +100,8 @@ export class LeafReader {
     return taken;
   }
 
-  #makeRoom(value: string): boolean {
+  /** Counts a value against the limits. Returns false if they are exhausted. */
+  #countValue(value: string): boolean {
     this.#isOver ||= this.#leaves >= this.#limits.maxLeaves || this.#bytes >= this.#limits.maxBytes;
     this.#leaves += 1;
     this.#bytes += value.length;

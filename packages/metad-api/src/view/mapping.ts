@@ -33,7 +33,10 @@ export function readMapping(hostPath: string, leaves: readonly Leaf[]): Mapping 
 /** The part of a key's targets that a read shows. */
 export interface MappedSource {
   readonly targets: readonly string[];
-  /** Relative to each target. The root if there is only one, which then is the full path. */
+  /**
+   * The requested path, relative to each target. With a single target, this is the root and the target is the full
+   * path.
+   */
   readonly below: string;
 }
 
@@ -43,7 +46,7 @@ type MappedPath =
   | { readonly type: 'group'; readonly keys: readonly MappedKey[] }
   | { readonly type: 'unmapped' };
 
-/** `below` is canonical and relative to `/self`. */
+/** Looks up a path in a mapping. `below` is canonical and relative to `/self`. */
 export function findMapped(mapping: Mapping | null, below: string): MappedPath {
   if (mapping === null) return { type: 'unmapped' };
   const keys: MappedKey[] = [];
@@ -60,7 +63,7 @@ export function findMapped(mapping: Mapping | null, below: string): MappedPath {
   return keys.length > 0 ? { type: 'group', keys } : { type: 'unmapped' };
 }
 
-/** The part of a canonical path below `/self` that `findMapped` takes. */
+/** Makes a canonical path at or below `/self` relative to `/self`, as `findMapped` takes it. */
 export function belowSelf(path: string): string {
   return path === SELF ? ROOT : path.slice(SELF.length);
 }

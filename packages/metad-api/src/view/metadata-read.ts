@@ -10,7 +10,14 @@ import type { LeafReader } from './leaf-reader.ts';
 import { belowSelf, findMapped, type MappedKey, type MappedSource, SELF } from './mapping.ts';
 import { concatenated, type DataSource, readableLeaves } from './readable-leaves.ts';
 
-/** Reads what a client sees at a canonical path of the metadata API. Boot files are not data: see `bootAt`. */
+/**
+ * Reads what a client sees at a canonical path of the metadata API. It does not read boot files: see `bootAt`.
+ *
+ * Missing, forbidden and unmapped paths all give `missing`, and a forbidden path reads no data. So neither the answer
+ * nor its time shows what exists.
+ *
+ * `scope.ts` decides for waits which changes alter this result. The two files must agree.
+ */
 export function readMetadata(reader: LeafReader, profile: ClientProfile, path: string): Steps<Found> {
   if (path === ROOT) return readRoot(reader, profile);
   const seed = seedPath(profile, path);
@@ -24,19 +31,19 @@ function* readSourceFile(
   profile: ClientProfile,
   { seed, path }: { readonly seed: string; readonly path: string },
 ): Steps<Found> {
-  // Read by itself, because a branch that is no seed may be too large to read.
+  // Read the instance id alone first, because a branch that is not a seed may be too large to read.
   const id = yield* readSelf(reader, profile, { below: belowSelf(INSTANCE_ID), as: '' });
   if (id.type === 'missing') return yield* readData(reader, profile.access, { path, as: '' });
   return findSourceFile(yield* readSelf(reader, profile, { below: belowSelf(seed), as: '' }), path);
 }
 
-/** Does the same within this turn of the event loop. Returns null when the result is too large for that. */
+/** Like `readMetadata`, within this turn of the event loop. Returns null when the result is too large for that. */
 export function readMetadataAtOnce(reader: LeafReader, profile: ClientProfile, path: string): Found | null {
   const found = finishWithin(readMetadata(reader, profile, path), MAX_STEPS_AT_ONCE);
   return reader.isOver ? null : found;
 }
 
-/** Every client with rules or a mapping has a root, which may be empty. */
+/** Reads `/`: the readable data, and the mapping at `/self`. For a client with rules or a mapping it is never missing. */
 function* readRoot(reader: LeafReader, profile: ClientProfile): Steps<Found> {
   if (profile.access === null) return MISSING;
   const self = yield* readSelf(reader, profile, { below: ROOT, as: SELF });
@@ -84,7 +91,10 @@ function* readSelf(
   }
 }
 
-/** Leaves out keys whose targets are missing or forbidden. The groups that contain them are shown nevertheless. */
+/**
+ * Reads several keys of a mapping as one tree. Keys whose targets are missing or forbidden are left out, and so is a
+ * key whose target is `/` while the data tree is empty. The groups that contain such keys are still shown.
+ */
 export function* readGroup(
   reader: LeafReader,
   { access }: ClientProfile,

@@ -53,7 +53,10 @@ const IPV6: Family = {
       .join(''),
 };
 
-/** Longest first. Skips all lengths within a part of the address if no range has the parts before it. */
+/**
+ * Yields the ranges that contain an address, longest first. It skips all prefix lengths within one part of the address
+ * (an octet, or an IPv6 group) if no stored range starts with the parts before it.
+ */
 function* rangesAround(text: string, someStartsWith: (prefix: string) => boolean): Generator<string> {
   const address = ipaddr.parse(text);
   const [{ bitsPerPart, textOf, prefixOf }, parts] =

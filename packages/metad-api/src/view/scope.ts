@@ -4,21 +4,24 @@ import { type ClientProfile, followsRanges } from './client-profiles.ts';
 import { bootAt, isSourcePath, seedPath } from './cloud-init.ts';
 import { belowSelf, findMapped, type MappedSource, SELF } from './mapping.ts';
 
-/** Decides which data changes can change what one client sees at one path. */
+/**
+ * Decides which changes of the data can change what one client sees at one path. Waits and the answer cache use it. It
+ * must agree with `metadata-read.ts`, which does the read.
+ */
 export interface QueryScope {
   /** Only changes at or below these paths matter. */
   readonly interests: readonly string[];
   /** The parts of the answer that are merged from layers. */
   readonly layered: readonly MappedSource[];
-  /** Whether the answer shows the leaf at `path` outside those parts, if it exists. */
+  /** Whether the answer would show a leaf at `path`, apart from the parts that are merged from layers. */
   shows(path: string): boolean;
-  /** Whether the leaf is in a layer. Then the other data decide whether its change shows. */
+  /** Whether the leaf is readable and in a layer. Then the other layers decide whether its change shows. */
   merges(path: string): boolean;
 }
 
 const NOTHING: QueryScope = { interests: [], layered: [], shows: () => false, merges: () => false };
 
-/** `path` is the canonical path that the client requests. */
+/** Returns the scope of a client's request. `path` is the canonical path that the client requests. */
 export function scopeOf(profile: ClientProfile, path: string): QueryScope {
   const { access } = profile;
   if (access === null || bootAt(profile, path) !== null) return NOTHING;
@@ -37,7 +40,7 @@ class DataScope implements QueryScope {
     this.#access = access;
     this.#isMappedRoot = path === ROOT && profile.mapping !== null;
     this.#sources = sourcesOf(profile, this.#isMappedRoot ? SELF : path);
-    // Whole layers: a leaf beside the requested path can turn a branch above it into a list.
+    // Watch the whole layers: a leaf beside the requested path can turn a branch above that path into a list.
     const read = this.#isMappedRoot ? [ROOT] : this.#sources.flatMap(({ targets }) => targets);
     this.interests = [...new Set(read.flatMap((source) => access.searchPaths(source)))];
   }
@@ -95,7 +98,7 @@ export function sourcesOf(profile: ClientProfile, path: string): readonly Mapped
   }
 }
 
-/** Whether such a change of the client, or of its network, can change what it sees at `path`. */
+/** Whether a change of this type, to the client or to its network, can change what the client sees at `path`. */
 export function dependsOn(
   change: 'rules' | 'mapping' | 'owner' | 'network',
   profile: ClientProfile,
@@ -114,7 +117,10 @@ export function mappingPart(profile: ClientProfile, requested: string): string {
   return JSON.stringify(findMapped(profile.mapping, belowSelf(path)));
 }
 
-/** The data that the answer shows under their own names. Null if it combines several keys, or is a file for cloud-init. */
+/**
+ * Returns the single source of an answer that shows it unchanged. Null if the answer combines several mapping keys, is
+ * not mapped, or is a file for cloud-init.
+ */
 export function onlySourceOf(profile: ClientProfile, path: string): MappedSource | null {
   // The root also shows `/self`.
   if (path === ROOT || seedPath(profile, path) !== path || bootAt(profile, path) !== null) return null;

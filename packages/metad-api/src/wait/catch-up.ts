@@ -25,7 +25,7 @@ export class CatchUp {
 
   constructor(options: {
     readonly feed: ChangeFeed;
-    /** Returns the version that this node has reached. It is called again after each delivery of the feed. */
+    /** Returns the version that this node has reached. It is called again after each batch that the feed publishes. */
     readonly present: () => Version;
     readonly catchUpTimeoutMs: number;
     readonly budget: Budget;
@@ -47,14 +47,14 @@ export class CatchUp {
   /** Waits until this node reaches `version`, for at most `atMostMs` and the configured time-out. */
   reaches(
     version: Version,
-    asker: Asker,
+    requester: Asker,
     atMostMs = Number.POSITIVE_INFINITY,
   ): CatchUpOutcome | Promise<CatchUpOutcome> {
     if (version <= this.#present()) return 'reached';
     if (!this.#feed.isLive) return 'stopped';
-    const share = this.#budget.take(asker.claimant);
+    const share = this.#budget.take(requester.claimant);
     if (share.type === 'problem') return 'behind';
-    return this.#wait(version, asker, atMostMs).finally(() => this.#budget.giveBack(share.value));
+    return this.#wait(version, requester, atMostMs).finally(() => this.#budget.giveBack(share.value));
   }
 
   /** Ends all waits with `stopped`. */
@@ -62,14 +62,14 @@ export class CatchUp {
     for (const pending of [...this.#pending]) this.#settle(pending, 'stopped');
   }
 
-  async #wait(version: Version, asker: Asker, atMostMs: number): Promise<CatchUpOutcome> {
+  async #wait(version: Version, requester: Asker, atMostMs: number): Promise<CatchUpOutcome> {
     let leave = (): void => undefined;
     const outcome = await new Promise<CatchUpOutcome>((settle) => {
       const pending: Pending = { version, settle, deadlineSlot: null };
       this.#pending.add(pending);
       this.#oldest = Math.min(this.#oldest, version);
       this.#deadlines.add(pending, Math.min(this.#timeoutMs, atMostMs));
-      leave = asker.onGone(() => this.#settle(pending, 'behind'));
+      leave = requester.onGone(() => this.#settle(pending, 'behind'));
     });
     leave();
     return outcome;

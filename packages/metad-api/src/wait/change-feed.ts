@@ -3,17 +3,19 @@ import type { Replica } from '../replica.ts';
 import { ChangeWindow, type LatestChanges, type NamedChange, type WindowLimits } from './change-window.ts';
 
 /**
- * The only subscription to the changes of the replica, and the versions that this process knows.
+ * Publishes the changes that this node has applied to the caches and waits of this package. It is their only
+ * subscription to the replica, and keeps the most recent changes in a `ChangeWindow`.
  *
- * The state can be ahead of the delivered changes. `version` is the newest version seen by any read, write or delivery.
- * `deliveredVersion` is the newest version up to which all changes were delivered.
+ * Another thread applies the changes, so a read can see a state that is ahead of the published changes. `version` is
+ * the newest version seen by any read, write or batch. `publishedVersion` is the newest version up to which all changes
+ * were published.
  */
 export class ChangeFeed {
   readonly #replica: Replica;
   readonly #window: ChangeWindow;
   readonly #listeners: ((changes: readonly Change[]) => void)[] = [];
   readonly #unsubscribe: () => void;
-  #delivered: Version;
+  #published: Version;
   #version: Version;
   #isLive = true;
 
@@ -21,12 +23,12 @@ export class ChangeFeed {
     this.#replica = replica;
     // Subscribe before the version is read, so that no change is lost between the two.
     const early: AppliedBatch[] = [];
-    let deliver = (batch: AppliedBatch): void => void early.push(batch);
-    this.#unsubscribe = replica.subscribe((batch) => deliver(batch));
-    this.#version = this.#delivered = replica.state.read((view) => view.version());
+    let publish = (batch: AppliedBatch): void => void early.push(batch);
+    this.#unsubscribe = replica.subscribe((batch) => publish(batch));
+    this.#version = this.#published = replica.state.read((view) => view.version());
     this.#window = new ChangeWindow(this.#version, limits);
-    deliver = (batch) => this.#deliver(batch);
-    for (const batch of early) this.#deliver(batch);
+    publish = (batch) => this.#publish(batch);
+    for (const batch of early) this.#publish(batch);
   }
 
   /** The newest known version of the state. Never decreases. */
@@ -36,19 +38,19 @@ export class ChangeFeed {
   }
 
   get deliveredVersion(): Version {
-    return this.#delivered;
+    return this.#published;
   }
 
   /**
-   * The version of the state, or null until all its changes are delivered. Meanwhile a wait may have judged earlier changes
-   * by newer rules, and only the delivery of those rules ends it.
+   * The version of the state, or null until all its changes are published. Until then, a wait may have checked earlier
+   * changes against newer rules. It ends only when the change of those rules is published.
    */
   get settledVersion(): Version | null {
     const { version } = this;
-    return this.#delivered < version ? null : version;
+    return this.#published < version ? null : version;
   }
 
-  /** False after `stop`: no more changes are delivered. */
+  /** False after `stop`: no more changes are published. */
   get isLive(): boolean {
     return this.#isLive;
   }
@@ -58,17 +60,17 @@ export class ChangeFeed {
     this.#listeners.push(listener);
   }
 
-  /** For caches, which must know of a change before any other listener reads from them. */
+  /** Like `listen`, but ahead of the other listeners. A cache must know of a change before any of them reads from it. */
   listenFirst(listener: (changes: readonly Change[]) => void): void {
     this.#listeners.unshift(listener);
   }
 
   /** Reads in one transaction, and notes its version. */
-  read<T>(look: (view: StateView, version: Version) => T): T {
+  read<T>(readView: (view: StateView, version: Version) => T): T {
     return this.#replica.state.read((view) => {
       const version = view.version();
       this.noteVersion(version);
-      return look(view, version);
+      return readView(view, version);
     });
   }
 
@@ -76,7 +78,7 @@ export class ChangeFeed {
     if (version > this.#version) this.#version = version;
   }
 
-  /** Whether every change after `since`, up to `deliveredVersion`, is still in the window. */
+  /** Whether every change after `since`, up to `publishedVersion`, is still in the window. */
   covers(since: Version): boolean {
     return this.#window.covers(since);
   }
@@ -86,7 +88,7 @@ export class ChangeFeed {
     return this.#window.some(since, matches);
   }
 
-  /** The newest change of each path and client. Only valid for a version that is covered. */
+  /** The newest change of each path and client. Only valid for questions about a version for which `covers` is true. */
   get latest(): LatestChanges {
     return this.#window.latest;
   }
@@ -96,9 +98,9 @@ export class ChangeFeed {
     this.#unsubscribe();
   }
 
-  #deliver(batch: AppliedBatch): void {
+  #publish(batch: AppliedBatch): void {
     for (const change of batch.changes) this.#window.push(change);
-    if (batch.version > this.#delivered) this.#delivered = batch.version;
+    if (batch.version > this.#published) this.#published = batch.version;
     this.noteVersion(batch.version);
     if (batch.changes.length === 0) return;
     for (const listener of this.#listeners) listener(batch.changes);

@@ -133,7 +133,7 @@ export class LatestChanges {
     }
   }
 
-  /** Removes the oldest change. Its version is no longer covered, so nobody asks for it. */
+  /** Removes the change that leaves the window. Its version is no longer covered, so nobody asks for it. */
   delete(change: NamedChange): void {
     const { version } = change;
     if (change.type !== 'data') {
@@ -172,7 +172,10 @@ export class LatestChanges {
     return followsRanges(profile) && (this.#ofNetwork.get(networkNameOf(host)) ?? 0) > since;
   }
 
-  /** Whether there was any such change after `since`. That of a host without addresses names no client. */
+  /**
+   * Whether there was any change of this type after `since`. This also finds the change of a host without addresses,
+   * which names no client.
+   */
   hasAny(type: 'owner' | 'network', since: Version): boolean {
     return (this.#ofType.get(type) ?? 0) > since;
   }

@@ -42,7 +42,7 @@ export class Deadlines<T extends Timed> {
     this.#onExpired = onExpired;
   }
 
-  /** `item` must not have a deadline. */
+  /** Gives `item` a deadline, `afterMs` from now. It must not have one already. */
   add(item: T, afterMs: number): void {
     const now = this.#clock.now();
     if (this.#stopTimer === null) {

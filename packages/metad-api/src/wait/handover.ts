@@ -3,10 +3,16 @@ import type { ChangeFeed } from './change-feed.ts';
 import type { WaitQuery } from './waiter.ts';
 
 /**
- * Whether the sender of a request may have become another machine or another client after `since`. The feed must cover `since`.
+ * Whether there may have been a handover after `since`: the sender's address got another owner, or the same request now
+ * identifies another client. The feed must cover `since`.
  *
- * A handover ends open requests with a 404 that no read would give. That 404 has a version from before the handover. So a
- * handover must count as a change, even if the content is the same on both sides of it: the client may believe the 404.
+ * A handover ends open requests with a 404 that no read would give. This is the only response that does not show the
+ * state at its version: it has the last version before the handover at which the request's permit was valid. With the
+ * handover's own version, the next request could not tell whether its client has the 404 or the data of that version.
+ *
+ * So a handover must count as a change, even if the content is the same before and after it: the client may believe the
+ * 404. Waits, streams and `If-None-Match` all check this through `Waiters`. It needs no memory of the 404, so it works
+ * on any node.
  */
 export function mayFollowHandover(
   { host, namedBy }: WaitQuery,
@@ -14,7 +20,7 @@ export function mayFollowHandover(
   { view, feed }: { readonly view: StateView; readonly feed: ChangeFeed },
 ): boolean {
   const { latest } = feed;
-  // The sender's earlier name is unknown, so a change counts whichever name it has.
+  // The client name that the sender had at `since` is unknown. So any change that can rename a sender counts.
   if (namedBy !== undefined && latest.hasAny('network', since)) return true;
   if (namedBy === 'instance' && latest.hasAny('owner', since)) return true;
   if (host === null || !latest.concernsHost(host, since)) return false;

@@ -9,23 +9,26 @@ import { type LeafPages, LeafReader, METADATA_LIMITS } from '../view/leaf-reader
 import { readMetadataAtOnce } from '../view/metadata-read.ts';
 import { mappingPart, type QueryScope, scopeOf } from '../view/scope.ts';
 import type { ChangeFeed } from './change-feed.ts';
-import { judgeLayerChanges } from './shadowed-changes.ts';
+import { classifyLayerChanges } from './shadowed-changes.ts';
 
-/** A client saw `path` at version `since` under the profile `before`. It sees it now under `after`, maybe the same one. */
-interface Look {
+/**
+ * The two views to compare. A client saw `path` at version `since` under the profile `before`. It now sees the path
+ * under the profile `after`, which may be the same.
+ */
+interface ViewPair {
   readonly path: string;
   readonly since: Version;
   readonly before: ClientProfile;
   readonly after: ClientProfile;
 }
 
-/** `undecided`: a layer changed, and its old state is unknown until all changes in the view are delivered. */
-export type Verdict = 'same' | 'changed' | 'undecided';
+/** `undecided`: a layer changed, and its old state is unknown until all changes in the view are published. */
+export type ComparisonResult = 'same' | 'changed' | 'undecided';
 
 /** Changed leaves, and whether each one existed before. */
-type Existed = ReadonlyMap<string, boolean>;
+type ChangedLeaves = ReadonlyMap<string, boolean>;
 
-/** With more changed leaves in its layers, a client is taken to see a change. */
+/** With more changed leaves in its layers, a client is assumed to see a change. */
 const MAX_LAYER_CHANGES = 1000;
 
 /** The changes that have led to the data in a view. */
@@ -40,8 +43,8 @@ export interface DataChanges {
   ): boolean;
 }
 
-/** The delivered changes, for a view at `version`. The feed must cover each `since`. */
-export function deliveredChanges(feed: ChangeFeed, version: Version): DataChanges {
+/** Returns the changes that the feed has published, for a view at `version`. The feed must cover each `since`. */
+export function publishedChanges(feed: ChangeFeed, version: Version): DataChanges {
   return {
     isAhead: version > feed.deliveredVersion,
     someLeaf: (interests, since, isSeen) =>
@@ -54,15 +57,21 @@ export function deliveredChanges(feed: ChangeFeed, version: Version): DataChange
   };
 }
 
-/** Compares what clients saw with what they see now, in one read transaction, and measures the cost. */
+/**
+ * Decides whether a change of rules, mapping or layers makes a difference to a client. It compares what the client saw
+ * with what it sees now, in one read transaction, and measures the cost. Waits and rollouts both use it.
+ *
+ * Changes carry no values, but they say which leaves are new. So the old data are the present data without the new
+ * leaves, and with an unknown value at each other changed path.
+ */
 export class ProfileComparison {
   readonly #view: LeafPages;
   readonly #changes: DataChanges;
   /** Results by profiles, version and path. Many clients may wait for one path and get the same new rules. */
-  readonly #known = new Map<string, Verdict>();
+  readonly #known = new Map<string, ComparisonResult>();
   #steps = 0;
 
-  /** The view must not be ahead of the changes, unless both profiles of each look are the same. */
+  /** The view must not be ahead of the changes, unless both profiles of each comparison are the same. */
   constructor(view: LeafPages, changes: DataChanges) {
     this.#view = view;
     this.#changes = changes;
@@ -78,33 +87,33 @@ export class ProfileComparison {
     this.#steps += leaves / MAX_STEP_LEAVES;
   }
 
-  /** `same` only when the client certainly sees what it saw. */
-  judge(look: Look): Verdict {
-    const key = `${look.before.id} ${look.after.id} ${look.since} ${look.path}`;
-    const verdict = this.#known.get(key) ?? this.#judge(look);
-    this.#known.set(key, verdict);
-    return verdict;
+  /** Compares the two views. Returns `same` only when the client certainly sees what it saw. */
+  judge(views: ViewPair): ComparisonResult {
+    const key = `${views.before.id} ${views.after.id} ${views.since} ${views.path}`;
+    const result = this.#known.get(key) ?? this.#compareViews(views);
+    this.#known.set(key, result);
+    return result;
   }
 
-  #judge(look: Look): Verdict {
-    const { path, before, after } = look;
+  #compareViews(views: ViewPair): ComparisonResult {
+    const { path, before, after } = views;
     const [bootBefore, bootAfter] = [bootAt(before, path), bootAt(after, path)];
     if (bootBefore !== null || bootAfter !== null)
       return isDeepStrictEqual(bootBefore, bootAfter) ? 'same' : 'changed';
     const scope = scopeOf(before, path);
-    const existed = this.#changedLeaves(look, scope);
+    const existed = this.#changedLeaves(views, scope);
     if (existed === null) return 'changed';
-    if (before.id !== after.id) return this.#compare(look, existed);
+    if (before.id !== after.id) return this.#compareAnswers(views, existed);
     if (existed.size === 0) return 'same';
     if (this.#changes.isAhead) return 'undecided';
-    return this.#judgeLayers(look, scope, existed) ?? this.#compare(look, existed);
+    return this.#checkLayers(views, scope, existed) ?? this.#compareAnswers(views, existed);
   }
 
   /**
    * Returns null when a leaf changed that the client saw or would still see. Otherwise returns the changed leaves of layers,
    * and the new leaves that only the old profile shows. With them, the old view can be read from the present data.
    */
-  #changedLeaves({ path, since, before, after }: Look, scope: QueryScope): Existed | null {
+  #changedLeaves({ path, since, before, after }: ViewPair, scope: QueryScope): ChangedLeaves | null {
     const existed = new Map<string, boolean>();
     const scopeNow = before === after ? scope : scopeOf(after, path);
     const isSeen = (leaf: string, hasAppeared: boolean): boolean => {
@@ -117,19 +126,26 @@ export class ProfileComparison {
     return this.#changes.someLeaf(scope.interests, since, isSeen) ? null : existed;
   }
 
-  /** Null if the answers must be compared. */
-  #judgeLayers({ before: { access } }: Look, { layered }: QueryScope, existed: Existed): Verdict | null {
+  /**
+   * Decides by the paths of the changed leaves whether changes in layers show. Null if the whole answers must be
+   * compared.
+   */
+  #checkLayers(
+    { before: { access } }: ViewPair,
+    { layered }: QueryScope,
+    existed: ChangedLeaves,
+  ): ComparisonResult | null {
     const [earlier, present] = [this.#readerBefore(existed), new LeafReader(this.#view, METADATA_LIMITS)];
-    const judged = finishWithin(
-      judgeLayerChanges(layered, { access, existed, earlier, present }),
+    const classified = finishWithin(
+      classifyLayerChanges(layered, { access, existed, earlier, present }),
       MAX_STEPS_AT_ONCE,
     );
     this.#steps += earlier.steps + present.steps;
-    if (judged === null || judged.effect === 'unclear') return null;
-    return judged.effect === 'seen' ? 'changed' : 'same';
+    if (classified === null || classified.effect === 'unclear') return null;
+    return classified.effect === 'seen' ? 'changed' : 'same';
   }
 
-  #compare({ path, before, after }: Look, existed: Existed): Verdict {
+  #compareAnswers({ path, before, after }: ViewPair, existed: ChangedLeaves): ComparisonResult {
     if (mappingPart(before, path) !== mappingPart(after, path)) return 'changed';
     const seen = this.#read(this.#readerBefore(existed), before, path);
     const sees = seen && this.#read(new LeafReader(this.#view, METADATA_LIMITS), after, path);
@@ -137,7 +153,7 @@ export class ProfileComparison {
     return seen !== null && sees !== null && sameFound(seen, sees) ? 'same' : 'changed';
   }
 
-  #readerBefore(existed: Existed): LeafReader {
+  #readerBefore(existed: ChangedLeaves): LeafReader {
     const { old = [], appeared } = Object.groupBy(existed.keys(), (leaf) =>
       existed.get(leaf) ? 'old' : 'appeared',
     );

@@ -9,6 +9,7 @@ export interface LayerChanges {
   readonly access: Access | null;
   /** The changed leaves, and whether each one existed before. */
   readonly existed: ReadonlyMap<string, boolean>;
+  /** Reads the data from before the changes. */
   readonly earlier: LeafReader;
   readonly present: LeafReader;
 }
@@ -19,8 +20,11 @@ const PATH_CHECKS_PER_LEAF = 32;
 /** `unclear`: only a comparison of the whole answers can tell. */
 type Effect = 'shadowed' | 'seen' | 'unclear';
 
-/** Judges changes in layers by the paths that lead to them, so the size of the answer does not matter. */
-export function* judgeLayerChanges(
+/**
+ * Classifies changes in the layers of a mapping key: `seen` if the client sees one of them, `shadowed` if later layers
+ * hide them all. It looks only at the paths that lead to the changed leaves, so the size of the answer does not matter.
+ */
+export function* classifyLayerChanges(
   sources: readonly MappedSource[],
   { access, existed, earlier, present }: LayerChanges,
 ): Steps<{ readonly effect: Effect }> {
@@ -42,7 +46,10 @@ export function* judgeLayerChanges(
   return { effect: 'shadowed' };
 }
 
-/** One layer may contain another, so a leaf can have several places. */
+/**
+ * Returns the position of each leaf in each layer: the layer's index, and the leaf's path relative to it. One layer may
+ * contain another, so a leaf can have several positions.
+ */
 export function placesOf(leaves: readonly string[], targets: readonly string[]) {
   return targets.flatMap((target, layer) =>
     leaves

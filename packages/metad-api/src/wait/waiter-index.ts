@@ -4,6 +4,7 @@ import { type Few, Groups, itemsOf, withItem, withoutItem } from '../few.ts';
 import { type ClientProfile, followsRanges } from '../view/client-profiles.ts';
 import { type QueryScope, scopeKey, scopeOf } from '../view/scope.ts';
 
+/** The members of a waiter that the index needs. */
 export interface Indexed<W extends object> {
   /** Null for a client that can't be identified. */
   readonly host: string | null;
@@ -57,8 +58,8 @@ export class WaiterIndex<W extends Indexed<W>> {
   }
 
   /**
-   * Calls `visit` for each waiter whose client sees the leaf at `path`, if it exists, or has it in a layer. `visit` may delete
-   * the waiter.
+   * Calls `visit` for each waiter whose answer would show a leaf at `path`, or has that leaf in one of its layers. In a
+   * layer, the leaf may be shadowed by a later layer. `visit` may delete the waiter.
    */
   eachShown(path: string, visit: (waiter: W, mayBeShadowed: boolean) => void): void {
     if (this.#byInterest.isEmpty) return;
@@ -70,14 +71,14 @@ export class WaiterIndex<W extends Indexed<W>> {
     }
   }
 
-  /** Returns a copy, so that the caller may change the index meanwhile. */
+  /** Returns all waiters. The list is a copy, so that the caller may change the index meanwhile. */
   all(): readonly W[] {
     return [...this.#groups.values()].flatMap((atPath) =>
       [...atPath.values()].flatMap(({ waiters }) => [...itemsOf(waiters)]),
     );
   }
 
-  /** Returns a copy, like `all`. */
+  /** Returns the waiters of one client, as a copy. */
   ofHost(host: string): readonly W[] {
     return [...this.#byHost.get(host)];
   }

@@ -12,6 +12,7 @@ export interface WaitQuery {
   /** The client's address; null for a client that can't be identified, which never sees anything. */
   readonly host: string | null;
   readonly path: string;
+  /** Set if a write can make the same request identify another client. See `Caller.namedBy`. */
   readonly namedBy?: Caller['namedBy'];
 }
 
@@ -25,7 +26,7 @@ export interface WaitOptions {
 }
 
 export interface WaitListener<Q extends WaitQuery> {
-  /** Called once for each wait. Must not throw, because other waiters are told after this one. */
+  /** Called once for each wait. Must not throw, because other waiters are notified after this one. */
   onWaitEnd(query: Q, end: WaitEnd): void;
 }
 
@@ -41,14 +42,14 @@ export class Waiter implements Indexed<Waiter>, Timed {
    * this version. There is no older profile to compare it with.
    */
   readonly profileFirstReadAt: Version;
-  /** The latest end, in milliseconds of the clock. */
+  /** When the wait times out, in milliseconds of the clock. */
   readonly expiresAt: number;
   /**
-   * `parked`: in the index, and told of changes.
+   * `waiting`: in the index, and notified of changes.
    * `undecided`: the client's profile or one of its layers changed, and its old and new views are yet to be compared.
    * `delayed`: something changed, and the answer follows after a random delay.
    */
-  state: 'parked' | 'undecided' | 'delayed' | 'ended' = 'parked';
+  state: 'waiting' | 'undecided' | 'delayed' | 'ended' = 'waiting';
   /** Must not change while the waiter is in the index. */
   profile: ClientProfile;
   group: WaiterGroup<Waiter> | null = null;
@@ -80,7 +81,7 @@ export class Waiter implements Indexed<Waiter>, Timed {
     return this.#query.namedBy;
   }
 
-  tell(end: WaitEnd): void {
+  notify(end: WaitEnd): void {
     this.#listener.onWaitEnd(this.#query, end);
   }
 }

@@ -7,18 +7,18 @@ import type { ChangeFeed } from './change-feed.ts';
 import type { NamedChange } from './change-window.ts';
 import { type Clock, Deadlines } from './deadlines.ts';
 import { mayFollowHandover } from './handover.ts';
-import { deliveredChanges, ProfileComparison, type Verdict } from './profile-comparison.ts';
+import { type ComparisonResult, ProfileComparison, publishedChanges } from './profile-comparison.ts';
 import { type WaitEnd, Waiter, type WaitListener, type WaitOptions, type WaitQuery } from './waiter.ts';
 import { WaiterIndex } from './waiter-index.ts';
 
-/** The state of a client's view when its wait begins. */
-interface Seen {
+/** The result of checking a client's view when its wait begins. */
+interface InitialCheck {
   readonly profile: ClientProfile;
   /** The version at which the profile was read. */
   readonly version: Version;
   readonly since: Version;
   /** Whether something that the client sees may have changed after `since`. */
-  readonly verdict: Verdict;
+  readonly result: ComparisonResult;
 }
 
 /** A query within one read transaction. */
@@ -35,33 +35,41 @@ const LEAVES_PER_COMPARISON = 4 * LOOK_LEAVES;
 /** Under steady writes the state may stay ahead of the feed. Undecided waits end after this time without a comparison. */
 const MAX_UNDECIDED_MS = 1000;
 
-/** Waiters told in one turn of the event loop. Each of them reads and renders. */
-const MAX_TOLD_PER_TURN = 64;
+/**
+ * Maximum number of waiters that are notified in one turn of the event loop. Each of them reads and renders an answer.
+ */
+const MAX_NOTIFIED_PER_TURN = 64;
 
 /**
- * Holds requests until their answer may have changed.
+ * Holds long polls and streams until their answer may have changed.
  *
- * No change is missed: in one synchronous turn a request is compared with all delivered changes and registered for the
- * later ones. When it is unknown what changed, the wait ends. An unnecessary answer is harmless.
+ * No change is missed: in one synchronous turn, `hold` compares a request with all published changes and registers it
+ * for the later ones. Never put an `await` between the two.
+ *
+ * A change of data finds its waiters by path, and ends a wait only if the client sees the changed leaf. A change of
+ * rules, of a mapping or in a layer makes its waiters `undecided`, until a `ProfileComparison` tells whether they see a
+ * difference.
+ *
+ * When it is unknown what changed, the wait ends. An unnecessary answer is harmless; a missing one is not.
  */
 export class Waiters {
   readonly #feed: ChangeFeed;
   readonly #profiles: ClientProfiles;
   readonly #clock: Clock;
   readonly #random: () => number;
-  /** The waiters in state `parked`. */
+  /** The waiters in state `waiting`. */
   readonly #index = new WaiterIndex<Waiter>();
   /** The waiters in state `undecided`, with the last version before their profile or a layer changed. */
   readonly #undecided = new Map<Waiter, Version>();
   #isDeciding = false;
-  /** The time of the last comparison, or since which one is due. */
+  /** The time of the last comparison, or the time at which a comparison became due. */
   #decidedAt = 0;
   /** The waiters in state `delayed`. */
   readonly #delayed = new Set<Waiter>();
   readonly #deadlines: Deadlines<Waiter>;
-  /** Ended waiters that are not told yet. One batch is told in each turn. */
+  /** Ended waiters whose listeners are not notified yet. One batch is notified in each turn. */
   readonly #batches: [waiter: Waiter, end: WaitEnd][][] = [];
-  #isTelling = false;
+  #isNotifying = false;
   #isStopped = false;
 
   constructor(options: {
@@ -78,28 +86,28 @@ export class Waiters {
     this.#deadlines = new Deadlines(options.clock, (waiter) => {
       this.end(waiter, waiter.state === 'delayed' ? 'changed' : 'timedOut');
     });
-    options.feed.listen((changes) => this.#deliver(changes));
+    options.feed.listen((changes) => this.#onChanges(changes));
   }
 
   get isStopped(): boolean {
     return this.#isStopped;
   }
 
-  /** Holds a request. If it has to be answered at once, this tells the listener and returns null. */
+  /** Holds a request. If it has to be answered at once, this notifies the listener and returns null. */
   hold<Q extends WaitQuery>(query: Q, options: WaitOptions, listener: WaitListener<Q>): Waiter | null {
-    const seen = this.#isStopped ? null : this.#look(query, options.since);
-    if (seen === null || seen.verdict === 'changed') {
-      listener.onWaitEnd(query, seen === null ? 'stopped' : 'changed');
+    const check = this.#isStopped ? null : this.#check(query, options.since);
+    if (check === null || check.result === 'changed') {
+      listener.onWaitEnd(query, check === null ? 'stopped' : 'changed');
       return null;
     }
-    const { profile, since, version: profileFirstReadAt } = seen;
+    const { profile, since, version: profileFirstReadAt } = check;
     const { timeoutMs, jitterMs } = options;
     const expiresAt = this.#clock.now() + timeoutMs;
     const waiter = new Waiter(query, listener, { profile, since, profileFirstReadAt, expiresAt, jitterMs });
     this.#index.add(waiter);
     if (timeoutMs < Number.POSITIVE_INFINITY) this.#deadlines.add(waiter, timeoutMs);
-    if (seen.verdict === 'undecided') {
-      this.#postpone(waiter, since);
+    if (check.result === 'undecided') {
+      this.#markUndecided(waiter, since);
       this.#startDeciding();
     }
     return waiter;
@@ -107,9 +115,9 @@ export class Waiters {
 
   /** Whether the client may see something else than at version `since`. False only when this is certain. */
   mayHaveChanged(query: WaitQuery, since: Version): boolean {
-    const { version, verdict } = this.#look(query, since);
-    // A change that is not delivered yet may concern the client.
-    return verdict !== 'same' || (version > this.#feed.deliveredVersion && version > since);
+    const { version, result } = this.#check(query, since);
+    // A change that is not published yet may concern the client.
+    return result !== 'same' || (version > this.#feed.deliveredVersion && version > since);
   }
 
   /** Ends all waits. Later waits end at once. */
@@ -119,50 +127,54 @@ export class Waiters {
     for (const waiter of all) this.end(waiter, 'stopped');
   }
 
-  #look(query: WaitQuery, since: Version | null): Seen {
+  #check(query: WaitQuery, since: Version | null): InitialCheck {
     return (
-      this.#lookAtNewest(query, since) ??
-      this.#feed.read((view, version) => this.#lookInView(query, since ?? version, { view, version }))
+      this.#checkAtNewest(query, since) ??
+      this.#feed.read((view, version) => this.#checkInView(query, since ?? version, { view, version }))
     );
   }
 
-  /** Needs no read transaction. Most waiting clients have seen the newest version. */
-  #lookAtNewest({ host }: WaitQuery, since: Version | null): Seen | null {
+  /**
+   * The fast path, without a read transaction: most waiting clients have seen the newest version. Null if it does not
+   * apply.
+   */
+  #checkAtNewest({ host }: WaitQuery, since: Version | null): InitialCheck | null {
     const { version, deliveredVersion: changesKnownTo } = this.#feed;
     if (version !== changesKnownTo || (since !== null && since !== version)) return null;
     const profile = host === null ? NO_PROFILE : this.#profiles.known(host, { version, changesKnownTo });
-    return profile && { profile, version, since: version, verdict: 'same' };
+    return profile && { profile, version, since: version, result: 'same' };
   }
 
-  #lookInView(
+  #checkInView(
     { host, path, namedBy }: WaitQuery,
     since: Version,
     at: { readonly view: StateView; readonly version: Version },
-  ): Seen {
+  ): InitialCheck {
     const { version } = at;
     const changesKnownTo = this.#feed.deliveredVersion;
     const profile = profileAt(this.#profiles, host, { ...at, changesKnownTo });
-    const verdict = this.#feed.covers(since)
-      ? this.#judge({ ...at, since, host, path, namedBy, profile })
+    const result = this.#feed.covers(since)
+      ? this.#compareSince({ ...at, since, host, path, namedBy, profile })
       : 'changed';
-    return { profile, version, since, verdict };
+    return { profile, version, since, result };
   }
 
-  /** Whether a change delivered after `since` concerns the client. */
-  #judge(query: QueryInView): Verdict {
+  /** Whether a change published after `since` concerns the client. */
+  #compareSince(query: QueryInView): ComparisonResult {
     const { since, path, profile, view, version } = query;
     if (mayFollowHandover(query, since, { view, feed: this.#feed })) return 'changed';
     const before = this.#hasOwnChange(query, since) ? this.#profileBefore(query) : profile;
     if (before === null) return 'changed';
-    const comparison = new ProfileComparison(view, deliveredChanges(this.#feed, version));
-    const verdict = comparison.judge({ path, since, before, after: profile });
-    // A change that has renamed the sender need not name it, so its delivery would not find the waiter.
+    const comparison = new ProfileComparison(view, publishedChanges(this.#feed, version));
+    const result = comparison.judge({ path, since, before, after: profile });
+    // An unpublished change may have given the sender another client name. That change need not list the new name, so
+    // it would not find the waiter when it is published.
     const mayBeRenamed =
       query.namedBy !== undefined && version > Math.max(since, this.#feed.deliveredVersion);
-    return verdict === 'same' && mayBeRenamed ? 'undecided' : verdict;
+    return result === 'same' && mayBeRenamed ? 'undecided' : result;
   }
 
-  /** Whether a change delivered after `since` may have given the client another profile, as far as its path is concerned. */
+  /** Whether a change published after `since` may have given the client another profile, as far as its path is concerned. */
   #hasOwnChange(
     { host, path, profile }: WaitQuery & { readonly profile: ClientProfile },
     since: Version,
@@ -179,55 +191,56 @@ export class Waiters {
 
   /** The client's profile at `since`; null when it is unknown or can't be compared with the present one. */
   #profileBefore({ since, host, version }: QueryInView): ClientProfile | null {
-    // The view may show data whose changes are not delivered yet. The old profile would be compared with the wrong data.
+    // The view may show data whose changes are not published yet. The old profile would be compared with the wrong data.
     if (host === null || version > this.#feed.deliveredVersion) return null;
     return this.#profiles.earlier(host, since);
   }
 
-  #deliver(changes: readonly Change[]): void {
-    for (const change of hostsFirst(changes)) {
+  #onChanges(changes: readonly Change[]): void {
+    for (const change of clientChangesFirst(changes)) {
       switch (change.type) {
         case 'data':
-          for (const path of change.paths) this.#deliverPath(path, change.version);
+          for (const path of change.paths) this.#onDataChange(path, change.version);
           break;
         case 'mapping':
         case 'rules':
         case 'owner':
-          for (const host of change.hosts) this.#deliverOwn(this.#index.ofHost(host), change);
+          for (const host of change.hosts) this.#onClientChange(this.#index.ofHost(host), change);
           break;
         case 'network':
-          for (const name of change.hosts) this.#deliverOwn(this.#index.ofNetwork(name), change);
+          for (const name of change.hosts) this.#onClientChange(this.#index.ofNetwork(name), change);
           break;
         case 'reset':
-          for (const waiter of [...this.#index.all(), ...this.#undecided.keys()]) this.#change(waiter);
+          for (const waiter of [...this.#index.all(), ...this.#undecided.keys()]) this.#endAsChanged(waiter);
           break;
       }
     }
     this.#startDeciding();
   }
 
-  #deliverPath(path: string, changed: Version): void {
+  #onDataChange(path: string, changed: Version): void {
     this.#index.eachShown(path, (waiter, mayBeShadowed) => {
       if (changed <= waiter.since) return;
-      if (mayBeShadowed) this.#postpone(waiter, version(changed - 1));
-      else this.#change(waiter);
+      if (mayBeShadowed) this.#markUndecided(waiter, version(changed - 1));
+      else this.#endAsChanged(waiter);
     });
   }
 
-  #deliverOwn(waiters: readonly Waiter[], change: Exclude<NamedChange, { type: 'data' }>): void {
+  #onClientChange(waiters: readonly Waiter[], change: Exclude<NamedChange, { type: 'data' }>): void {
     for (const waiter of waiters) {
       if (change.version <= waiter.since) continue;
       const matters = dependsOn(change.type, waiter.profile, waiter.path);
       if (change.version > waiter.profileFirstReadAt) {
-        if (matters) this.#postpone(waiter, version(change.version - 1));
+        if (matters) this.#markUndecided(waiter, version(change.version - 1));
         continue;
       }
-      // The change came before the request. It may be the handover that has ended the client's previous one.
-      if (matters || change.type === 'owner') this.#change(waiter);
+      // The change was applied before the request began. It may be the handover that ended the client's previous
+      // request.
+      if (matters || change.type === 'owner') this.#endAsChanged(waiter);
     }
   }
 
-  #postpone(waiter: Waiter, since: Version): void {
+  #markUndecided(waiter: Waiter, since: Version): void {
     this.#index.delete(waiter);
     waiter.state = 'undecided';
     this.#undecided.set(waiter, since);
@@ -249,20 +262,21 @@ export class Waiters {
     // After `stop`, the state may be closed.
     if (this.#undecided.size === 0) return;
     this.#feed.read((view, version) => {
-      // A change that is not delivered yet can't be told from a difference between the profiles.
+      // A change that is not published yet can't be told from a difference between the profiles.
       if (version > this.#feed.deliveredVersion) return this.#giveUpIfLate();
-      const comparison = new ProfileComparison(view, deliveredChanges(this.#feed, version));
+      const comparison = new ProfileComparison(view, publishedChanges(this.#feed, version));
       this.#decidedAt = this.#clock.now();
       for (const [waiter, since] of this.#undecided) {
         const profile = profileAt(this.#profiles, waiter.host, { view, version, changesKnownTo: version });
         const { path, profile: before } = waiter;
-        const look = { path, since, before, after: profile };
+        const views = { path, since, before, after: profile };
         // A profile that was read after `since` may already include a change that the client has not seen.
         const isTooNew =
           since < waiter.profileFirstReadAt &&
           (this.#hasOwnChange(waiter, since) || mayFollowHandover(waiter, since, { view, feed: this.#feed }));
-        if (!this.#feed.covers(since) || isTooNew || comparison.judge(look) !== 'same') this.#change(waiter);
-        else this.#parkAgain(waiter, profile);
+        if (!this.#feed.covers(since) || isTooNew || comparison.judge(views) !== 'same')
+          this.#endAsChanged(waiter);
+        else this.#keepWaiting(waiter, profile);
         comparison.count(LEAVES_PER_COMPARISON);
         if (comparison.isStepFull) break;
       }
@@ -273,18 +287,18 @@ export class Waiters {
 
   #giveUpIfLate(): void {
     if (this.#clock.now() - this.#decidedAt <= MAX_UNDECIDED_MS) return;
-    for (const waiter of this.#undecided.keys()) this.#change(waiter);
+    for (const waiter of this.#undecided.keys()) this.#endAsChanged(waiter);
   }
 
-  #parkAgain(waiter: Waiter, profile: ClientProfile): void {
+  #keepWaiting(waiter: Waiter, profile: ClientProfile): void {
     this.#undecided.delete(waiter);
-    waiter.state = 'parked';
+    waiter.state = 'waiting';
     waiter.profile = profile;
     this.#index.add(waiter);
   }
 
   /** Ends the wait with `changed`, now or after a random part of its jitter. */
-  #change(waiter: Waiter): void {
+  #endAsChanged(waiter: Waiter): void {
     if (waiter.state === 'delayed' || waiter.state === 'ended') return;
     if (waiter.jitterMs === 0) {
       this.end(waiter, 'changed');
@@ -298,43 +312,43 @@ export class Waiters {
     this.#deadlines.add(waiter, Math.min(delayMs, waiter.expiresAt - this.#clock.now()));
   }
 
-  /** Ends one wait, unless it has ended already. Its listener is told later. */
+  /** Ends one wait, unless it has ended already. Its listener is notified later. */
   end(waiter: Waiter, end: WaitEnd): void {
     if (waiter.state === 'ended') return;
     this.#remove(waiter);
     waiter.state = 'ended';
     this.#deadlines.delete(waiter);
-    this.#tellLater(waiter, end);
+    this.#notifyLater(waiter, end);
   }
 
   /** Removes the waiter from the collection of its state. */
   #remove(waiter: Waiter): void {
-    if (waiter.state === 'parked') this.#index.delete(waiter);
+    if (waiter.state === 'waiting') this.#index.delete(waiter);
     else if (waiter.state === 'undecided') this.#undecided.delete(waiter);
     else this.#delayed.delete(waiter);
   }
 
-  #tellLater(waiter: Waiter, end: WaitEnd): void {
+  #notifyLater(waiter: Waiter, end: WaitEnd): void {
     const last = this.#batches.at(-1);
-    if (last === undefined || last.length === MAX_TOLD_PER_TURN) this.#batches.push([[waiter, end]]);
+    if (last === undefined || last.length === MAX_NOTIFIED_PER_TURN) this.#batches.push([[waiter, end]]);
     else last.push([waiter, end]);
-    if (this.#isTelling) return;
-    this.#isTelling = true;
-    queueMicrotask(() => this.#tell());
+    if (this.#isNotifying) return;
+    this.#isNotifying = true;
+    queueMicrotask(() => this.#notifyBatch());
   }
 
-  #tell(): void {
-    for (const [waiter, end] of this.#batches.shift() ?? []) waiter.tell(end);
-    this.#isTelling = this.#batches.length > 0;
-    if (this.#isTelling) setImmediate(() => this.#tell());
+  #notifyBatch(): void {
+    for (const [waiter, end] of this.#batches.shift() ?? []) waiter.notify(end);
+    this.#isNotifying = this.#batches.length > 0;
+    if (this.#isNotifying) setImmediate(() => this.#notifyBatch());
   }
 }
 
 /**
  * Puts changes of rules and mappings before the data changes of the same version. The data are then compared together with
- * the rules: new data in a place that the client may no longer read must not end its wait.
+ * the rules: new data at a path that the client may no longer read must not end its wait.
  */
-function hostsFirst(changes: readonly Change[]): readonly Change[] {
+function clientChangesFirst(changes: readonly Change[]): readonly Change[] {
   if (changes.every((change) => change.type === 'data')) return changes;
   const rank = ({ type }: Change): number => (type === 'data' ? 1 : 0);
   return [...changes].sort((a, b) => a.version - b.version || rank(a) - rank(b));

@@ -2,12 +2,12 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Budget, type Claimant, claimantAt, type Share } from '../../src/http/budget.ts';
 
-const stranger = (name: string): Claimant => ({ name, rank: 'stranger' });
+const unknownClient = (name: string): Claimant => ({ name, rank: 'stranger' });
 
 /** Takes one at a time until the budget refuses. Returns the number taken, and the refusal. */
-function takeAll(budget: Budget, claimant: Claimant): [count: number, reason: string] {
+function takeAll(budget: Budget, account: Claimant): [count: number, reason: string] {
   for (let count = 0; ; count += 1) {
-    const taken = budget.take(claimant);
+    const taken = budget.take(account);
     if (taken.type === 'problem') return [count, taken.problem.reason];
   }
 }
@@ -21,11 +21,11 @@ describe('a budget', () => {
     expect(budget.used).toBe(3501);
   });
 
-  test('gives strangers a small part, and other clients no less because of them', () => {
+  test('gives unknown clients a small part, and other clients no less because of them', () => {
     const budget = new Budget({ things: 'things', limit: 4000 });
-    for (let i = 0; i < 5000; i += 1) budget.take(stranger(`10.1.0.${i}`));
+    for (let i = 0; i < 5000; i += 1) budget.take(unknownClient(`10.1.0.${i}`));
     expect(budget.used).toBe(1000);
-    expect(takeAll(budget, stranger('10.2.0.1'))).toEqual([0, 'unavailable']);
+    expect(takeAll(budget, unknownClient('10.2.0.1'))).toEqual([0, 'unavailable']);
     expect(takeAll(budget, claimantAt('10.0.0.1'))).toEqual([1501, 'tooManyRequests']);
   });
 
@@ -47,11 +47,11 @@ describe('a budget', () => {
   });
 
   test('is never exceeded, and is free again when everything is given back', () => {
-    const claimant = fc.record({
+    const account = fc.record({
       name: fc.constantFrom('a', 'b', 'c'),
       rank: fc.constantFrom('proxy', 'client', 'stranger'),
     });
-    const step = fc.record({ claimant, amount: fc.integer({ min: 1, max: 4 }), gives: fc.boolean() });
+    const step = fc.record({ account, amount: fc.integer({ min: 1, max: 4 }), gives: fc.boolean() });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), fc.nat(12), (steps, limit) => {
         const budget = new Budget({ things: 'things', limit });
@@ -60,9 +60,9 @@ describe('a budget', () => {
           const [share, amount] = taken.shift() ?? [null, 0];
           if (share !== null) budget.giveBack(share, amount);
         };
-        for (const { claimant, amount, gives } of steps) {
+        for (const { account, amount, gives } of steps) {
           if (gives) giveBack();
-          const share = budget.take(claimant, amount);
+          const share = budget.take(account, amount);
           if (share.type === 'ok') taken.push([share.value, amount]);
           expect(budget.used).toBe(taken.reduce((sum, [, one]) => sum + one, 0));
           expect(budget.used).toBeLessThanOrEqual(limit);

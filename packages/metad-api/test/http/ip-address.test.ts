@@ -144,7 +144,7 @@ test('a long header is read, but not cached', () => {
   expect(keys()).toEqual([headerOf(256)]);
 });
 
-test('an IPv4 address is judged alike with and without the general parser', () => {
+test('an IPv4 address is classified alike with and without the general parser', () => {
   const clientIp = createClientIp({ xff: true, trustedProxies: ['127.0.0.1', '10.0.9.7/28', '255.0.0.0/9'] });
   const octet = fc.constantFrom(...'0 9 10 15 16 127 128 255 256 00 01 1000 x -1 '.split(' '));
   const start = fc.constantFrom('10.0.9', '255.127.0', '255.128.0', '::ffff:10.0.9', '10.0', '1.2.3.4');

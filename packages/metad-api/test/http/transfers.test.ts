@@ -46,7 +46,7 @@ describe('large bodies', () => {
   });
 });
 
-test('a body is charged to one client, even if the claimant changes meanwhile', async () => {
+test('a body is charged to one client, even if its budget account changes meanwhile', async () => {
   const budget = new Budget({ things: 'bytes', limit: 8 * MIB });
   let asked = 0;
   let done = (): void => undefined;
@@ -82,7 +82,7 @@ describe('large answers', () => {
   const large = (bytes: number) =>
     answerOf({ form: { format: 'text', pretty: false }, body: [Buffer.alloc(bytes)], version: null });
 
-  test('that a client does not read leave room for other clients', () => {
+  test('that a client does not read leave capacity for other clients', () => {
     const transfers = new Transfers({ maxReceivedBytes: 1 });
     const { limit } = transfers.sent;
     const reader = request('10.0.0.1');

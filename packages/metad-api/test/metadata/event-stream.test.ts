@@ -147,7 +147,7 @@ describe('a client that reconnects', () => {
     expect(await stream.data()).toHaveLength(1);
   });
 
-  test('gets no id past a change that an undelivered rule hides', async () => {
+  test('gets no id past a change that an unpublished rule hides', async () => {
     const node = await openNode();
     const seen = String(node.replica.version());
     await node.write('PUT', '/v1/data/other', 'missed');

@@ -72,7 +72,7 @@ describe('the view of a client', () => {
     const node = await nodeWithData();
     await node.allow(CLIENT, '/nodes');
     expect(await node.json('/nodes/2/name')).toBe('two');
-    // The state is now ahead of the delivered changes.
+    // The state is now ahead of the published changes.
     node.replica.holdBack();
     node.replica.applyAll([
       { type: 'setRules', rules: [[CLIENT, [{ path: '/apps', mode: 1 }]]] },
@@ -208,7 +208,7 @@ describe('freshness of reads', () => {
     expect(node.replica.barriers).toBe(barriers + 2);
   });
 
-  test('a linearizable read sees applied changes that are not delivered yet', async () => {
+  test('a linearizable read sees applied changes that are not published yet', async () => {
     const node = await nodeWithData();
     await node.allow(CLIENT, '/');
     expect(await node.json('/nodes/2/name')).toBe('two');
@@ -219,7 +219,7 @@ describe('freshness of reads', () => {
     expect(await node.json('/nodes/2/name')).toBe('dos');
   });
 
-  test('a local read sees applied changes that are not delivered yet', async () => {
+  test('a local read sees applied changes that are not published yet', async () => {
     const node = await nodeWithData();
     await node.write('PUT', '/v1/rule', { [CLIENT]: [{ path: '/', mode: 1 }] });
     expect(await node.json('/nodes/1/name')).toBe('one');

@@ -5,7 +5,7 @@ import { expect, test, vi } from 'vitest';
 import { isLong } from '../../../../test/effort.ts';
 import type { Form } from '../../src/http/negotiate.ts';
 import { createMetadApps } from '../../src/metad-apps.ts';
-import { partHash, recipeKey } from '../../src/read/answer-cache.ts';
+import { cachedAnswerKey, fragmentHash } from '../../src/read/answer-cache.ts';
 import { answerKey } from '../../src/read/answer-keys.ts';
 import { renderProblem } from '../../src/render/render.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../src/settings.ts';
@@ -80,7 +80,7 @@ function uncached(replica: InProcessReplica, host: string, path: string, form: F
 test.for([...WORLDS, MEMBERS])('$name: a cached response equals a new read of its version', async (world) => {
   const step = fc.record({
     commands: fc.array(world.command, { minLength: 1, maxLength: 2 }),
-    delivery: fc.constantFrom('now', 'now', 'late', 'reset'),
+    publication: fc.constantFrom('now', 'now', 'late', 'reset'),
     // Some clients miss several writes.
     clients: fc.shuffledSubarray([...world.clients], { minLength: 1 }),
     // Any other path makes a node keep the client's profile.
@@ -100,11 +100,11 @@ test.for([...WORLDS, MEMBERS])('$name: a cached response equals a new read of it
       try {
         replica.applyAll([{ type: 'setFeatureLevel', level: HOSTS_LEVEL }]);
         replica.applyAll(start.map((command) => writeOf([command])));
-        for (const { commands, delivery, clients, isOnlySelf } of steps) {
-          if (delivery === 'late') replica.holdBack();
+        for (const { commands, publication, clients, isOnlySelf } of steps) {
+          if (publication === 'late') replica.holdBack();
           else replica.deliverHeldBack();
           const batch = replica.applyAll(commands.map((command) => writeOf([command])));
-          if (delivery === 'reset')
+          if (publication === 'reset')
             replica.deliver({ ...batch, changes: [{ type: 'reset', version: batch.version }] });
           for (const client of clients)
             for (const path of isOnlySelf ? ['/self'] : world.queries)
@@ -204,19 +204,19 @@ test('reads of /self fill only an eighth of the cache of profiles', async () => 
 });
 
 test.for(['now', 'late', 'reset'])(
-  'a profile that is not kept ends with its rules, delivered: %s',
-  async (delivery) => {
+  'a profile that is not kept ends with its rules, published: %s',
+  async (publication) => {
     const { node, readAll } = await fleet(3, { maxCachedClients: 2 });
     await readAll();
     node.replica.holdBack();
     node.replica.applyAll([writeOf([{ type: 'setRules', rules: [['10.1.0.3', []]] }])]);
-    if (delivery === 'now') node.replica.deliverHeldBack();
-    if (delivery === 'reset') node.replica.installSnapshot();
+    if (publication === 'now') node.replica.deliverHeldBack();
+    if (publication === 'reset') node.replica.installSnapshot();
     expect((await readAll())[2]).toEqual({});
   },
 );
 
-test('two clients whose recipes have the same key get their own responses', async () => {
+test('two clients whose cached answers have the same key get their own responses', async () => {
   const asked = { path: '/self', form: { format: 'json', pretty: false } } as const;
   const byKey = new Map<number, string>();
   const pair: string[] = [];
@@ -224,8 +224,8 @@ test('two clients whose recipes have the same key get their own responses', asyn
     const client = [10, 2 ** 16, 2 ** 8, 1]
       .map((unit, i) => (i === 0 ? unit : ((n * 7919) / unit) & 255))
       .join('.');
-    const other = byKey.get(recipeKey(client, asked));
-    if (other === undefined) byKey.set(recipeKey(client, asked), client);
+    const other = byKey.get(cachedAnswerKey(client, asked));
+    if (other === undefined) byKey.set(cachedAnswerKey(client, asked), client);
     else pair.push(other, client);
   }
   const node = new TestNode();
@@ -243,7 +243,7 @@ test('two values whose keys have the same hash are both cached, and not confused
   const pair: string[] = [];
   for (let n = 0; pair.length === 0; n += 1) {
     const path = `/${Math.imul(n, 0x9e37_79b1).toString(36)}`;
-    const hash = partHash(answerKey(profile, { path, form: { format: 'json', pretty: false } }));
+    const hash = fragmentHash(answerKey(profile, { path, form: { format: 'json', pretty: false } }));
     const other = byHash.get(hash);
     if (other === undefined) byHash.set(hash, path);
     else pair.push(other, path);

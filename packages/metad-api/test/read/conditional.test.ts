@@ -100,7 +100,7 @@ describe('If-None-Match', () => {
     expect((await node.metadata('/b', holding('"2.json"'))).status).toBe(200);
   });
 
-  test('if the state is ahead of the feed, the answer waits for the delivery', async () => {
+  test('if the state is ahead of the feed, the answer waits for the feed', async () => {
     const node = await openNode();
     node.replica.holdBack();
     node.replica.applyAll([{ type: 'merge', tree: 'data', leaves: [['/b/c', 'new']] }]);
@@ -113,7 +113,7 @@ describe('If-None-Match', () => {
     expect([node.apps.waiters(), node.clock.timerCount]).toEqual([0, 0]);
   });
 
-  test('if the delivery takes too long, the answer is 200', async () => {
+  test('if the feed takes too long, the answer is 200', async () => {
     const node = await openNode();
     node.replica.holdBack();
     node.replica.applyAll([{ type: 'merge', tree: 'data', leaves: [['/b/c', 'new']] }]);

@@ -14,7 +14,7 @@ async function startNode(): Promise<TestNode> {
   return node;
 }
 
-async function pass(node: TestNode, seconds: number): Promise<void> {
+async function advanceSeconds(node: TestNode, seconds: number): Promise<void> {
   for (let second = 0; second < seconds; second += 1) {
     node.clock.advance(1000);
     await settle();
@@ -28,9 +28,9 @@ async function isMarked(node: TestNode, path = '/name'): Promise<boolean> {
 describe('a node', () => {
   test('stays current through an election, and its reads pass no barrier', async () => {
     const node = await startNode();
-    await pass(node, 20);
+    await advanceSeconds(node, 20);
     Object.assign(node.replica, { barrier: NO_QUORUM, hasLeader: false });
-    await pass(node, 5);
+    await advanceSeconds(node, 5);
     const { barriers } = node.replica;
     expect(await isMarked(node)).toBe(false);
     expect((await node.metadata('/name', REFUSING)).status).toBe(200);
@@ -42,7 +42,7 @@ describe('a node', () => {
     const node = await startNode();
     const wait = await node.hold('/name?wait=true&timeout=6');
     node.replica.barrier = NO_QUORUM;
-    await pass(node, 6);
+    await advanceSeconds(node, 6);
     expect(await node.json('/name')).toBe('a');
     for (const path of ['/name', '/missing', '/favicon.ico']) expect(await isMarked(node, path)).toBe(true);
     expect((await wait.response).headers.get('x-metad-stale')).toBe('true');
@@ -50,7 +50,7 @@ describe('a node', () => {
     expect((await node.manage('GET', '/ready')).status).toBe(200);
 
     node.replica.barrier = { type: 'ready' };
-    await pass(node, 1);
+    await advanceSeconds(node, 1);
     expect(await isMarked(node)).toBe(false);
   });
 
@@ -58,12 +58,12 @@ describe('a node', () => {
     const node = await startNode();
     const late = Promise.withResolvers<BarrierOutcome>();
     const barriers = vi.spyOn(node.replica, 'readBarrier').mockReturnValue(late.promise);
-    await pass(node, 100);
+    await advanceSeconds(node, 100);
     expect(barriers).toHaveBeenCalledTimes(32);
     late.resolve({ type: 'ready' });
     await settle();
     expect(await isMarked(node)).toBe(true);
-    await pass(node, 1);
+    await advanceSeconds(node, 1);
     expect(await isMarked(node)).toBe(false);
   });
 
@@ -84,7 +84,7 @@ describe('a node', () => {
     const node = await startNode();
     const wait = await node.hold('/name?wait=true&timeout=6', REFUSING);
     node.replica.barrier = NO_QUORUM;
-    await pass(node, 6);
+    await advanceSeconds(node, 6);
     expect([(await node.metadata('/name', REFUSING)).status, (await wait.response).status]).toEqual([
       503, 503,
     ]);
@@ -96,7 +96,7 @@ describe('a node', () => {
     const hold = (sent = {}) => node.hold('/name?wait=true&timeout=600', sent);
     const [plain, refusing, conditional] = [await hold(), await hold(REFUSING), await hold(tagged)];
     node.replica.barrier = NO_QUORUM;
-    await pass(node, 6);
+    await advanceSeconds(node, 6);
     expect(await Promise.all([plain, refusing, conditional].map((held) => held.isAnswered()))).toEqual([
       false,
       true,
@@ -109,9 +109,9 @@ describe('a node', () => {
       'true',
     ]);
     const again = await hold(tagged);
-    await pass(node, 4);
+    await advanceSeconds(node, 4);
     expect(await again.isAnswered()).toBe(false);
-    await pass(node, 2);
+    await advanceSeconds(node, 2);
     expect(await again.isAnswered()).toBe(true);
   });
 
@@ -119,14 +119,14 @@ describe('a node', () => {
     const node = await startNode();
     const unmarked = await TestStream.open(node, '/name');
     node.replica.barrier = NO_QUORUM;
-    await pass(node, 6);
+    await advanceSeconds(node, 6);
     const marked = await TestStream.open(node, '/name');
     expect(marked.fields).toContain('X-Metad-Stale');
     await node.write('PUT', '/v1/data/name', 'b');
     expect(await unmarked.events()).toMatchObject([{ data: 'a' }, { event: 'stopping' }]);
-    await pass(node, 29);
+    await advanceSeconds(node, 29);
     expect(await marked.data()).toEqual(['a', 'b']);
-    await pass(node, 16);
+    await advanceSeconds(node, 16);
     expect(marked.isEnded).toBe(true);
   });
 
@@ -156,17 +156,17 @@ describe('the maxLag of a network', () => {
     await node.write('PUT', '/v1/sessions', { default: 'reported' });
     await limit(node, maxLag);
     await register(node, 'old');
-    await pass(node, 1);
+    await advanceSeconds(node, 1);
     return node;
   }
 
   test('refuses its clients beyond it, whatever they ask for, and no others', async () => {
     const node = await startLimited(3);
     node.replica.barrier = NO_QUORUM;
-    await pass(node, 3);
+    await advanceSeconds(node, 3);
     expect((await node.metadata(NAME, RED)).status).toBe(200);
     expect((await node.metadata(`${NAME}?max_lag=1`, RED)).status).toBe(503);
-    await pass(node, 1);
+    await advanceSeconds(node, 1);
     for (const query of ['', '/missing', '?max_lag=600', '?max_lag=', '?consistency=local', '?wait=true'])
       expect((await node.metadata(NAME + query, RED)).status, query).toBe(503);
     expect((await node.metadata('/latest/api/token', FOR_TOKEN)).status).toBe(503);
@@ -182,10 +182,10 @@ describe('the maxLag of a network', () => {
     const election = Promise.withResolvers<BarrierOutcome>();
     const barriers = vi.spyOn(node.replica, 'readBarrier').mockReturnValue(election.promise);
     node.replica.hasLeader = false;
-    await pass(node, 2);
+    await advanceSeconds(node, 2);
     const read = node.metadata(NAME, RED);
     await settle();
-    await pass(node, 1);
+    await advanceSeconds(node, 1);
     expect((await node.metadata(NAME, RED)).status).toBe(503);
     barriers.mockRestore();
     election.resolve({ type: 'ready' });
@@ -200,7 +200,7 @@ describe('the maxLag of a network', () => {
     const stream = await TestStream.open(node, `${NAME}?max_lag=600`, RED);
     await limit(node, 2);
     node.replica.barrier = NO_QUORUM;
-    await pass(node, 3);
+    await advanceSeconds(node, 3);
     await node.write('PUT', '/v1/data/nodes/old/name', 'late');
     expect(await stream.events()).toMatchObject([{ data: 'old' }, { event: 'stopping' }]);
     node.apps.stop();
@@ -224,7 +224,7 @@ describe('the maxLag of a network', () => {
     const node = await startLimited(0);
     const barrier = Promise.withResolvers<BarrierOutcome>();
     const barriers = vi.spyOn(node.replica, 'readBarrier').mockReturnValue(barrier.promise);
-    await pass(node, 1);
+    await advanceSeconds(node, 1);
     const [read, opening] = [node.metadata(NAME, RED), TestStream.open(node, NAME, RED)];
     barriers.mockRestore();
     await register(node, 'new');

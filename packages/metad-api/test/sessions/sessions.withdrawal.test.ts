@@ -36,7 +36,7 @@ describe('when tokens become required', () => {
     expect([(await held.response).status, node.apps.waiters()]).toEqual([401, 0]);
   });
 
-  test('a large answer is refused, even before the change is delivered', async () => {
+  test('a large answer is refused, even before the change is published', async () => {
     const node = await openNode();
     writeMany(node, '/a', 'x', LARGE);
     const response = node.metadata('/self');

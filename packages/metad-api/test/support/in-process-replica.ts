@@ -44,7 +44,7 @@ export class InProcessReplica implements Replica {
   readonly #file = join(this.#directory, 'state.db');
   readonly #machine: StateMachine;
   readonly #listeners = new Set<(batch: AppliedBatch) => void>();
-  /** Applied batches that are not delivered yet; null when batches are delivered at once. */
+  /** Applied batches that are not published yet; null when batches are published at once. */
   #heldBack: AppliedBatch[] | null = null;
 
   /** `stored` is the state to start with, from `storedOnce`. */
@@ -108,7 +108,7 @@ export class InProcessReplica implements Replica {
     else for (const listener of this.#listeners) listener(batch);
   }
 
-  /** Delays deliveries from now on, so that the state is ahead of the delivered changes. */
+  /** Holds back all further batches, so that the state is ahead of the published changes. */
   holdBack(): void {
     this.#heldBack ??= [];
   }
@@ -119,7 +119,7 @@ export class InProcessReplica implements Replica {
     for (const batch of batches) this.deliver(batch);
   }
 
-  /** Delivers a reset in place of the changes that were held back. */
+  /** Publishes a reset in place of the changes that were held back. */
   installSnapshot(): void {
     const { applied, version } = this.#machine;
     this.#heldBack = null;
@@ -148,7 +148,7 @@ export class InProcessReplica implements Replica {
   }
 
   close(): void {
-    // First, so that SQLite does not move its write-ahead log.
+    // First, so that SQLite does not checkpoint its write-ahead log.
     rmSync(this.#directory, { recursive: true });
     this.state.close();
     this.#machine.close();

@@ -8,7 +8,7 @@ import { askMetadata, JSON_TYPE, type NodeParts, type Sent, settle, TestNode } f
 
 /** The first node of a cluster whose members share one state. Each has its own request log. */
 export class ObservedNode extends TestNode {
-  /** These members answer no survey. */
+  /** These members are unreachable: they answer no peer query. */
   readonly silent = new Set<number>();
   /** The questions that each member got. */
   readonly questions: [node: number, question: string][] = [];

@@ -54,7 +54,7 @@ test('a wait ends when a change beside its path turns the branch above into a li
   expect(await held.json()).toEqual(NOT_FOUND);
 });
 
-test('a wait ends although the state stays ahead of the delivered changes', async () => {
+test('a wait ends although the state stays ahead of the published changes', async () => {
   const port = await layered({ site: { a: '1' } });
   const { node } = port;
   const seen = node.replica.version();
@@ -66,7 +66,7 @@ test('a wait ends although the state stays ahead of the delivered changes', asyn
   expect(await held.json()).toBe('2');
 });
 
-test('a late change of rules is not missed while a shadowed change is judged', async () => {
+test('a late change of rules is not missed while a shadowed change is checked', async () => {
   const port = await layered({ site: { a: 's' }, own: { a: 'o', b: 'o' } });
   const { node } = port;
   const seen = node.replica.version();

@@ -147,7 +147,7 @@ describe('during the comparison', () => {
     expect([node.apps.waiters(), node.clock.timerCount]).toEqual([0, 0]);
   });
 
-  test('nothing is compared while the state is ahead of the delivered changes', async () => {
+  test('nothing is compared while the state is ahead of the published changes', async () => {
     const node = await openNode();
     const held = await holdAll(node);
     await node.write('PUT', '/v1/rule', harmless);

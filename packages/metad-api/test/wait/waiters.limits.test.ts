@@ -149,8 +149,8 @@ describe('clients that try to take all waits', () => {
     const node = await openNode({ maxWaiters: 40 });
     await node.allow('10.1.0.2', '/a');
     await node.write('POST', '/v1/rule', { '10.9.0.1': [{ path: '/', mode: 0 }] });
-    const strangers = await flood(node, 80, (i) => `10.9.0.${i % 2}`);
-    expect(strangers).toHaveLength(80 - node.apps.waiters());
+    const unknownClients = await flood(node, 80, (i) => `10.9.0.${i % 2}`);
+    expect(unknownClients).toHaveLength(80 - node.apps.waiters());
     expect(node.apps.waiters()).toBeLessThanOrEqual(10);
     expect(new Set(await flood(node, 40, () => CLIENT))).toEqual(new Set([429]));
     await node.hold('/a?wait=true', { client: '10.1.0.2' });

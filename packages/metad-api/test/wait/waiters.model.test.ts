@@ -26,7 +26,7 @@ type Step =
   /** `asOne`: all commands are one write, which creates one version. */
   | { readonly type: 'apply'; readonly batch: readonly ContentCommand[]; readonly asOne: boolean }
   | Asking
-  | { readonly type: 'beat' | 'holdBack' | 'deliver' };
+  | { readonly type: 'beat' | 'holdBack' | 'publish' };
 
 function stepsIn({ command, clients, queries }: World): fc.Arbitrary<Step[]> {
   const apply = fc.record({
@@ -41,7 +41,7 @@ function stepsIn({ command, clients, queries }: World): fc.Arbitrary<Step[]> {
     back: fc.nat({ max: 4 }),
     isSlow: fc.boolean(),
   });
-  const other = fc.record({ type: fc.constantFrom('beat', 'holdBack', 'deliver', 'deliver') });
+  const other = fc.record({ type: fc.constantFrom('beat', 'holdBack', 'publish', 'publish') });
   return fc.array(fc.oneof(apply, ask, ask, other), { minLength: 1, maxLength: 30, size: 'max' });
 }
 
@@ -51,7 +51,7 @@ interface Moment {
   at(query: string): unknown;
   traced(query: string): unknown;
   readonly hasFiles: boolean;
-  readonly tenure: string | undefined;
+  readonly leaseId: string | undefined;
 }
 
 interface Asked extends Asking {
@@ -60,7 +60,7 @@ interface Asked extends Asking {
   readonly opened: Moment;
 }
 
-/** Random commands in random batches, late deliveries, and clients with old versions. */
+/** Random commands in random batches, changes that are published late, and clients with old versions. */
 test.for(WORLDS)(
   '$name: a wait ends if, and only if, the view of its client differs from what it has seen',
   async (world) => {
@@ -127,7 +127,7 @@ class Run {
     if (step.type === 'apply') await this.#apply(step.batch, step.asOne);
     else if ('client' in step) await this.#ask(step);
     else if (step.type === 'beat') {
-      // Undecided waits end if a delivery takes this long.
+      // Undecided waits end if publishing takes this long.
       if (this.#isHeldBack) this.#excusedBefore = this.#replica.version();
       this.#clock.advance(15_000);
     } else {
@@ -136,7 +136,7 @@ class Run {
       if (this.#isHeldBack) this.#replica.holdBack();
       else this.#replica.deliverHeldBack();
     }
-    if (!this.#isHeldBack && (step.type === 'apply' || step.type === 'deliver'))
+    if (!this.#isHeldBack && (step.type === 'apply' || step.type === 'publish'))
       await this.#followers.check();
     // At the last id of a stream, its client saw what it was sent last. So it can reconnect with that id.
     for (const [{ client, query, seen }, { lastId, lastShown, isEnded }] of this.#streams) {
@@ -176,7 +176,7 @@ class Run {
         ...naiveView(view, client),
         version,
         traced: naiveView(view, client, true).at,
-        tenure: view.registry().binding(client)?.tenure,
+        leaseId: view.registry().binding(client)?.tenure,
       }));
       this.#history.set(client, [...(this.#history.get(client) ?? []), moment]);
       for (const query of this.#world.queries) await checkBody(await this.#get(client, query), moment, query);
@@ -256,12 +256,12 @@ class Run {
   /** Whether the address changed hands between the version that the client names and its request. */
   #followsHandover({ client, seen, opened }: Asked): boolean {
     return this.#after(client, seen).some(
-      ({ version, tenure }) => version <= opened.version && tenure !== seen.tenure,
+      ({ version, leaseId }) => version <= opened.version && leaseId !== seen.leaseId,
     );
   }
 
   #mayHaveNewOwner({ client, seen }: Asked): boolean {
-    return this.#after(client, seen).some(({ tenure }) => tenure !== seen.tenure);
+    return this.#after(client, seen).some(({ leaseId }) => leaseId !== seen.leaseId);
   }
 
   #after(client: string, moment: Moment): Moment[] {
@@ -284,7 +284,7 @@ async function checkBody(response: Response, { at, hasFiles }: Moment, query: st
   expect(await (isFile ? response.text() : response.json()), query).toEqual(at(query));
 }
 
-/** A request that began under a host never outlives its tenure. */
+/** A request that began under a host never outlives its address lease. */
 function expectSameOwner(opened: Moment, now: Moment): void {
-  if (opened.tenure !== undefined) expect(now.tenure).toBe(opened.tenure);
+  if (opened.leaseId !== undefined) expect(now.leaseId).toBe(opened.leaseId);
 }

@@ -57,15 +57,15 @@ describe('a wait ends after', () => {
     const root = await node.hold('/?wait=true');
     const tree = await node.hold('/nodes?wait=true');
     const hidden = await node.hold('/other?wait=true');
-    const stranger = await node.hold('/?wait=true', { client: '10.9.9.9' });
+    const unknownClient = await node.hold('/?wait=true', { client: '10.9.9.9' });
     await node.write('PUT', '/v1/data', { other: 'y', fresh: '1', nodes: { 2: { name: 'dos' } } });
     await node.write('DELETE', '/v1/data/nodes/2');
-    for (const held of [root, tree, hidden, stranger]) expect(await held.isAnswered()).toBe(false);
+    for (const held of [root, tree, hidden, unknownClient]) expect(await held.isAnswered()).toBe(false);
     await node.write('PUT', '/v1/data/nodes/1/name', 'uno');
     expect(await tree.json()).toEqual({ 1: { ip: 'a', name: 'uno' } });
     expect(await root.json()).toEqual({ nodes: { 1: { ip: 'a', name: 'uno' } } });
     expect(await hidden.isAnswered()).toBe(false);
-    expect(await stranger.isAnswered()).toBe(false);
+    expect(await unknownClient.isAnswered()).toBe(false);
   });
 
   test('a change of rules that changes the view, but no other', async () => {
@@ -283,8 +283,8 @@ describe('prev_version', () => {
   });
 });
 
-describe('a state that is ahead of the delivered changes', () => {
-  test('a late delivery does not end a wait if the client has seen the change', async () => {
+describe('a state that is ahead of the published changes', () => {
+  test('a late publication does not end a wait if the client has seen the change', async () => {
     const node = await openNode();
     node.replica.holdBack();
     node.replica.applyAll([{ type: 'merge', tree: 'data', leaves: [['/nodes/1/ip', 'c']] }]);
@@ -296,7 +296,7 @@ describe('a state that is ahead of the delivered changes', () => {
     expect(await fresh.isAnswered()).toBe(false);
   });
 
-  test('a late delivery ends a wait if the client has not seen the change', async () => {
+  test('a late publication ends a wait if the client has not seen the change', async () => {
     const node = await openNode();
     const version = versionOf(await node.metadata('/nodes/1'));
     node.replica.holdBack();
@@ -316,7 +316,7 @@ describe('a state that is ahead of the delivered changes', () => {
     expect(await unrelated.isAnswered()).toBe(false);
   });
 
-  test('a path that is forbidden and then deleted ends the wait, even before the delivery', async () => {
+  test('a path that is forbidden and then deleted ends the wait, even before it is published', async () => {
     const node = await openNode();
     const version = versionOf(await node.metadata('/'));
     await node.allow(CLIENT, '/nodes');
@@ -385,7 +385,7 @@ describe('the duration of a wait', () => {
     expect(await node.json('/nodes/1?wait=true')).toEqual(DATA.nodes[1]);
     expect((await behind.response).status).toBe(503);
     expect([node.apps.waiters(), node.replica.listenerCount, node.clock.timerCount]).toEqual([0, 0, 0]);
-    // No more changes are delivered, but reads must still see them.
+    // No more changes are published, but reads must still see them.
     node.replica.applyAll([{ type: 'merge', tree: 'data', leaves: [['/nodes/1/ip', 'late']] }]);
     expect(await node.json('/nodes/1/ip')).toBe('late');
     node.replica.applyAll([{ type: 'merge', tree: 'data', leaves: [['/nodes/1/ip', 'later']] }]);
