@@ -1,7 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Answer } from './answer.ts';
 import { type Claimant, claimantAt } from './budget.ts';
-import type { BodySource } from './read-body.ts';
 
 /** An HTTP request. The APIs depend on this interface, not on `node:http` or the Web's Request. */
 export interface ApiRequest {
@@ -14,7 +13,7 @@ export interface ApiRequest {
   readonly network?: string | undefined;
   /** The connection, for what TLS knows of the client. Null for a request without one, as in tests. */
   readonly socket: Socket | null;
-  /** The client whose budgets this request uses. A getter that computes: few requests need it. */
+  /** The budget account that this request is charged to. It is computed at each access, as few requests need it. */
   readonly claimant: Claimant;
   /** Returns a header. `name` is in lower case. Repeated headers are joined by commas. */
   header(name: string): string | undefined;
@@ -26,18 +25,39 @@ export interface ApiRequest {
   onDone(listener: () => void): void;
 }
 
+/** The unread body of a request. */
+export interface BodySource {
+  /** The length in bytes that the client announced. 0 if it did not. */
+  readonly announced: number;
+  /** Whether the client waits for `100 Continue` before it sends the body. */
+  readonly awaitsContinue: boolean;
+  read(sink: BodySink): void;
+}
+
+/** Receives the chunks of a request body. */
+export interface BodySink {
+  /** Takes the next chunk. Returns false to stop reading. */
+  take(chunk: Uint8Array): boolean;
+  /** Called once, after the last chunk. */
+  end(how: BodyEnd): void;
+}
+
+/** `brokenOff`: the client disconnected or was too slow. */
+export type BodyEnd = 'read' | 'brokenOff';
+
 /** A client that waits for an answer, and may disconnect before it gets one. */
 export type Asker = Pick<ApiRequest, 'claimant' | 'onGone'>;
 
 /** The parts of a request that say who sent it. */
 export type Sender = Pick<ApiRequest, 'peerAddress' | 'network' | 'header'>;
 
+/** Finds the budget account that a request is charged to. */
 export type ClaimantOf = (request: Sender) => Claimant;
 
-/** On the manage and cluster ports every address is a client of its own. */
+/** Charges a request to the address of its connection, as the manage port and the cluster port do. */
 export const operatorOf: ClaimantOf = ({ peerAddress = '' }) => claimantAt(peerAddress);
 
-/** Sends the response to one request. Exactly one of the two is called, once. */
+/** Sends the response to one request. The caller calls either `answer` or `open`, exactly once. */
 export interface ResponseWriter {
   answer(answer: Answer, requestId: string): void;
   /** Sends status 200 with these header fields. Names and values alternate. The events follow. */

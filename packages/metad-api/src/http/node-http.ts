@@ -1,36 +1,38 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Answer, CONNECTION_RESET, wireFormOf } from './answer.ts';
-import type { ApiRequest, ClaimantOf, EventSink, ResponseWriter } from './api-request.ts';
+import type { ApiRequest, BodySource, ClaimantOf, EventSink, ResponseWriter } from './api-request.ts';
 import type { Claimant } from './budget.ts';
 import { REQUEST_ID_HEADER } from './headers.ts';
 import { dropRest, headerOf, nodeBody, onSocketClose } from './node-request.ts';
-import type { BodySource } from './read-body.ts';
 import { FREE_BYTES } from './transfers.ts';
 
 /** A client that reads nothing of a large answer for this time is disconnected, as the answer takes memory. */
 export const MAX_PAUSE_MS = 60_000;
 
-/** A request of `node:http` and its response. The Web's Request and Response would cost more than most reads. */
+/**
+ * Adapts a request of `node:http` and its response to `ApiRequest` and `ResponseWriter`. The metadata port uses this
+ * class and not Hono, because the Web's Request and Response would cost more than most reads.
+ */
 export class NodeExchange implements ApiRequest, ResponseWriter {
   readonly method: string;
   readonly target: string;
   readonly network: string | undefined;
   readonly #incoming: IncomingMessage;
   readonly #outgoing: ServerResponse;
-  readonly #claimantOf: ClaimantOf;
+  readonly #accountOf: ClaimantOf;
 
-  constructor(incoming: IncomingMessage, outgoing: ServerResponse, claimantOf: ClaimantOf, network?: string) {
+  constructor(incoming: IncomingMessage, outgoing: ServerResponse, accountOf: ClaimantOf, network?: string) {
     this.method = incoming.method ?? 'GET';
     this.target = incoming.url ?? '/';
     this.network = network;
     this.#incoming = incoming;
     this.#outgoing = outgoing;
-    this.#claimantOf = claimantOf;
+    this.#accountOf = accountOf;
   }
 
   get claimant(): Claimant {
-    return this.#claimantOf(this);
+    return this.#accountOf(this);
   }
 
   get peerAddress(): string | undefined {
@@ -41,7 +43,9 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
     return this.#incoming.socket;
   }
 
-  /** For APIs that take no bodies. An unread body would stay in memory as long as the request. */
+  /**
+   * Discards the request body, for requests that take none. An unread body would stay in memory as long as the request.
+   */
   dropBody(): void {
     if (!this.#incoming.readableEnded) dropRest(this.#incoming);
   }

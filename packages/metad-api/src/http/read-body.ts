@@ -1,5 +1,5 @@
 import { TextDecoder } from 'node:util';
-import type { ApiRequest } from './api-request.ts';
+import type { ApiRequest, BodyEnd, BodySink } from './api-request.ts';
 import type { Budget, Share } from './budget.ts';
 import { type Checked, CLIENT_GONE, invalidJson, ok, type Problem, refuse, tooLarge } from './problem.ts';
 import { FREE_BYTES } from './transfers.ts';
@@ -17,25 +17,6 @@ export interface BodyLimits {
   readonly budget: Budget;
 }
 
-/** The unread body of a request. */
-export interface BodySource {
-  /** The length in bytes that the client announced. 0 if it did not. */
-  readonly announced: number;
-  /** Whether the client waits for `100 Continue` before it sends the body. */
-  readonly awaitsContinue: boolean;
-  read(sink: BodySink): void;
-}
-
-interface BodySink {
-  /** Takes the next chunk. Returns false to stop reading. */
-  take(chunk: Uint8Array): boolean;
-  /** Called once, after the last chunk. */
-  end(how: BodyEnd): void;
-}
-
-/** `brokenOff`: the client disconnected or was too slow. */
-type BodyEnd = 'read' | 'brokenOff';
-
 /** Reads the body of a request, which must be UTF-8. Never keeps more than the limits allow, whatever length was announced. */
 export function readBody(
   request: Pick<ApiRequest, 'body' | 'claimant' | 'onDone'>,
@@ -43,23 +24,28 @@ export function readBody(
 ): Promise<Checked<string>> {
   return new Promise((resolve) => {
     const { body } = request;
-    const reading = new Reading(request, limits, body.announced, resolve);
+    const collector = new BodyCollector(request, limits, body.announced, resolve);
     const worthReading = limits.maxBytes * (body.awaitsContinue ? 1 : DROPPED_MULTIPLE);
-    if (body.announced <= worthReading) body.read(reading);
-    else reading.end('read');
+    if (body.announced <= worthReading) body.read(collector);
+    else collector.end('read');
   });
 }
 
-class Reading implements BodySink {
+/** Collects one body as text, and charges its bytes to the budget. */
+class BodyCollector implements BodySink {
   readonly #request: Pick<ApiRequest, 'claimant' | 'onDone'>;
   readonly #limits: BodyLimits;
   readonly #announced: number;
   readonly #resolve: (text: Checked<string>) => void;
   #text = new BodyText();
   #bytes = 0;
-  /** Keeps the client that was charged first: `request.claimant` changes when the connection closes. */
+  /**
+   * The share that the first chunk was charged to. It is kept, as `request.claimant` changes when the connection
+   * closes.
+   */
   #share: Share | null = null;
   #charged = 0;
+  /** Set when the budget has refused a chunk. */
   #excess: Problem | null = null;
 
   constructor(
