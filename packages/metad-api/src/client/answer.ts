@@ -2,7 +2,7 @@ import { toBase64 } from '#platform';
 import type { NoAnswer, NodeAnswer } from './exchange.ts';
 import { finalKind, MetadError } from './metad-error.ts';
 import { detailsInText } from './older-nodes.ts';
-import { type ProblemDetails, readDetails, type Warned } from './problem-details.ts';
+import { type ProblemBody, type ProblemDetails, readDetails, type Warned } from './problem-details.ts';
 
 /** The content of a path: one value, or a tree of values by name. */
 export type MetadataValue = string | MetadataTree;
@@ -84,7 +84,8 @@ export function judgeProblem<T>(answer: NodeAnswer): Judgement<T> {
   const isBusy = status === 409 && answer.headers['retry-after'] !== undefined;
   const kind = finalKind(status);
   if (kind !== null && !isBusy) {
-    const details = detailsOf(message, Object(documentOf(answer)).details);
+    const body: { readonly [name in keyof ProblemBody]?: unknown } = Object(documentOf(answer));
+    const details = detailsOf(message, body.details);
     return {
       type: 'refused',
       error: new MetadError(kind, message, { status, version: versionOf(answer), details }),

@@ -361,6 +361,18 @@ export interface BatchPatch {
   readonly value: JsonValue;
 }
 
+/** The body of `POST /v1/undo` and of its preview. */
+export interface UndoBody {
+  readonly version: number;
+  readonly overwrite?: boolean | undefined;
+  readonly expose?: boolean | undefined;
+}
+
+/** The body of `POST /v1/erase` and of its preview. */
+export interface EraseBody {
+  readonly path: string;
+}
+
 /** Operations that are applied together, at one version. */
 export interface Batch<Operation = BatchOperation> {
   readonly if?: readonly BatchCondition[] | undefined;

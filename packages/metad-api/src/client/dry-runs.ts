@@ -9,6 +9,7 @@ import {
   isDiff,
   isList,
   isRecord,
+  type UndoBody,
 } from './documents.ts';
 import { targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls, type WriteCondition, type WriteRequest } from './manage-call.ts';
@@ -101,7 +102,7 @@ export class DryRuns {
     }: PreviewOptions & { readonly overwrite?: boolean; readonly expose?: boolean } = {},
   ): Promise<WritePreview | null> {
     return this.#ask(
-      { method: 'POST', target: '/v1/undo-preview', body: { version, overwrite, expose } },
+      { method: 'POST', target: '/v1/undo-preview', body: { version, overwrite, expose } satisfies UndoBody },
       options,
     );
   }
@@ -143,7 +144,10 @@ export class DryRuns {
   }
 }
 
-function isPreview(document: unknown): document is Omit<WritePreview, 'version'> {
+/** The response body of a preview. The version is in a header. */
+export type WritePreviewBody = Omit<WritePreview, 'version'>;
+
+function isPreview(document: unknown): document is WritePreviewBody {
   return (
     isRecord(document) &&
     isDiff({ ...document, from: 0, to: 0 }) &&

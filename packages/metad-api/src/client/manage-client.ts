@@ -7,6 +7,7 @@ import {
   type BatchOperation,
   type BatchPatch,
   type Diff,
+  type EraseBody,
   type Explanation,
   type HistoryPage,
   isDiff,
@@ -15,6 +16,7 @@ import {
   isRecord,
   isRuleSets,
   type RuleSets,
+  type UndoBody,
 } from './documents.ts';
 import { DryRuns } from './dry-runs.ts';
 import { nameList, targetOf } from './exchange.ts';
@@ -162,7 +164,7 @@ export class MetadManageClient {
       ...options
     }: WriteOptions & { readonly overwrite?: boolean; readonly expose?: boolean } = {},
   ): Promise<WriteResult> {
-    const body = { version, overwrite, expose };
+    const body: UndoBody = { version, overwrite, expose };
     return this.#calls.write({ method: 'POST', target: '/v1/undo', body }, options);
   }
 
@@ -171,13 +173,16 @@ export class MetadManageClient {
    * left the files of a node when its `cleared_version` has reached the version of the result.
    */
   erase(path: string, options: WriteOptions = {}): Promise<WriteResult> {
-    return this.#calls.write({ method: 'POST', target: '/v1/erase', body: { path } }, options);
+    return this.#calls.write(
+      { method: 'POST', target: '/v1/erase', body: { path } satisfies EraseBody },
+      options,
+    );
   }
 
   /** Counts what `erase` would remove. */
   async previewErase(path: string, options: CallOptions = {}): Promise<ErasePreview> {
     const document = await this.#calls.ask(
-      { method: 'POST', target: '/v1/erase-preview', body: { path } },
+      { method: 'POST', target: '/v1/erase-preview', body: { path } satisfies EraseBody },
       options,
     );
     return expectDocument(document, isErasePreview, 'the preview of an erase');

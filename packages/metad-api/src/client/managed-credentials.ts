@@ -98,16 +98,27 @@ function targetOfName(name: string, keep?: 'newest'): string {
   return targetOf('/v1/credentials', `/${name}`, { keep });
 }
 
-function isCredential(document: unknown): document is ManagedCredential & { readonly token?: string } {
+/** The response body of `PUT /v1/credentials/NAME`. */
+export type CreatedCredentialBody = ManagedCredential & { readonly token?: string };
+
+function isCredential(document: unknown): document is CreatedCredentialBody {
   if (typeof document !== 'object' || document === null) return false;
   return 'name' in document && 'scopes' in document && 'expires' in document;
 }
 
-function isOwn(document: unknown): document is Omit<OwnCredential, 'version'> {
+/** The response body of `GET /v1/whoami`. The version is in a header. */
+export type OwnCredentialBody = Omit<OwnCredential, 'version'>;
+
+function isOwn(document: unknown): document is OwnCredentialBody {
   return isRecord(document) && isText(document.name) && isRecord(document.scopes);
 }
 
-function isList(document: unknown): document is { readonly credentials: readonly ManagedCredential[] } {
+/** The response body of `GET /v1/credentials`. */
+export interface CredentialListBody {
+  readonly credentials: readonly ManagedCredential[];
+}
+
+function isList(document: unknown): document is CredentialListBody {
   if (typeof document !== 'object' || document === null || !('credentials' in document)) return false;
   return Array.isArray(document.credentials) && document.credentials.every(isCredential);
 }

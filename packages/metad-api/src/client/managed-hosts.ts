@@ -186,14 +186,24 @@ export class ManagedHosts extends ManagedRecords<ManagedHost, HostSettings, Host
     patch: HostPatch,
     { onlyIf, ...options }: TreeWriteOptions,
   ): Promise<HostWriteResult> {
-    const body = { ...patch, cloudInit: patch.cloudInit && encodeFiles(patch.cloudInit) };
+    const body: HostBody = { ...patch, cloudInit: patch.cloudInit && encodeFiles(patch.cloudInit) };
     const request = { method, target: this.target(name), body, condition: onlyIf };
     const { document, ...result } = await this.calls.make(request, options);
     return { ...result, host: isHost(document) ? document : null };
   }
 }
 
-function encodeFiles(files: NonNullable<HostPatch['cloudInit']>): object {
+/** A binary boot file in a request body. */
+export interface EncodedFile {
+  readonly base64: string;
+}
+
+/** A `HostPatch` as a request body. */
+export interface HostBody extends Omit<HostPatch, 'cloudInit'> {
+  readonly cloudInit?: { readonly [file in BootFile]?: string | EncodedFile | undefined } | undefined;
+}
+
+function encodeFiles(files: NonNullable<HostPatch['cloudInit']>): HostBody['cloudInit'] {
   return Object.fromEntries(
     Object.entries(files).map(([name, content]) => [
       name,

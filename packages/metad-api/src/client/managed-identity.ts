@@ -46,6 +46,11 @@ export interface Discovery {
   readonly keySet: { readonly keys: readonly Readonly<Record<string, unknown>>[] };
 }
 
+/** The body of `POST /v1/identity/rotate`. */
+export interface RotationBody {
+  readonly after?: number | undefined;
+}
+
 const ROUTE = '/v1/identity';
 
 /** The issuer of identity tokens, and its keys: `manage.identity`. */
@@ -76,7 +81,10 @@ export class ManagedIdentity {
     after,
     ...options
   }: WriteOptions & { readonly after?: number | undefined } = {}): Promise<WriteResult> {
-    return this.#calls.write({ method: 'POST', target: `${ROUTE}/rotate`, body: { after } }, options);
+    return this.#calls.write(
+      { method: 'POST', target: `${ROUTE}/rotate`, body: { after } satisfies RotationBody },
+      options,
+    );
   }
 
   /** Removes a key from the key set, or every key for `all`. Its tokens become invalid, and its node makes a new key. */

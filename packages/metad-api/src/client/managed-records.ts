@@ -68,6 +68,11 @@ export interface Page<Item> {
   readonly version: number;
 }
 
+/** The response body of a `Page`. It has the items under the name of their collection, and the version in a header. */
+export type PageBody<Name extends string, Item> = Pick<Page<Item>, 'cursor'> & {
+  readonly [name in Name]: Page<Item>['items'];
+};
+
 interface Collection<Item, Options> {
   /** The path below `/v1`, and the member of a page that has the items. */
   readonly name: string;

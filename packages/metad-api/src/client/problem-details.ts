@@ -37,6 +37,14 @@ export type ProblemDetails = {
   readonly remedy?: Remedy;
 };
 
+/** The response body of an error, in the format of the original API. The client reads `message` and `details`. */
+export interface ProblemBody {
+  readonly code: number;
+  readonly message: string;
+  readonly type: 'ERROR';
+  readonly details?: ProblemDetails;
+}
+
 /** Warnings, and for each its details or null. `warningDetails` is absent if none has any. */
 export interface Warned {
   readonly warnings?: readonly string[];
