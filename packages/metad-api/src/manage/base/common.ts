@@ -1,5 +1,6 @@
 import type { StateView, Version } from '@metad/kv-store';
 import { z } from 'zod';
+import type { ProblemBody } from '../../client/problem-details.ts';
 import type { Observations } from '../../delivery/peer-queries/observations.ts';
 import type { Scans } from '../../delivery/scan/scans.ts';
 import type { Callers } from '../../hosts/callers.ts';
@@ -26,6 +27,7 @@ import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { findLevelProblem } from '../hosts/level.ts';
 import type { Crossings } from '../isolation/isolation-warnings.ts';
+import type { WideShapeOf } from './client-types.ts';
 import { DETAILS } from './details-schema.ts';
 
 /** The parts of a node that the routes of the manage port use. */
@@ -108,7 +110,12 @@ export function documentContent(document: z.ZodType): Content {
 
 const PROBLEM = contentOf(
   z
-    .object({ code: z.int(), message: z.string(), type: z.literal('ERROR'), details: DETAILS.optional() })
+    .object({
+      code: z.int(),
+      message: z.string(),
+      type: z.literal('ERROR'),
+      details: DETAILS.optional(),
+    } satisfies WideShapeOf<ProblemBody>)
     .meta({ id: 'Problem' }),
 );
 

@@ -1,12 +1,16 @@
 import { z } from 'zod';
-import { REMEDIES } from '../../client/problem-details.ts';
+import { type ProblemDetails, REMEDIES } from '../../client/problem-details.ts';
+import type { ShapeOf } from '../../routing/schemas.ts';
+import type { WideShapeOf } from './client-types.ts';
 
 /** Describes `ProblemDetails`. `remedy` is no enum, because generated clients would refuse the names of a later release. */
 export const DETAILS = z
   .object({
     cause: z.string().describe('What is wrong, without `position`, `parameter` and `advice`'),
     position: z
-      .object({ list: z.enum(['if', 'do']), index: z.int().nonnegative() })
+      .object({ list: z.enum(['if', 'do']), index: z.int().nonnegative() } satisfies ShapeOf<
+        NonNullable<ProblemDetails['position']>
+      >)
       .optional()
       .describe('The refused item of a batch'),
     parameter: z.string().optional().describe('The refused parameter or header'),
@@ -17,5 +21,5 @@ export const DETAILS = z
       .string()
       .optional()
       .describe(`What would help: ${REMEDIES.join(', ')}. Later releases may add names`),
-  })
+  } satisfies WideShapeOf<ProblemDetails>)
   .meta({ id: 'ProblemDetails', description: 'The parts of a message. Its words may change in any release' });

@@ -1,9 +1,11 @@
 import type { AccessRule, Leaf } from '@metad/kv-store';
 import { z } from 'zod';
+import type { Grant } from '../../client/managed-records.ts';
 import { type Checked, invalidJson, ok, refuse } from '../../http/problem.ts';
 import { isJsonObject, type JsonValue } from '../../routing/json-body.ts';
 import type { Steps } from '../../steps.ts';
 import { SELF } from '../../view/mapping.ts';
+import type { WideShapeOf } from '../base/client-types.ts';
 import { MAPPING, mappingLeaves } from './mapping-tree.ts';
 import { RULE, readRules } from './rule-commands.ts';
 import type { LeafLimits } from './tree-commands.ts';
@@ -13,7 +15,7 @@ import type { WriteSize } from './write-size.ts';
 export const GRANT = {
   mapping: MAPPING,
   rules: z.array(RULE).nullable().describe('null: the targets of the mapping are readable'),
-};
+} satisfies WideShapeOf<Grant>;
 
 export const NAMED_GRANT = z.object(GRANT).meta({ id: 'Grant' });
 

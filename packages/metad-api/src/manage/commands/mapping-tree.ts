@@ -1,10 +1,12 @@
 import { canonicalPath, joinPath, type Leaf, ROOT, segmentsOf } from '@metad/kv-store';
 import { DEFAULT_NETWORK, networkPath } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import type { Mapping } from '../../client/managed-records.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
 import { describePathExcess, findPathExcess } from '../../http/target.ts';
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from '../../routing/json-body.ts';
 import type { Steps } from '../../steps.ts';
+import type { WideSchemaOf } from '../base/client-types.ts';
 import { clientIn, type NamedNetwork, notAClient } from './named-network.ts';
 import type { LeafLimits, TreeKind } from './tree-commands.ts';
 import type { WriteSize } from './write-size.ts';
@@ -21,7 +23,7 @@ const NODE = z
     `A path of the data, a list of 1 to ${MAX_LAYERS} paths (later ones win), or an object with more keys`,
   );
 /** The mapping of one client. */
-export const MAPPING = z.record(KEY, NODE);
+export const MAPPING = z.record(KEY, NODE) satisfies WideSchemaOf<Mapping>;
 
 /** The documents that can be written to the root of the mappings, and below it. */
 export const MAPPING_DOCUMENTS = { root: z.record(z.string(), MAPPING), below: NODE };

@@ -1,9 +1,11 @@
 import type { AccessRule, ContentCommand } from '@metad/kv-store';
 import { z } from 'zod';
+import type { AccessRule as ClientRule } from '../../client/documents.ts';
 import { badRequest, type Checked, invalidJson, ok, refuse } from '../../http/problem.ts';
 import { type PathLimits, readPath } from '../../http/target.ts';
 import { isJsonArray, isJsonObject, type JsonValue } from '../../routing/json-body.ts';
 import type { StepMeter, Steps } from '../../steps.ts';
+import type { WideShapeOf } from '../base/client-types.ts';
 import { clientIn, type NamedNetwork, notAClient } from './named-network.ts';
 
 const MODE = z.literal([0, 1], {
@@ -11,7 +13,9 @@ const MODE = z.literal([0, 1], {
 });
 /** The OpenAPI library would describe only the first value of the literal. */
 const DESCRIBED = { type: 'integer', enum: [0, 1], description: '1 allows; 0, null or none forbids' };
-export const RULE = z.object({ path: z.string(), mode: MODE.nullish().meta(DESCRIBED) }).meta({ id: 'Rule' });
+export const RULE = z
+  .object({ path: z.string(), mode: MODE.nullish().meta(DESCRIBED) } satisfies WideShapeOf<ClientRule>)
+  .meta({ id: 'Rule' });
 
 /** Lists of rules by client address. */
 export const RULES = z.record(z.string(), z.array(RULE).nullable()).meta({ id: 'Rules' });

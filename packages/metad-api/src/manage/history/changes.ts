@@ -9,10 +9,12 @@ import {
 } from '@metad/kv-store';
 import { hasLayers, isRecordKind, RECORD_KINDS, targetsOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import type { Change, RecordChange } from '../../client/documents.ts';
 import type { Problem } from '../../http/problem.ts';
 import { type Document, isScalar, record } from '../../render/document.ts';
 import { writeJson } from '../../render/json-writer.ts';
 import { LOOK_LEAVES, MAX_STEP_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import type { WideShapeOf } from '../base/client-types.ts';
 import { recordDocument } from './records.ts';
 
 /** Selects changes by their paths. */
@@ -164,9 +166,15 @@ export function costOf({ kind }: ChangedPath): number {
 }
 
 const LAYERS = z.array(z.string()).optional().describe('The mapping target as a list, if it has layers');
-const VALUES = { path: z.string(), before: z.unknown(), after: z.unknown().optional() };
+const VALUES = { path: z.string(), before: z.unknown(), after: z.unknown().optional() } satisfies WideShapeOf<
+  Omit<RecordChange, 'kind'>
+>;
 export const RECORDS = z
-  .array(z.object({ kind: z.enum(RECORD_KINDS), ...VALUES }).meta({ id: 'RecordChange' }))
+  .array(
+    z
+      .object({ kind: z.enum(RECORD_KINDS), ...VALUES } satisfies WideShapeOf<RecordChange>)
+      .meta({ id: 'RecordChange' }),
+  )
   .optional();
 export const CHANGE = z
   .object({
@@ -174,7 +182,7 @@ export const CHANGE = z
     ...VALUES,
     beforeLayers: LAYERS,
     afterLayers: LAYERS,
-  })
+  } satisfies WideShapeOf<Change>)
   .meta({ id: 'Change' });
 
 /**

@@ -3,6 +3,8 @@ import { dataPathOf, MAX_HOST_ADDRESSES, type PutHost, SESSION_MODES } from '@me
 import { BOOT_FILES, HOST_NAME } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
 import { readMetaData } from '../../boot/files/meta-data.ts';
+import type { EncodedFile, HostBody, HostIdentity, ManagedHost } from '../../client/managed-hosts.ts';
+import type { Grant } from '../../client/managed-records.ts';
 import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import {
   advised,
@@ -17,7 +19,9 @@ import {
 import { HOST_IDENTITY, IDENTITY_SHAPE, storedIdentity } from '../../identity/host-identity.ts';
 import { checkDocument, findOtherName } from '../../routing/invalid.ts';
 import type { JsonValue } from '../../routing/json-body.ts';
+import type { ShapeOf } from '../../routing/schemas.ts';
 import type { Steps } from '../../steps.ts';
+import type { NoExtras, Untyped, WideShapeOf } from '../base/client-types.ts';
 import { dataTree } from '../commands/data-tree.ts';
 import { GRANT, NEXT_GRANTS, readGrantMapping, readGrantRules } from '../commands/grant.ts';
 import { type LeafLimits, writeTree } from '../commands/tree-commands.ts';
@@ -34,9 +38,11 @@ function listOf<Item extends z.ZodType>(item: Item, what: string) {
 }
 
 const FILE = z.union(
-  [z.string(), z.strictObject({ base64: z.string() })],
+  [z.string(), z.strictObject({ base64: z.string() } satisfies ShapeOf<EncodedFile>)],
   'expected a text, or {"base64": "…"}',
 );
+
+HOST_IDENTITY.shape satisfies ShapeOf<HostIdentity> & NoExtras<typeof HOST_IDENTITY, HostIdentity>;
 
 const HOST_BODY = z.strictObject({
   addresses: listOf(z.string(), 'addresses').describe('ADDRESS or ADDRESS@NETWORK'),
@@ -48,7 +54,10 @@ const HOST_BODY = z.strictObject({
   next: z
     .record(
       z.string().regex(NETWORK_NAME, EXPECTED_NETWORK),
-      z.strictObject({ mapping: JSON_PART.nonoptional(), rules: JSON_PART.nonoptional() }),
+      z.strictObject({
+        mapping: JSON_PART.nonoptional(),
+        rules: JSON_PART.nonoptional(),
+      } satisfies WideShapeOf<Untyped<Grant, keyof Grant>>),
     )
     .refine(
       (next) => Object.keys(next).length <= MAX_HOST_ADDRESSES,
@@ -65,7 +74,7 @@ const HOST_BODY = z.strictObject({
   session: z.enum(SESSION_MODES).nullish(),
   identity: HOST_IDENTITY.nullish(),
   takeOver: z.boolean().optional().describe('Take the addresses from their present owners'),
-});
+} satisfies WideShapeOf<Untyped<HostBody, 'mapping' | 'rules' | 'next' | 'data'>>);
 
 /** For the OpenAPI document. */
 export const HOST_INPUT = HOST_BODY.extend({
@@ -85,6 +94,8 @@ export const HOST_INPUT = HOST_BODY.extend({
       'Lets the host ask for identity tokens; null for none. Only an admin may change a host that has one',
     ),
 });
+HOST_INPUT.shape satisfies WideShapeOf<Untyped<HostBody, 'cloudInit'>> &
+  NoExtras<typeof HOST_INPUT, HostBody>;
 
 /** A host that was read can be written back: the members that only the server sets are ignored. */
 const PUT_BODY = HOST_BODY.extend({
@@ -95,7 +106,7 @@ const PUT_BODY = HOST_BODY.extend({
   differs: z
     .strictObject({}, 'the addresses of this host differ; leave this member out to make them equal')
     .optional(),
-});
+} satisfies Record<Exclude<keyof ManagedHost, keyof HostBody>, z.ZodType>);
 const PATCH_BODY = PUT_BODY.partial({ addresses: true });
 
 /** Returns the stored name of `ADDRESS` or `ADDRESS@NETWORK`. */

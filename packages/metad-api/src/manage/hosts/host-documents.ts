@@ -9,15 +9,20 @@ import {
 } from '@metad/kv-store/internal';
 import { NO_GRANT } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
+import type { HostIdentity, ManagedHost, UnnamedClient } from '../../client/managed-hosts.ts';
 import { type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
 import { IDENTITY_SHAPE, identityDocument } from '../../identity/host-identity.ts';
 import { type Document, record } from '../../render/document.ts';
 import { grantDocument, nextDocument } from '../../render/grant-document.ts';
+import type { ShapeOf } from '../../routing/schemas.ts';
 import { MODE } from '../../sessions/policy.ts';
 import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
+import type { NoExtras, WideShapeOf } from '../base/client-types.ts';
 import { GRANT, NAMED_GRANT, NEXT_GRANTS } from '../commands/grant.ts';
 import { noSuchHost } from './conflicts.ts';
+
+IDENTITY_SHAPE.shape satisfies ShapeOf<HostIdentity> & NoExtras<typeof IDENTITY_SHAPE, HostIdentity>;
 
 export const HOST = z
   .object({
@@ -39,10 +44,12 @@ export const HOST = z
     differs: z
       .record(z.string(), NAMED_GRANT)
       .describe('The addresses whose mapping or rules are not those of the first one'),
-  })
+  } satisfies WideShapeOf<ManagedHost>)
   .meta({ id: 'Host' });
 
-export const CLIENT = z.object({ address: z.string(), ...GRANT }).meta({ id: 'UnnamedClient' });
+export const CLIENT = z
+  .object({ address: z.string(), ...GRANT } satisfies WideShapeOf<UnnamedClient>)
+  .meta({ id: 'UnnamedClient' });
 
 /** A page ends with the item that makes it longer than this. */
 const PAGE_CHARACTERS = 512 * 1024;

@@ -8,6 +8,13 @@ import {
   version,
 } from '@metad/kv-store';
 import { z } from 'zod';
+import type {
+  Batch as BatchBody,
+  BatchCondition,
+  BatchOperation,
+  BatchPatch,
+} from '../../client/documents.ts';
+import type { HostPatch } from '../../client/managed-hosts.ts';
 import { allows } from '../../credentials/credential.ts';
 import { readRange } from '../../hosts/range.ts';
 import { atItem, badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
@@ -17,8 +24,9 @@ import type { PortApp } from '../../routing/context.ts';
 import { checkDocument, checkItem } from '../../routing/invalid.ts';
 import type { JsonValue } from '../../routing/json-body.ts';
 import { respond } from '../../routing/respond.ts';
-import { jsonBody, jsonDescribedBy, needs } from '../../routing/schemas.ts';
+import { jsonBody, jsonDescribedBy, needs, type ShapeOf } from '../../routing/schemas.ts';
 import { inTurns, type Steps } from '../../steps.ts';
+import type { Merged, Untyped, WideShapeOf } from '../base/client-types.ts';
 import { type ManageParts, WRITE_QUERY } from '../base/common.ts';
 import { notAnAddress } from '../commands/named-network.ts';
 import { deleteRules, setRules } from '../commands/rule-commands.ts';
@@ -52,7 +60,9 @@ interface BatchRules extends LeafLimits {
 const MAX_ITEMS = 1000;
 const RULES_TARGET = '/v1/rule';
 const ADDRESS_TARGET = /^\/v1\/hosts\/[^/]+\/addresses\/./;
-const BINDING = z.strictObject({ takeOver: z.boolean().default(false) });
+const BINDING = z.strictObject({ takeOver: z.boolean().default(false) } satisfies ShapeOf<
+  Pick<HostPatch, 'takeOver'>
+>);
 
 /** JSON can contain half a surrogate pair, and the state only Unicode. It is replaced, as in the data. */
 const TEXT = z.string().overwrite((text) => text.toWellFormed());
@@ -71,7 +81,7 @@ const CONDITION = z
     absent: z.literal(true).optional(),
     present: z.literal(true).optional(),
     equals: TEXT.optional(),
-  })
+  } satisfies ShapeOf<Merged<BatchCondition>>)
   .refine((item) => countOf(item.version, item.absent, item.present, item.equals) === 1, {
     error: 'expected exactly one of "version", "absent", "present" and "equals"',
   })
@@ -85,7 +95,7 @@ const OPERATION = z
     value: (z.unknown() as z.ZodType<JsonValue>).optional(),
     subs: NAMES,
     hosts: NAMES,
-  })
+  } satisfies WideShapeOf<Merged<BatchOperation | BatchPatch>>)
   .refine((item) => countOf(item.put, item.post, item.patch, item.delete) === 1, {
     error: 'expected exactly one of "put", "post" and "delete", or "patch" for a host',
   })
@@ -102,7 +112,7 @@ const batchOf = <Item extends z.ZodType, Other extends z.ZodType>(condition: Ite
     {
       if: z.array(condition).max(MAX_ITEMS).default([]),
       do: z.array(operation).min(1).max(MAX_ITEMS),
-    },
+    } satisfies WideShapeOf<Untyped<BatchBody, 'if' | 'do'>>,
     { error: ({ code }) => (code === 'invalid_type' ? 'expected an object with "do"' : undefined) },
   );
 /** The items are checked one by one, in steps. */

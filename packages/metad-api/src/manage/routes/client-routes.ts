@@ -3,7 +3,7 @@ import { canonicalPath, type Leaf, type StateView } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import { z } from 'zod';
-import type { Refusal } from '../../client/documents.ts';
+import type { ExplainedBranch, ExplainedLeaf, Explanation, Refusal } from '../../client/documents.ts';
 import { canonicalClient } from '../../http/client-name.ts';
 import { type Checked, NOT_FOUND, ok } from '../../http/problem.ts';
 import { findPathProblem } from '../../http/target.ts';
@@ -12,7 +12,7 @@ import { documentOf, type Found } from '../../render/read-result.ts';
 import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
-import { needs, queryOf, REST, response } from '../../routing/schemas.ts';
+import { needs, queryOf, REST, response, type ShapeOf } from '../../routing/schemas.ts';
 import type { Steps } from '../../steps.ts';
 import { fileDocument, readBootFile } from '../../view/boot-files.ts';
 import { type ClientProfile, profileAt } from '../../view/client-profiles.ts';
@@ -20,6 +20,7 @@ import { bootAt } from '../../view/cloud-init.ts';
 import { LeafReader, METADATA_LIMITS } from '../../view/leaf-reader.ts';
 import { FAVICON } from '../../view/mapping.ts';
 import { readMetadata } from '../../view/metadata-read.ts';
+import type { WideShapeOf } from '../base/client-types.ts';
 import {
   answerDocument,
   contentOf,
@@ -44,18 +45,19 @@ const ADDRESS = z
   .describe('An IPv4 or IPv6 address, with @NETWORK outside the default network');
 const CLIENT = z.object({ ip: ADDRESS, ...READ_QUERY });
 
+// These two are loose objects: the OpenAPI document leaves out the members that `Omit` names.
 const LEAF = z.looseObject({
   path: z.string(),
   data: z.string(),
   visible: z.boolean(),
   shadowedBy: z.string().optional(),
-});
+} satisfies ShapeOf<Omit<ExplainedLeaf, 'rule' | 'target' | 'reason'>>);
 const BRANCH = z.looseObject({
   path: z.string(),
   data: z.string(),
   layer: z.int().optional(),
   leaves: z.array(LEAF),
-});
+} satisfies ShapeOf<Omit<ExplainedBranch, 'key' | 'target'>>);
 const EXPLANATION = z
   .object({
     version: z.int(),
@@ -70,12 +72,21 @@ const EXPLANATION = z
     branches: z.array(BRANCH),
     truncated: z.boolean(),
     refusals: z
-      .array(z.object({ cause: z.string(), status: z.int(), certain: z.boolean(), reason: z.string() }))
+      .array(
+        z.object({
+          cause: z.string(),
+          status: z.int(),
+          certain: z.boolean(),
+          reason: z.string(),
+        } satisfies WideShapeOf<Refusal>),
+      )
       .describe(
         'Why the metadata port may refuse the client. `answer` is for a request that meets none of them',
       ),
-    answer: z.object({ status: z.int(), document: z.unknown(), truncated: z.boolean() }),
-  })
+    answer: z.object({ status: z.int(), document: z.unknown(), truncated: z.boolean() } satisfies WideShapeOf<
+      Explanation['answer']
+    >),
+  } satisfies WideShapeOf<Explanation>)
   .meta({ id: 'Explanation' });
 
 interface Question {
@@ -140,6 +151,7 @@ function previewRoute(
     summary: 'Read a path of the metadata port as a client does',
     ...needs(['read', 'rules']),
     request: { query: queryOf(CLIENT) },
+    // Not tied: the response is a value or a tree of any shape.
     responses: { 200: response('The answer that the client gets', contentOf(z.unknown())) },
   });
   addRoute(app, route, async (c) => {

@@ -3,6 +3,14 @@ import { createRoute } from '@hono/zod-openapi';
 import { canonicalPath, ROOT, type Setting, type StateView } from '@metad/kv-store';
 import { CORRECTED_TIME_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import type {
+  CreatedCredentialBody,
+  CredentialListBody,
+  CredentialScopes,
+  ManagedCredential,
+  NewCredential,
+  OwnCredentialBody,
+} from '../../client/managed-credentials.ts';
 import {
   ALL_SCOPES,
   type Credential,
@@ -22,7 +30,7 @@ import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp } from '../../routing/context.ts';
 import { FEW_VALUES } from '../../routing/json-shape.ts';
 import { respond } from '../../routing/respond.ts';
-import { jsonBody, needs, queryOf, response } from '../../routing/schemas.ts';
+import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../routing/schemas.ts';
 import { compareUtf8 } from '../../sort.ts';
 import type { Steps } from '../../steps.ts';
 import {
@@ -61,7 +69,7 @@ const GIVEN_SCOPES = z
     backup: ALL.optional(),
     membership: ALL.optional(),
     admin: ALL.optional(),
-  })
+  } satisfies ShapeOf<CredentialScopes>)
   .meta({ id: 'Scopes' });
 
 const EXPIRES = 'expected a date such as "2027-01-31", a time such as "90d" or "12h", or null';
@@ -69,7 +77,7 @@ const GIVEN = z.strictObject({
   scopes: GIVEN_SCOPES,
   expires: z.string(EXPIRES).nullable().default(null),
   certificate: z.boolean().default(false),
-});
+} satisfies ShapeOf<NewCredential>);
 
 const SHOWN = {
   name: z.string(),
@@ -77,11 +85,17 @@ const SHOWN = {
   scopes: GIVEN_SCOPES,
   created: z.iso.datetime(),
   expires: z.iso.datetime().nullable(),
-};
-const LIST = z.object({ credentials: z.array(z.object(SHOWN).meta({ id: 'Credential' })) });
-const MADE = z.object({ ...SHOWN, token: z.string().optional() }).meta({ id: 'NewCredential' });
+} satisfies ShapeOf<ManagedCredential>;
+const LIST = z.object({
+  credentials: z.array(z.object(SHOWN).meta({ id: 'Credential' })),
+} satisfies ShapeOf<CredentialListBody>);
+const MADE = z
+  .object({ ...SHOWN, token: z.string().optional() } satisfies ShapeOf<CreatedCredentialBody>)
+  .meta({ id: 'NewCredential' });
 
-const OWN = z.object({ name: z.string().nullable(), scopes: GIVEN_SCOPES }).meta({ id: 'OwnCredential' });
+const OWN = z
+  .object({ name: z.string().nullable(), scopes: GIVEN_SCOPES } satisfies ShapeOf<OwnCredentialBody>)
+  .meta({ id: 'OwnCredential' });
 
 const ONE = '/v1/credentials/:name{[^]+}';
 

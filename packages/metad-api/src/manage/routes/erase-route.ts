@@ -2,6 +2,8 @@ import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
 import { ERASES_HIDDEN_LEVEL, HOSTS_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import type { EraseBody } from '../../client/documents.ts';
+import type { ErasePreview } from '../../client/manage-client.ts';
 import { type Checked, ok, type Problem } from '../../http/problem.ts';
 import { readPath } from '../../http/target.ts';
 import { type Document, record } from '../../render/document.ts';
@@ -9,7 +11,7 @@ import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp } from '../../routing/context.ts';
 import { FEW_VALUES } from '../../routing/json-shape.ts';
 import { respond } from '../../routing/respond.ts';
-import { jsonBody, needs, response } from '../../routing/schemas.ts';
+import { jsonBody, needs, response, type ShapeOf } from '../../routing/schemas.ts';
 import { inTurns, type Steps } from '../../steps.ts';
 import { answerDocument, documentContent, type ManageParts, WRITE_QUERY } from '../base/common.ts';
 import { findLevelProblem } from '../hosts/level.ts';
@@ -21,7 +23,7 @@ const BODY = z.strictObject({
     .string('expected a path, such as "/nodes/web-1"')
     .startsWith('/', 'expected a path that starts with "/"')
     .describe('Of the data. A boot file counts as /nodes/HOST/cloud-init/FILE'),
-});
+} satisfies ShapeOf<EraseBody>);
 
 const ERASE = createRoute({
   method: 'post',
@@ -54,10 +56,10 @@ const PREVIEW = createRoute({
               .object({
                 count: z.int(),
                 erased: z.boolean().describe(`False below feature level ${ERASES_HIDDEN_LEVEL}: they stay`),
-              })
+              } satisfies ShapeOf<NonNullable<ErasePreview['hidden']>>)
               .optional()
               .describe('The values that values below them hide, if there are any'),
-          })
+          } satisfies ShapeOf<ErasePreview>)
           .meta({ id: 'ErasePreview' }),
       ),
     ),

@@ -1,13 +1,15 @@
 import { createRoute } from '@hono/zod-openapi';
 import { canonicalPath, isAtOrBelow, ROOT, version as versionOf } from '@metad/kv-store';
 import { z } from 'zod';
+import type { Diff, HistoryEntry, HistoryPage, UndoBody } from '../../client/documents.ts';
 import { badRequest } from '../../http/problem.ts';
 import { findPathProblem } from '../../http/target.ts';
 import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp } from '../../routing/context.ts';
 import { FEW_VALUES } from '../../routing/json-shape.ts';
 import { respond } from '../../routing/respond.ts';
-import { jsonBody, needs, queryOf, REST, response, SWITCH } from '../../routing/schemas.ts';
+import { jsonBody, needs, queryOf, REST, response, type ShapeOf, SWITCH } from '../../routing/schemas.ts';
+import type { WideShapeOf } from '../base/client-types.ts';
 import {
   answerDocument,
   documentContent,
@@ -53,20 +55,34 @@ const VERSION_CHANGES = z
     changed: z.array(CHANGE).nullable(),
     records: RECORDS,
     erased: z
-      .array(z.object({ kind: z.enum(['data', 'file']), path: z.string() }))
+      .array(
+        z.object({ kind: z.enum(['data', 'file']), path: z.string() } satisfies ShapeOf<
+          NonNullable<HistoryEntry['erased']>[number]
+        >),
+      )
       .optional()
       .describe('Further changes, whose old values were erased'),
-    within: z.array(z.object({ kind: z.enum(['data', 'mapping']), path: z.string() })).optional(),
-  })
+    within: z
+      .array(
+        z.object({ kind: z.enum(['data', 'mapping']), path: z.string() } satisfies ShapeOf<
+          NonNullable<HistoryEntry['within']>[number]
+        >),
+      )
+      .optional(),
+  } satisfies WideShapeOf<HistoryEntry>)
   .meta({ id: 'HistoryEntry' });
-const HISTORY = z.object({ from: z.int(), changes: z.array(VERSION_CHANGES), next: z.int().nullable() });
+const HISTORY = z.object({
+  from: z.int(),
+  changes: z.array(VERSION_CHANGES),
+  next: z.int().nullable(),
+} satisfies WideShapeOf<HistoryPage>);
 const DIFF = z.object({
   from: z.int(),
   to: z.int(),
   changes: z.array(CHANGE),
   records: RECORDS,
   truncated: z.boolean(),
-});
+} satisfies WideShapeOf<Diff>);
 
 /** Routes that list, compare and undo earlier versions. */
 export function historyRoutes(app: PortApp, kinds: TreeKinds, parts: ManageParts): void {
@@ -157,7 +173,7 @@ const UNDO = z.strictObject(
     version: z.int().positive(),
     overwrite: z.boolean().default(false),
     expose: z.boolean().default(false),
-  },
+  } satisfies ShapeOf<UndoBody>,
   { error: ({ code }) => (code === 'invalid_type' ? 'expected {"version": VERSION}' : undefined) },
 );
 

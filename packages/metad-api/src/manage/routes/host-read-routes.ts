@@ -4,6 +4,8 @@ import { type StateView, segmentsOf, type Version } from '@metad/kv-store';
 import type { RecordPage } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { bootWarnings } from '../../boot/warnings.ts';
+import type { ManagedHost, UnnamedClient } from '../../client/managed-hosts.ts';
+import type { PageBody } from '../../client/managed-records.ts';
 import { findLack } from '../../credentials/permission.ts';
 import type { Answer } from '../../http/answer.ts';
 import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
@@ -19,6 +21,7 @@ import { respond } from '../../routing/respond.ts';
 import { needs, queryOf, response } from '../../routing/schemas.ts';
 import { compareUtf8 } from '../../sort.ts';
 import type { Steps } from '../../steps.ts';
+import type { WideShapeOf } from '../base/client-types.ts';
 import {
   answerDocument,
   cursorOf,
@@ -80,7 +83,11 @@ const LIST = createRoute({
   responses: {
     200: response(
       'A page of hosts',
-      documentContent(z.object({ hosts: z.array(HOST), cursor }).meta({ id: 'HostPage' })),
+      documentContent(
+        z
+          .object({ hosts: z.array(HOST), cursor } satisfies WideShapeOf<PageBody<'hosts', ManagedHost>>)
+          .meta({ id: 'HostPage' }),
+      ),
     ),
   },
 });
@@ -93,7 +100,13 @@ const UNNAMED = createRoute({
   responses: {
     200: response(
       'A page of clients',
-      documentContent(z.object({ clients: z.array(CLIENT), cursor }).meta({ id: 'ClientPage' })),
+      documentContent(
+        z
+          .object({ clients: z.array(CLIENT), cursor } satisfies WideShapeOf<
+            PageBody<'clients', UnnamedClient>
+          >)
+          .meta({ id: 'ClientPage' }),
+      ),
     ),
   },
 });

@@ -2,6 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import { type ContentCommand, ROOT, segmentsOf, type Version } from '@metad/kv-store';
 import { dataPathOf, hostsToRegister } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import type { ManagedHost } from '../../client/managed-hosts.ts';
 import { allows } from '../../credentials/credential.ts';
 import type { Answer } from '../../http/answer.ts';
 import { type Checked, ok } from '../../http/problem.ts';
@@ -10,6 +11,7 @@ import type { PortApp, PortContext, Result } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
 import { jsonBody, jsonDescribedBy, needs, queryOf, response, SWITCH } from '../../routing/schemas.ts';
 import { inTurns } from '../../steps.ts';
+import type { WideSchemaOf } from '../base/client-types.ts';
 import { documentContent, FORMAT_QUERY, type ManageParts, WRITE_QUERY } from '../base/common.ts';
 import { findReadLack } from '../base/permissions.ts';
 import { WriteSize } from '../commands/write-size.ts';
@@ -31,7 +33,9 @@ const PUT = createRoute({
   responses: {
     200: response(
       'The host. Only a confirmation if the sender may not read hosts, or if the host has ended since',
-      documentContent(HOST.partial().meta({ id: 'WrittenHost' })),
+      documentContent(
+        HOST.partial().meta({ id: 'WrittenHost' }) satisfies WideSchemaOf<Partial<ManagedHost>>,
+      ),
     ),
   },
 });

@@ -7,6 +7,12 @@ import {
   type SigningKey,
 } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import type {
+  IdentityState,
+  IssuerSettings,
+  ManagedKey,
+  RotationBody,
+} from '../../client/managed-identity.ts';
 import { answerOf } from '../../http/answer.ts';
 import { badRequest, type Problem } from '../../http/problem.ts';
 import {
@@ -30,7 +36,8 @@ import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp, PortContext } from '../../routing/context.ts';
 import { FEW_VALUES } from '../../routing/json-shape.ts';
 import { respond } from '../../routing/respond.ts';
-import { jsonBody, needs, queryOf, response } from '../../routing/schemas.ts';
+import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../routing/schemas.ts';
+import type { NoExtras } from '../base/client-types.ts';
 import {
   documentAnswer,
   documentContent,
@@ -43,7 +50,12 @@ import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from '../writ
 const IDENTITY = z
   .object({
     settings: z
-      .object({ issuer: z.string(), algorithms: z.array(ALGORITHM), lifetime: z.int(), rotation: z.int() })
+      .object({
+        issuer: z.string(),
+        algorithms: z.array(ALGORITHM),
+        lifetime: z.int(),
+        rotation: z.int(),
+      } satisfies ShapeOf<NonNullable<IdentityState['settings']>>)
       .nullable()
       .describe('null: identity is off'),
     keys: z.array(
@@ -55,9 +67,9 @@ const IDENTITY = z
         published: z.iso.datetime(),
         signsUntil: z.iso.datetime(),
         expires: z.iso.datetime().describe('When it leaves the key set'),
-      }),
+      } satisfies ShapeOf<ManagedKey>),
     ),
-  })
+  } satisfies ShapeOf<IdentityState>)
   .meta({ id: 'Identity' });
 
 const READ = createRoute({
@@ -82,6 +94,7 @@ const TURN_OFF = createRoute({
   request,
   responses: WRITE_RESPONSES,
 });
+ISSUER.shape satisfies ShapeOf<IssuerSettings> & NoExtras<typeof ISSUER, IssuerSettings>;
 const SET = createRoute({
   ...TURN_OFF,
   method: 'put',
@@ -94,7 +107,7 @@ const ROTATION = z.strictObject({
   after: seconds(0, MAX_ROTATION_SECONDS)
     .default(60)
     .describe('Seconds for which the present keys may still sign'),
-});
+} satisfies ShapeOf<RotationBody>);
 const ROTATE = createRoute({
   ...SET,
   method: 'post',
@@ -164,6 +177,7 @@ function discoveryRoutes(app: PortApp, { freshness, feed, replica }: ManageParts
     [KEY_SET_PATH, 'getKeySet', 'The public keys that verify identity tokens'],
   ] as const;
   for (const [path, operationId, summary] of routes) {
+    // Not tied: OpenID Connect and RFC 7517 define these documents, so the schema is any object.
     const responses = { 200: response(summary, { 'application/json': z.record(z.string(), z.unknown()) }) };
     const route = createRoute({
       method: 'get',

@@ -2,6 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import type { ManagedNetwork, NetworkSettings, PageBody } from '../../client/managed-records.ts';
 import { MAX_NETWORKS, NETWORK, type Network, readNetwork, tokensDropped } from '../../hosts/networks.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import { tagHeaders } from '../../http/headers.ts';
@@ -12,9 +13,10 @@ import type { PortApp, PortContext, Result } from '../../routing/context.ts';
 import { findOtherName } from '../../routing/invalid.ts';
 import { FEW_VALUES } from '../../routing/json-shape.ts';
 import { respond } from '../../routing/respond.ts';
-import { jsonBody, needs, queryOf, response, wholeNumber } from '../../routing/schemas.ts';
+import { jsonBody, needs, queryOf, response, type ShapeOf, wholeNumber } from '../../routing/schemas.ts';
 import { keyCommands } from '../../sessions/policy.ts';
 import { nextTurn, type Steps } from '../../steps.ts';
+import type { NoExtras } from '../base/client-types.ts';
 import {
   answerDocument,
   documentAnswer,
@@ -31,10 +33,17 @@ import { CONDITIONAL_HEADERS, conditionsAt, previewOf, WRITE_RESPONSES, write } 
 const ONE = '/v1/networks/:name{[^]+}';
 const RECORDS_PER_STEP = 128;
 
-const SHOWN = z.object({ name: z.string(), ...NETWORK.shape }).meta({ id: 'Network' });
-const BODY = NETWORK.extend({ name: z.string().optional().describe('The name in the path') });
+NETWORK.shape satisfies ShapeOf<NetworkSettings> & NoExtras<typeof NETWORK, NetworkSettings>;
+const SHOWN = z
+  .object({ name: z.string(), ...NETWORK.shape } satisfies ShapeOf<ManagedNetwork>)
+  .meta({ id: 'Network' });
+const BODY = NETWORK.extend({
+  name: z.string().optional().describe('The name in the path'),
+} satisfies ShapeOf<Partial<Omit<ManagedNetwork, keyof NetworkSettings>>>);
 const PAGE = z
-  .object({ networks: z.array(SHOWN), cursor: z.string().nullable() })
+  .object({ networks: z.array(SHOWN), cursor: z.string().nullable() } satisfies ShapeOf<
+    PageBody<'networks', ManagedNetwork>
+  >)
   .meta({ id: 'NetworkPage' });
 const PAGE_QUERY = z.object({
   ...READ_QUERY,

@@ -2,6 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import type { ContentCommand, StateView } from '@metad/kv-store';
 import { type Grant, networkNameOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import type { ManagedRange, PageBody, RangeSettings } from '../../client/managed-records.ts';
 import { canonicalRange, readRange } from '../../hosts/range.ts';
 import { tagHeaders } from '../../http/headers.ts';
 import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
@@ -14,6 +15,7 @@ import type { JsonValue } from '../../routing/json-body.ts';
 import { respond } from '../../routing/respond.ts';
 import { jsonBody, jsonDescribedBy, needs, queryOf, response } from '../../routing/schemas.ts';
 import { inTurns, LOOK_LEAVES, MAX_STEP_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import type { Untyped, WideShapeOf } from '../base/client-types.ts';
 import {
   answerDocument,
   cursorOf,
@@ -40,13 +42,24 @@ const MAX_ITEMS = 1000;
 const STANDARD_PAGE = 100;
 const MAX_PAGE = 1000;
 
+/** The client sends `RangeSettings`. The name is allowed too, so that a range that was read can be written back. */
+type RangeBody = RangeSettings & Partial<Pick<ManagedRange, 'range'>>;
+
 const PART = z.custom<JsonValue>().default(null);
 const BODY = z.strictObject(
-  { range: z.string().optional(), mapping: PART, rules: PART },
+  { range: z.string().optional(), mapping: PART, rules: PART } satisfies WideShapeOf<
+    Untyped<RangeBody, 'mapping' | 'rules'>
+  >,
   { error: ({ code }) => (code === 'invalid_type' ? 'expected an object with "mapping"' : undefined) },
 );
-const RANGE = z.object({ range: z.string(), ...GRANT }).meta({ id: 'Range' });
-const PAGE = z.object({ ranges: z.array(RANGE), cursor: z.string().nullable() }).meta({ id: 'RangePage' });
+const RANGE = z
+  .object({ range: z.string(), ...GRANT } satisfies WideShapeOf<ManagedRange>)
+  .meta({ id: 'Range' });
+const PAGE = z
+  .object({ ranges: z.array(RANGE), cursor: z.string().nullable() } satisfies WideShapeOf<
+    PageBody<'ranges', ManagedRange>
+  >)
+  .meta({ id: 'RangePage' });
 const CURSOR = z
   .string()
   .refine((cursor) => canonicalRange(nameIn(cursor)) !== null, 'expected the cursor of a page of ranges');
@@ -94,7 +107,11 @@ const SET = createRoute({
   summary: 'Set the mapping and the rules for the addresses of a range that have none of their own',
   request: {
     ...DELETE.request,
-    body: jsonBody(jsonDescribedBy(z.strictObject({ range: z.string(), ...GRANT }).partial())),
+    body: jsonBody(
+      jsonDescribedBy(
+        z.strictObject({ range: z.string(), ...GRANT } satisfies WideShapeOf<RangeBody>).partial(),
+      ),
+    ),
   },
 });
 

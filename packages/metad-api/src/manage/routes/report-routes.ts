@@ -2,6 +2,8 @@ import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
 import type { Reported } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import type { PageBody } from '../../client/managed-records.ts';
+import type { HostReport } from '../../client/managed-reports.ts';
 import { readNetwork } from '../../hosts/networks.ts';
 import type { BootReport } from '../../hosts/report-body.ts';
 import { type Checked, ok, refuse } from '../../http/problem.ts';
@@ -9,7 +11,7 @@ import { type Document, record } from '../../render/document.ts';
 import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp, PortContext } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
-import { needs, queryOf, response } from '../../routing/schemas.ts';
+import { needs, queryOf, response, type ShapeOf } from '../../routing/schemas.ts';
 import {
   cursorOf,
   documentAnswer,
@@ -28,7 +30,10 @@ import { PAGE_QUERY } from './host-read-routes.ts';
 /** A page is read in one turn: the shared answers of larger reads go by versions, which reports don't have. */
 const MAX_PAGE = 100;
 
-const ORIGIN = { time: z.iso.datetime(), address: z.string().describe('The address that sent it') };
+const ORIGIN = {
+  time: z.iso.datetime(),
+  address: z.string().describe('The address that sent it'),
+} satisfies ShapeOf<Pick<NonNullable<HostReport['boot']>, 'time' | 'address'>>;
 const REPORT = z
   .object({
     name: z.string(),
@@ -36,11 +41,18 @@ const REPORT = z
     addresses: z.array(z.string()),
     allowed: z.boolean().describe('Whether one of the networks of the host allows reports'),
     boot: z
-      .object({ ...ORIGIN, hostname: z.string(), fqdn: z.string(), keys: z.array(z.string()) })
+      .object({
+        ...ORIGIN,
+        hostname: z.string(),
+        fqdn: z.string(),
+        keys: z.array(z.string()),
+      } satisfies ShapeOf<NonNullable<HostReport['boot']>>)
       .nullable()
       .describe("From cloud-init's phone_home. The keys are the SSH host keys"),
-    password: z.object({ ...ORIGIN, encrypted: z.string() }).nullable(),
-  })
+    password: z
+      .object({ ...ORIGIN, encrypted: z.string() } satisfies ShapeOf<NonNullable<HostReport['password']>>)
+      .nullable(),
+  } satisfies ShapeOf<HostReport>)
   .meta({ id: 'Report' });
 
 const LIST = createRoute({
@@ -55,7 +67,11 @@ const LIST = createRoute({
     200: response(
       'A page of reports',
       documentContent(
-        z.object({ reports: z.array(REPORT), cursor: z.string().nullable() }).meta({ id: 'ReportPage' }),
+        z
+          .object({ reports: z.array(REPORT), cursor: z.string().nullable() } satisfies ShapeOf<
+            PageBody<'reports', HostReport>
+          >)
+          .meta({ id: 'ReportPage' }),
       ),
     ),
   },

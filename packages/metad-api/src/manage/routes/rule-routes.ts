@@ -2,6 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import { ROOT, type StateView, type Version } from '@metad/kv-store';
 import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import type { RuleSets as ClientRuleSets } from '../../client/documents.ts';
 import { answerOf } from '../../http/answer.ts';
 import { tagHeaders } from '../../http/headers.ts';
 import { badRequest, type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
@@ -15,6 +16,7 @@ import { compareUtf8 } from '../../sort.ts';
 import { inTurns, LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import type { ReadLimits } from '../../view/leaf-reader.ts';
 import type { NamedChange } from '../../wait/change-window.ts';
+import type { WideSchemaOf } from '../base/client-types.ts';
 import { contentOf, FORMAT_QUERY, type ManageParts, READ_QUERY } from '../base/common.ts';
 import { clientIn, type NamedNetwork, NETWORK_QUERY, readNetwork } from '../commands/named-network.ts';
 import { deleteRules, RULES, type RuleCommand, setRules } from '../commands/rule-commands.ts';
@@ -29,6 +31,9 @@ const RULE_QUERY = z.object({ hosts: NAMES.optional(), ...NETWORK_QUERY, ...READ
 const CHANGE_QUERY = z.object({ ...NETWORK_QUERY, ...FORMAT_QUERY });
 
 type Headers = z.output<typeof CONDITIONAL_HEADERS>;
+
+// Requests and responses share this schema, and a request may send null for an empty list.
+RULES satisfies WideSchemaOf<Record<string, ClientRuleSets[string] | null>>;
 
 const READ = createRoute({
   method: 'get',

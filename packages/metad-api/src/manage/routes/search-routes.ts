@@ -1,12 +1,13 @@
 import { createRoute } from '@hono/zod-openapi';
 import { parentOf, type StateView } from '@metad/kv-store';
 import { z } from 'zod';
+import type { HiddenPage, MatchPage, NamePage } from '../../client/documents.ts';
 import { type Checked, ok } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
 import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp, PortContext } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
-import { needs, queryOf, REST, response } from '../../routing/schemas.ts';
+import { needs, queryOf, REST, response, type ShapeOf } from '../../routing/schemas.ts';
 import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import {
   answerDocument,
@@ -38,7 +39,10 @@ const SEARCH_QUERY = PAGE_QUERY.extend({ text: TEXT.describe('The text to find, 
 
 const CURSOR = z.string().nullable().describe('Null on the last page. Other pages may be empty');
 const NAME_PAGE = z
-  .object({ names: z.array(z.string()).describe('Branches end with a slash'), cursor: CURSOR })
+  .object({
+    names: z.array(z.string()).describe('Branches end with a slash'),
+    cursor: CURSOR,
+  } satisfies ShapeOf<NamePage>)
   .meta({ id: 'NamePage' });
 const MATCH_PAGE = z
   .object({
@@ -47,7 +51,7 @@ const MATCH_PAGE = z
       .describe('Values by path. The path of a branch ends with a slash, and its value is empty'),
     hidden: z.array(z.string()).optional().describe('The matches that are hidden values, if there are any'),
     cursor: CURSOR,
-  })
+  } satisfies ShapeOf<MatchPage>)
   .meta({ id: 'MatchPage' });
 const HIDDEN_PAGE = z
   .object({
@@ -57,7 +61,7 @@ const HIDDEN_PAGE = z
         'By path. The first page also has those above the path: null if the sender may not read them',
       ),
     cursor: CURSOR,
-  })
+  } satisfies ShapeOf<HiddenPage>)
   .meta({ id: 'HiddenPage' });
 
 /** `/v1/names`, `/v1/search` and `/v1/hidden`: look into large data without downloading them. */

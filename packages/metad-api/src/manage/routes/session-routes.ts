@@ -1,5 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
+import type { SessionChange } from '../../client/dry-runs.ts';
 import { findSessionProblem, tokensDropped } from '../../hosts/networks.ts';
 import { canonicalClient } from '../../http/client-name.ts';
 import { type Problem, tooLarge } from '../../http/problem.ts';
@@ -8,7 +9,7 @@ import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp, PortContext } from '../../routing/context.ts';
 import { FEW_VALUES } from '../../routing/json-shape.ts';
 import { respond } from '../../routing/respond.ts';
-import { jsonBody, needs, queryOf, response } from '../../routing/schemas.ts';
+import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../routing/schemas.ts';
 import { MODE, type PolicyChange, settingsFor } from '../../sessions/policy.ts';
 import {
   documentAnswer,
@@ -23,6 +24,7 @@ import { previewOf, refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } fr
 /** Each node keeps the modes of all clients in memory. */
 const MAX_CLIENTS = 10_000;
 
+// Not tied: the client has no method for `GET /v1/sessions`.
 const SESSIONS = z
   .object({
     default: MODE,
@@ -45,7 +47,7 @@ const CHANGE = z.strictObject({
     .default({})
     .describe('Modes by client. null removes one. Other clients keep theirs'),
   newKey: z.boolean().default(false).describe('Whether to make all present tokens invalid'),
-});
+} satisfies ShapeOf<SessionChange>);
 
 /** `/v1/sessions`: which clients of the metadata port need a session token. */
 export function sessionRoutes(app: PortApp, parts: ManageParts): void {

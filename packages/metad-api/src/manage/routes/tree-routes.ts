@@ -19,6 +19,7 @@ import { CONDITIONAL_HEADERS, readConditions, WRITE_RESPONSES, write } from '../
 const DELETE_QUERY = z.object({ subs: NAMES.optional(), ...FORMAT_QUERY });
 /** The parameters that only one tree has. */
 const OWN_QUERY: Record<TreeKind['tree'], Record<never, never>> = { data: {}, mapping: NETWORK_QUERY };
+// Not tied: the response is a value, a tree of any shape or a `LeafPage`, so the schema is any JSON value.
 const SHOWN = contentOf(z.unknown());
 
 type Headers = z.output<typeof CONDITIONAL_HEADERS>;

@@ -1,11 +1,13 @@
 import type { Preview } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { Reach } from '../../client/delivery.ts';
+import type { AccessEffect, ValueList, WritePreviewBody } from '../../client/dry-runs.ts';
 import type { Identity } from '../../credentials/credential.ts';
 import type { Forecast } from '../../delivery/reach/reach.ts';
 import { type Document, documentOf, record } from '../../render/document.ts';
 import { queryOf, response, type ShapeOf, SWITCH } from '../../routing/schemas.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
+import type { WideShapeOf } from '../base/client-types.ts';
 import { documentContent, FORMAT_QUERY } from '../base/common.ts';
 import { DETAILS } from '../base/details-schema.ts';
 import { detailsOf, textOf } from '../base/warning-list.ts';
@@ -37,9 +39,15 @@ const VALUES = z.object({
   count: z.int(),
   paths: z.array(z.string()).describe('The first 50'),
   exact: z.boolean().describe('False: there may be more'),
-});
+} satisfies ShapeOf<ValueList>);
 const NAME = z.string().nullable();
-const EFFECT = z.object({ host: NAME, address: NAME, range: NAME, gains: VALUES, losses: VALUES });
+const EFFECT = z.object({
+  host: NAME,
+  address: NAME,
+  range: NAME,
+  gains: VALUES,
+  losses: VALUES,
+} satisfies ShapeOf<AccessEffect>);
 
 export const PREVIEW_RESPONSES = {
   200: response(
@@ -66,7 +74,7 @@ export const PREVIEW_RESPONSES = {
             .array(z.string())
             .optional()
             .describe('With `reach`: up to 20 new targets and layers of mappings that have no data'),
-        })
+        } satisfies WideShapeOf<WritePreviewBody>)
         .meta({ id: 'WritePreview' }),
     ),
   ),

@@ -76,6 +76,7 @@ function writeRequestOf(c: PortContext): WriteRequest {
   };
 }
 
+// Not tied: the client reads only the status and the headers of a confirmation.
 export const WRITE_RESPONSES = {
   200: response(
     'Committed, and applied on this node',
