@@ -3,7 +3,10 @@ import type { ApiRequest } from '../http/api-request.ts';
 import { canonicalAddress } from '../http/ip-address.ts';
 import type { Identity } from './credential.ts';
 
-/** A header arrives as Latin-1. Most clients send UTF-8 in it, and some really send Latin-1. */
+/**
+ * Decodes the header `X-Metad-Author`. Node.js reads headers as Latin-1, but most clients send UTF-8, and only some
+ * Latin-1.
+ */
 export function decodeAuthor(header: string): string {
   const bytes = Buffer.from(header, 'latin1');
   return isUtf8(bytes) ? bytes.toString() : header;
@@ -14,14 +17,14 @@ export function isAuthor(name: string): boolean {
 }
 
 /**
- * Returns the author of a change, for the history: `NAME (ADDRESS)`. The name is that of the credential. With the port's own
- * token the client can claim one, so the address is added.
+ * Returns the author of a change, for the history: `NAME (ADDRESS)`. The name is that of the credential. With the
+ * port's own token the client can assert any name, so the address is added.
  */
 export function authorOf(
   { identity, http }: { readonly identity: Identity; readonly http: Pick<ApiRequest, 'peerAddress'> },
-  claimed?: string,
+  asserted?: string,
 ): string {
-  const name = identity.name ?? claimed;
+  const name = identity.name ?? asserted;
   const address = canonicalAddress(http.peerAddress?.replace(/%.*$/s, '') ?? '');
   if (name === undefined) return address ?? '';
   return address === null ? name : `${name} (${address})`;

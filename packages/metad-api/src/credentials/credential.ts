@@ -7,15 +7,17 @@ export const SCOPES = ['read', 'write', 'rules', 'metrics', 'backup', 'membershi
 export type BasicScope = (typeof SCOPES)[number];
 
 /**
- * `addresses` binds and releases addresses; its paths are `/NETWORK`. It needs feature level 3. So it is not in `SCOPES`,
- * from which programs make credentials.
+ * `SCOPES`, and the scope `addresses`, which binds and releases addresses; its paths are `/NETWORK`. That scope needs
+ * feature level 3. So it is not in `SCOPES`, from which programs make credentials.
  */
 export const ALL_SCOPES = [...SCOPES, 'addresses'] as const;
 export type Scope = (typeof ALL_SCOPES)[number];
 
 /** Who sends a request, and what it may do. */
 export interface Identity {
-  /** Stands in the history and in the audit log. null: the port needs no token, or the token of its settings was used. */
+  /**
+   * The name of the credential, for the history and the audit log. Null if the port is open, or its own token was used.
+   */
   readonly name: string | null;
   /** The paths below which each scope holds. `/` is everything. */
   readonly scopes: Readonly<Partial<Record<Scope, readonly string[]>>>;
@@ -29,7 +31,10 @@ export const CREDENTIAL = z.strictObject({
   expiresAt: z.number().int().nullable(),
   /** In ms since 1970. */
   createdAt: z.number().int().optional(),
-  /** Replaces `createdAt` in the order of a name's credentials, if an earlier one has a later time. Needs feature level 4. */
+  /**
+   * Orders the credentials of one name in place of `createdAt`. Set if an earlier credential has a later time, because
+   * the clock has gone back. Needs feature level 4.
+   */
   order: z.number().int().optional(),
 });
 export type Credential = z.output<typeof CREDENTIAL>;
@@ -37,16 +42,20 @@ export type Credential = z.output<typeof CREDENTIAL>;
 /** The owner of a port's own token, which works without a leader. */
 export const ADMIN: Identity = { name: null, scopes: { admin: ['/'] } };
 
-/** Only a hash of a token is stored: a copy of the state opens nothing. */
+/**
+ * Returns the name of the setting that stores a token's credential. It has only a hash of the token, so a copy of the
+ * state gives no access.
+ */
 export function settingOfToken(token: string): string {
   return `credential/token/${hash('sha256', token)}`;
 }
 
-/** The setting of a client that shows a certificate with this name; see `clientUri`. */
+/** Returns the name of the setting that stores the credential of a client certificate with this name; see `clientUri`. */
 export function settingOfCertificate(name: string): string {
   return `credential/certificate/${name}`;
 }
 
+/** The prefix of all settings that store credentials. */
 export const CREDENTIALS = 'credential/';
 
 /** Returns the credential in a setting of the state, or null if there is none. */
@@ -55,7 +64,7 @@ export function credentialAt(view: Pick<StateView, 'setting'>, setting: string):
   return text === undefined ? null : CREDENTIAL.parse(JSON.parse(text));
 }
 
-/** Returns null if the credential has expired. */
+/** Returns the identity of a credential's holder, or null if the credential has expired. */
 export function identityAt(now: number, { name, scopes, expiresAt }: Credential): Identity | null {
   return expiresAt !== null && expiresAt <= now ? null : { name, scopes };
 }

@@ -4,11 +4,13 @@ import { allows, type Identity, type Scope } from './credential.ts';
 /** What a request needs: one of these scopes, for everything at and below `path`. */
 export interface Need {
   readonly scopes: readonly Scope[];
-  /** Null: for any path. */
+  /** Null: the scope for any one path is enough, and the handler checks the paths. */
   readonly path: string | null;
 }
 
-/** Returns a problem if the identity lacks what a request needs. */
+/**
+ * Returns a `forbidden` problem that names the missing scope if the identity lacks what a request needs, or else null.
+ */
 export function findLack(identity: Identity, { scopes, path }: Need): Problem | null {
   if (identity.scopes.admin !== undefined) return null;
   const isAllowed = scopes.some((scope) =>

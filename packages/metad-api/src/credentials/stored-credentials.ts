@@ -24,9 +24,10 @@ export function storedCredentials({ state, version, now = Date.now }: Credential
   readonly findCredential: (setting: string) => Identity | null;
   readonly hasCredentials: () => boolean;
 } {
-  // The credentials that were found at a version. There are never more than the state has.
+  // Caches the credentials that were found at one version. Misses are not cached, so it never has more than the state.
   let known = { version: -1, credentials: new Map<string, Credential>() };
-  // Each request to an open port asks this. Reading the state each time would delay small reads.
+  // Caches the result of `hasCredentials`, which each request to an open port calls. Reading the state each time would
+  // delay small reads.
   let last = { at: Number.NEGATIVE_INFINITY, hasAny: false };
   const find = (setting: string): Credential | null => {
     const present = version?.() ?? Number.NaN;

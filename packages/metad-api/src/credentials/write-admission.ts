@@ -4,8 +4,8 @@ import { type Checked, ok, type Problem, refuse } from '../http/problem.ts';
 import { allows, type Identity } from './credential.ts';
 
 /**
- * Judges the parts of a credential's write that depend on the state, and returns the idempotency key to propose. The view
- * must be from after a read barrier.
+ * Checks the parts of a credential's write that depend on the state, and returns the idempotency key to propose. The
+ * view must be from after a read barrier.
  */
 export function admitWrite(
   view: StateView,
@@ -23,7 +23,8 @@ export function admitWrite(
 function storedKeyOf(view: StateView, { name }: Identity, key: string): string {
   if (name === null || key === '' || !view.separatesKeys()) return key;
   const own = `credential:${hash('sha256', `${name} ${key}`, 'base64url')}`;
-  // The first attempt may be from before the feature level rose. If in doubt it is, because a write must not happen twice.
+  // The first attempt may be from before the feature level rose, when all credentials shared their keys. If the author
+  // of that write is unknown, assume so, because a write must not happen twice.
   const shared = view.request(key);
   if (shared === undefined || view.request(own) !== undefined) return own;
   return shared.author === null || shared.author.startsWith(`${name} (`) ? key : own;
@@ -40,6 +41,7 @@ function findHiding(view: StateView, identity: Identity, operations: Operations)
   return null;
 }
 
+/** Returns a path above `path` that has a visible value which the identity may not write; null if there is none. */
 function foreignValueAbove(view: StateView, identity: Identity, path: string): string | null {
   for (let up = parentOf(path); up !== null; up = parentOf(up)) {
     if (allows(identity, 'write', up) || view.value('data', up) === undefined) continue;
@@ -49,6 +51,7 @@ function foreignValueAbove(view: StateView, identity: Identity, path: string): s
   return null;
 }
 
+/** Whether an operation may add a value at or below a branch of the data. */
 function mayAddAt(view: StateView, operation: Operations[number], branch: string): boolean {
   if (operation.type === 'undo') {
     const [entry] = view.history({ before: operation.version, limit: 1 });

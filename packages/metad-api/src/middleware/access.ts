@@ -5,7 +5,10 @@ import type { PortContext } from '../routing/context.ts';
 import { withdrawalBetween } from '../routing/guard.ts';
 import { respond } from '../routing/respond.ts';
 
-/** How soon a request that is only waiting learns of a withdrawal. Nothing is sent to it in between. */
+/**
+ * How often an open read checks that its sender still has its rights. Data are sent only after a check of their own, so
+ * this interval only delays the end of a request that is waiting.
+ */
 const CHECK_INTERVAL_MS = 200;
 
 /** Finds out who sends the request, unless its route is open. */

@@ -10,9 +10,12 @@ const JSON_TYPE = 'application/json';
 const NO_BODY = Promise.resolve('');
 
 /**
- * Reads the body, which must be UTF-8, within the limits and the client's budget. Then `c.req.text()` and `c.req.json()` have
- * it. A declared JSON body is parsed in steps; `x-max-body-values` lowers its limit. A number such as `1.10` is a
- * `SentNumber` in it, and an omitted optional body is null.
+ * Reads the body, which must be UTF-8, within the limits and the client's budget. Then `c.req.text()` and
+ * `c.req.json()` have it. A declared JSON body is parsed in steps; `x-max-body-values` lowers its limit. A number such
+ * as `1.10` is a `SentNumber` in it, and an omitted optional body is null.
+ *
+ * This replaces Hono's `bodyLimit` and JSON parser, which know nothing of budgets, `100 Continue`, exact numbers or
+ * parsing in steps. A body can take long to arrive, so the sender's rights are checked again at the end.
  */
 export async function takeBody(c: PortContext): Promise<Problem | null> {
   const { declared, miss } = c.get('endpoint');
@@ -39,7 +42,10 @@ export async function takeBody(c: PortContext): Promise<Problem | null> {
   return c.get('findWithdrawal')();
 }
 
-/** For stock middleware and the validator of `app.openapi`, which would refuse the form that `curl -d` claims to send. */
+/**
+ * Gives the parsed body to Hono's own middleware and to the validator of `app.openapi`. It also sets the content type,
+ * because the validator would refuse that of a form, which `curl -d` sends.
+ */
 function offerToHono(c: PortContext, document: JsonValue): void {
   c.req.json = async <T>() => document as T;
   if (c.req.header('content-type') !== JSON_TYPE) c.req.raw.headers.set('content-type', JSON_TYPE);

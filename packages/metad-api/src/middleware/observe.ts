@@ -14,7 +14,7 @@ import type { Endpoints } from '../routing/endpoints.ts';
 import { spellHeaders } from '../routing/header-case.ts';
 import { apiRequestOf, targetOf } from '../routing/web-exchange.ts';
 
-/** `observe` and `admit`. */
+/** The number of middlewares before every route: `observe` and `admit`. */
 const OWN_MIDDLEWARES = 2;
 
 /** Stands for a client that is not identified. */
@@ -53,7 +53,7 @@ function describe(c: PortContext, http: ApiRequest, port: PortOptions, endpoints
   const endpoint = endpoints.find(c.req.path, matched);
   const exchange = port.observer.begin(port.name, http.method);
   const scopes = endpoint.need?.scopes ?? [];
-  // A route that takes any scope needs none of these.
+  // A route that accepts every scope, such as `/v1/whoami`, is not audited.
   exchange.isAudited = scopes.length < ALL_SCOPES.length && scopes.some((scope) => AUDITED.has(scope));
   c.set('port', port);
   c.set('http', http);
@@ -62,18 +62,22 @@ function describe(c: PortContext, http: ApiRequest, port: PortOptions, endpoints
   c.set('form', { format: negotiate(http.header('accept')), pretty: isPretty(search) });
   c.set('endpoint', endpoint);
   c.set('exchange', exchange);
-  // Hono copies the response to HEAD.
+  // A HEAD request is never plain, because Hono copies its response.
   const isAlone = matched.length === OWN_MIDDLEWARES + 1 && c.req.method !== 'HEAD';
   c.set('isPlain', isAlone && endpoint.miss === undefined && isAdded(endpoint.declared));
 }
 
-/** For a response that any handler or middleware may have made. */
+/**
+ * Adds the request id to a response that any handler or middleware may have made, and restores the case of its header
+ * names.
+ */
 function completeHeaders(c: PortContext): void {
   const { requestId } = c.get('exchange');
   try {
     c.res.headers.set(REQUEST_ID_HEADER, requestId);
   } catch {
-    // The headers of a fetched response are immutable. This copies the response, which is too slow for all.
+    // The headers of a fetched response are immutable. `c.header` copies the response, which is too slow to do for
+    // every one.
     c.header(REQUEST_ID_HEADER, requestId);
   }
   if (c.env?.http !== undefined && c.env.outgoing !== undefined) spellHeaders(c.env.outgoing);

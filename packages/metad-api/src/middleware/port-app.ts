@@ -12,8 +12,9 @@ import { admit } from './admit.ts';
 import { observe } from './observe.ts';
 
 /**
- * A Hono app with the middleware of the manage and the cluster port. Add routes and middleware as to any other. A route
- * without a declared `security` needs the scope `admin`.
+ * Creates a Hono app with the middleware of the manage and the cluster port. `observe` sets up the request and reports
+ * it to the metrics and logs. `admit` checks the sender and the target, and reads the body. Add routes and middleware
+ * as to any other Hono app. A route without a declared `security` needs the scope `admin`.
  *
  * @example
  * const app = createPortApp(options);

@@ -10,9 +10,14 @@ import { namesIn } from '../routing/schemas.ts';
 const PRETTY = 'pretty';
 /** Release 0.2.0 ignored these parameters, so only the routes of hosts refuse them. */
 const HOST_PARAMETERS = ['prefix', 'address', 'id', 'instance_id', 'data', 'take_over', 'text'];
-/** Release 0.3.0 ignored these everywhere. They only select what a read shows. */
+/**
+ * No route refuses these parameters, because release 0.3.0 ignored them everywhere. They only select what a read shows.
+ */
 const LATER_PARAMETERS = ['host', 'unknown', 'state', 'active', 'reach'];
-/** Other empty parameters count as absent. With these, an unset shell variable would select the wrong hosts. */
+/**
+ * These parameters must not be empty, or an unset shell variable would select the wrong hosts. Other empty parameters
+ * count as absent.
+ */
 const SELECTORS = ['network', 'address', 'id', 'instance_id', 'host'];
 
 /** Refuses a path that is invalid, too long or misleading, and a parameter that the route would ignore. */
@@ -21,9 +26,9 @@ export function checkTarget(c: PortContext, endpoints: Endpoints): Problem | nul
   const target = splitTarget(sent);
   if (target.type === 'problem') return target.problem;
   const { path, query } = target.value;
-  // Hono would take the second mark for a part of the name, and a DELETE would miss its `subs`.
+  // Hono would read a second "?" as a part of the first parameter's name, and a DELETE would miss its `subs`.
   if (query !== null && /^[^?]*\?\?/.test(c.req.url)) return badRequest('the query begins with "?"');
-  // Middleware may answer what no route has. Like a route without a scope, it does so only for an admin.
+  // Added middleware may answer a path that no route has. Like a route without a scope, it does so only for an admin.
   if (endpoint.miss !== undefined) return allows(c.get('identity'), 'admin') ? null : endpoint.miss;
   const below = path.slice(endpoint.basePath.length) || ROOT;
   c.set('path', below);

@@ -16,8 +16,12 @@ const NOTHING: Readonly<Record<string, string>> = Object.freeze({});
 const added = new WeakSet<RouteConfig>();
 
 /**
- * Like `app.openapi`, but validates the request in one synchronous step. The validators of `app.openapi` are four more
- * middlewares, which cost as much as the rest of a small write. The handler must answer with `respond` alone.
+ * Adds a route to the app and to its OpenAPI document. Unlike `app.openapi`, it validates the request against the
+ * route's schemas in one synchronous step. The validators of `app.openapi` are four more middlewares, which cost as
+ * much as the rest of a small write. The handler must answer with `respond` alone.
+ *
+ * @example
+ * addRoute(app, createRoute({ method: 'get', path: '/v1/me', ...needs(['read']), responses }), handler);
  */
 export function addRoute<Route extends RouteConfig>(
   app: PortApp,

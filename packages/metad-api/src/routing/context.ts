@@ -13,6 +13,8 @@ import type { PathLimits } from '../http/target.ts';
 import type { Transfers } from '../http/transfers.ts';
 import type { Guard } from './guard.ts';
 
+// The types that the routes and the middleware of the manage and the cluster port share. Each port is a Hono app.
+
 /** The result of a request, which can cross threads and be shared by clients. `respond` makes a Response of it. */
 export type Result = Answer | StreamedAnswer | Problem;
 
@@ -40,7 +42,7 @@ export interface PortOptions {
 export interface Endpoint {
   /** The path without its parameter: `/v1/data`. "unknown" if no route has the path. */
   readonly basePath: string;
-  /** Null for an open route. */
+  /** The scopes that the route needs. Null for a route that is open to everybody. */
   readonly need: Need | null;
   /** Absent for a route that is not in the OpenAPI document. */
   readonly declared?: RouteConfig | undefined;
@@ -50,7 +52,7 @@ export interface Endpoint {
 
 /** The middleware puts these into `c.var`. */
 export interface RequestVariables {
-  /** The request with its connection, as the code that the metadata port shares expects it. */
+  /** The request with its connection, in the form that the code shared with the metadata port expects. */
   http: ApiRequest;
   /** The sender. It may use the route, but not every path if the route is declared `byPath`. */
   identity: Identity;
@@ -60,18 +62,26 @@ export interface RequestVariables {
   search: URLSearchParams | null;
   /** The format that the client accepts. */
   form: Form;
+  /** Reports this request to the metrics and the logs, and has its id. */
   exchange: Exchange;
-  /** Returns a problem if the sender has lost a right. A handler that has waited calls it before it changes something. */
+  /**
+   * Checks the sender again. Returns a problem if its credential was revoked, has expired or has lost a scope since the
+   * request began. Rights count when a request takes effect, so a handler that has waited calls this before it changes
+   * something.
+   */
   findWithdrawal: () => Problem | null;
 }
 
 export interface PortEnv {
-  /** `app.request()` has none of them. */
+  /** The Node.js objects of a request. They are absent if it comes from `app.request()`. */
   Bindings: Partial<HttpBindings> & { http?: ApiRequest };
   Variables: RequestVariables & {
     port: PortOptions;
     endpoint: Endpoint;
-    /** Whether only a route of `addRoute` sees the request, so that nothing reads or sets headers through Hono. */
+    /**
+     * Whether the request meets only a route of `addRoute`, and no added middleware. Nothing then reads or sets headers
+     * through Hono, so the response needs no slow `Headers` object.
+     */
     isPlain: boolean;
     /** Resolves when a streamed response has ended, to the status for the metrics. */
     streamed?: Promise<number> | undefined;

@@ -7,7 +7,10 @@ import { methodNotAllowed, NOT_FOUND } from '../http/problem.ts';
 import type { Endpoint, PortApp } from './context.ts';
 import { namesIn } from './schemas.ts';
 
-/** A route that declares no scope, or several at once, must not be open to every credential. */
+/**
+ * The fallback for a route that declares no scope, or requires several at once. It must not be open to every
+ * credential.
+ */
 const UNDECLARED: Need = { scopes: ['admin'], path: ROOT };
 const UNKNOWN: Endpoint = { basePath: 'unknown', need: { scopes: [], path: ROOT }, miss: NOT_FOUND };
 const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
@@ -21,7 +24,13 @@ export function basePathOf(path: string): string {
   return path.replace(/\/[:{*].*$/s, '');
 }
 
-/** Joins the routes that Hono matches with their OpenAPI declarations, so that the document and the checks can't differ. */
+/**
+ * Finds the OpenAPI declaration of the route that Hono has matched. The middleware reads the needed scopes from the
+ * declaration's `security`, so the document and the checks can't differ.
+ *
+ * A route without a declaration needs `admin`. So does one that is declared with `hide` or under Hono's `basePath` (use
+ * `app.route`), and middleware that answers by itself.
+ */
 export class Endpoints {
   readonly #app: PortApp;
   readonly #known = new Map<RouterRoute, Endpoint>();
@@ -31,7 +40,10 @@ export class Endpoints {
     this.#app = app;
   }
 
-  /** `matched` are the routes that Hono has found for the path and the method of a request. */
+  /**
+   * Returns the endpoint of a request, or one for 404 or 405. `matched` are the routes that Hono has found for its path
+   * and method.
+   */
   find(path: string, matched: readonly RouterRoute[]): Endpoint {
     const own = this.#among(matched);
     if (own !== null) return own;
@@ -59,19 +71,23 @@ export class Endpoints {
     return this.#among(this.#app.router.match(method, path)[0].map(([[, route]]) => route));
   }
 
-  /** Like Hono itself, takes a handler with a `next` parameter for middleware. */
+  /**
+   * Returns the endpoint of the route that will answer. Like Hono, it regards a handler with a `next` parameter as
+   * middleware.
+   */
   #among(routes: readonly RouterRoute[]): Endpoint | null {
-    let passed: Endpoint | null = null;
+    let lastMiddleware: Endpoint | null = null;
     for (const route of routes) {
       const isMiddleware = route.handler.length > 1;
       if (isMiddleware && route.method === 'ALL') continue;
       const endpoint = this.#known.get(route) ?? this.#describe(route);
       // A route that passes a request on must not lend its scope to the next one.
-      if (passed?.declared && passed.declared !== endpoint.declared) return { ...passed, need: UNDECLARED };
+      if (lastMiddleware?.declared && lastMiddleware.declared !== endpoint.declared)
+        return { ...lastMiddleware, need: UNDECLARED };
       if (!isMiddleware) return endpoint;
-      passed = endpoint;
+      lastMiddleware = endpoint;
     }
-    return passed;
+    return lastMiddleware;
   }
 
   #describe(route: RouterRoute): Endpoint {

@@ -58,7 +58,7 @@ export function createGuard({
     headers: { 'WWW-Authenticate': 'Bearer' },
   };
   const isOwnToken = createTokenCheck();
-  // Most requests have the same `Host` as the one before.
+  // The last `Host` that was an IP address or `localhost`. Most requests repeat it, and skip the check.
   let lastLocal: string | undefined;
   return (request) => {
     const host = request.header('host');
@@ -130,7 +130,10 @@ const NARROWED: Problem = {
   message: 'the credential has lost a scope since this request began; send it again',
 };
 
-/** Compares what the guard says now with the identity that it found at the start of the request. */
+/**
+ * Returns a problem if the sender has lost a right during a request. `first` is the identity that the guard found at
+ * the start, and `now` is the guard's present result.
+ */
 export function withdrawalBetween(first: Identity, now: Identity | Problem): Problem | null {
   if ('reason' in now) return now;
   const keepsAll =

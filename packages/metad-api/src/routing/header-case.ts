@@ -1,7 +1,10 @@
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { REQUEST_ID_HEADER } from '../http/headers.ts';
 
-/** A Web Response has its header names in lower case, but scripts search the output of curl for `X-Metad-Version`. */
+/**
+ * Makes a response send its header names in their usual case. A Web Response has them in lower case, but scripts search
+ * the output of curl for `X-Metad-Version`.
+ */
 export function spellHeaders(outgoing: ServerResponse): void {
   const writeHead = outgoing.writeHead.bind(outgoing);
   Object.assign(outgoing, {

@@ -12,7 +12,7 @@ import {
 } from '../http/problem.ts';
 import type { JsonValue } from './json-body.ts';
 
-// Words for what a schema has refused. Only the first error is described.
+// Turns the errors of zod into problems for the client. Only the first error is described.
 
 const ANOTHER_VALUE = 'expected another value';
 
@@ -68,7 +68,10 @@ function stepsOf(path: readonly PropertyKey[]): string {
   return path.map((step) => (typeof step === 'number' ? `[${step}]` : ` ${String(step)}`)).join('');
 }
 
-/** A record that was read can be written back with its name. Another name means that the client has mixed up two records. */
+/**
+ * Returns a problem if the body names another record than the path does, because the client has then mixed up two
+ * records. An equal name is allowed, so that a record that was read can be written back.
+ */
 export function findOtherName(member: string, inBody: string | undefined, inPath: string): Problem | null {
   if (inBody === undefined || inBody === inPath) return null;
   const given = JSON.stringify(inBody.slice(0, 300));

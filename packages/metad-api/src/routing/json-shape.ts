@@ -2,7 +2,10 @@ import { badRequest, type Problem, tooLarge } from '../http/problem.ts';
 import { DEFAULT_METAD_SETTINGS } from '../settings.ts';
 import { MAX_STEP_CHARACTERS, type Steps } from '../steps.ts';
 
-/** Limits for a JSON document besides its size. Parsed, a body of brackets takes a hundred times its size. */
+/**
+ * Limits for a JSON document besides its size. They are checked before it is parsed, because a body of brackets takes a
+ * hundred times its size in memory.
+ */
 export interface ShapeLimits {
   /** An empty object or list counts as a value. */
   readonly maxValues: number;
@@ -18,7 +21,10 @@ export const FEW_VALUES = 5000;
 /** Limits the recursion over a document. The limit for paths is much lower. */
 const MAX_DEPTH = 256;
 
-/** Limits that leave room for the largest write, and for rules and names to delete, which are no leaves. */
+/**
+ * Returns limits that allow the largest write, and also long lists of rules or of names to delete, which are not
+ * leaves.
+ */
 export function shapeLimits(
   { maxLeaves = 0 }: { readonly maxLeaves?: number | undefined },
   maxValues?: number,
@@ -57,7 +63,7 @@ function tooMany(fault: string): Problem {
   return tooLarge(`${fault}; send several requests`);
 }
 
-/** The position of the quote that ends a string, or the end of the text. `start` is behind the opening quote. */
+/** Returns the position of the quote that ends a string, or the end of the text. `start` is after the opening quote. */
 export function endOfString(text: string, start: number): number {
   const first = text.indexOf('"', start);
   if (first >= 0 && text.charCodeAt(first - 1) !== BACKSLASH) return first;

@@ -18,7 +18,7 @@ export function* parseInSteps(text: string, limits: ShapeLimits): Steps<Checked<
 }
 
 /** An object or a list whose end has not been read. */
-interface Open {
+interface OpenContainer {
   readonly value: JsonValue[] | Record<string, JsonValue>;
   readonly end: ']' | '}';
 }
@@ -26,8 +26,8 @@ interface Open {
 function* parse(tokens: Tokens): Steps<JsonValue> {
   const meter = new StepMeter();
   const document: JsonValue[] = [];
-  const top: Open = { value: document, end: ']' };
-  const outer: Open[] = [];
+  const top: OpenContainer = { value: document, end: ']' };
+  const outer: OpenContainer[] = [];
   let parent = top;
   for (;;) {
     const start = tokens.at;
@@ -46,9 +46,9 @@ function* parse(tokens: Tokens): Steps<JsonValue> {
 }
 
 /** Adds the next member to its parent. Returns it if it is an object or a list, whose own members follow. */
-function readMember(tokens: Tokens, { value: parent }: Open): Open | null {
+function readMember(tokens: Tokens, { value: parent }: OpenContainer): OpenContainer | null {
   const name = Array.isArray(parent) ? '' : tokens.name();
-  let opened: Open | null = null;
+  let opened: OpenContainer | null = null;
   if (tokens.skip('[')) opened = { value: [], end: ']' };
   else if (tokens.skip('{')) opened = { value: {}, end: '}' };
   const value = opened?.value ?? tokens.scalar();

@@ -6,19 +6,25 @@ import { dropRest } from '../http/node-request.ts';
 import { splitTarget } from '../http/target.ts';
 import type { PortApp } from './context.ts';
 
-/** Serves an app on a `node:http` server, through @hono/node-server. */
+/**
+ * Serves an app on a `node:http` server, through @hono/node-server. That adapter replaces the global `Request` and
+ * `Response` with lighter classes of its own.
+ */
 export function nodeListener(app: PortApp): RequestListener {
-  /** The adapter calls the app before it returns. A WeakMap of all requests would slow the garbage collector. */
+  /**
+   * Hands the current request to the app, which the adapter calls synchronously. A WeakMap of all requests would slow
+   * the garbage collector.
+   */
   let http: ApiRequest | undefined;
   const listener = getRequestListener(
     (request, env) => {
       const { incoming, outgoing } = env as HttpBindings;
       return app.fetch(request, { incoming, outgoing, http });
     },
-    // `dropRest` does that, and leaves a slow sender more time to get its response.
+    // `dropRest` discards an unread body instead, and leaves a slow sender more time to get its response.
     { autoCleanupIncoming: false },
   );
-  /** Most requests have the same `Host` as the one before. */
+  /** The last `Host` that the adapter accepts unchanged. Most requests repeat it, and skip the check. */
   let plainHost = 'localhost';
   return (incoming, outgoing) => {
     http = new NodeExchange(incoming, outgoing, operatorOf);
@@ -33,8 +39,8 @@ export function nodeListener(app: PortApp): RequestListener {
 const PLAIN_TARGET = /^\/[\w/.,:-]*(?:\?[\w/.,:&=-]*)?$/;
 
 /**
- * A valid URL for any request. The adapter would answer a bare 400 to a backslash, an escaped dot or an odd `Host`. Some of
- * these are valid here, and the others get an explanation.
+ * Returns a valid URL for any request. The adapter would answer a bare 400 to a backslash, an escaped dot or an odd
+ * `Host`. Some of these are valid here, and the others must get an error with an explanation.
  */
 export function urlOf(http: Pick<ApiRequest, 'target' | 'header' | 'socket'>): string {
   const scheme = http.socket !== null && 'encrypted' in http.socket ? 'https' : 'http';

@@ -10,8 +10,9 @@ import type { PortContext, Result } from './context.ts';
 const WITHOUT_BODY = [204, 205, 304];
 
 /**
- * Makes the Response for a result. A problem gets the error format of the port, and a large body counts against the client's
- * budget.
+ * Makes the Response for a result. A problem gets the error format of the port, and a large body counts against the
+ * client's budget. Return a problem for a bad request, and don't throw: an exception is a bug or a fault, and gives
+ * 500.
  *
  * @example
  * app.get('/v1/things', (c) => respond(c, badRequest('expected a name')));
@@ -29,7 +30,10 @@ export function respond(c: PortContext, result: Result): Response {
   return responseOf(c, WITHOUT_BODY.includes(answer.status) ? null : data, answer.status, headers);
 }
 
-/** Hono would turn the headers into `Headers`, which is slow and loses the case of their names. */
+/**
+ * Bypasses Hono for a plain request. Hono would turn the headers into `Headers`, which is slow and loses the case of
+ * their names.
+ */
 function responseOf(
   c: PortContext,
   body: string | ReadableStream | null,
@@ -47,7 +51,7 @@ function render(c: PortContext, problem: Problem): Answer {
     .problems.render(problem, { basePath: c.get('endpoint').basePath, form: c.get('form') });
 }
 
-/** One piece in each turn of the event loop, so that a fast client doesn't delay the others. */
+/** Yields one piece in each turn of the event loop, so that a fast client doesn't delay the others. */
 async function* inPieces(pieces: readonly Buffer[]): AsyncGenerator<Buffer> {
   for (const piece of pieces) {
     yield piece;

@@ -56,13 +56,13 @@ export function queryOf<Query>(shape: z.ZodType<Query>): z.ZodPipe<z.core.$ZodTy
 /** A parameter of a query that is off unless it is "true". */
 export const SWITCH = z.enum(['true', 'false'], 'expected "true" or "false"').optional();
 
-/** The names in the schema of a query or of headers. */
+/** Returns the parameter names in the schema of a query or of headers. */
 export function namesIn(schema: unknown): string[] {
   if (schema instanceof z.ZodPipe) return [...namesIn(schema.in), ...namesIn(schema.out)];
   return schema instanceof z.ZodObject ? Object.keys(schema.shape) : [];
 }
 
-/** The schemas for the OpenAPI document, by the schemas that check requests. */
+/** For each result of `jsonDescribedBy`, the schema that the OpenAPI document shows in its place. */
 const descriptions = new WeakMap<z.ZodType, z.ZodType>();
 
 /**

@@ -1,7 +1,10 @@
 import { type ApiRequest, type ClaimantOf, operatorOf } from '../http/api-request.ts';
 import type { BodySource } from '../http/read-body.ts';
 
-/** `target` is given separately, because a Web Request has already resolved the dots in its path. */
+/**
+ * Adapts a Web Request to an `ApiRequest`, for requests that don't come from a `node:http` server, such as those of
+ * `app.request()`. `target` is given separately, because a Web Request has already resolved the dots in its path.
+ */
 export function apiRequestOf(
   request: Pick<Request, 'method' | 'headers' | 'signal' | 'body'>,
   {
