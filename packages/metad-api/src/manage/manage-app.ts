@@ -48,7 +48,10 @@ export interface ManageApp {
   setTokens(tokens: readonly string[]): void;
 }
 
-/** The manage API. */
+/**
+ * Builds the manage API, through which operators read and write: a Hono app with all routes of `routes/`. It opens no
+ * port. `middleware/port-app.ts` says what runs before each route.
+ */
 export function createManageApp(options: {
   readonly parts: ManageParts;
   readonly transfers: Transfers;

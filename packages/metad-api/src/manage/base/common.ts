@@ -30,6 +30,9 @@ import type { Crossings } from '../isolation/isolation-warnings.ts';
 import type { WideShapeOf } from './client-types.ts';
 import { DETAILS } from './details-schema.ts';
 
+// What most routes of the manage API use: the parts of the node, common query parameters, and ways to answer with a
+// document.
+
 /** The parts of a node that the routes of the manage port use. */
 export interface ManageParts {
   readonly replica: Replica;
@@ -77,12 +80,14 @@ export const READ_QUERY = {
 export const LIMIT = wholeNumber({ min: 1, max: 999_999_999 }, 'expected a number of entries, at least 1');
 const PAGE = { standard: 100, max: 1000 };
 
-/** The entries of a page for a `LIMIT`. */
+/** Returns the number of entries of a page, for the value of a `LIMIT` parameter. */
 export function pageSize(limit: number = PAGE.standard): number {
   return Math.min(limit, PAGE.max);
 }
 
-/** The cursor contains the last name or path of a page, so it stays valid on every node and after every change. */
+/**
+ * Makes the cursor of a page from its last name or path. So a cursor stays valid on every node and after every change.
+ */
 export function cursorOf(name: string): string {
   return Buffer.from(name).toString('base64url');
 }
@@ -98,12 +103,12 @@ export const ADDRESS = z
   .refine((text) => canonicalAddress(text.trim()) !== null, 'expected an IP address')
   .describe('An IPv4 or IPv6 address');
 
-/** A document that is sent as JSON, as YAML, or as text with one line per leaf. */
+/** Declares a response that is sent as JSON, as YAML, or as text with one line per leaf. */
 export function contentOf(document: z.ZodType): Content {
   return { ...documentContent(document), [CONTENT_TYPE.text]: z.string() };
 }
 
-/** A document without a text format. Clients that want text get JSON. */
+/** Declares a response that is sent as JSON or YAML. Clients that want text get JSON. */
 export function documentContent(document: z.ZodType): Content {
   return { [CONTENT_TYPE.json]: document, [CONTENT_TYPE.yaml]: document };
 }
@@ -140,14 +145,15 @@ export function documentAnswer(
   return answerOf({ form: shown, body: renderDocument(document, shown), ...options });
 }
 
-/** The format of a document without a text format. */
+/** Returns the format in which to send a document that has no text format. */
 export function documentForm(form: Form): Form {
   return form.format === 'text' ? { ...form, format: 'json' } : form;
 }
 
 /**
- * Answers with a document that `read` makes from the state. It is read in steps and rendered in one. Requests with equal
- * keys share the answer.
+ * Answers with a document that `read` makes from the state. It is read in steps and rendered in one. Concurrent
+ * requests with equal keys share the answer, so the key must contain everything besides the state that `read` depends
+ * on.
  */
 export async function answerDocument(
   c: PortContext,

@@ -3,7 +3,10 @@ import { type ProblemDetails, REMEDIES } from '../../client/problem-details.ts';
 import type { ShapeOf } from '../../routing/schemas.ts';
 import type { WideShapeOf } from './client-types.ts';
 
-/** Describes `ProblemDetails`. `remedy` is no enum, because generated clients would refuse the names of a later release. */
+/**
+ * The schema of `ProblemDetails`. `remedy` is not an enum, because generated clients would refuse the names of a later
+ * release.
+ */
 export const DETAILS = z
   .object({
     cause: z.string().describe('What is wrong, without `position`, `parameter` and `advice`'),

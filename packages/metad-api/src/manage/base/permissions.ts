@@ -15,7 +15,13 @@ import { findLack, type Need } from '../../credentials/permission.ts';
 import { advised, atItem, type Problem } from '../../http/problem.ts';
 import { needsOfCommand, needsOfUndo } from '../hosts/host-permissions.ts';
 
-/** Mappings and rules belong to no part of the data, and each of them can open all of it. */
+// Checks the scopes of a credential for reads and writes whose paths the route's declaration can't name. A "lack" is
+// the problem that names a missing scope.
+
+/**
+ * Mappings and rules can open any part of the data to a client. So reading or changing them needs a scope for all
+ * paths.
+ */
 const READ_ACCESS: Need = { scopes: ['read', 'rules'], path: ROOT };
 const CHANGE_ACCESS: Need = { scopes: ['rules'], path: ROOT };
 const MANAGE: Need = { scopes: ['admin'], path: ROOT };
@@ -33,14 +39,14 @@ export function findReadLack(
 interface SentWrite {
   readonly operations: Operations;
   readonly preconditions?: readonly Precondition[];
-  /** See `Plan`. */
+  /** These two give an error its position in a batch. See `WritePlan`. */
   readonly listedAs?: 'if';
   readonly items?: readonly number[];
 }
 
 /**
- * Returns a problem if the identity may not send a write. Every operation of every write is judged here, so an operation of a
- * batch needs the same scopes as its single request.
+ * Returns a problem if the identity may not send a write. Every operation of every write is checked here, right before
+ * it is proposed. So an operation of a batch needs the same scopes as its single request.
  */
 export function findWriteLack(
   view: StateView,
@@ -62,7 +68,10 @@ export function findWriteLack(
   return null;
 }
 
-/** A condition tells whether it holds. So it could be used to guess a value that the client may not read. */
+/**
+ * The response shows whether a condition holds. So a condition needs a scope too, or a client could use it to guess a
+ * value that it may not read.
+ */
 function needOfCondition({ type, tree, path }: Precondition): Need {
   if (tree !== 'data') return READ_ACCESS;
   return { scopes: type === 'equals' ? ['read'] : ['read', 'write'], path };
@@ -112,7 +121,7 @@ function pathsOf(
   }
 }
 
-/** Without the path: the client may not know of it. */
+/** The message does not name the path, because the client may not be allowed to know of it. */
 const CHANGED_MORE: Problem = {
   reason: 'forbidden',
   message: 'this version changed more than the credential may write',
@@ -129,7 +138,10 @@ const CHANGED_SETTINGS: Problem = {
     "this version changed credentials, session settings or the issuer and its keys, which can't be undone, or it was an erase; make a new credential, or change the settings again",
 };
 
-/** An undo changes the same paths as the version did. An unknown version may have changed everything. */
+/**
+ * Returns a problem if the identity may not undo a version. An undo changes the same paths as the version did. A
+ * version whose changes are unknown may have changed everything.
+ */
 function findUndoLack(view: StateView, identity: Identity, version: Version): Problem | null {
   const page = { before: version, limit: 1 };
   const entry = [...view.history(page), ...view.undoableBeforeHistory(page)].find(
@@ -137,7 +149,7 @@ function findUndoLack(view: StateView, identity: Identity, version: Version): Pr
   );
   if (entry?.changes?.length === 0) return CHANGED_SETTINGS;
   if (identity.scopes.admin !== undefined) return null;
-  // Until the undo is applied, an admin could make this version.
+  // This version does not exist yet, but an admin could make it before the undo is applied.
   if (version > view.version())
     return findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_ACCESS) ?? NOT_YET;
   for (const { kind, path: name, before } of entry?.changes ?? view.kept().records(version)) {
@@ -146,7 +158,8 @@ function findUndoLack(view: StateView, identity: Identity, version: Version): Pr
   }
   const lack = findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_ACCESS);
   if (lack === null || entry === undefined) return lack;
-  // This has no effect any more. But it may be the retry of an undo, which must get its first result.
+  // The version can't be undone any more, so the undo has no effect. But it may be a retry, which must get its first
+  // result.
   if (entry.changes === null && !entry.isUndoable) return null;
   const mayChangeAccess = allows(identity, 'rules');
   const keptIn = (kind: HistoryChange['kind'], paths: readonly string[] = []) =>

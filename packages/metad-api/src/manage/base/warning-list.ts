@@ -2,7 +2,7 @@ import type { ProblemDetails } from '../../client/problem-details.ts';
 import { WARNING_DETAILS_HEADER, WARNING_HEADER } from '../../http/headers.ts';
 import { advised, type Worded } from '../../http/problem.ts';
 
-// How a response carries warnings: a list of texts, and beside it a list of their details.
+// A response carries warnings in two lists of equal length: their texts, and their details.
 
 export type Warning = string | Worded;
 
@@ -10,7 +10,7 @@ export function textOf(warning: Warning): string {
   return typeof warning === 'string' ? warning : warning.message;
 }
 
-/** One item for each warning. Null if none has details. */
+/** Returns one item for each warning: its details, or null. Returns null if no warning has details. */
 export function detailsOf(warnings: readonly Warning[]): (Partial<ProblemDetails> | null)[] | null {
   const details = warnings.map((one) => (typeof one === 'string' ? null : (one.details ?? null)));
   return details.some((one) => one !== null) ? details : null;
@@ -26,7 +26,7 @@ const MORE = advised(
   'listWarnings',
 );
 
-/** Lists as many warnings as fit. */
+/** Returns the response headers with as many warnings as fit. If some are left out, a last warning says so. */
 export function warningHeaders(
   warnings: readonly Warning[],
   shown = warnings.length,

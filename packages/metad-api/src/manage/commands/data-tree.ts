@@ -21,7 +21,7 @@ import type { Steps } from '../../steps.ts';
 import type { LeafLimits, TreeKind } from './tree-commands.ts';
 import type { WriteSize } from './write-size.ts';
 
-/** The tree of the metadata. It takes any path and any JSON document. */
+/** Converts writes to `/v1/data`, the tree of the metadata. It takes any path and any JSON document. */
 export function dataTree(limits: LeafLimits): TreeKind {
   return {
     tree: 'data',
@@ -31,7 +31,10 @@ export function dataTree(limits: LeafLimits): TreeKind {
   };
 }
 
-/** Not a method: each registration makes a `dataTree`, and V8 would make a prototype for each of their generators. */
+/**
+ * This generator is outside `dataTree` for speed. Each registration of a host calls `dataTree`, and V8 would create a
+ * prototype for each new generator function.
+ */
 function* leavesAt(path: string, reading: Steps<Checked<Leaf[]>>): ReturnType<TreeKind['leavesOf']> {
   const leaves = yield* reading;
   return leaves.type === 'ok' ? ok({ path, leaves: leaves.value }) : leaves;
@@ -113,7 +116,8 @@ class Flattener {
     const { maxValueBytes } = this.#limits;
     const isTooLong = value.length * 3 > maxValueBytes && Buffer.byteLength(value) > maxValueBytes;
     if (!isTooLong) return null;
-    // Without a cause, only a batch sends the path. The routes of the original API keep their body.
+    // Details without a `cause` are sent only for an item of a batch. So the error bodies of the original API stay the
+    // same.
     return { ...tooLarge(`the value of ${path} is larger than ${maxValueBytes} bytes`), details: { path } };
   }
 }

@@ -11,7 +11,7 @@ import { RULE, readRules } from './rule-commands.ts';
 import type { LeafLimits } from './tree-commands.ts';
 import type { WriteSize } from './write-size.ts';
 
-/** Describes the mapping and the rules of a host or a range in the OpenAPI document. */
+/** Describes a grant, the mapping and the rules of a host or a range, in the OpenAPI document. */
 export const GRANT = {
   mapping: MAPPING,
   rules: z.array(RULE).nullable().describe('null: the targets of the mapping are readable'),

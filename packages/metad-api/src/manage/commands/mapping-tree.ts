@@ -11,12 +11,15 @@ import { clientIn, type NamedNetwork, notAClient } from './named-network.ts';
 import type { LeafLimits, TreeKind } from './tree-commands.ts';
 import type { WriteSize } from './write-size.ts';
 
-/** A read of a key costs as much as reading each of its layers. */
+/** The layers of one key are limited, because a read of the key reads each of them. */
 const MAX_LAYERS = 16;
 
 /** A mapping key is one name. */
 const KEY = z.string().regex(/^(?!\.{1,2}$)[^/]+$/);
-/** Not recursive, and without a type, because generators make unusable code of both. */
+/**
+ * The value of a mapping key. The schema is not recursive and has no type, because client generators make unusable code
+ * of both.
+ */
 const NODE = z
   .unknown()
   .describe(
@@ -83,7 +86,7 @@ class MappingReader {
     this.#limits = limits;
   }
 
-  /** `path` must have a canonical address. */
+  /** Adds the leaves of a document at `path`, in which the client's address must be canonical. */
   *read(path: string, document: JsonValue): Steps<void> {
     if (this.#size.steps.isFullWith(1, path.length + (typeof document === 'string' ? document.length : 0)))
       yield;
@@ -134,6 +137,7 @@ class MappingReader {
     this.problem = value.type === 'ok' ? this.#size.addLeaf(this.leaves, path, value.value) : value.problem;
   }
 
+  /** Checks a list of layers, and returns it in its stored form: as JSON. */
   *#readLayers(path: string, list: readonly JsonValue[]): Steps<Checked<string>> {
     if (list.length === 0 || list.length > MAX_LAYERS)
       return refuse(

@@ -9,19 +9,22 @@ export type NamedNetwork = string | null;
 
 export const NETWORK = z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional();
 
-/** For `/v1/mapping` and `/v1/rule`. */
+/** The query parameter `network` of `/v1/mapping` and `/v1/rule`. */
 export const NETWORK_QUERY = {
   network: NETWORK.describe('The network of the whole collection, and of addresses without "@NETWORK"'),
 };
 
-/** For a route that has validated `NETWORK_QUERY`. `names` are the clients in the path and the query. */
+/**
+ * Returns the parameter `network`, or a problem if one of the `names` is a client of another network. `names` are the
+ * clients in the path and the query. The route must have validated `NETWORK_QUERY`.
+ */
 export function readNetwork(c: PortContext, names: readonly string[] = []): Checked<NamedNetwork> {
   const network = c.var.search?.get('network') ?? null;
   const problem = findForeign(network, names);
   return problem === null ? ok(network) : refuse(problem);
 }
 
-/** Returns the stored name of a client; null if the text is none, or is outside the named network. */
+/** Returns the stored name of a client; null if the text is not an address, or names one outside the network. */
 export function clientIn(network: NamedNetwork, text: string): string | null {
   const client = canonicalClient(text);
   if (client === null || network === null) return client;
@@ -46,7 +49,7 @@ function findForeign(network: NamedNetwork, names: readonly string[]): Problem |
   return badRequest(`${foreign} is not in the network ${network}, which the parameter "network" names`);
 }
 
-/** For the first name in a path of a mapping, which must be a client's address. */
+/** The problem of a mapping's path whose first name is not a client's address. */
 export function notAnAddress(name = ''): Problem {
   return badRequest(`${JSON.stringify(name)} is not an IP address`);
 }

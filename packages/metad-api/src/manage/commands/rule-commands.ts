@@ -22,7 +22,7 @@ export const RULES = z.record(z.string(), z.array(RULE).nullable()).meta({ id: '
 
 export type RuleCommand = Extract<ContentCommand, { type: 'setRules' | 'deleteRules' }>;
 
-/** Replaces the list of rules of each client in the document `{address: [{path, mode}]}`. */
+/** Returns the command that replaces the list of rules of each client in the document `{address: [{path, mode}]}`. */
 export function* setRules(
   document: JsonValue,
   limits: PathLimits,
@@ -44,7 +44,10 @@ export function* setRules(
   return ok({ type: 'setRules', rules: [...ruleSets] });
 }
 
-/** Names that are not IP addresses are ignored, as they have no rules. */
+/**
+ * Returns the command that deletes the rules of these clients. Names that are not IP addresses are ignored, as they
+ * have no rules.
+ */
 export function* deleteRules(
   names: readonly string[],
   steps: StepMeter,
@@ -59,7 +62,10 @@ export function* deleteRules(
   return { type: 'deleteRules', hosts: [...hosts] };
 }
 
-/** A rule without a mode forbids. `host` is the owner of the list, for messages; null if the request has only one. */
+/**
+ * Checks one list of rules. A rule without a mode forbids. `host` names the owner of the list in messages; it is null
+ * if the request has only one list.
+ */
 export function* readRules(
   host: string | null,
   list: JsonValue,

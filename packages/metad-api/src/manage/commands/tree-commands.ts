@@ -5,7 +5,10 @@ import type { JsonValue } from '../../routing/json-body.ts';
 import type { Steps } from '../../steps.ts';
 import type { WriteSize } from './write-size.ts';
 
-/** The differences between the two trees of the manage API. */
+/**
+ * The differences between the two trees of the manage API: the data (`data-tree.ts`) and the mappings
+ * (`mapping-tree.ts`).
+ */
 export interface TreeKind {
   readonly tree: TreeName;
   /** Converts a path of the API to the stored path. Returns null if nothing can ever be stored there. */
@@ -31,7 +34,10 @@ export interface LeafLimits extends PathLimits {
   readonly maxLeaves: number;
 }
 
-/** `merge` (PUT) keeps other values at the path. `replace` (POST) deletes them. */
+/**
+ * Returns the command that writes a document to a tree. `merge` (PUT) keeps other values at the path, `replace` (POST)
+ * deletes them.
+ */
 export function* writeTree(
   kind: TreeKind,
   how: 'merge' | 'replace',
@@ -45,7 +51,7 @@ export function* writeTree(
   return ok(how === 'merge' ? { type: how, tree, leaves } : { type: how, tree, path, leaves });
 }
 
-/** With `names`, deletes only these children. Unknown names are ignored. */
+/** Returns the command that deletes a path, or with `names` only these children. Unknown names are ignored. */
 export function* deleteFromTree(
   kind: TreeKind,
   deleted: { readonly path: string; readonly names: readonly string[] | null },
@@ -59,7 +65,8 @@ export function* deleteFromTree(
   const { tree } = kind;
   if (stored === null || names === null)
     return ok({ type: 'delete', tree, paths: stored === null ? [] : [stored] });
-  // The stored path of a network stands for its clients, which are not below it.
+  // The root of the mappings is located at the path of a network. That path stands for its clients, but they are stored
+  // at the root.
   const parent = path === ROOT ? ROOT : stored;
   const paths = new Set<string>();
   for (const name of names) {

@@ -7,6 +7,7 @@ const ENTRY_BYTES_PER_BODY_BYTE = 2;
 
 /** Measures a write while it is built, so that one that is too large is refused before it takes time and memory. */
 export class WriteSize {
+  /** Tells the code that builds the write when to yield to other requests. */
   readonly steps = new StepMeter();
   readonly #maxLeaves: number;
   readonly #maxCharacters: number;

@@ -17,6 +17,9 @@ import { LOOK_LEAVES, MAX_STEP_LEAVES, StepMeter, type Steps } from '../../steps
 import type { WideShapeOf } from '../base/client-types.ts';
 import { recordDocument } from './records.ts';
 
+// The common parts of history pages, diffs and reads of earlier versions. The history stores only the values that each
+// version replaced. So an earlier state is the present one with all later changes undone, read in one transaction.
+
 /** Selects changes by their paths. */
 export interface HistoryScope {
   covers(change: HistoryChange): boolean;
@@ -34,7 +37,7 @@ export function* visitChangesAfter(
   for (const { version, changes } of entriesOf(view)) {
     if (version <= since) return null;
     // Without this change, the state before it can't be reconstructed.
-    if (changes === null) return hiddenBy(version, since);
+    if (changes === null) return tooLargeToKeep(version, since);
     if (meter.isFullWith(LOOK_LEAVES, 0)) yield;
     for (const change of changes) {
       visit(version, change);
@@ -44,7 +47,7 @@ export function* visitChangesAfter(
   return null;
 }
 
-function hiddenBy(tooLarge: Version, version: Version): Problem {
+function tooLargeToKeep(tooLarge: Version, version: Version): Problem {
   return {
     reason: 'noLongerKept',
     message:
@@ -91,7 +94,7 @@ export function charactersIn({ path, before }: HistoryChange): number {
 type Kind = HistoryChange['kind'];
 
 /** The value of a path before it changed. */
-export interface Prior {
+export interface PriorValue {
   /** The version of the first change after the requested version. */
   readonly changedAt: Version;
   readonly kind: Kind;
@@ -102,8 +105,8 @@ export interface Prior {
   readonly isErased: boolean;
 }
 
-/** For a read of `version` that needs an erased value. */
-export function erasedFrom(version: Version, { path, changedAt }: Prior): Problem {
+/** The problem of a read of `version` that needs a value that was erased. */
+export function erasedFrom(version: Version, { path, changedAt }: PriorValue): Problem {
   return {
     reason: 'noLongerKept',
     message: `version ${version} is not available here: the value that ${path} had before version ${changedAt} was erased`,
@@ -116,7 +119,7 @@ export function erasedFrom(version: Version, { path, changedAt }: Prior): Proble
  */
 export class PastValues {
   readonly #version: Version;
-  readonly #priors = new Map<string, Prior>();
+  readonly #priors = new Map<string, PriorValue>();
 
   constructor(version: Version) {
     this.#version = version;
@@ -131,11 +134,11 @@ export class PastValues {
   }
 
   /** Returns undefined if the path has not changed since. Then its current value is the past one, too. */
-  get(kind: Kind, path: string): Prior | undefined {
+  get(kind: Kind, path: string): PriorValue | undefined {
     return this.#priors.get(keyOf(kind, path));
   }
 
-  all(): IterableIterator<Prior> {
+  all(): IterableIterator<PriorValue> {
     return this.#priors.values();
   }
 }
@@ -146,7 +149,10 @@ function keyOf(kind: Kind, path: string): string {
 
 type ChangedPath = Pick<HistoryChange, 'kind' | 'path'>;
 
-/** The current value at the path itself, even if leaves below hide it, the list of rules, or the record. Null for none. */
+/**
+ * Returns the present content of a changed path: its value (even if leaves below hide it), its list of rules, or its
+ * record. Null if there is none.
+ */
 export function presentDocument(view: StateView, { kind, path }: ChangedPath): Document {
   if (kind === 'data' || kind === 'mapping') return view.value(kind, path) ?? null;
   if (kind !== 'rules') return priorDocument(kind, view.registry().row(kind, path)?.value ?? null);
@@ -160,7 +166,10 @@ export function priorDocument(kind: ChangedPath['kind'], before: string | null):
   return kind === 'rules' ? rulesDocument(decodeRules(before)) : recordDocument(kind, before);
 }
 
-/** The work of showing a change, in leaves. A file is hashed, and its size is unknown until it is read. */
+/**
+ * The cost of showing a change, in the unit of `StepMeter`. A boot file counts as a whole step, because it must be
+ * hashed and its size is unknown until it is read.
+ */
 export function costOf({ kind }: ChangedPath): number {
   return kind === 'file' ? MAX_STEP_LEAVES : LOOK_LEAVES;
 }
@@ -186,8 +195,8 @@ export const CHANGE = z
   .meta({ id: 'Change' });
 
 /**
- * The changes of a version or a diff. Released clients refuse a whole response for one unknown kind, or for a mapping target
- * that is not a string. So records and layers have members of their own.
+ * Collects the changes of a version or a diff for a response. Released clients refuse a whole response for one unknown
+ * kind, or for a mapping target that is not a string. So records and layers have JSON members of their own.
  */
 export class ChangeList {
   readonly #plain: Document[] = [];
@@ -215,7 +224,7 @@ export class ChangeList {
     this.#erased.push(record({ kind, path }));
   }
 
-  /** `name` is the member for data, mappings and rules. */
+  /** Returns the members of the response. The changes of data, mappings and rules are in the member `name`. */
   members(name: string): Record<string, Document> {
     return {
       [name]: this.#plain,

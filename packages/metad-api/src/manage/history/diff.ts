@@ -11,7 +11,7 @@ import {
   isSameDocument,
   lengthOf,
   PastValues,
-  type Prior,
+  type PriorValue,
   presentDocument,
   priorDocument,
   visitChangesAfter,
@@ -26,7 +26,7 @@ export interface DiffQuery {
   readonly limit: number;
 }
 
-/** The list ends with the path that makes it longer than this. */
+/** The list ends after the path with which it exceeds this length. */
 const MAX_LISTED_CHARACTERS = 4 * 1024 * 1024;
 
 /** Lists the paths that differ between two versions. Changes in between that were undone are not listed. */
@@ -75,6 +75,6 @@ function* differences(
   return { listed, truncated: false };
 }
 
-function byPath(a: Prior, b: Prior): number {
+function byPath(a: PriorValue, b: PriorValue): number {
   return compareUtf8(a.kind, b.kind) || compareUtf8(a.path, b.path);
 }

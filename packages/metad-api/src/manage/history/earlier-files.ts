@@ -4,7 +4,10 @@ import { type Checked, ok } from '../../http/problem.ts';
 import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import { charactersIn } from './changes.ts';
 
-/** The content of a boot file that has this hash, if the history has kept it and nobody has erased it. */
+/**
+ * Searches the history for the content of a boot file that has this hash. Returns undefined if it is not kept, or was
+ * erased.
+ */
 export function* findEarlierFile(
   view: StateView,
   { host, name, sha256 }: Readonly<Record<'host' | 'name' | 'sha256', string>>,

@@ -27,17 +27,18 @@ interface HistoryQuery {
   readonly before: Version | null;
   readonly limit: number;
   /**
-   * The branches of the data that a limited client asks for; null for a client that may read everything. A version with
-   * too many changes to list is left out unless it changed one of them: the client may not know of changes elsewhere.
+   * The branches of the data that a client with limited paths asks for and may read; null for a client that may read
+   * everything. A version with too many changes to list is left out unless it changed one of these branches, because
+   * the client must not learn of changes elsewhere.
    */
   readonly branches: readonly string[] | null;
-  /** The credential of a limited client. Its own versions are always listed. */
+  /** The name of that client's credential. A version that it has made itself is never left out for that reason. */
   readonly name: string | null;
-  /** A part of the author, in lower case. */
+  /** Only versions whose author contains this text are listed. It is in lower case. */
   readonly author: string;
 }
 
-/** A page ends with the version that makes it longer than this. */
+/** A page ends after the version with which it exceeds this length. */
 const MAX_PAGE_CHARACTERS = 1024 * 1024;
 /** Estimated size of a change besides its texts. */
 const CHANGE_OVERHEAD_CHARACTERS = 64;
@@ -55,9 +56,9 @@ export function* readHistoryPage(view: StateView, query: HistoryQuery): Steps<Ch
   for (const entry of entriesWithUndoable(view)) {
     const isLarge = entry.changes === null && entry.version <= newest;
     if (isLarge && meter.isFullWith(LOOK_LEAVES * (2 + (branches?.length ?? 0)), 0)) yield;
-    // The versions of other authors still tell the values after the listed ones.
+    // Versions of other authors are added as hidden entries, because they have the values after the listed changes.
     const isByOther = !entry.author.toLowerCase().includes(query.author);
-    if (!page.add(entry, isByOther || (isLarge && isForeign(view, entry, query)))) break;
+    if (!page.add(entry, isByOther || (isLarge && isOutsideBranches(view, entry, query)))) break;
     const changes = entry.changes ?? [];
     const characters = changes.reduce((sum, change) => sum + charactersIn(change), 0);
     if (meter.isFullWith(LOOK_LEAVES + changes.length, characters)) yield;
@@ -88,7 +89,7 @@ class HistoryPage {
     this.#later = new PastValues(options.newest);
   }
 
-  /** Returns false when the page is complete. */
+  /** Adds an entry, which is not listed if it `isHidden`. Returns false when the page is complete. */
   add(entry: HistoryEntry, isHidden: boolean): boolean {
     const changes = entry.changes?.filter((change) => this.#scope.covers(change)) ?? null;
     if (entry.version > this.#newest) {
@@ -156,7 +157,7 @@ class AfterValues {
   }
 }
 
-/** Returns null if the version changed nothing in the end. */
+/** Renders one version of the history. Returns null if all its values are the same before and after. */
 function* entryDocument(
   { version, time, author, changes, isUndoable }: HistoryEntry,
   {
@@ -195,11 +196,13 @@ function* entryDocument(
   return changed.length === 0 ? null : record({ ...head, ...changed.members('changed') });
 }
 
-function isForeign(view: StateView, entry: HistoryEntry, { branches, name }: HistoryQuery): boolean {
+/** Whether a version with too many changes to list must be hidden from the client. See `HistoryQuery.branches`. */
+function isOutsideBranches(view: StateView, entry: HistoryEntry, { branches, name }: HistoryQuery): boolean {
   if (branches === null || entry.author.startsWith(`${name} (`)) return false;
   return !entry.isUndoable || !branches.some((path) => view.kept().hasAt(entry.version, 'data', path));
 }
 
+/** Returns the branches that contain the changes of such a version, as far as the client may know of them. */
 function changedBranches(
   view: StateView,
   version: Version,

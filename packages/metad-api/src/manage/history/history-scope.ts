@@ -12,8 +12,11 @@ import type { HistoryScope } from './changes.ts';
 export const HISTORY_TREES = ['data', 'mapping', 'rule', 'host', 'range', 'network'] as const;
 type Tree = (typeof HISTORY_TREES)[number];
 
-/** Without `tree` the path belongs to the data, and the root stands for all trees. */
-interface Asked {
+/**
+ * The part of the history that a client asks for. Without `tree`, the path is one of the data, and the root means all
+ * trees.
+ */
+interface HistoryRequest {
   readonly identity: Identity;
   readonly tree: Tree | undefined;
   readonly path: string;
@@ -30,14 +33,20 @@ const TREE_OF: Readonly<Record<HistoryChange['kind'], Tree>> = {
   network: 'network',
 };
 
-/** Hosts, ranges and networks need the same scopes as rules. */
-export function findHistoryLack({ identity, tree = 'data', path }: Asked): Problem | null {
+/**
+ * Returns a problem if the identity may not read this part of the history. All trees but the data need the same scopes
+ * as rules.
+ */
+export function findHistoryLack({ identity, tree = 'data', path }: HistoryRequest): Problem | null {
   return findReadLack(identity, tree === 'data' ? 'data' : 'rule', path);
 }
 
-/** Selects the changes that a request asks for and may read. Scopes with equal keys select the same. */
+/**
+ * Returns a filter for the changes that a request asks for and may read. Filters with equal keys select the same
+ * changes.
+ */
 export function readScope(
-  { identity, tree, path }: Asked,
+  { identity, tree, path }: HistoryRequest,
   kinds: TreeKinds,
 ): Checked<HistoryScope & { readonly key: string }> {
   const wanted = tree ?? (path === ROOT ? null : 'data');

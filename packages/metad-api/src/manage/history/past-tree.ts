@@ -13,6 +13,7 @@ import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import { LeafReader, type ReadLimits } from '../../view/leaf-reader.ts';
 import { erasedFrom, PastValues, visitChangesAfter } from './changes.ts';
 
+/** The leaves at and below a stored path of a tree. */
 export interface Branch {
   readonly tree: TreeName;
   readonly path: string;

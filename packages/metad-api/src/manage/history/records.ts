@@ -5,7 +5,10 @@ import { identityDocument } from '../../identity/host-identity.ts';
 import { type Document, record, type Scalar } from '../../render/document.ts';
 import { grantDocument, nextDocument } from '../../render/grant-document.ts';
 
-/** Shows the stored text of a record. A boot file may be large or binary, so it has only a size and a hash. */
+/**
+ * Converts the stored text of a record (a host, boot file, session mode, range or network) to its document in the
+ * history. A boot file may be large or binary, so its document has only a size and a hash.
+ */
 export function recordDocument(kind: RecordKind, text: string): Document {
   switch (kind) {
     case 'host':
@@ -25,7 +28,7 @@ export function recordDocument(kind: RecordKind, text: string): Document {
   }
 }
 
-/** The mappings and rules of its addresses are changes of their own. */
+/** Leaves out the mappings and rules of the host's addresses, which the history lists as separate changes. */
 function hostDocument(host: HostRecord): Document {
   const { id, instanceId, tenant, identity, addresses, networks, parked } = host;
   return record({

@@ -12,7 +12,10 @@ export function noSuchHost(name: string): Problem {
   return { reason: 'notFound', message: `no host is called ${JSON.stringify(name)}` };
 }
 
-/** A sender that may not read hosts learns neither an owner's name nor which hosts other networks have. */
+/**
+ * Returns the problem for a write of a host that the state machine has refused. A sender that may not read hosts learns
+ * neither the name of an address's owner nor which hosts other networks have.
+ */
 export function describeConflict(
   { cause, host, address }: HostConflict,
   { isUndoing, mayRead }: { readonly isUndoing: boolean; readonly mayRead: boolean },

@@ -3,10 +3,12 @@ import type { PutHost } from '@metad/kv-store/internal';
 import { bootWarnings } from '../../boot/warnings.ts';
 import { inTurns, type Steps } from '../../steps.ts';
 
-/** More don't fit into a response header. */
+/** More warnings don't fit into a response header. */
 const MAX_WARNINGS = 30;
 
-/** The warnings about the boot files in a write. They name the host if there are several. */
+/**
+ * Returns the warnings about the boot files in a write. If it has files of several hosts, each warning names its host.
+ */
 export function warningsOfFiles(operations: Operations): string[] | Promise<string[]> {
   const hosts = operations.flatMap((one) => (one.type === 'putHost' && one.files?.length ? one : []));
   return hosts.length === 0 ? [] : inTurns(review(hosts));

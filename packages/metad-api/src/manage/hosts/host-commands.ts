@@ -27,10 +27,15 @@ import { GRANT, NEXT_GRANTS, readGrantMapping, readGrantRules } from '../command
 import { type LeafLimits, writeTree } from '../commands/tree-commands.ts';
 import type { WriteSize } from '../commands/write-size.ts';
 
+// Checks the body of `PUT` and `PATCH /v1/hosts/NAME`, and converts it to commands. Batches use this too.
+
 const LABEL = z.string().regex(/^\P{C}{1,255}$/u, 'expected 1 to 255 printable characters');
 const JSON_PART = z.custom<JsonValue>().optional();
 
-/** The length is checked first, because zod would describe each wrong item. */
+/**
+ * A list with a maximum length. A longer one is cut before its items are checked, because zod would describe each wrong
+ * item.
+ */
 function listOf<Item extends z.ZodType>(item: Item, what: string) {
   const expected = `expected a list of at most ${MAX_HOST_ADDRESSES} ${what}`;
   const cut = (list: unknown) => (Array.isArray(list) ? list.slice(0, MAX_HOST_ADDRESSES + 1) : list);
@@ -76,7 +81,7 @@ const HOST_BODY = z.strictObject({
   takeOver: z.boolean().optional().describe('Take the addresses from their present owners'),
 } satisfies WideShapeOf<Untyped<HostBody, 'mapping' | 'rules' | 'next' | 'data'>>);
 
-/** For the OpenAPI document. */
+/** The body as the OpenAPI document describes it. `PUT_BODY` and `PATCH_BODY` check the requests. */
 export const HOST_INPUT = HOST_BODY.extend({
   mapping: GRANT.mapping.optional(),
   rules: GRANT.rules.optional(),
@@ -121,7 +126,10 @@ export function readClient(text: string): Checked<string> {
   );
 }
 
-/** PUT `creates` a host; PATCH only changes one, which may have any name that a mapping gave it. */
+/**
+ * Converts the body of a host to commands. With `creates` (PUT), a missing host is registered, so its name must be
+ * valid. PATCH only changes a host that exists, which may have any name that a mapping gave it.
+ */
 export function* putHost(
   {
     name,
@@ -172,6 +180,7 @@ export function* putHost(
   return data.type === 'ok' ? ok([host, ...next.value, data.value]) : data;
 }
 
+/** Converts the member `next`: the grant of the host's next address in each network. */
 function* readNext(
   name: string,
   grants: NonNullable<z.output<typeof HOST_BODY>['next']>,
@@ -205,6 +214,7 @@ function readAddresses(texts: readonly string[]): Checked<string[]> {
   return ok([...clients]);
 }
 
+/** Checks the boot files and encodes them in base64. The instance id comes from the body or from the file `meta-data`. */
 function* readBoot(
   { cloudInit, instanceId: given }: Pick<z.output<typeof HOST_BODY>, 'cloudInit' | 'instanceId'>,
   { maxValueBytes }: LeafLimits,
@@ -218,7 +228,7 @@ function* readBoot(
     if (bytes.length > maxValueBytes)
       return refuseFile(tooLarge(`${name} is larger than ${maxValueBytes} bytes`));
     const base64 = bytes.toString('base64');
-    // Node.js skips what it can't decode.
+    // Node.js skips invalid characters when it decodes base64, so encode the bytes again and compare.
     if (typeof file !== 'string' && file.base64.replace(/[\r\n]+/g, '') !== base64)
       return refuseFile(badRequest(`${name}: expected standard base64, with padding`));
     files.push([name, base64]);
@@ -245,7 +255,7 @@ function instanceIdIn(metaData: Buffer, given: string | undefined): Checked<stri
   );
 }
 
-/** Binds an address, or releases it if `bind` is null. */
+/** Returns the command that binds an address to a host, or that releases it if `bind` is null. */
 export function addressCommand(
   name: string,
   text: string,

@@ -24,6 +24,7 @@ import { noSuchHost } from './conflicts.ts';
 
 IDENTITY_SHAPE.shape satisfies ShapeOf<HostIdentity> & NoExtras<typeof IDENTITY_SHAPE, HostIdentity>;
 
+/** A host in a response. */
 export const HOST = z
   .object({
     name: z.string(),
@@ -47,11 +48,12 @@ export const HOST = z
   } satisfies WideShapeOf<ManagedHost>)
   .meta({ id: 'Host' });
 
+/** An address that has a mapping or rules, but no host. */
 export const CLIENT = z
   .object({ address: z.string(), ...GRANT } satisfies WideShapeOf<UnnamedClient>)
   .meta({ id: 'UnnamedClient' });
 
-/** A page ends with the item that makes it longer than this. */
+/** A page ends after the item with which it exceeds this length. */
 const PAGE_CHARACTERS = 512 * 1024;
 const LIMITS = { maxLeaves: 500_000, maxBytes: 16 * 1024 * 1024 };
 
@@ -71,7 +73,7 @@ export class HostReader {
     return this.#characters > PAGE_CHARACTERS;
   }
 
-  /** `boot`: for a caller that has listed the files to check them. */
+  /** Reads the document of a host. A caller that has already listed and checked the boot files passes them in `boot`. */
   *host(
     name: string,
     boot?: { readonly files: readonly { readonly name: string }[]; readonly warnings: readonly string[] },
@@ -123,8 +125,12 @@ export class HostReader {
 }
 
 /**
- * A new host whose grant a write has just stated. The other parts are read: a write that changes nothing may have ended at the
- * version of another one that gave more. Null if the host has boot files, which need a review.
+ * Returns the document of a host that this write has registered, and takes its mapping and rules from the command
+ * instead of reading them back. Returns null if the command lacks them, if another version has made or changed the
+ * record, or if the host has boot files, whose warnings need a full read.
+ *
+ * The other parts come from the state. A write that changes nothing returns the version of an earlier write, which may
+ * have set more.
  */
 export function newHostDocument(view: StateView, put: PutHost, written: Version): Document | null {
   if (put.mapping === undefined || put.rules === undefined) return null;
@@ -141,10 +147,11 @@ export function newHostDocument(view: StateView, put: PutHost, written: Version)
   });
 }
 
-/** What a host has outside its record. */
+/** The parts of a host's document that are not in its stored record. */
 interface HostRows {
   readonly instanceId: string;
   readonly session: SessionMode | undefined;
+  /** The grant of the first address, or the parked grant of a host without addresses. */
   readonly first: Grant | null;
   readonly differs: Map<string, Document>;
   readonly files: readonly { readonly name: string }[];

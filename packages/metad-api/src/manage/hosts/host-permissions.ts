@@ -10,8 +10,8 @@ import {
 import { unreachable } from '@metad/raft-core';
 import type { Need } from '../../credentials/permission.ts';
 
-// Each part of a host needs the scope that the same change needs outside of /v1/hosts. A host with an identity needs
-// `admin` as well, which the state machine checks.
+// The scopes that writes of hosts, ranges and the other records need. Each part of a host needs the scope that the same
+// change needs outside of /v1/hosts. A host with an identity needs `admin` as well, which the state machine checks.
 
 const RULES: Need = { scopes: ['rules'], path: ROOT };
 const ADMIN: Need = { scopes: ['admin'], path: ROOT };
@@ -27,7 +27,7 @@ const addressNeed = (address: string): Need => ({
   path: `/${networkNameOf(address)}`,
 });
 
-/** All of these are needed for the command. */
+/** Returns the permissions that a command needs. The sender must have all of them. */
 export function needsOfCommand(view: StateView, command: RegistryCommand): Need[] {
   switch (command.type) {
     case 'putHost':
@@ -61,7 +61,7 @@ function needsOfHost(view: StateView, command: PutHost): Need[] {
   const { name, creates, addresses, networks, mapping, rules, tenant, files, instanceId, session } = command;
   const host = view.registry().host(name);
   const hasNewId = instanceId !== undefined && instanceId !== (host && view.registry().instanceIdOf(host));
-  // Neutron's proxy finds a host by its instance id. With that of another host, this one would answer in its place.
+  // Neutron's proxy finds a host by its instance id. With the id of another host, this one would be served instead.
   const changesAccess =
     creates || hasNewId || [addresses, networks, mapping, rules, tenant].some((part) => part !== undefined);
   return [
@@ -72,8 +72,8 @@ function needsOfHost(view: StateView, command: PutHost): Need[] {
 }
 
 /**
- * For a sender that may not set session modes: leaves out those that the hosts have already. So it can write back a host
- * that it has read.
+ * Leaves out each session mode that its host has already. So a sender that may not set session modes can write back a
+ * host that it has read.
  */
 export function withoutPresentModes(
   view: StateView,
@@ -83,12 +83,15 @@ export function withoutPresentModes(
   return operations.map((one) => {
     if (one.type !== 'putHost' || one.session === undefined || removed.has(one.name)) return one;
     if (one.session !== (view.registry().session(one.name) ?? null)) return one;
-    // If the host ends meanwhile, a new one must not start without the mode.
+    // If the host is removed meanwhile, this write must not create a new one that lacks the mode.
     return { ...one, session: undefined, creates: one.creates && one.session === null };
   });
 }
 
-/** All of these are needed to give a record its earlier text back. */
+/**
+ * Returns the permissions that an undo needs to restore the text `before` of a record. The sender must have all of
+ * them.
+ */
 export function needsOfUndo(
   view: StateView,
   {

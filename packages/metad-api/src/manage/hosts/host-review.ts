@@ -11,7 +11,7 @@ import { type Checked, detailed, ok, type Problem, refuse } from '../../http/pro
 import { keyCommands, NO_POLICY } from '../../sessions/policy.ts';
 import { bootPathOf } from './host-permissions.ts';
 
-interface Reviewed {
+interface ReviewedWrite {
   readonly operations: readonly ContentCommand[];
   readonly warnings: readonly string[];
 }
@@ -24,10 +24,12 @@ export function isReviewed({ type }: { readonly type: string }): boolean {
 }
 
 /**
- * Names mistakes that only the state shows, and adds the key that session modes need. The view may be a little old:
- * nothing that protects data depends on it.
+ * Checks the writes of hosts against the state, before they are proposed. Refuses some mistakes, and warns of others.
+ * If a host gets a session mode, adds the commands for the key that signs session tokens.
+ *
+ * The view may be a little old, so nothing that protects data depends on these checks.
  */
-export function reviewHosts(view: StateView, operations: readonly ContentCommand[]): Checked<Reviewed> {
+export function reviewHosts(view: StateView, operations: readonly ContentCommand[]): Checked<ReviewedWrite> {
   const registry = view.registry();
   const modes = new Map<string, SessionMode | null>();
   const warnings: string[] = [];
@@ -60,7 +62,10 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
   return ok({ operations: [...keyCommands(NO_POLICY), ...operations], warnings });
 }
 
-/** Every node parses a stored `meta-data` to serve it. */
+/**
+ * Refuses a `meta-data` that is not strict YAML while the cluster may have older nodes. Every node must parse the
+ * stored file to serve it.
+ */
 function findLooseYamlProblem(view: StateView, { name, files }: PutHost): Problem | null {
   const [, base64] = files?.find(([file]) => file === 'meta-data') ?? [];
   if (base64 === undefined || view.featureLevel() >= LOOSE_YAML_LEVEL) return null;
@@ -72,7 +77,11 @@ function findLooseYamlProblem(view: StateView, { name, files }: PutHost): Proble
   };
 }
 
-/** The session mode of a single address ends with it. It is a setting, so the changes of a version don't show it. */
+/**
+ * Warns if the write removes an address that requires a session token, while other addresses of the host don't. The
+ * mode is removed with the address. It is a setting, so the isolation warnings don't see it among the changes of the
+ * version.
+ */
 function warningsOfLostMode(
   view: StateView,
   operation: ContentCommand,
@@ -91,6 +100,7 @@ function warningsOfLostMode(
   ];
 }
 
+/** Warns of a duplicate instance id, and of mistakes with a host that boots from a mapped `cloud-init` branch. */
 function* warningsAbout(
   view: StateView,
   { name, instanceId, files }: PutHost,

@@ -7,7 +7,10 @@ const TOO_LOW: Problem = {
   message: `hosts, ranges and networks need feature level ${HOSTS_LEVEL}: upgrade all nodes, and see metadctl status`,
 };
 
-/** For reads, which would otherwise say that there are no hosts. The leader refuses writes. */
+/**
+ * Returns a problem if the cluster's feature level is too low for hosts, ranges and networks. Without this check, a
+ * read would say that there are none. The leader refuses such writes in any case.
+ */
 export function findLevelProblem(view: Pick<StateView, 'featureLevel'>): Problem | null {
   return view.featureLevel() < HOSTS_LEVEL ? TOO_LOW : null;
 }

@@ -5,21 +5,30 @@ import ipaddr from 'ipaddr.js';
 import { addressOf, inNetwork } from '../../http/client-name.ts';
 import { findRange } from '../../view/ranges.ts';
 import type { Life } from './ended-hosts.ts';
-import { isForeign, type Owner, type Place } from './reach.ts';
+import { isForeign, type NetworkAndTenant, type Owner } from './reach.ts';
 import { grantOf } from './wide-readers.ts';
 
-/** Hosts that are searched for another tenant, which has no index. */
+/** Tenants have no index, so only this many hosts are searched for one of another tenant. */
 const MAX_SAMPLED_HOSTS = 100;
 
-/** The state after a write: its changes over a view. So the view may be from before the write, as for a preview. */
-export class AfterWrite {
+/**
+ * Answers questions about hosts and grants as they are after a write, by laying its changes over a view of the state.
+ * So the view may be from before the write, as it is for a preview.
+ *
+ * An implicit host is one that nobody has registered. It exists because an address maps the key `node` to
+ * `/nodes/NAME`.
+ */
+export class StateAfterWrite {
   readonly #hosts = new Map<string, Owner | null>();
-  /** Of addresses and ranges. */
+  /** The new grants of the changed addresses and ranges. Null for a removed range. */
   readonly #grants = new Map<string, Grant | null>();
-  /** By name: the first address without a host that gets its data as the key `node`, and a host that the write ends. */
-  readonly #claims = new Map<string, Life>();
+  /** The implicit hosts that the write gives an address, by name. The first such address decides the network. */
+  readonly #implicitHosts = new Map<string, Life>();
+  /** The hosts whose life the write ends, by name. */
   readonly #ended = new Map<string, Life>();
+  /** The changed hosts as they were before the write, by each of their addresses. */
   readonly #formerOwners = new Map<string, HostAccess>();
+  /** Caches the results of `hasForeignHosts`. */
   readonly #hasForeign = new Map<string, boolean>();
   readonly #changesRanges: boolean;
   #hasRanges: boolean | undefined;
@@ -36,15 +45,15 @@ export class AfterWrite {
     }
     for (const change of changes) {
       if (change.type === 'client' || change.type === 'range') this.#grants.set(change.name, change.after);
-      if (change.type === 'client') this.#noteClaims(change);
+      if (change.type === 'client') this.#noteImplicitHosts(change);
     }
   }
 
-  #noteClaims({ name, before, after }: Extract<AccessChange, { type: 'client' }>): void {
+  #noteImplicitHosts({ name, before, after }: Extract<AccessChange, { type: 'client' }>): void {
     const [old, next] = [hostClaimedBy(before), hostClaimedBy(after)];
     if (old === next) return;
-    if (old !== null && !this.#formerOwners.has(name)) this.#ended.set(old, claimOf(name));
-    if (next !== null && !this.#claims.has(next)) this.#claims.set(next, claimOf(name));
+    if (old !== null && !this.#formerOwners.has(name)) this.#ended.set(old, implicitHostOf(name));
+    if (next !== null && !this.#implicitHosts.has(next)) this.#implicitHosts.set(next, implicitHostOf(name));
   }
 
   registered(view: StateView, name: string): Owner | null {
@@ -54,7 +63,7 @@ export class AfterWrite {
     return host?.isRegistered ? host : null;
   }
 
-  /** A registered host, or else the addresses that have this name's data as their key `node`. */
+  /** Returns the owner of the data at `/nodes/NAME`: the registered host, or else the implicit one. Null for none. */
   owner(view: StateView, name: string): Owner | null {
     const mapped = this.#hosts.has(name) ? [] : (view.registry().host(name)?.addresses ?? []);
     const stays = mapped.some(
@@ -62,12 +71,13 @@ export class AfterWrite {
     );
     return (
       this.registered(view, name) ??
-      (stays ? claimOf(mapped[0] ?? '') : null) ??
-      this.#claims.get(name) ??
+      (stays ? implicitHostOf(mapped[0] ?? '') : null) ??
+      this.#implicitHosts.get(name) ??
       null
     );
   }
 
+  /** Returns the life of this name that the write ends, if any. */
   ended(name: string): Life[] {
     const life = this.#ended.get(name);
     return life === undefined ? [] : [life];
@@ -82,27 +92,30 @@ export class AfterWrite {
     return this.#grants.has(name) ? (this.#grants.get(name) ?? NO_GRANT) : grantOf(view, name);
   }
 
-  /** Whether there is a host to which a place is foreign. Among many hosts, one with a tenant is taken to meet another. */
-  hasForeignHosts(view: StateView, place: Place): boolean {
-    const key = `${place.network} ${place.tenant}`;
-    const found = this.#hasForeign.get(key) ?? this.#findForeignHosts(view, place);
+  /**
+   * Whether a machine in this network and tenant is foreign to any host. If there are too many hosts to compare their
+   * tenants, a machine with a tenant counts as foreign, and one without is compared with a sample.
+   */
+  hasForeignHosts(view: StateView, machine: NetworkAndTenant): boolean {
+    const key = `${machine.network} ${machine.tenant}`;
+    const found = this.#hasForeign.get(key) ?? this.#findForeignHosts(view, machine);
     this.#hasForeign.set(key, found);
     return found;
   }
 
-  #findForeignHosts(view: StateView, place: Place): boolean {
+  #findForeignHosts(view: StateView, machine: NetworkAndTenant): boolean {
     const registry = view.registry();
-    const own = `${place.network}/`;
+    const own = `${machine.network}/`;
     const isOther = (after?: string) =>
       registry.names('member', { after, limit: 1 }).some((row) => !row.startsWith(own));
     if (isOther() || isOther(`${own}\u{10ffff}`)) return true;
     const sample = registry.names('host', { limit: MAX_SAMPLED_HOSTS });
-    if (sample.length === MAX_SAMPLED_HOSTS && place.tenant !== '') return true;
+    if (sample.length === MAX_SAMPLED_HOSTS && machine.tenant !== '') return true;
     const hosts = [...this.#hosts.values(), ...sample.map((name) => this.registered(view, name))];
-    return hosts.some((host) => host !== null && isForeign(place, host));
+    return hosts.some((host) => host !== null && isForeign(machine, host));
   }
 
-  /** The longest other range around an address or a range. */
+  /** Returns the range with the longest prefix that contains this address or range, other than the range itself. */
   rangeAround(view: StateView, name: string): { readonly name: string; readonly grant: Grant } | null {
     if (!this.#changesRanges) {
       this.#hasRanges ??= view.registry().names('range', { limit: 1 }).length > 0;
@@ -121,7 +134,7 @@ export class AfterWrite {
   }
 }
 
-/** An address without a host stands for one in its network. */
-export function claimOf(client: string): Life {
+/** The implicit host of an address: it is in the network of the address, and has neither an id nor a tenant. */
+export function implicitHostOf(client: string): Life {
   return { id: '', networks: [networkNameOf(client)], tenant: '' };
 }

@@ -2,14 +2,19 @@ import type { HostRecord } from '@metad/kv-store/internal';
 import type { Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 
+/** A host from its creation to its removal. The id is empty for a host that was never registered. */
 export type Life = Pick<HostRecord, 'id' | 'networks' | 'tenant'>;
 
 const VERSIONS_PER_STEP = 128;
-/** Beyond these, the oldest are forgotten. */
+/** Beyond these limits, the oldest names and lives are forgotten. */
 const MAX_NAMES = 100_000;
 const MAX_LIVES_PER_NAME = 8;
 
-/** The earlier hosts of each name, from the values that are kept for an undo. They are read when they are first needed. */
+/**
+ * An index of the removed hosts by name. Their data stay at `/nodes/NAME`, so the isolation warnings need to know whose
+ * they were. The index is built at its first use, from the values that are kept for undo. It is only in memory, so it
+ * adds nothing to the stored format.
+ */
 export class EndedHosts {
   readonly #feed: ChangeFeed;
   readonly #byName = new Map<string, readonly Life[]>();
@@ -19,6 +24,7 @@ export class EndedHosts {
     this.#feed = feed;
   }
 
+  /** Reads the versions that are new since the last call. */
   *update(): Steps<void> {
     for (;;) {
       const { hosts, last } = this.#feed.read((view) =>
@@ -31,7 +37,7 @@ export class EndedHosts {
     }
   }
 
-  /** The newest first. */
+  /** Returns the ended lives of a name, the newest first. */
   named(name: string): readonly Life[] {
     return this.#byName.get(name) ?? [];
   }

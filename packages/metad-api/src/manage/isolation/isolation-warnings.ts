@@ -4,44 +4,50 @@ import { hostClaimedBy } from '@metad/kv-store/internal/host-model';
 import { quote } from '../../render/quote.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
-import { AfterWrite, claimOf } from './after-write.ts';
+import { implicitHostOf, StateAfterWrite } from './after-write.ts';
 import { EndedHosts, type Life } from './ended-hosts.ts';
 import { type Gain, gainsIn } from './granted.ts';
 import { lostProtection } from './lost-protection.ts';
 import { newMachines } from './own-machines.ts';
 import { ANY, accessOf, isForeign, showsHost } from './reach.ts';
 import { WideReaders } from './wide-readers.ts';
-import { nameOf, placeOf, reads } from './wording.ts';
+import { describeOwner, describeRead, describeReader } from './wording.ts';
 
 const MAX_WARNINGS = 10;
-/** The work of judging one grant, in leaves. */
+/** The cost of checking one grant, in the unit of `StepMeter`: leaves. */
 const GRANT_LEAVES = 16;
 
 const UNCHECKED =
   'the old values of this write are not kept, so nothing has checked whom it shows more; see metadctl explain';
 
-/** The data of a name get a new owner, or their owner a place to which more readers can be foreign. */
-interface Arrival {
+/**
+ * A change of who owns the data at `/nodes/NAME`: the name has a new host, or its host leaves a network or changes its
+ * tenant. Readers that have not changed may then be foreign to the owner.
+ */
+interface OwnerChange {
   readonly name: string;
-  /** Null unless it is the same host. */
+  /** The host before the write. Null if the name has a new host. */
   readonly before: Life | null;
   readonly after: Life;
-  /** Whether it finds values that the write has not replaced. */
+  /** Whether the new host inherits older values, which the write has not replaced. */
   readonly hasLeftovers: boolean;
 }
 
-/** What the judgement of one change looks at. */
-interface Scene {
+/** The inputs of the checks of one change. */
+interface CheckContext {
   readonly view: StateView;
-  readonly state: AfterWrite;
-  /** By address or range. */
+  readonly state: StateAfterWrite;
+  /** The readers that gain something in this write, by address or range. */
   readonly gained: ReadonlyMap<string, Gain>;
   readonly operations: Operations;
 }
 
 /**
- * Describes where a write lets a host's data or boot files reach another network or tenant, or drops a restriction. It looks
- * at what the write has changed, not at its commands. So every route, an undo and a preview get the same warnings.
+ * Finds the isolation warnings of a write: it shows a host's data or boot files to another network or tenant, or it
+ * drops a restriction. A warning never refuses a write. `write/write-review.ts` adds them to the response.
+ *
+ * The checks look at the rows that the version has changed, not at its commands. So every route, an undo and a preview
+ * get the same warnings. They run after the write, because a check before it would miss a concurrent write.
  */
 export class Crossings {
   readonly #feed: ChangeFeed;
@@ -55,7 +61,7 @@ export class Crossings {
   }
 
   *describe(changes: readonly AccessChange[], operations: Operations): Steps<string[]> {
-    const [state, meter] = [new AfterWrite(changes), new StepMeter()];
+    const [state, meter] = [new StateAfterWrite(changes), new StepMeter()];
     const gains = new Map<AccessChange, Gain[]>();
     for (const change of changes) {
       const all = gainsIn(change);
@@ -68,16 +74,16 @@ export class Crossings {
     const gained = new Map([...gains.values()].flat().map((gain) => [gain.reader.name, gain]));
     const warnings = new Set<string>();
     for (const [change, own] of gains) {
-      const arrival = arrivalIn(change, operations);
-      if (arrival?.hasLeftovers || own.length > 0) yield* this.#ended.update();
-      if (arrival !== null) yield* this.#readers.update();
+      const ownerChange = ownerChangeIn(change, operations);
+      if (ownerChange?.hasLeftovers || own.length > 0) yield* this.#ended.update();
+      if (ownerChange !== null) yield* this.#readers.update();
       const found = this.#feed.read((view) => {
-        const scene = { view, state, gained, operations };
+        const context = { view, state, gained, operations };
         return [
           ...(change.type === 'unknown' && operations[0]?.type !== 'undo' ? [UNCHECKED] : []),
           ...newMachines(change, state),
-          ...(arrival === null ? [] : this.#ofArrival(arrival, scene)),
-          ...own.flatMap((gain) => this.#ofGain(gain, scene)),
+          ...(ownerChange === null ? [] : this.#ofOwnerChange(ownerChange, context)),
+          ...own.flatMap((gain) => this.#ofGain(gain, context)),
           ...lostProtection(change, view, state),
         ];
       });
@@ -89,14 +95,15 @@ export class Crossings {
     return [...warnings];
   }
 
-  #ofArrival(arrival: Arrival, scene: Scene): string[] {
-    // A key that leads to a registered host's data does not make them its own.
-    if (arrival.after.id === '' && scene.state.registered(scene.view, arrival.name) !== null) return [];
-    return [...this.#ofLeftovers(arrival, scene), ...this.#ofEarlierReaders(arrival, scene)];
+  #ofOwnerChange(ownerChange: OwnerChange, context: CheckContext): string[] {
+    // An address whose key `node` leads to the data of a registered host does not become their owner.
+    if (ownerChange.after.id === '' && context.state.registered(context.view, ownerChange.name) !== null)
+      return [];
+    return [...this.#ofLeftovers(ownerChange, context), ...this.#ofEarlierReaders(ownerChange, context)];
   }
 
-  /** The data of a removed host stay, and the next host of its name reads them. */
-  #ofLeftovers({ name, after, hasLeftovers }: Arrival, { state }: Scene): string[] {
+  /** Warns if a new host inherits the data of a removed host of the same name, to which it is foreign. */
+  #ofLeftovers({ name, after, hasLeftovers }: OwnerChange, { state }: CheckContext): string[] {
     const earlier = (hasLeftovers ? this.#endedHosts(name, state) : []).find(
       (life) =>
         (life.id === '' || life.id !== after.id) &&
@@ -104,49 +111,52 @@ export class Crossings {
     );
     if (earlier === undefined) return [];
     return [
-      `this lets the host ${quote(name)} (${placeOf(after)}) read the values at ${quote(dataPathOf(name))}, ` +
-        `which may be those of an earlier host (${placeOf(earlier)}); check or delete them`,
+      `this lets the host ${quote(name)} (${describeOwner(after)}) read the values at ${quote(dataPathOf(name))}, ` +
+        `which may be those of an earlier host (${describeOwner(earlier)}); check or delete them`,
     ];
   }
 
-  #ofEarlierReaders({ name, before, after }: Arrival, { view, state, gained }: Scene): string[] {
+  /** Warns if a reader could already read the data of this name, and is foreign to their new owner. */
+  #ofEarlierReaders({ name, before, after }: OwnerChange, { view, state, gained }: CheckContext): string[] {
     for (const reader of this.#readers.foreignTo(name, after)) {
       const isNew = gained.get(reader.name)?.hosts.some((one) => one === name || one === ANY);
       if (isNew || reader.host === name || (before !== null && isForeign(reader, before))) continue;
-      if (showsHost(accessOf(state.grant(view, reader.name)), name)) return [reads(reader, name, after)];
+      if (showsHost(accessOf(state.grant(view, reader.name)), name))
+        return [describeRead(reader, name, after)];
     }
     return [];
   }
 
-  #ofGain({ reader, hosts }: Gain, { view, state, operations }: Scene): string[] {
+  /** Warns if a reader can newly read the data of a present or removed host to which it is foreign. */
+  #ofGain({ reader, hosts }: Gain, { view, state, operations }: CheckContext): string[] {
     for (const name of hosts) {
       if (name === ANY) {
         if (!state.hasForeignHosts(view, reader)) continue;
         return [
-          `this lets ${nameOf(reader)} read data of the hosts of all networks and tenants, below "/nodes"`,
+          `this lets ${describeReader(reader)} read data of the hosts of all networks and tenants, below "/nodes"`,
         ];
       }
       const owner = state.owner(view, name);
-      if (owner !== null && isForeign(reader, owner)) return [reads(reader, name, owner)];
+      if (owner !== null && isForeign(reader, owner)) return [describeRead(reader, name, owner)];
       if (owner !== null || replaces(operations, name)) continue;
       const earlier = this.#endedHosts(name, state).find((life) => isForeign(reader, life));
       if (earlier && view.leavesPage('data', dataPathOf(name), { after: null, limit: 1 }).length > 0)
-        return [reads(reader, name, earlier, 'the removed host')];
+        return [describeRead(reader, name, earlier, 'the removed host')];
     }
     return [];
   }
 
-  #endedHosts(name: string, state: AfterWrite): Life[] {
+  #endedHosts(name: string, state: StateAfterWrite): Life[] {
     return [...state.ended(name), ...this.#ended.named(name)];
   }
 }
 
-function arrivalIn(change: AccessChange, operations: Operations): Arrival | null {
+function ownerChangeIn(change: AccessChange, operations: Operations): OwnerChange | null {
   if (change.type === 'client') {
     const name = hostClaimedBy(change.after);
     if (name === null || name === hostClaimedBy(change.before)) return null;
     const hasLeftovers = change.hasOlderData && !replaces(operations, name);
-    return { name, before: null, after: claimOf(change.name), hasLeftovers };
+    return { name, before: null, after: implicitHostOf(change.name), hasLeftovers };
   }
   if (change.type !== 'host' || change.after === null) return null;
   const { name, before, after, hasOlderData } = change;
@@ -156,6 +166,7 @@ function arrivalIn(change: AccessChange, operations: Operations): Arrival | null
   return hasLeft || before.tenant !== after.tenant ? { name, before, after, hasLeftovers: false } : null;
 }
 
+/** Whether the write replaces or deletes all data of a host. */
 function replaces(operations: Operations, host: string): boolean {
   const covers = (path: string) => isAtOrBelow(dataPathOf(host), path);
   return operations.some(

@@ -11,12 +11,16 @@ import {
 import { NETWORK, readNetwork } from '../../hosts/networks.ts';
 import { quote } from '../../render/quote.ts';
 import { readStandardMode } from '../../sessions/policy.ts';
-import type { AfterWrite } from './after-write.ts';
+import type { StateAfterWrite } from './after-write.ts';
 import { ANY, accessOf, allowedPaths } from './reach.ts';
 import { findLostRestriction } from './restrictions.ts';
 
 /** Warns of each restriction that a change drops: a forbidding rule, a required session token, or a maximum lag. */
-export function* lostProtection(change: AccessChange, view: StateView, state: AfterWrite): Iterable<string> {
+export function* lostProtection(
+  change: AccessChange,
+  view: StateView,
+  state: StateAfterWrite,
+): Iterable<string> {
   switch (change.type) {
     case 'host': {
       const { name, before, after } = change;
@@ -38,15 +42,17 @@ export function* lostProtection(change: AccessChange, view: StateView, state: Af
   }
 }
 
+/** Returns a warning if the grant `after` shows a path that `before` has forbidden. `reader` is for the message. */
 function lost(reader: string, before: Grant, after: Grant): string[] {
   const path = findLostRestriction(before, after);
   return path === null ? [] : [`this lets ${reader} read ${quote(path)}, which was forbidden`];
 }
 
+/** Checks an address that has no registered host after the write. */
 function* ofClient(
   { name, before, after }: Extract<AccessChange, { type: 'client' }>,
   view: StateView,
-  state: AfterWrite,
+  state: StateAfterWrite,
 ): Iterable<string> {
   if (isSameGrant(after, NO_GRANT)) {
     const range = before.rules === null ? null : state.rangeAround(view, name);
@@ -62,11 +68,14 @@ function* ofClient(
     yield* ofSession(name, owner, { session: null, networks: [networkNameOf(name)] }, view);
 }
 
-/** An address with a grant of its own leaves its range. Only what the range hides inside what it shows counts as lost. */
+/**
+ * Checks an address that has a grant of its own, so that its range does not apply to it. Only the range's forbidding
+ * rules below an allowed path count as restrictions. The data of the address's own host are left out.
+ */
 function ofLeftRange(
   { address, grant, host }: { readonly address: string; readonly grant: Grant; readonly host: string | null },
   view: StateView,
-  state: AfterWrite,
+  state: StateAfterWrite,
 ): string[] {
   const range = state.rangeAround(view, address);
   if (!range?.grant.rules) return [];
@@ -83,7 +92,7 @@ function ofLeftRange(
   );
 }
 
-/** One warning for each network is enough. */
+/** Checks the grants of a host's addresses, and that of its next address. Yields at most one warning for each network. */
 function* ofGrants(name: string, before: HostAccess, after: HostAccess): Iterable<string> {
   const [had, has] = [new Map(before.addresses), new Map(after.addresses)];
   const byNetwork = Map.groupBy(after.addresses, ([address]) => networkNameOf(address));
@@ -100,7 +109,10 @@ function* ofGrants(name: string, before: HostAccess, after: HostAccess): Iterabl
   }
 }
 
-/** The narrowest address has gone without a trace, so the next one gets what only the others had. */
+/**
+ * Warns if the host's most restricted address was removed and its grant was not kept. The next address would then read
+ * paths that only the other addresses could read.
+ */
 function ofSiblings(reader: string, before: HostAccess, model: Grant, grant: Grant): string[] {
   if (isSameGrant(model, grant)) return [];
   const [old, others] = [accessOf(model), new Set(before.addresses.flatMap(([, one]) => allowedPaths(one)))];
@@ -109,6 +121,7 @@ function ofSiblings(reader: string, before: HostAccess, model: Grant, grant: Gra
   return [`this lets ${reader} read ${quote(path.replaceAll(ANY, '*'))}, which the last one could not`];
 }
 
+/** Warns if a session token was required, and is not any more. */
 function* ofSession(
   reader: string,
   before: HostAccess,
@@ -123,11 +136,11 @@ function* ofSession(
   if (isDropped) yield `this lets ${reader} read without a session token, which was required`;
 }
 
-/** The addresses of a range that comes or goes have the next wider one on the other side. */
+/** Checks a range. A new or a removed range is compared with the next wider one, which serves its addresses otherwise. */
 function ofRange(
   { name, before, after }: Extract<AccessChange, { type: 'range' }>,
   view: StateView,
-  state: AfterWrite,
+  state: StateAfterWrite,
 ): string[] {
   if (before !== null && after !== null) return lost(`the range ${name}`, before, after);
   const wider = state.rangeAround(view, name);

@@ -1,14 +1,17 @@
 import type { AccessChange } from '@metad/kv-store/internal';
 import { dataPathOf, isSameGrant, NO_GRANT } from '@metad/kv-store/internal/host-model';
 import { quote } from '../../render/quote.ts';
-import type { AfterWrite } from './after-write.ts';
-import { listOf, placeOf } from './wording.ts';
+import type { StateAfterWrite } from './after-write.ts';
+import { describeNetworks, describeOwner } from './wording.ts';
 
-/** Warns where machines of another network or tenant come to count as a host, and so read all that is its own. */
-export function* newMachines(change: AccessChange, state: AfterWrite): Iterable<string> {
+/**
+ * Warns if machines of another network or tenant come to count as a host, and so can read its data and boot files. That
+ * happens if the host takes an address from another tenant, gets another network or tenant, or gets older values back.
+ */
+export function* newMachines(change: AccessChange, state: StateAfterWrite): Iterable<string> {
   if (change.type === 'restored') {
     const { name, after } = change;
-    yield `this lets the host ${quote(name)} (${placeOf(after)}) read values at ${quote(dataPathOf(name))} that are older than its last change`;
+    yield `this lets the host ${quote(name)} (${describeOwner(after)}) read values at ${quote(dataPathOf(name))} that are older than its last change`;
   }
   if (change.type !== 'host' || change.after === null) return;
   const { name, before, after } = change;
@@ -20,16 +23,17 @@ export function* newMachines(change: AccessChange, state: AfterWrite): Iterable<
   }
   if (before?.id !== after.id) return;
   const added = after.networks.filter((network) => !before.networks.includes(network));
-  const exists = `the host ${quote(name)} exists (${placeOf(before)})`;
-  if (added.length > 0) yield `${exists}; this lets the ${listOf(added)} read its data and boot files`;
-  // A first tenant only says whose the present machines are.
+  const exists = `the host ${quote(name)} exists (${describeOwner(before)})`;
+  if (added.length > 0)
+    yield `${exists}; this lets the ${describeNetworks(added)} read its data and boot files`;
+  // Giving a host its first tenant is harmless, unless the write also adds an address.
   const hasNewMachine = after.addresses.some(([address]) => state.formerOwner(address) !== before);
   if (before.tenant === after.tenant || (before.tenant === '' && !hasNewMachine)) return;
   const tenant = after.tenant === '' ? 'any tenant' : `the tenant ${quote(after.tenant)}`;
   yield `${exists}; this lets ${tenant} read its data and boot files`;
 }
 
-/** Whether an address leaves a registered host, and has another owner or a grant of its own at once. */
+/** Whether one write takes an address from a registered host, and gives it to another host or gives it its own grant. */
 export function hasHandover(changes: readonly AccessChange[]): boolean {
   const hosts = changes.filter((change) => change.type === 'host');
   const owners = new Map(

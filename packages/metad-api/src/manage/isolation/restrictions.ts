@@ -3,12 +3,12 @@ import { isSameGrant, mappedPaths } from '@metad/kv-store/internal/host-model';
 import { segmentsOf } from '@metad/kv-store/internal/path';
 import { ANY, accessOf, allowedPaths, patternOf } from './reach.ts';
 
-/** With more pairs of a removed forbidding and an allowing rule, the removal counts as a lost restriction. */
+/** The limit for comparing removed forbidding rules with allowing ones. Beyond it, a restriction counts as lost. */
 const MAX_PAIRS = 2000;
 
 /**
- * A path that `before` kept from its client on purpose, and of which `after` shows something. A new rule that makes an
- * exception from a forbidding one is no loss: the restriction is still there.
+ * Returns a path that the grant `before` has hidden on purpose, and at which `after` shows something; null if there is
+ * none. A new rule that makes an exception to a forbidding rule does not count, because the restriction is still there.
  */
 export function findLostRestriction(before: Grant, after: Grant): string | null {
   if (before.rules === null || isSameGrant(before, after)) return null;
@@ -20,12 +20,12 @@ export function findLostRestriction(before: Grant, after: Grant): string | null 
   if (removed.length * allowed.length > MAX_PAIRS) return removed[0]?.path ?? null;
   const lost = removed.find(({ path }) => allowed.some((one) => isGained(overlap(patternOf(path), one))));
   if (lost !== undefined || after.rules !== null) return lost?.path ?? null;
-  // The list as a whole kept these targets from the client.
+  // The whole list of rules is gone, so all targets of the mapping are readable. Find one that the list has hidden.
   const targets = new Set(mappedPaths(before.mapping));
   return allowed.find((target) => targets.has(target) && isGained(target)) ?? null;
 }
 
-/** The highest path at or below both patterns; null if there is none. */
+/** Returns the shortest path that is at or below both patterns; null if there is none. */
 function overlap(one: string, other: string): string | null {
   const [first, second] = [segmentsOf(one), segmentsOf(other)];
   const names: string[] = [];

@@ -2,10 +2,10 @@ import type { Change, StateView } from '@metad/kv-store';
 import { type Grant, networkNameOf } from '@metad/kv-store/internal';
 import type { Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
-import { ANY, hostsReached, isForeign, type Owner, type Place } from './reach.ts';
+import { ANY, hostsShown, isForeign, type NetworkAndTenant, type Owner } from './reach.ts';
 
-/** An address or a range. */
-export interface Reader extends Place {
+/** An address or a range that reads data, with the host that has the address, if any. */
+export interface Reader extends NetworkAndTenant {
   readonly name: string;
   readonly host: string | null;
 }
@@ -16,16 +16,27 @@ const MAX_CHANGED = 100_000;
 const KINDS = ['address', 'unnamed', 'range'] as const;
 
 /**
- * The addresses and ranges that can read the data of a host other than their own, by that host. Most clusters have few. The
- * index is built at its first use, and then follows the changes.
+ * An index of the wide readers: addresses and ranges that can read the data of a host other than their own. Most
+ * clusters have few. The isolation warnings ask it when a host's data get another owner.
+ *
+ * The index is built at its first use, and then follows the change feed. It is only in memory, so it adds nothing to
+ * the stored format.
  */
 export class WideReaders {
   readonly #feed: ChangeFeed;
-  /** By host or `ANY`, then by place: a search skips the readers of the host's own place together. */
+  /**
+   * The readers by the host that they can read (or `ANY`), then by group, then by name. A group has one network and one
+   * tenant, so a search can skip it as a whole.
+   */
   readonly #byHost = new Map<string, Map<string, Map<string, Reader>>>();
-  readonly #entries = new Map<string, { readonly place: string; readonly hosts: readonly string[] }>();
-  /** The rest of the work. All callers of `update` share it. */
+  /** The keys of each reader in `#byHost`. */
+  readonly #entries = new Map<string, { readonly group: string; readonly hosts: readonly string[] }>();
+  /**
+   * The kinds of names that are not fully indexed, each with the last name read. All callers of `update` share this
+   * work.
+   */
   readonly #unread = new Map<(typeof KINDS)[number], string | undefined>();
+  /** The clients that have changed since they were indexed. */
   readonly #changed = new Set<string>();
   #isUsed = false;
 
@@ -36,7 +47,7 @@ export class WideReaders {
     });
   }
 
-  /** Catches up with the delivered changes. */
+  /** Builds the index, or catches up with the changes that the feed has published. */
   *update(): Steps<void> {
     if (!this.#isUsed) for (const kind of KINDS) this.#unread.set(kind, undefined);
     this.#isUsed = true;
@@ -48,7 +59,10 @@ export class WideReaders {
     }
   }
 
-  /** Those that are foreign to the host. Some may be outdated. */
+  /**
+   * Yields the readers of a host's data that are foreign to it. Some may be outdated, so the caller checks their
+   * grants.
+   */
   *foreignTo(host: string, owner: Owner): Generator<Reader> {
     for (const target of [host, ANY]) {
       for (const readers of this.#byHost.get(target)?.values() ?? []) {
@@ -86,31 +100,31 @@ export class WideReaders {
     this.#forget(name);
     if (view.effects().isNarrowAddress(name)) return;
     const host = view.registry().binding(name)?.host ?? null;
-    const hosts = hostsReached(grantOf(view, name), host);
+    const hosts = hostsShown(grantOf(view, name), host);
     if (hosts.length === 0) return;
     const tenant = (host !== null && view.registry().host(host)?.tenant) || '';
     const reader = { name, host, network: networkNameOf(name), tenant };
-    const place = `${reader.network} ${tenant}`;
-    this.#entries.set(name, { place, hosts });
+    const group = `${reader.network} ${tenant}`;
+    this.#entries.set(name, { group, hosts });
     for (const target of hosts) {
-      const places = this.#byHost.get(target) ?? new Map<string, Map<string, Reader>>();
-      this.#byHost.set(target, places.set(place, (places.get(place) ?? new Map()).set(name, reader)));
+      const groups = this.#byHost.get(target) ?? new Map<string, Map<string, Reader>>();
+      this.#byHost.set(target, groups.set(group, (groups.get(group) ?? new Map()).set(name, reader)));
     }
   }
 
   #forget(name: string): void {
-    const { place = '', hosts = [] } = this.#entries.get(name) ?? {};
+    const { group = '', hosts = [] } = this.#entries.get(name) ?? {};
     this.#entries.delete(name);
     for (const target of hosts) {
-      const places = this.#byHost.get(target);
-      places?.get(place)?.delete(name);
-      if (places?.get(place)?.size === 0) places.delete(place);
-      if (places?.size === 0) this.#byHost.delete(target);
+      const groups = this.#byHost.get(target);
+      groups?.get(group)?.delete(name);
+      if (groups?.get(group)?.size === 0) groups.delete(group);
+      if (groups?.size === 0) this.#byHost.delete(target);
     }
   }
 }
 
-/** Most addresses of hosts can be ruled out without reading their grants. */
+/** Returns the next names to index. The store rules out most addresses of hosts without reading their grants. */
 function pageOf(view: StateView, kind: (typeof KINDS)[number], after: string | undefined) {
   if (kind === 'address') return view.effects().wideAddresses(after ?? '', 2 * NAMES_PER_STEP);
   const names = view.registry().names(kind, { after, limit: NAMES_PER_STEP });

@@ -11,6 +11,8 @@ import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { NamedChange } from '../../wait/change-window.ts';
 import type { ManageParts } from '../base/common.ts';
 
+// `If-None-Match` and `wait=true` for the reads of the manage API. An ETag contains the version of its answer.
+
 /** A read that found content. */
 interface Read {
   readonly version: Version;
@@ -35,7 +37,7 @@ export function findUnchanged(http: ApiRequest, feed: ChangeFeed, read: Read): A
 
 function isUnchangedSince(since: Version, feed: ChangeFeed, { version, concerns }: Read): boolean {
   if (since === version) return true;
-  // The state may be newer than the last delivered change.
+  // The state may be ahead of the changes that the feed has published. The answer then counts as changed.
   if (since > version || version > feed.deliveredVersion || !feed.covers(since)) return false;
   return !feed.someChangeAfter(since, concerns);
 }
@@ -57,8 +59,9 @@ export async function catchUpWithTags(
 }
 
 /**
- * Waits, for a bounded time, while the answer that the client has is still current. It has no answer if it sends no
- * `If-None-Match`.
+ * The long poll of `wait=true`: waits, for a bounded time, until a change concerns the answer that `If-None-Match`
+ * names. Returns at once without that header. Few clients wait on the manage port, so each new version wakes all of
+ * them.
  */
 export async function waitForChange(
   http: ApiRequest,

@@ -3,9 +3,12 @@ import { Matcher } from '../../client/search-match.ts';
 import { LOOK_LEAVES, MAX_STEP_CHARACTERS, MAX_STEP_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import { type LeafPages, LeafReader } from '../../view/leaf-reader.ts';
 
+// The paged reads behind `/v1/names`, `/v1/search` and `/v1/hidden`. A value is hidden if there are values below its
+// path: it stays stored, but ordinary reads show the branch instead.
+
 export interface PageRequest {
   readonly path: string;
-  /** The leaf with which the page before has ended. */
+  /** The last leaf of the previous page. Null for the first page. */
   readonly after: string | null;
   readonly limit: number;
 }
@@ -18,7 +21,7 @@ export interface ResultPage<Item> {
 
 /** A page ends after this much work, even without items. So it holds its read transaction only briefly. */
 export const MAX_PAGE_STEPS = 128;
-/** A page ends with the item that makes it longer than this. It is rendered in one step. */
+/** A page ends after the item with which it exceeds this length, because it is rendered in one step. */
 const MAX_PAGE_CHARACTERS = 256 * 1024;
 
 const LAST_CHARACTER = '\u{10ffff}';
@@ -63,7 +66,7 @@ export function* readNames(
   return { items, last: null };
 }
 
-/** Shows the hidden values as leaves, too. */
+/** Wraps a view, so that its pages of leaves contain the hidden values too. */
 export function withHidden(view: Pick<StateView, 'value' | 'values'>): LeafPages {
   return {
     leavesPage(tree, path, { after, limit }) {
@@ -107,7 +110,10 @@ export function* readHidden(
   return { items, last };
 }
 
-/** Searches the leaves at and below a path. See `Matcher`. */
+/**
+ * Searches the leaves at and below a path; `Matcher` says what matches. There is no index, so a page ends after a fixed
+ * number of steps, even without a match.
+ */
 export function* search(
   view: Pick<StateView, 'leavesPage'>,
   { path, after, limit }: PageRequest,

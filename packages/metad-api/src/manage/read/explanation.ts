@@ -23,7 +23,7 @@ export interface Branch {
   readonly data: string;
   /** The mapping key that leads to the branch. Null when the client reads it directly. */
   readonly mapped: MappedTarget | null;
-  readonly leaves: readonly LeafVerdict[];
+  readonly leaves: readonly LeafVisibility[];
 }
 
 /** One target of a key. Each layer is a branch of its own. */
@@ -33,7 +33,8 @@ interface MappedTarget extends MappedKey {
   readonly layer: number;
 }
 
-export interface LeafVerdict {
+/** Whether the client sees a leaf, and why. */
+export interface LeafVisibility {
   readonly path: string;
   readonly data: string;
   readonly visible: boolean;
@@ -48,8 +49,8 @@ export interface LeafVerdict {
 type BranchPaths = Omit<Branch, 'leaves'>;
 
 /**
- * Lists the leaves at a canonical path of the metadata API, visible or not, and the rule that decides about each. Stops at
- * the limits of `reader`. `searcher` looks into the other layers, also after that.
+ * Lists the leaves at a canonical path of the metadata API, visible or not, and the rule that decides about each. Stops
+ * at the limits of `reader`. `searcher` looks for shadowing values in later layers, and has limits of its own.
  */
 export function* explain(
   { reader, searcher }: { readonly reader: LeafReader; readonly searcher: LeafReader },
@@ -60,30 +61,31 @@ export function* explain(
   for (const branch of branchesAt(profile, at.path)) {
     if (reader.isOver || branches.length >= at.maxBranches) return { branches, truncated: true };
     const leaves = yield* reader.read({ tree: 'data', path: branch.data, as: null, takes: null });
-    const verdicts = leaves.map(([data]) => verdictOf(data, branch, profile));
+    const byRules = leaves.map(([data]) => visibilityOf(data, branch, profile));
     const { mapped } = branch;
     const isLast = mapped === null || mapped.layer === mapped.targets.length - 1;
-    const judged = isLast
-      ? verdicts
-      : yield* withShadows(verdicts, mapped, new Layers(searcher, profile.access, mapped.targets));
-    branches.push({ ...branch, leaves: judged });
+    const checked = isLast
+      ? byRules
+      : yield* withShadows(byRules, mapped, new Layers(searcher, profile.access, mapped.targets));
+    branches.push({ ...branch, leaves: checked });
   }
   return { branches, truncated: reader.isOver };
 }
 
+/** Marks the readable leaves of a layer that a later layer of the same key shadows. */
 function* withShadows(
-  verdicts: readonly LeafVerdict[],
+  byRules: readonly LeafVisibility[],
   { target, targets, layer }: MappedTarget,
   layers: Layers,
-): Steps<LeafVerdict[]> {
-  const judged: LeafVerdict[] = [];
-  for (const verdict of verdicts) {
-    const overlays = verdict.visible ? yield* layers.overlaysTo(relativeTo(verdict.data, target)) : [];
+): Steps<LeafVisibility[]> {
+  const checked: LeafVisibility[] = [];
+  for (const leaf of byRules) {
+    const overlays = leaf.visible ? yield* layers.overlaysTo(relativeTo(leaf.data, target)) : [];
     const shadow = overlays.find(({ first }) => first > layer);
     const shadowedBy = shadow && targets[shadow.winner];
-    judged.push(shadowedBy === undefined ? verdict : { ...verdict, visible: false, shadowedBy });
+    checked.push(shadowedBy === undefined ? leaf : { ...leaf, visible: false, shadowedBy });
   }
-  return judged;
+  return checked;
 }
 
 /** The branches of the data tree that a path shows, in the order of a normal read. */
@@ -107,7 +109,7 @@ function mappedBranches({ mapping }: ClientProfile, path: string): BranchPaths[]
   });
 }
 
-function verdictOf(data: string, branch: BranchPaths, { access, mapping }: ClientProfile): LeafVerdict {
+function visibilityOf(data: string, branch: BranchPaths, { access, mapping }: ClientProfile): LeafVisibility {
   const ruling = access?.ruling(data) ?? null;
   const isBehindSelf = branch.path === ROOT && mapping !== null && isAtOrBelow(data, SELF);
   const path = joinPath(branch.path, relativeTo(data, branch.data));

@@ -10,7 +10,10 @@ import { writeTree } from '../../render/tree-writer.ts';
 import { YamlWriter } from '../../render/yaml-writer.ts';
 import type { Steps } from '../../steps.ts';
 
-/** Renders mappings that have layers, and passes all others on. The text format shows layers as they are stored: as JSON. */
+/**
+ * Renders a read of mappings in which a target is a list of layers. Such a target is stored as JSON text, and becomes a
+ * real list in JSON and YAML. Returns all other reads unchanged, and those in the text format too.
+ */
 export function* showLayers(reading: Reading, form: Form, version: Version): Steps<Reading> {
   if (form.format === 'text' || (reading.type !== 'leaf' && reading.type !== 'tree')) return reading;
   const isLeaf = reading.type === 'leaf';
@@ -28,6 +31,7 @@ export function* showLayers(reading: Reading, form: Form, version: Version): Ste
   };
 }
 
+/** Wraps a writer, so that it writes each target with layers as a list. */
 function listWriter(inner: DocumentWriter): DocumentWriter {
   return {
     beginObject: () => inner.beginObject(),

@@ -9,8 +9,8 @@ import { TOKEN_NEEDED, TOKEN_PATH } from '../../sessions/sessions.ts';
 import type { ManageParts } from '../base/common.ts';
 
 /**
- * Why the metadata port of this node may refuse a client before it looks at any rule, in the order of its checks. Each
- * verdict comes from the part that judges the client's requests.
+ * Returns the reasons why the metadata port of this node may refuse a client before it looks at any rule, in the order
+ * of its checks. `/v1/explain` shows them. Each result comes from the code that checks the client's real requests.
  */
 export async function findRefusals(client: string, parts: ManageParts): Promise<Refusal[]> {
   const lag = await lagRefusal(client, parts);
@@ -18,12 +18,13 @@ export async function findRefusals(client: string, parts: ManageParts): Promise<
   return parts.feed
     .read((view) => [
       lag,
-      wayRefusal(view, client, { ...parts, needsToken }),
+      networkRefusal(view, client, { ...parts, needsToken }),
       needsToken ? sessionRefusal(view, client, parts) : null,
     ])
     .filter((refusal) => refusal !== null);
 }
 
+/** A node refuses the clients of a network while it lags more than the network's `maxLag`. */
 async function lagRefusal(client: string, { networks, freshness }: ManageParts): Promise<Refusal | null> {
   const network = networkNameOf(client);
   const seconds = networks.get(network)?.maxLag ?? null;
@@ -36,27 +37,32 @@ async function lagRefusal(client: string, { networks, freshness }: ManageParts):
   return { cause: 'maxLag', status: STATUS_OF.unavailable, certain, reason };
 }
 
-/** A request is the client's only if it arrives through a listener or a proxy of its network. */
-function wayRefusal(
+/**
+ * Checks whether a request can count as this client's at all. It must arrive through a listener or a proxy of the
+ * client's network, or through Neutron's proxy.
+ */
+function networkRefusal(
   view: StateView,
   client: string,
   parts: ManageParts & { readonly needsToken: boolean },
 ): Refusal | null {
   const network = networkNameOf(client);
   const { proxies = [], neutron = false } = parts.networks.get(network) ?? {};
-  const hasOtherWay = network === DEFAULT_NETWORK || proxies.length > 0 || parts.callers.hasListener(network);
+  const hasOtherEntry =
+    network === DEFAULT_NETWORK || proxies.length > 0 || parts.callers.hasListener(network);
   const refused = neutron ? neutronRefusal(view, client, parts) : null;
   if (refused !== null) {
     const reason = `through Neutron's proxy: ${refused.reason}`;
-    return { cause: 'neutron', status: refused.status, certain: !hasOtherWay, reason };
+    return { cause: 'neutron', status: refused.status, certain: !hasOtherEntry, reason };
   }
-  if (hasOtherWay) return null;
+  if (hasOtherEntry) return null;
   const reason = neutron
     ? `unless it asks through Neutron's proxy: the network ${network} has no other proxy, and no listener on this node`
     : `the network ${network} has no proxy, and no listener on this node, so no request counts as one of this address`;
   return { cause: 'network', status: STATUS_OF.notFound, certain: !neutron, reason };
 }
 
+/** Checks the request that Neutron's proxy would send for this client. */
 function neutronRefusal(
   view: StateView,
   client: string,

@@ -67,14 +67,17 @@ interface Page {
   readonly after: string | null;
 }
 
-interface Wanted {
+interface ReadOptions {
   /** Null: the whole branch at once. */
   readonly page: Page | null;
   /** Null: the current version. */
   readonly at: Version | null;
 }
 
-/** Answers GET requests for `/v1/data` and `/v1/mapping`. */
+/**
+ * Answers GET requests for `/v1/data` and `/v1/mapping`: with a whole branch, a page of its leaves, or the branch at an
+ * earlier version. Each page shows one version, but two pages may show different ones.
+ */
 export class TreeReads {
   readonly #kind: TreeKind;
   readonly #parts: ManageParts;
@@ -90,7 +93,7 @@ export class TreeReads {
     const lack = findReadLack(identity, this.#kind.tree, path);
     if (lack !== null) return lack;
     const stored = this.#kind.locate(path);
-    const asked = readWanted(query, path === ROOT ? ROOT : (stored ?? path));
+    const asked = readOptions(query, path === ROOT ? ROOT : (stored ?? path));
     if (asked.type === 'problem') return asked.problem;
     const problem = await freshness.ensure(http, search, 'linearizable');
     if (problem !== null) return problem;
@@ -137,8 +140,8 @@ export class TreeReads {
 }
 
 /**
- * Only a path with content can be unchanged. This is checked after the read, as clients that share the answer may have sent
- * different ETags.
+ * Replaces a successful answer by 304 if the client already has it. This is checked after the read: only a path with
+ * content can be unchanged, and clients that share the answer may have sent different ETags.
  */
 function unlessUnchanged(answer: Answer, unchanged: (version: Version) => Answer | null): Answer {
   return (answer.status === 200 && answer.version !== null ? unchanged(answer.version) : null) ?? answer;
@@ -146,12 +149,15 @@ function unlessUnchanged(answer: Answer, unchanged: (version: Version) => Answer
 
 /** The leaves that a request asks for. */
 interface Selection extends Branch {
-  /** Equal for equal selections. */
+  /** Identifies the selection, so that equal requests can share one answer. */
   readonly key: string;
   readonly concerns: (change: NamedChange) => boolean;
 }
 
-/** The root of the mappings stands for the clients of one network. Those of other networks are stored between them. */
+/**
+ * Selects the leaves at a path. The root of the mappings stands for the clients of one network. The clients of all
+ * networks are stored in one order, so the others are filtered out.
+ */
 function select(tree: TreeName, path: string, stored: string): Selection {
   const key = `${tree} ${stored}`;
   if (tree === 'data' || path !== ROOT)
@@ -200,7 +206,7 @@ function* readPage(view: StateView, branch: Branch, { limit, after }: Page, form
   return { type: 'made', answer: documentAnswer(document, form, { version, headers }) };
 }
 
-function readWanted({ limit, cursor, version }: ReadRequest['query'], path: string): Checked<Wanted> {
+function readOptions({ limit, cursor, version }: ReadRequest['query'], path: string): Checked<ReadOptions> {
   const after = cursor === undefined ? ok(null) : readCursor(cursor, path);
   if (after.type === 'problem') return after;
   if (limit === undefined && after.value === null) {

@@ -46,14 +46,15 @@ import { rangeOperation } from './range-routes.ts';
 interface Batch {
   readonly preconditions: readonly Precondition[];
   readonly operations: readonly ContentCommand[];
+  /** For each operation, the index of the item in `do` that made it. One item can make several operations. */
   readonly items: readonly number[];
 }
 
-/** The trees that a batch can write, and the limits of one write. */
-interface BatchRules extends LeafLimits {
+/** The inputs for converting the items of one batch: the trees that it can write, and the limits of one write. */
+interface BatchContext extends LeafLimits {
   readonly kinds: TreeKinds;
   readonly size: WriteSize;
-  /** See the command `bindAddress`. */
+  /** Whether binding an address may add its network to the host. That needs the scope `rules`. */
   readonly addsNetwork: boolean;
 }
 
@@ -64,9 +65,9 @@ const BINDING = z.strictObject({ takeOver: z.boolean().default(false) } satisfie
   Pick<HostPatch, 'takeOver'>
 >);
 
-/** JSON can contain half a surrogate pair, and the state only Unicode. It is replaced, as in the data. */
+/** JSON can contain half a surrogate pair, but the state stores only valid Unicode. It becomes U+FFFD, as in the data. */
 const TEXT = z.string().overwrite((text) => text.toWellFormed());
-/** The list is cut behind its first wrong item, because zod would describe each of them. */
+/** A list of names. It is cut after its first wrong item, because zod would describe each wrong item. */
 const NAMES = z
   .preprocess((list) => {
     const wrong = Array.isArray(list) ? list.findIndex((name) => typeof name !== 'string') : -1;
@@ -115,7 +116,7 @@ const batchOf = <Item extends z.ZodType, Other extends z.ZodType>(condition: Ite
     } satisfies WideShapeOf<Untyped<BatchBody, 'if' | 'do'>>,
     { error: ({ code }) => (code === 'invalid_type' ? 'expected an object with "do"' : undefined) },
   );
-/** The items are checked one by one, in steps. */
+/** Checks only the two lists. Their items are checked one by one, in steps. */
 const LISTS = batchOf(z.custom<JsonValue>(), z.custom<JsonValue>());
 
 type ConditionItem = z.infer<typeof CONDITION>;
@@ -141,38 +142,38 @@ export function batchRoute(app: PortApp, kinds: TreeKinds, parts: ManageParts): 
   const preview = previewOf(route, { path: '/v1/batch-preview', operationId: 'previewBatch' });
   for (const one of [route, preview]) {
     addRoute(app, one, async (c) => {
-      const rules = {
+      const context = {
         ...parts.settings,
         kinds,
         size: new WriteSize(parts.settings),
         addsNetwork: allows(c.var.identity, 'rules'),
       };
-      const batch = await inTurns(readBatch(c.req.valid('json'), rules));
+      const batch = await inTurns(readBatch(c.req.valid('json'), context));
       if (batch.type === 'problem') return respond(c, batch.problem);
       return write(c, { ...batch.value, listedAs: 'if', isPreview: one === preview }, parts);
     });
   }
 }
 
-/** A problem has the position of its item. */
-function* readBatch(document: JsonValue, rules: BatchRules): Steps<Checked<Batch>> {
+/** Checks a batch and converts it to commands. A problem names the position of its item. */
+function* readBatch(document: JsonValue, context: BatchContext): Steps<Checked<Batch>> {
   const lists = checkDocument(document, LISTS);
   if (lists.type === 'problem') return lists;
   const preconditions: Precondition[] = [];
   for (const [i, sent] of lists.value.if.entries()) {
     const item = checkItem(sent, CONDITION, { list: 'if', index: i });
     if (item.type === 'problem') return item;
-    const condition = readCondition(item.value, rules);
+    const condition = readCondition(item.value, context);
     if (condition.type === 'problem') return refuse(atItem('if', i, condition.problem));
     preconditions.push(condition.value);
-    if (rules.size.steps.isFullWith(1, item.value.path.length)) yield;
+    if (context.size.steps.isFullWith(1, item.value.path.length)) yield;
   }
   const operations: ContentCommand[] = [];
   const items: number[] = [];
   for (const [i, sent] of lists.value.do.entries()) {
     const item = checkItem(sent, OPERATION, { list: 'do', index: i });
     if (item.type === 'problem') return item;
-    const operation = yield* readOperation(item.value, rules);
+    const operation = yield* readOperation(item.value, context);
     if (operation.type === 'problem') return refuse(atItem('do', i, operation.problem));
     for (const command of [operation.value].flat()) {
       operations.push(command);
@@ -182,10 +183,10 @@ function* readBatch(document: JsonValue, rules: BatchRules): Steps<Checked<Batch
   return ok({ preconditions, operations, items });
 }
 
-function readCondition(item: ConditionItem, rules: BatchRules): Checked<Precondition> {
-  const read = readPath(item.path, rules);
+function readCondition(item: ConditionItem, context: BatchContext): Checked<Precondition> {
+  const read = readPath(item.path, context);
   if (read.type === 'problem') return read;
-  const stored = locate(item.tree, read.value, rules);
+  const stored = locate(item.tree, read.value, context);
   if (stored.type === 'problem') return stored;
   const tree = item.tree === 'rule' ? 'rules' : item.tree;
   const at = { tree, path: stored.value } as const;
@@ -197,7 +198,8 @@ function readCondition(item: ConditionItem, rules: BatchRules): Checked<Precondi
   return ok({ type: 'equals', ...at, tree, value: item.equals });
 }
 
-function locate(tree: ConditionItem['tree'], path: string, { kinds }: BatchRules): Checked<string> {
+/** Returns the stored path that a condition is about. */
+function locate(tree: ConditionItem['tree'], path: string, { kinds }: BatchContext): Checked<string> {
   if (tree === 'data' || tree === 'mapping') {
     const stored = kinds[tree].locate(path);
     return stored === null ? refuse(notAnAddress(segmentsOf(path)[0])) : ok(stored);
@@ -212,11 +214,11 @@ function locate(tree: ConditionItem['tree'], path: string, { kinds }: BatchRules
 
 type Commands = Checked<ContentCommand | ContentCommand[]>;
 
-function* readOperation(item: OperationItem, rules: BatchRules): Steps<Commands> {
+function* readOperation(item: OperationItem, context: BatchContext): Steps<Commands> {
   const written = item.put ?? item.post ?? item.patch ?? item.delete ?? ROOT;
-  const tooLong = findWrittenExcess(written, rules);
+  const tooLong = findWrittenExcess(written, context);
   if (tooLong !== null) return refuse({ ...tooLong, reason: 'pathTooLong' });
-  if (rules.size.steps.isFullWith(1, written.length)) yield;
+  if (context.size.steps.isFullWith(1, written.length)) yield;
   const target = splitTarget(written);
   if (target.type === 'problem') return target;
   const { path, query } = target.value;
@@ -224,16 +226,16 @@ function* readOperation(item: OperationItem, rules: BatchRules): Steps<Commands>
     return refuse(badRequest('a target must not have a query; use "subs" or "hosts" of the item'));
   }
   if (isAtOrBelow(path, '/v1/hosts') || isAtOrBelow(path, '/v1/ranges'))
-    return yield* recordOperation(item, path, rules);
+    return yield* recordOperation(item, path, context);
   if (item.patch !== undefined) return refuse(PATCH_ELSEWHERE);
   if (item.delete === undefined && item.value === undefined) return refuse(NO_VALUE);
-  if (path === RULES_TARGET) return yield* ruleOperation(item, rules);
-  for (const kind of Object.values(rules.kinds)) {
+  if (path === RULES_TARGET) return yield* ruleOperation(item, context);
+  for (const kind of Object.values(context.kinds)) {
     const top = `/v1/${kind.tree}`;
     if (!isAtOrBelow(path, top)) continue;
     const below = path.slice(top.length) || ROOT;
-    const excess = findPathProblem(below, rules);
-    return excess === null ? yield* treeOperation(item, kind, below, rules.size) : refuse(excess);
+    const excess = findPathProblem(below, context);
+    return excess === null ? yield* treeOperation(item, kind, below, context.size) : refuse(excess);
   }
   return refuse(
     badRequest(`${path} is not a path of /v1/data, /v1/mapping or ${RULES_TARGET}, nor of a host or a range`),
@@ -243,11 +245,12 @@ function* readOperation(item: OperationItem, rules: BatchRules): Steps<Commands>
 const PATCH_ELSEWHERE = badRequest('"patch" is only allowed for /v1/hosts/NAME');
 const NO_VALUE = badRequest('"put" and "post" need a "value"');
 
-function* recordOperation(item: OperationItem, path: string, rules: BatchRules): Steps<Commands> {
+/** Converts an operation on a host, on an address of a host, or on a range. */
+function* recordOperation(item: OperationItem, path: string, context: BatchContext): Steps<Commands> {
   const { value } = item;
   if (countOf(item.post, item.subs, item.hosts) > 0)
     return refuse(badRequest('hosts and ranges take no "post", "subs" or "hosts"'));
-  const excess = findPathProblem(path, rules);
+  const excess = findPathProblem(path, context);
   if (excess !== null) return refuse(excess);
   const [, route, name, ...rest] = segmentsOf(path);
   const isHost = route === 'hosts' && rest.length === 0;
@@ -255,15 +258,16 @@ function* recordOperation(item: OperationItem, path: string, rules: BatchRules):
   if (name !== undefined && ADDRESS_TARGET.test(path)) {
     const binding = checkDocument(value ?? {}, BINDING, ['value']);
     if (binding.type === 'problem') return binding;
-    const how = { takesOver: binding.value.takeOver, addsNetwork: rules.addsNetwork };
+    const how = { takesOver: binding.value.takeOver, addsNetwork: context.addsNetwork };
     return addressCommand(name, rest.slice(1).join('/'), item.delete === undefined ? how : null);
   }
   if (item.delete === undefined && value === undefined) return refuse(NO_VALUE);
-  if (route === 'ranges') return yield* rangeOperation([name, ...rest].join('/'), value, rules, rules.size);
+  if (route === 'ranges')
+    return yield* rangeOperation([name, ...rest].join('/'), value, context, context.size);
   if (name === undefined || !isHost)
     return refuse(badRequest(`${path} is neither a host nor an address of one`));
   if (value === undefined) return ok({ type: 'deleteHost', name });
-  return yield* putHost({ name, document: value, creates: item.patch === undefined }, rules, rules.size);
+  return yield* putHost({ name, document: value, creates: item.patch === undefined }, context, context.size);
 }
 
 function* treeOperation(
@@ -283,11 +287,11 @@ function* treeOperation(
   );
 }
 
-function* ruleOperation(item: OperationItem, rules: BatchRules): Steps<Checked<ContentCommand>> {
+function* ruleOperation(item: OperationItem, context: BatchContext): Steps<Checked<ContentCommand>> {
   if (item.subs !== undefined) return refuse(badRequest('"subs" is only allowed for data and mappings'));
-  if (item.value === undefined) return ok(yield* deleteRules(item.hosts ?? [], rules.size.steps));
+  if (item.value === undefined) return ok(yield* deleteRules(item.hosts ?? [], context.size.steps));
   if (item.hosts !== undefined) return refuse(badRequest('"hosts" is only allowed with "delete"'));
-  return yield* setRules(item.value, rules, rules.size.steps);
+  return yield* setRules(item.value, context, context.size.steps);
 }
 
 function countOf(...members: readonly unknown[]): number {

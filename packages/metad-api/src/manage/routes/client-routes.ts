@@ -30,7 +30,7 @@ import {
   pageSize,
   READ_QUERY,
 } from '../base/common.ts';
-import { type Branch, explain, type LeafVerdict } from '../read/explanation.ts';
+import { type Branch, explain, type LeafVisibility } from '../read/explanation.ts';
 import { findRefusals } from '../read/refusals.ts';
 
 const MAX_LISTED_BYTES = 4 * 1024 * 1024;
@@ -89,7 +89,7 @@ const EXPLANATION = z
   } satisfies WideShapeOf<Explanation>)
   .meta({ id: 'Explanation' });
 
-interface Question {
+interface ExplainRequest {
   readonly host: string;
   readonly path: string;
   readonly limit: number;
@@ -129,7 +129,7 @@ function explainRoute(app: PortApp, parts: ManageParts): void {
     const host = clientOf(query);
     const limit = pageSize(query.limit);
     const refusals = await findRefusals(host, parts);
-    // The refusals depend on more than the version.
+    // The refusals are part of the key, because they can change without a new version.
     return answerDocument(c, trees, `explain ${host} ${limit} ${JSON.stringify(refusals)} ${path}`, (view) =>
       report(view, clientProfile(host, view, parts), { host, path, limit, refusals }),
     );
@@ -175,10 +175,11 @@ function clientProfile(host: string, view: StateView, { profiles, feed }: Manage
   return profileAt(profiles, host, { view, version: view.version(), changesKnownTo: feed.deliveredVersion });
 }
 
+/** Builds the response of `/v1/explain`. */
 function* report(
   view: StateView,
   profile: ClientProfile,
-  { host, path, limit, refusals }: Question,
+  { host, path, limit, refusals }: ExplainRequest,
 ): Steps<Checked<Document>> {
   const listed = new LeafReader(view, { maxLeaves: limit, maxBytes: MAX_LISTED_BYTES });
   const readers = { reader: listed, searcher: new LeafReader(view, METADATA_LIMITS) };
@@ -208,7 +209,7 @@ function* report(
 function* preview(
   view: StateView,
   profile: ClientProfile,
-  { path, limit }: Pick<Question, 'path' | 'limit'>,
+  { path, limit }: Pick<ExplainRequest, 'path' | 'limit'>,
 ): Steps<Document> {
   if (path === FAVICON) return previewDocument({ type: 'missing' }, limit);
   const boot = bootAt(profile, path);
@@ -228,17 +229,17 @@ function branchDocument({ path, data, mapped, leaves }: Branch, profile: ClientP
     data,
     ...mapping,
     ...(mapped !== null && mapped.targets.length > 1 ? { layer: mapped.layer } : {}),
-    leaves: leaves.map((leaf) => verdictDocument(leaf, profile)),
+    leaves: leaves.map((leaf) => leafDocument(leaf, profile)),
   });
 }
 
-function verdictDocument(leaf: LeafVerdict, profile: ClientProfile): Document {
+function leafDocument(leaf: LeafVisibility, profile: ClientProfile): Document {
   const { path, data, visible } = leaf;
   return record({ path, data, visible, ...reason(leaf, profile) });
 }
 
 function reason(
-  { ruling, isBehindSelf, shadowedBy }: LeafVerdict,
+  { ruling, isBehindSelf, shadowedBy }: LeafVisibility,
   profile: ClientProfile,
 ): Record<string, Document> {
   if (shadowedBy !== undefined) return { shadowedBy, reason: 'a later layer shadows it' };
@@ -253,7 +254,7 @@ function reason(
   return { target: record({ key: keyOfTarget(profile, index), path }) };
 }
 
-/** `index` counts the targets of all keys. */
+/** Returns the mapping key that has a target. `index` counts through the targets of all keys. */
 function keyOfTarget({ mapping }: ClientProfile, index: number): string {
   let count = 0;
   for (const { key, targets } of mapping ?? []) {

@@ -48,7 +48,7 @@ import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../write/write.ts';
 /** Tokens begin with this, so that people and secret scanners recognise them. */
 const TOKEN_PREFIX = 'metad_';
 const TOKEN_BYTES = 24;
-/** Every request with an unknown credential and every list reads them. */
+/** The number is limited, because some checks and every list read all credentials. */
 const MAX_CREDENTIALS = 1000;
 const MAX_PATHS = 100;
 
@@ -59,7 +59,7 @@ const LIMITED = z.union([ALL, PATHS], PATHS_FORM);
 const NETWORKS_FORM = 'expected true, or a list of networks such as ["red", "default"]';
 const NETWORK = z.string().refine((name) => NETWORK_NAME.test(name.replace(/^\//, '')), EXPECTED_NETWORK);
 const NETWORKS = z.union([ALL, z.array(NETWORK).min(1, NETWORKS_FORM).max(MAX_PATHS)], NETWORKS_FORM);
-const GIVEN_SCOPES = z
+const SCOPES_SCHEMA = z
   .strictObject({
     read: LIMITED.optional(),
     write: LIMITED.optional(),
@@ -73,8 +73,8 @@ const GIVEN_SCOPES = z
   .meta({ id: 'Scopes' });
 
 const EXPIRES = 'expected a date such as "2027-01-31", a time such as "90d" or "12h", or null';
-const GIVEN = z.strictObject({
-  scopes: GIVEN_SCOPES,
+const BODY = z.strictObject({
+  scopes: SCOPES_SCHEMA,
   expires: z.string(EXPIRES).nullable().default(null),
   certificate: z.boolean().default(false),
 } satisfies ShapeOf<NewCredential>);
@@ -82,19 +82,19 @@ const GIVEN = z.strictObject({
 const SHOWN = {
   name: z.string(),
   type: z.enum(['token', 'certificate']),
-  scopes: GIVEN_SCOPES,
+  scopes: SCOPES_SCHEMA,
   created: z.iso.datetime(),
   expires: z.iso.datetime().nullable(),
 } satisfies ShapeOf<ManagedCredential>;
 const LIST = z.object({
   credentials: z.array(z.object(SHOWN).meta({ id: 'Credential' })),
 } satisfies ShapeOf<CredentialListBody>);
-const MADE = z
+const CREATED = z
   .object({ ...SHOWN, token: z.string().optional() } satisfies ShapeOf<CreatedCredentialBody>)
   .meta({ id: 'NewCredential' });
 
 const OWN = z
-  .object({ name: z.string().nullable(), scopes: GIVEN_SCOPES } satisfies ShapeOf<OwnCredentialBody>)
+  .object({ name: z.string().nullable(), scopes: SCOPES_SCHEMA } satisfies ShapeOf<OwnCredentialBody>)
   .meta({ id: 'OwnCredential' });
 
 const ONE = '/v1/credentials/:name{[^]+}';
@@ -103,7 +103,7 @@ const ONE = '/v1/credentials/:name{[^]+}';
 export function credentialRoutes(app: PortApp, parts: ManageParts, hasOwnToken: () => boolean): void {
   whoamiRoute(app, parts);
   listRoute(app, parts);
-  makeRoute(app, parts, hasOwnToken);
+  createCredentialRoute(app, parts, hasOwnToken);
   revokeRoute(app, parts);
 }
 
@@ -148,7 +148,7 @@ function listRoute(app: PortApp, { freshness, trees }: ManageParts): void {
   });
 }
 
-function makeRoute(app: PortApp, parts: ManageParts, hasOwnToken: () => boolean): void {
+function createCredentialRoute(app: PortApp, parts: ManageParts, hasOwnToken: () => boolean): void {
   const route = createRoute({
     method: 'put',
     path: ONE,
@@ -160,15 +160,16 @@ function makeRoute(app: PortApp, parts: ManageParts, hasOwnToken: () => boolean)
       query: WRITE_QUERY,
       // Without an idempotency key: only the answer has the new token, so a repeated request must make another one.
       headers: WRITE_HEADERS.omit({ 'idempotency-key': true }),
-      body: jsonBody(GIVEN),
+      body: jsonBody(BODY),
     },
     'x-max-body-values': FEW_VALUES,
-    responses: { 200: response('The credential. Its token is never shown again', documentContent(MADE)) },
+    responses: { 200: response('The credential. Its token is never shown again', documentContent(CREATED)) },
   });
   addRoute(app, route, async (c) => {
     const { identity } = c.var;
     const body = c.req.valid('json');
-    // The token of an administrator who has no name is this port's own, or the port is open.
+    // A sender without a name has used the port's own token, or the port is open. The first credential would close an
+    // open port.
     if (identity.name === null && !hasOwnToken()) return respond(c, LOCKED_OUT);
     const checked = readCredential(c.var.path, body, parts);
     if (checked.type === 'problem') return respond(c, checked.problem);
@@ -185,12 +186,14 @@ function makeRoute(app: PortApp, parts: ManageParts, hasOwnToken: () => boolean)
     const mayOrder = parts.feed.read((view) => view.featureLevel()) >= CORRECTED_TIME_LEVEL;
     const credential = mayOrder ? asNewest(checked.value, stored) : checked.value;
     const setting = token === null ? settingOfCertificate(credential.name) : settingOfToken(token);
-    const made = storedCredential(setting, credential);
+    const added = storedCredential(setting, credential);
     const document = record({
       ...membersOf({ setting, credential }),
       ...(token === null ? {} : { token }),
     });
-    const operations = [{ type: 'setSettings', settings: [made, ...expiredOf(stored, credential)] }] as const;
+    const operations = [
+      { type: 'setSettings', settings: [added, ...expiredOf(stored, credential)] },
+    ] as const;
     return write(c, { operations, document }, parts);
   });
 }
@@ -217,7 +220,7 @@ function revokeRoute(app: PortApp, parts: ManageParts): void {
   addRoute(app, route, async (c) => {
     const { path } = c.var;
     const query = c.req.valid('query');
-    // Tokens that were made on other nodes must be revoked, too.
+    // Tokens that were added on other nodes must be revoked, too.
     const problem = await parts.freshness.ensure(c.var.http, null, 'linearizable');
     if (problem !== null) return respond(c, problem);
     const name = path.slice(1);
@@ -244,7 +247,7 @@ const TOO_MANY: Problem = {
 
 function readCredential(
   path: string,
-  body: z.output<typeof GIVEN>,
+  body: z.output<typeof BODY>,
   { settings, replica }: ManageParts,
 ): Checked<Credential> {
   const now = clusterTimeOf(replica);
@@ -286,6 +289,7 @@ function expiredOf(stored: readonly CredentialSetting[], { name, createdAt = 0 }
     .map(({ setting }) => [setting, '']);
 }
 
+/** Returns all tokens of a name except the newest one. */
 function olderTokens(own: readonly CredentialSetting[]): CredentialSetting[] {
   return own
     .filter(({ setting, credential }) => setting !== settingOfCertificate(credential.name))
@@ -297,7 +301,10 @@ function orderOf({ credential }: Pick<CredentialSetting, 'credential'>): number 
   return credential.order ?? credential.createdAt ?? 0;
 }
 
-/** After the time has gone back, `keep=newest` would otherwise revoke the new token and keep an old one. */
+/**
+ * Makes sure that a new credential is ordered after all others of its name. If the cluster's time has gone back,
+ * `keep=newest` would otherwise revoke the new token and keep an old one.
+ */
 function asNewest(credential: Credential, stored: readonly CredentialSetting[]): Credential {
   const last = Math.max(...stored.filter((one) => one.credential.name === credential.name).map(orderOf));
   return last < orderOf({ credential }) ? credential : { ...credential, order: last + 1 };

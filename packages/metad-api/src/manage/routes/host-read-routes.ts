@@ -41,7 +41,7 @@ import { bootPathOf } from '../hosts/host-permissions.ts';
 import { findUnchanged } from '../read/conditional-read.ts';
 
 export const MAX_SEARCH_CHARACTERS = 1024;
-/** SQLite looks at these in about half a millisecond. */
+/** SQLite searches this many hosts in about half a millisecond. */
 const HOSTS_PER_STEP = 512;
 const SHA256 = /^[\da-f]{64}$/;
 const BYTES = 'application/octet-stream';
@@ -137,7 +137,7 @@ const EARLIER_FILE = createRoute({
   summary: 'Read the content of a boot file that has this hash, now or in the history',
 });
 
-/** The reading routes of `/v1/hosts`. */
+/** The routes that read hosts and their boot files, and `/v1/clients`, which lists the addresses without a host. */
 export function hostReadRoutes(app: PortApp, parts: ManageParts): void {
   const { trees } = parts;
   const fresh = async (c: PortContext, answer: () => Promise<Response> | Response): Promise<Response> => {
@@ -163,19 +163,19 @@ export function showHost(
   const name = path.slice(1);
   const { format } = documentForm(form);
   const isRead = http.method === 'GET' || http.method === 'HEAD';
-  // Warnings quote the files.
-  const isWarned = findLack(identity, { scopes: ['read'], path: bootPathOf(name) }) === null;
+  // Warnings quote the boot files, so only a sender that may read the files gets them.
+  const mayReadFiles = findLack(identity, { scopes: ['read'], path: bootPathOf(name) }) === null;
   const ask = (view: StateView, version: Version): TreeQuestion => {
     const row = isRead ? view.registry().row('host', name) : undefined;
     const unchanged =
       row &&
       findUnchanged(http, feed, { version, format, concerns: (change) => change.version <= row.touched });
     return {
-      key: `host ${nameOf(form)} ${isWarned} ${name}`,
+      key: `host ${nameOf(form)} ${mayReadFiles} ${name}`,
       form,
       version,
       known: unchanged ?? undefined,
-      read: () => readHost(view, { name, isWarned, form, version }),
+      read: () => readHost(view, { name, mayReadFiles, form, version }),
     };
   };
   return trees.answer(ask, form, http);
@@ -183,12 +183,17 @@ export function showHost(
 
 function* readHost(
   view: StateView,
-  { name, isWarned, form, version }: { name: string; isWarned: boolean; form: Form; version: Version },
+  {
+    name,
+    mayReadFiles,
+    form,
+    version,
+  }: { name: string; mayReadFiles: boolean; form: Form; version: Version },
 ): Steps<Reading> {
   const registry = view.registry();
   const files = registry.files(name);
   const warnings =
-    isWarned && files.length > 0 ? yield* bootWarnings((file) => registry.file(name, file)) : [];
+    mayReadFiles && files.length > 0 ? yield* bootWarnings((file) => registry.file(name, file)) : [];
   const host = yield* new HostReader(view).host(name, { files, warnings });
   if (host.type === 'problem') return host;
   return { type: 'made', answer: hostAnswer(host.value, form, version) };
@@ -249,7 +254,7 @@ function* readPage(view: StateView, member: 'hosts' | 'clients', query: Filter):
   return ok(record({ [member]: items, cursor: null }));
 }
 
-/** A search has no index. It goes through the hosts until its page is full. */
+/** Returns the names for a page of hosts. `search` has no index, so it goes through the hosts until the page is full. */
 function* findHosts(view: StateView, query: Filter, page: RecordPage): Steps<string[]> {
   const { search } = query;
   if (search === undefined) return candidates(view, query, page);
@@ -270,7 +275,9 @@ function* findHosts(view: StateView, query: Filter, page: RecordPage): Steps<str
   return found.slice(0, page.limit);
 }
 
-/** The names in the narrowest index that the filter allows. */
+/**
+ * Returns names from the most selective index that the filter can use. `matches` checks the other parts of the filter.
+ */
 function candidates(
   view: StateView,
   { address, id, instance_id, network }: Filter,

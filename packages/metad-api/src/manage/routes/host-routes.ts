@@ -117,6 +117,7 @@ function namesIn(c: PortContext): { readonly host: string; readonly address: str
   return { host, address: address.join('/') };
 }
 
+/** Proposes the operations on the host in the path, with the conditions of the request's headers. */
 async function change(
   c: PortContext,
   operations: Checked<ContentCommand[]>,
@@ -128,7 +129,8 @@ async function change(
     path: `/${namesIn(c).host}`,
   });
   if (conditions.type === 'problem') return conditions.problem;
-  // Otherwise one of two parallel edits of the data would be lost, although both had the host's ETag.
+  // If the write changes the host's data, `If-Match` must hold for the data too. Otherwise one of two parallel edits of
+  // the data would be lost, although both had the host's ETag.
   const onData = operations.value.some((one) => 'tree' in one)
     ? conditions.value.flatMap((one) =>
         one.type === 'unchangedSince' ? { ...one, tree: 'hostData' as const } : [],
@@ -141,7 +143,10 @@ async function change(
   );
 }
 
-/** Replaces a confirmation by the host, so that the platform learns its ids. The version stays that of the write. */
+/**
+ * Replaces the confirmation of a write by the host, so that the sender learns the host's ids. The version of the
+ * response stays that of the write.
+ */
 async function withHost(
   c: PortContext,
   written: Result,
@@ -151,13 +156,13 @@ async function withHost(
   if (!('version' in written) || written.version === null) return written;
   if (findReadLack(c.get('identity'), 'rule', ROOT) !== null) return written;
   const { version } = written;
-  const shown = showNewHost(c, operations, version, parts) ?? (await showLivingHost(c, version, parts));
+  const shown = showNewHost(c, operations, version, parts) ?? (await showSameLife(c, version, parts));
   if (shown === null) return written;
   const { contentType, body, length } = shown;
   return { ...written, contentType, body, length, headers: { ...shown.headers, ...written.headers } };
 }
 
-/** Null unless the host can be shown without reading its mapping and rules back. */
+/** The fast way to show a host that the write has registered. Returns null if its mapping and rules must be read back. */
 function showNewHost(
   c: PortContext,
   operations: readonly ContentCommand[],
@@ -172,8 +177,8 @@ function showNewHost(
   });
 }
 
-/** Null if the life that the host had at this version has ended. */
-async function showLivingHost(c: PortContext, written: Version, parts: ManageParts): Promise<Answer | null> {
+/** Reads the host back. Returns null if it was removed since the write, even if a new host has its name. */
+async function showSameLife(c: PortContext, written: Version, parts: ManageParts): Promise<Answer | null> {
   const shown = await showHost(c.var, parts);
   const born = parts.feed.read((view) => view.registry().host(namesIn(c).host)?.born);
   return shown.status === 200 && born !== undefined && born <= written ? shown : null;

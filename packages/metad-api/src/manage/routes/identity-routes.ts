@@ -170,7 +170,10 @@ export function identityRoutes(app: PortApp, parts: ManageParts): void {
   discoveryRoutes(app, parts);
 }
 
-/** These are open to everybody. They are not on the metadata port, where they would hide data. */
+/**
+ * The OpenID configuration and the key set, which need no token. They are not on the metadata port, where these paths
+ * would hide data, or data could replace the key set.
+ */
 function discoveryRoutes(app: PortApp, { freshness, feed, replica }: ManageParts): void {
   const routes = [
     [CONFIGURATION_PATH, 'getOpenidConfiguration', 'The OpenID configuration of the issuer'],
@@ -189,12 +192,13 @@ function discoveryRoutes(app: PortApp, { freshness, feed, replica }: ManageParts
       responses,
     });
     addRoute(app, route, async (c) => {
-      // So every node has a key before it signs, and none shows a withdrawn one.
+      // After the barrier, every node that answers has a key before that key signs, and none shows a withdrawn key.
       const problem = await freshness.passBarrier();
       if (problem !== null) return respond(c, problem);
       const keySet = feed.read(readKeySet);
       const keys = publishedKeys(keySet, clusterTimeOf(replica));
-      // While identity is off, the key set is empty: after an error, verifiers would keep their cached keys.
+      // While identity is off, the key set is empty and not an error. After an error, verifiers would keep their cached
+      // keys.
       const document =
         path === KEY_SET_PATH ? jwkSet(keys) : keySet.issuer && openidConfiguration(keySet.issuer, keys);
       // The version tells the typed client that this 404 is not a proxy's.

@@ -173,7 +173,11 @@ function nameIn(c: PortContext): Checked<string> {
     : refuse(badRequest(`${JSON.stringify(name)}: ${EXPECTED_NETWORK}`));
 }
 
-/** A concurrent write can get past these checks. The metadata port then refuses Neutron's requests for those clients. */
+/**
+ * Returns a problem if there are too many networks, or if Neutron's proxy would serve clients that need session tokens,
+ * which that proxy drops. A concurrent write can get past these checks. The metadata port then refuses Neutron's
+ * requests for those clients.
+ */
 async function findConflict(name: string, network: Network, parts: ManageParts): Promise<Problem | null> {
   const before = parts.networks.get(name);
   if (before === undefined && parts.networks.size >= MAX_NETWORKS)
@@ -186,12 +190,12 @@ async function findConflict(name: string, network: Network, parts: ManageParts):
   if (before?.neutron) return null;
   for (const [client, mode] of clients)
     if (mode === 'required' && networkNameOf(client) === name) return tokensDropped(name, client);
-  const host = await findStrictHost(name, parts);
+  const host = await findHostRequiringTokens(name, parts);
   return host === undefined ? null : tokensDropped(name, `the host ${host}`);
 }
 
-/** A host in the network that requires session tokens. */
-async function findStrictHost(network: string, { feed }: ManageParts): Promise<string | undefined> {
+/** Returns a host of the network that requires session tokens, if there is one. */
+async function findHostRequiringTokens(network: string, { feed }: ManageParts): Promise<string | undefined> {
   let after: string | undefined;
   do {
     await nextTurn();

@@ -11,7 +11,7 @@ import type { ManageParts } from '../base/common.ts';
 /** Renders the metrics of the node. */
 export type MetricsPage = () => Promise<{ readonly contentType: string; readonly body: string }>;
 
-/** Unlike `c.json`, this gives the response to HEAD a length, too. */
+/** Makes a JSON answer. Unlike `c.json`, it has a length in the response to HEAD, too. */
 const jsonAnswer = (document: object, status = 200): Answer =>
   answerOf({
     status,
@@ -26,7 +26,7 @@ const CURRENT = jsonAnswer({ status: 'current' });
 // Not tied: the client has no methods for `/health`, `/ready` and `/current`, which are for load balancers.
 const REASONS = z.object({ status: z.literal('notReady'), reasons: z.array(z.string()) });
 
-/** Routes about the node itself. */
+/** Routes about the node itself: `/health`, `/ready`, `/current` and `/metrics`. */
 export function nodeRoutes(app: PortApp, parts: ManageParts, metrics: MetricsPage | undefined): void {
   addRoute(app, HEALTH, (c) => respond(c, UP));
   const route = createRoute({
@@ -49,7 +49,10 @@ export function nodeRoutes(app: PortApp, parts: ManageParts, metrics: MetricsPag
   if (metrics !== undefined) metricsRoute(app, metrics);
 }
 
-/** Unlike `/ready`, it passes during an election, and fails on a node that knows its leader but lags. */
+/**
+ * `/current`: whether the node is not stale. Unlike `/ready`, it succeeds during an election, and fails on a node that
+ * knows its leader but lags.
+ */
 function currentRoute(app: PortApp, { replica, freshness }: ManageParts): void {
   const route = createRoute({
     method: 'get',
@@ -75,7 +78,7 @@ function currentRoute(app: PortApp, { replica, freshness }: ManageParts): void {
   });
 }
 
-/** `GET /health`, on both ports. */
+/** `GET /health`, which the manage and the cluster port both have. */
 export const HEALTH = createRoute({
   method: 'get',
   path: '/health',
@@ -88,6 +91,7 @@ export const HEALTH = createRoute({
   },
 });
 
+/** Returns the reasons why the node is not ready; none if it is. */
 function reasonsAgainst(replica: Replica): string[] {
   const { hasLeader, caughtUp, isStopping, isStuck, quarantine, removal, waitsFor, lackOfRoom } =
     replica.status();

@@ -36,7 +36,10 @@ import { WriteSize } from '../commands/write-size.ts';
 import { catchUpWithTags, findUnchanged } from '../read/conditional-read.ts';
 import { CONDITIONAL_HEADERS, conditionsAt, WRITE_RESPONSES, write } from '../write/write.ts';
 
-/** A range is one record, which is parsed in one step. A page ends with the range that makes it as long. */
+/**
+ * The maximum length of a range, which is one record and is parsed in one step. A page ends when it reaches this
+ * length, too.
+ */
 const MAX_CHARACTERS = 256 * 1024;
 const MAX_ITEMS = 1000;
 const STANDARD_PAGE = 100;
@@ -140,7 +143,10 @@ export function rangeRoutes(app: PortApp, parts: ManageParts): void {
   addRoute(app, DELETE, (c) => change(c, c.req.valid('header')));
 }
 
-/** Sets a range to `{mapping, rules}`, or removes it if there is no value. `name` may have any spelling. */
+/**
+ * Returns the command that sets a range to `{mapping, rules}`, or removes it if there is no value. `name` need not be
+ * canonical.
+ */
 export function* rangeOperation(
   name: string,
   value: JsonValue | undefined,

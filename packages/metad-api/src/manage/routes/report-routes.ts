@@ -27,7 +27,10 @@ import { findLevelProblem } from '../hosts/level.ts';
 import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from '../write/write.ts';
 import { PAGE_QUERY } from './host-read-routes.ts';
 
-/** A page is read in one turn: the shared answers of larger reads go by versions, which reports don't have. */
+/**
+ * A page is small, because it is read in one turn of the event loop. Larger reads share their answers by version, and a
+ * report does not change the version.
+ */
 const MAX_PAGE = 100;
 
 const ORIGIN = {
@@ -95,7 +98,7 @@ const RESET = createRoute({
   responses: WRITE_RESPONSES,
 });
 
-/** `/v1/reports`: what guests have reported. */
+/** `/v1/reports`: the SSH host keys and passwords that guests have posted after their boot. */
 export function reportRoutes(app: PortApp, parts: ManageParts): void {
   const answer = async (c: PortContext, read: (view: StateView) => Checked<Document>): Promise<Response> => {
     const problem = await ensureReadable(c.var, parts);

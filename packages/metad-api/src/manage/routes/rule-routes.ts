@@ -22,9 +22,9 @@ import { clientIn, type NamedNetwork, NETWORK_QUERY, readNetwork } from '../comm
 import { deleteRules, RULES, type RuleCommand, setRules } from '../commands/rule-commands.ts';
 import { catchUpWithTags, findUnchanged } from '../read/conditional-read.ts';
 import { wholeTreeLimits } from '../read/tree-reads.ts';
-import { CONDITIONAL_HEADERS, conditionsAt, type Plan, WRITE_RESPONSES, write } from '../write/write.ts';
+import { CONDITIONAL_HEADERS, conditionsAt, WRITE_RESPONSES, type WritePlan, write } from '../write/write.ts';
 
-/** As many as the conditions of a batch. */
+/** A conditional write has one condition for each client. The limit is that of the conditions of a batch. */
 const MAX_CONDITIONAL_CLIENTS = 1000;
 
 const RULE_QUERY = z.object({ hosts: NAMES.optional(), ...NETWORK_QUERY, ...READ_QUERY });
@@ -97,8 +97,8 @@ export function ruleRoutes(app: PortApp, parts: ManageParts): void {
   });
 }
 
-/** A condition in the headers must hold for each client that the write names. */
-function planOf(operation: RuleCommand, headers: Headers): Checked<Plan> {
+/** Adds the conditions in the headers to an operation. They must hold for each client that the write names. */
+function planOf(operation: RuleCommand, headers: Headers): Checked<WritePlan> {
   const operations = [operation];
   const conditions = conditionsAt(headers, { tree: 'rules', path: ROOT });
   if (conditions.type === 'problem') return conditions;
@@ -114,7 +114,7 @@ function planOf(operation: RuleCommand, headers: Headers): Checked<Plan> {
   return ok({ operations, preconditions });
 }
 
-/** Like the original API, this is not an error. */
+/** The note for a DELETE without `hosts`. As in the original API, that is not an error. */
 const NO_HOSTS = 'no rules were removed; name the clients: hosts=IP,IP';
 
 async function readRules(
@@ -155,7 +155,10 @@ async function readRules(
   return trees.answer(ask, form, http);
 }
 
-/** Returns null for all clients. Names that are not IP addresses are ignored, as they have no rules. */
+/**
+ * Returns the clients that the parameter `hosts` names; null means all. Names that are not IP addresses are ignored, as
+ * they have no rules.
+ */
 function namedHosts(network: NamedNetwork, names: readonly string[] = ['']): ReadonlySet<string> | null {
   if (names.length === 1 && names[0] === '') return null;
   return new Set(names.map((name) => clientIn(network, name.trim())).filter((host) => host !== null));

@@ -120,6 +120,10 @@ export function searchRoutes(app: PortApp, parts: ManageParts): void {
   }
 }
 
+/**
+ * Answers `/v1/hidden`. The first page also names the hidden values above the path, because a deletion by the sender
+ * could make them visible again. It has their content only if the sender may read them.
+ */
 function answerHidden(
   c: PortContext,
   query: z.output<typeof PAGE_QUERY>,
@@ -128,7 +132,7 @@ function answerHidden(
   const above: string[] = [];
   for (let up = parentOf(c.var.path); up !== null; up = parentOf(up)) above.unshift(up);
   const readable = above.filter((path) => findReadLack(c.var.identity, 'data', path) === null);
-  // Senders with equal keys share the answer.
+  // Requests with equal keys share the answer, so the key says how many of the paths above are readable.
   return answerPage(c, { key: `hidden ${readable.length}`, query }, parts, function* (view, page) {
     const higher = (yield* hiddenAmong(view, page.after === null ? above : [])).map(
       (path) => [path, readable.includes(path) ? (view.value('data', path) ?? null) : null] as const,

@@ -105,7 +105,7 @@ async function setSessions(
   parts: ManageParts,
 ): Promise<Response> {
   const { freshness, sessions } = parts;
-  // This node may not know the present key yet. A second one would make all tokens invalid.
+  // This node may not know the present signing key yet. Making a second one would invalidate all tokens.
   const problem = await freshness.ensure(c.var.http, null, 'linearizable');
   if (problem !== null) return respond(c, problem);
   const { key, clients } = sessions.policy;
@@ -121,6 +121,10 @@ async function setSessions(
   return write(c, { operations: [operation], isPreview }, parts);
 }
 
+/**
+ * Returns a problem if tokens would be required behind Neutron's proxy, which drops them, or if a client's network
+ * needs a higher feature level.
+ */
 function findConflict({ standard, clients }: PolicyChange, { feed, networks }: ManageParts): Problem | null {
   for (const name of standard === 'required' ? networks.neutron : [])
     if (networks.get(name)?.session === null)

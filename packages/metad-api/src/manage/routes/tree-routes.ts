@@ -41,8 +41,8 @@ const WRITES = [
   { method: 'put', how: 'merge', summary: 'Merge a document into a path' },
 ] as const;
 
-/** The root of a tree, or all paths below it. */
-interface Place {
+/** One route path of a tree: its root, or all paths below the root. */
+interface TreeRoute {
   readonly kind: TreeKind;
   readonly path: string;
   /** The end of the operation ids. */
@@ -53,16 +53,16 @@ interface Place {
 /** The routes of `/v1/data` or `/v1/mapping`, and of all paths below. */
 export function treeRoutes(app: PortApp, kind: TreeKind, documents: TreeDocuments, parts: ManageParts): void {
   const name = kind.tree === 'data' ? 'Data' : 'Mapping';
-  for (const place of [
+  for (const target of [
     { kind, path: `/v1/${kind.tree}`, name: `${name}Root`, document: documents.root },
     { kind, path: `/v1/${kind.tree}/${REST}`, name, document: documents.below },
   ]) {
-    readRoute(app, place, parts);
-    writeRoutes(app, place, parts);
+    readRoute(app, target, parts);
+    writeRoutes(app, target, parts);
   }
 }
 
-function readRoute(app: PortApp, { kind, path, name }: Place, parts: ManageParts): void {
+function readRoute(app: PortApp, { kind, path, name }: TreeRoute, parts: ManageParts): void {
   const route = createRoute({
     method: 'get',
     path,
@@ -71,7 +71,8 @@ function readRoute(app: PortApp, { kind, path, name }: Place, parts: ManageParts
     summary: 'Read a path, at the current or an earlier version, as a whole or in pages',
     ...NEEDED[kind.tree].reading,
     request: { query: queryOf(TREE_QUERY.extend(OWN_QUERY[kind.tree])) },
-    // Not in the schema: other routes ignore it, and any value is allowed.
+    // `wait` is not in the schema of the query. If it were, other routes would refuse it instead of ignoring it. Any
+    // value is allowed.
     parameters: [
       { name: 'wait', in: 'query', description: 'Long poll; see 304', schema: { type: 'boolean' } },
     ],
@@ -98,7 +99,7 @@ function kindFor(c: PortContext, kind: TreeKind, { settings }: ManageParts): Che
   return network.type === 'ok' ? ok(mappingTree(settings, network.value)) : network;
 }
 
-function writeRoutes(app: PortApp, { kind, path, name, document }: Place, parts: ManageParts): void {
+function writeRoutes(app: PortApp, { kind, path, name, document }: TreeRoute, parts: ManageParts): void {
   const common = { path, tags: [kind.tree], ...NEEDED[kind.tree].writing, responses: WRITE_RESPONSES };
   const change = async (
     c: PortContext,

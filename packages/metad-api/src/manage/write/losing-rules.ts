@@ -1,8 +1,8 @@
 import type { AccessRule, Operations } from '@metad/kv-store';
 import { Access, overruledPart } from '../../view/access.ts';
 
-/** A forbidding rule that does not work for all that it names. */
-export interface Loss {
+/** A forbidding rule with a wildcard that an allowing rule overrules for some paths, because an exact name beats `*`. */
+export interface LosingRule {
   /** The client, host or range that has the rules. */
   readonly owner: string;
   readonly forbidden: string;
@@ -11,11 +11,11 @@ export interface Loss {
   readonly part: string;
 }
 
-/** The search takes one turn, so it ends after this many comparisons of two rules. */
+/** The search runs in one turn of the event loop, so it stops after this many comparisons of two rules. */
 const MAX_COMPARISONS = 50_000;
 
 /** Finds the losing rules of a write. Yields each pair of rules once, with its first owner. */
-export function* findLosses(operations: Operations): Iterable<Loss> {
+export function* findLosingRules(operations: Operations): Iterable<LosingRule> {
   const seen = new Set<string>();
   let left = MAX_COMPARISONS;
   for (const [owner, rules] of listsIn(operations)) {
@@ -27,10 +27,10 @@ export function* findLosses(operations: Operations): Iterable<Loss> {
         if (--left < 0) return;
         const part = overruledPart({ forbidden, allowed });
         if (part === null) continue;
-        // A ruling may visit every rule.
+        // The call of `ruling` below may visit every rule.
         left -= rules.length;
         access ??= Access.ofRules(rules);
-        // As a path, the part has `*` in place of a name that no rule mentions. A third rule may decide there.
+        // Read as a path, `part` has `*` for any name that no rule mentions. Skip it if a third rule decides there.
         const key = JSON.stringify([forbidden, allowed]);
         if (access.ruling(part)?.path !== allowed || seen.has(key)) continue;
         seen.add(key);

@@ -13,7 +13,9 @@ import { DETAILS } from '../base/details-schema.ts';
 import { detailsOf, textOf } from '../base/warning-list.ts';
 import { CHANGE, ChangeList, costOf, isSameDocument, priorDocument, RECORDS } from '../history/changes.ts';
 import { mayReadChange } from '../history/history-scope.ts';
-import type { Review } from './write-review.ts';
+import type { WriteReview } from './write-review.ts';
+
+// The query and the response of a preview, which tries a write and stores nothing. All preview routes share them.
 
 export const PREVIEW_QUERY = queryOf(
   z.object({
@@ -80,9 +82,10 @@ export const PREVIEW_RESPONSES = {
   ),
 };
 
+/** Builds the response of a preview. It lists only the changes that the identity may read. */
 export function* previewDocument(
   { result, changes, isTruncated }: Preview,
-  { warnings, isUndoBlocked, forecast }: Review & { readonly forecast: Forecast | null },
+  { warnings, isUndoBlocked, reach }: WriteReview & { readonly reach: Forecast | null },
   identity: Identity,
 ): Steps<{ readonly document: Document }> {
   const [list, meter] = [new ChangeList(), new StepMeter()];
@@ -95,9 +98,9 @@ export function* previewDocument(
     if (meter.isFullWith(costOf(change), 0)) yield;
   }
   const undo = !isUndoBlocked && !('isFinal' in result);
-  const { warnings: foreseen = [], ...found } = forecast ?? {};
+  const { warnings: reachWarnings = [], ...found } = reach ?? {};
   const members = Object.entries(found).map(([name, value]) => [name, documentOf(value)]);
-  const all = [...foreseen, ...warnings];
+  const all = [...reachWarnings, ...warnings];
   const details = detailsOf(all);
   const more = {
     truncated: isTruncated,

@@ -5,12 +5,12 @@ import { addressOf } from '../../http/client-name.ts';
 import { advised } from '../../http/problem.ts';
 import { quote } from '../../render/quote.ts';
 import { textOf, type Warning } from '../base/warning-list.ts';
-import { findLosses, type Loss } from './losing-rules.ts';
+import { findLosingRules, type LosingRule } from './losing-rules.ts';
 
 const MAX_WARNINGS = 5;
-/** The search takes one turn, so it covers only the first keys and rules of a large write. */
+/** The checks run in one turn of the event loop, so they cover only the first keys and rules of a large write. */
 const MAX_CHECKS = 2000;
-/** Smaller numbers are usually the keys of a numbered group. */
+/** The smallest mapping key that looks like a prefix length. Smaller numbers are usually the keys of a numbered group. */
 const MIN_USUAL_PREFIX = 8;
 
 /** One item for each check: its warning, or null. */
@@ -19,8 +19,8 @@ type Checks = Iterable<Warning | null>;
 /** Describes mappings and rules that are valid, but probably don't mean what their author thinks. */
 export function warningsOf(operations: Operations): Warning[] {
   const warnings: Warning[] = [];
-  for (const loss of findLosses(operations))
-    if (warnings.push(describeLoss(loss)) >= MAX_WARNINGS) return warnings;
+  for (const losing of findLosingRules(operations))
+    if (warnings.push(describeLosingRule(losing)) >= MAX_WARNINGS) return warnings;
   let checks = 0;
   for (const operation of operations) {
     if ('tree' in operation && operation.tree === 'data') continue;
@@ -34,7 +34,7 @@ export function warningsOf(operations: Operations): Warning[] {
   return warnings;
 }
 
-function describeLoss({ owner, forbidden, allowed, part }: Loss): string {
+function describeLosingRule({ owner, forbidden, allowed, part }: LosingRule): string {
   return `${owner} can read ${quote(part)}: forbid ${quote(forbidden)} loses to allow ${quote(allowed)}, as an exact name beats "*"; add a rule for the first path`;
 }
 
@@ -78,6 +78,7 @@ function findStarredTarget(value: string): string | null {
   return `the mapping target ${quote(target)} has a literal "*"; only rules have wildcards`;
 }
 
+/** Warns of `/v1/mapping/10.0.8.0/24`, which looks like a range but is the key `24` of one address. */
 function findPrefixKey(path: string): Warning | null {
   const [, client, key = '', digits] = /^\/([^/]+)\/((\d{1,3})(?:@[^/]*)?)(?:\/|$)/.exec(path) ?? [];
   if (client === undefined) return null;

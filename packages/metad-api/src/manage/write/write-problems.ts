@@ -5,16 +5,20 @@ import { advised, atItem, type Problem, unknownOutcome } from '../../http/proble
 import type { ProposeOutcome } from '../../replica.ts';
 import { describeConflict } from '../hosts/conflicts.ts';
 
-interface Plan {
+/** The members of a `WritePlan` that the messages need. */
+interface FailedWrite {
   readonly operations: Operations;
   readonly preconditions?: readonly Precondition[];
   readonly listedAs?: 'if';
 }
 
-/** Translates the outcome of a write that was not applied. */
+/**
+ * Returns the problem for a write that was not applied, or whose outcome is unknown. Names of hosts and clients appear
+ * only if the sender `mayReadRules`.
+ */
 export function problemOf(
   outcome: Exclude<ProposeOutcome, { type: 'applied' }>,
-  plan: Plan,
+  plan: FailedWrite,
   mayReadRules: boolean,
 ): Problem {
   switch (outcome.type) {
@@ -78,7 +82,7 @@ function nameOfChanged({ kind, name }: Omit<Extract<Obstacle, { type: 'overwrite
 }
 
 function describeFailed(
-  { preconditions = [], listedAs }: Plan,
+  { preconditions = [], listedAs }: FailedWrite,
   { precondition: index, version }: Extract<ProposeOutcome, { type: 'preconditionFailed' }>,
 ): Problem {
   const condition = preconditions[index];

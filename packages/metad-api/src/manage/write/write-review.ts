@@ -8,37 +8,40 @@ import { warningsOfFiles } from '../hosts/file-warnings.ts';
 import { hasHandover } from '../isolation/own-machines.ts';
 import { warningsOf } from './warnings.ts';
 
-/** What the sender learns of a write that is applied, or would be. */
-export interface Review {
+/** The remarks in the response to a write or its preview. */
+export interface WriteReview {
   readonly warnings: readonly Warning[];
-  /** An address has changed hands, which an undo can't reverse at the cluster's feature level. */
+  /** Whether an address has got another owner, which an undo can't reverse at the cluster's feature level. */
   readonly isUndoBlocked: boolean;
 }
 
-/** The work of reading one change of access, in leaves. */
+/** The cost of reading one change of access, in the unit of `StepMeter`: leaves. */
 const CHANGE_LEAVES = 16;
 
-/** For a sender that may not read hosts and rules. */
+/** Replaces the isolation warnings for a sender that may not read hosts and rules. */
 const SHOWS_MORE =
   'this lets a machine read what was forbidden, or data of another network or tenant; an operator can check it with metadctl explain';
 
-/** The warnings about access come first, because a response header has room for only a few. */
+/**
+ * Collects the warnings of a write that was applied or previewed. The isolation warnings come first, because only a few
+ * warnings fit into a response header.
+ */
 export async function reviewWrite(
   write: {
     readonly operations: Operations;
     readonly access: readonly AccessChange[];
-    /** Those that are known before the write. */
+    /** The warnings that were found before the write was proposed. */
     readonly warnings: readonly string[];
     readonly mayReadRules: boolean;
   },
   { crossings, feed }: ManageParts,
-): Promise<Review> {
+): Promise<WriteReview> {
   const { operations, access, mayReadRules } = write;
   if (!isAdministrative(operations)) return { warnings: write.warnings, isUndoBlocked: false };
-  const crossed = access.length === 0 ? [] : await inTurns(crossings.describe(access, operations));
+  const isolation = access.length === 0 ? [] : await inTurns(crossings.describe(access, operations));
   return {
     warnings: [
-      ...(mayReadRules || crossed.length === 0 ? crossed : [SHOWS_MORE]),
+      ...(mayReadRules || isolation.length === 0 ? isolation : [SHOWS_MORE]),
       ...write.warnings,
       ...warningsOf(operations),
       ...(await warningsOfFiles(operations)),
@@ -53,7 +56,10 @@ interface Written {
   readonly operations: Operations;
 }
 
-/** The changes of access in a version. A write that changed nothing ends at a version of somebody else, and has none. */
+/**
+ * Reads the changes of a write that may affect who reads what. A write that changed nothing returns the version of an
+ * earlier write, so the result is empty if the version has another author.
+ */
 export async function readAccessChanges(
   write: Written,
   { feed, replica }: ManageParts,

@@ -36,7 +36,13 @@ import { withoutPresentModes } from '../hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from '../hosts/host-review.ts';
 import { PREVIEW_QUERY, PREVIEW_RESPONSES, previewDocument } from './preview-answer.ts';
 import { problemOf } from './write-problems.ts';
-import { type Review, readAccessChanges, reviewWrite } from './write-review.ts';
+import { readAccessChanges, reviewWrite, type WriteReview } from './write-review.ts';
+
+// Every write of the manage API ends here. A route turns its request into a `WritePlan`. `propose` checks the sender's
+// scopes, makes one command of the plan, and replicates or previews it.
+//
+// The checks come before the proposal. The state machine decides only what depends on the order of writes, such as
+// preconditions, repeated requests, undo and conflicts between hosts.
 
 /** The headers of every write. */
 export const WRITE_HEADERS = z.object({
@@ -63,7 +69,7 @@ interface WriteRequest
   readonly headers: z.output<typeof WRITE_HEADERS>;
 }
 
-/** `c.var` would copy all variables. This is in the path of every write. */
+/** Picks the variables one by one, because `c.var` would copy all of them, and every write passes here. */
 function writeRequestOf(c: PortContext): WriteRequest {
   return {
     http: c.get('http'),
@@ -88,30 +94,33 @@ export const WRITE_RESPONSES = {
   ),
 };
 
-/** A write that is ready to be proposed. */
-export interface Plan {
+/** A write that is checked to be proposed. */
+export interface WritePlan {
   readonly operations: Operations;
   readonly preconditions?: readonly Precondition[];
   /** The member of the body that lists the preconditions, for error messages. Absent: they are in the headers. */
   readonly listedAs?: 'if';
   /** For each operation, the index of the item of a batch that made it. */
   readonly items?: readonly number[];
-  /** Replaces the confirmation in the answer. */
+  /** The body of the response, in place of the usual confirmation. */
   readonly document?: Document;
   /** A hint in the confirmation. Only the text format has it: JSON is the same as in the original API. */
   readonly note?: string;
-  /** About input that is valid, but probably a mistake. */
+  /** Warnings about input that is valid, but probably a mistake. */
   readonly warnings?: readonly string[];
   /** Answers with what the write would do, and writes nothing. */
   readonly isPreview?: boolean;
 }
 
 /** Replicates a write, for a route that has validated `WRITE_HEADERS`. The version of the response includes the write. */
-export async function write(c: PortContext, plan: Plan, parts: ManageParts): Promise<Response> {
+export async function write(c: PortContext, plan: WritePlan, parts: ManageParts): Promise<Response> {
   return respond(c, await propose(c, plan, parts));
 }
 
-/** The twin of a route that writes nothing. It has a path of its own, because an older node would ignore a parameter. */
+/**
+ * Declares the preview route of a write route. A preview has a path of its own, because an older node would ignore a
+ * query parameter and make the write.
+ */
 export function previewOf<Route extends { readonly summary: string; readonly request: object }>(
   route: Route,
   names: { readonly path: string; readonly operationId: string },
@@ -120,19 +129,24 @@ export function previewOf<Route extends { readonly summary: string; readonly req
   return { ...route, ...names, request, summary: `Preview: ${route.summary}`, responses: PREVIEW_RESPONSES };
 }
 
-/** Like `write`, for a route that changes the result. A preview takes the same way, except that it is not replicated. */
-export async function propose(c: PortContext, plan: Plan, parts: ManageParts): Promise<Result> {
+/**
+ * Like `write`, but returns the result, so that the route can change it. A preview goes through the same checks, and
+ * ends at `Replica.preview` instead of the log.
+ */
+export async function propose(c: PortContext, plan: WritePlan, parts: ManageParts): Promise<Result> {
   const request = writeRequestOf(c);
   const { headers, identity } = request;
   if (isAdministrative(plan.operations) && !plan.isPreview) request.exchange.isAudited = true;
-  const isPlain = identity.name === null && !isUndo(plan.operations);
-  // Another node may have revoked the credential, or made the version to undo.
-  const stale = isPlain && !plan.isPreview ? null : await parts.freshness.passBarrier();
+  // A sender without a name has the port's own token, or the port is open. Such a sender has all scopes.
+  const needsNoCheck = identity.name === null && !isUndo(plan.operations);
+  // This node may not know yet that the credential is revoked, or not have the version to undo. So it passes a read
+  // barrier first, which costs a round trip but no fsync. A preview needs the barrier to see the newest state.
+  const stale = needsNoCheck && !plan.isPreview ? null : await parts.freshness.passBarrier();
   const refusal = stale ?? request.findWithdrawal();
   if (refusal !== null) return refusal;
-  const admitted = isPlain
+  const admitted = needsNoCheck
     ? ok({ operations: plan.operations, idempotencyKey: headers['idempotency-key'] ?? '' })
-    : parts.feed.read((view) => judge(view, plan, request));
+    : parts.feed.read((view) => authorizeWrite(view, plan, request));
   if (admitted.type === 'problem') return admitted.problem;
   const { operations, idempotencyKey } = admitted.value;
   const reviewed =
@@ -150,21 +164,21 @@ export async function propose(c: PortContext, plan: Plan, parts: ManageParts): P
   const warnings = [...(plan.warnings ?? []), ...reviewed.value.warnings];
   const review = (access: readonly AccessChange[]) =>
     reviewWrite({ operations, access, warnings, mayReadRules }, parts);
-  const ready = { command, plan, request, review, mayReadRules };
-  return await (plan.isPreview ? preview(ready, parts) : replicate(ready, parts));
+  const checked = { command, plan, request, review, mayReadRules };
+  return await (plan.isPreview ? preview(checked, parts) : replicate(checked, parts));
 }
 
 /** A write that has passed the checks of this node. */
-interface Ready {
+interface CheckedWrite {
   readonly command: WriteCommand;
-  readonly plan: Plan;
+  readonly plan: WritePlan;
   readonly request: WriteRequest;
-  readonly review: (access: readonly AccessChange[]) => Promise<Review>;
+  readonly review: (access: readonly AccessChange[]) => Promise<WriteReview>;
   readonly mayReadRules: boolean;
 }
 
 async function replicate(
-  { command, plan, request: { form }, review, mayReadRules }: Ready,
+  { command, plan, request: { form }, review, mayReadRules }: CheckedWrite,
   parts: ManageParts,
 ): Promise<Result> {
   const known = parts.replica.version();
@@ -192,31 +206,30 @@ async function replicate(
 }
 
 async function preview(
-  { command, plan, request, review, mayReadRules }: Ready,
+  { command, plan, request, review, mayReadRules }: CheckedWrite,
   parts: ManageParts,
 ): Promise<Result> {
-  // A forecast needs the changes.
+  // Finding the reach of a write needs all its changes.
   const isBrief = request.search?.get('brief') === 'true' && request.search.get('reach') !== 'true';
   const outcome = (await parts.replica.preview?.(command, { isBrief })) ?? NO_PREVIEWS;
   if (outcome.type === 'refused') return problemOf(outcome, plan, mayReadRules);
   const { result, version } = outcome;
   if (result.type !== 'applied' && result.type !== 'repeated') return problemOf(result, plan, mayReadRules);
   const tried = { preview: outcome, operations: command.operations };
-  const forecast = mayReadRules ? await forecastIfAsked(request, tried, parts) : ok(null);
-  if (forecast.type === 'problem') return forecast.problem;
+  const reach = mayReadRules ? await forecastIfAsked(request, tried, parts) : ok(null);
+  if (reach.type === 'problem') return reach.problem;
   const { document } = await inTurns(
-    previewDocument(
-      outcome,
-      { ...(await review(outcome.access)), forecast: forecast.value },
-      request.identity,
-    ),
+    previewDocument(outcome, { ...(await review(outcome.access)), reach: reach.value }, request.identity),
   );
   return request.findWithdrawal() ?? documentAnswer(document, request.form, { version });
 }
 
 const NO_PREVIEWS = { type: 'refused', reason: 'notFound', message: 'this node has no previews' } as const;
 
-/** Lets the write change hosts that have an identity. There are none below the level, and older nodes can't read the mark. */
+/**
+ * Marks the write of an admin, so that the state machine lets it change hosts that have an identity. Below
+ * `HOSTS_LEVEL` there are no such hosts, and older nodes can't read the mark.
+ */
 function adminMark(
   operations: Operations,
   identity: Identity,
@@ -230,9 +243,9 @@ function adminMark(
 }
 
 /** Returns the operations and the idempotency key to propose, if the sender may make the write. */
-function judge(
+function authorizeWrite(
   view: StateView,
-  plan: Plan,
+  plan: WritePlan,
   { identity, headers }: WriteRequest,
 ): Checked<Pick<WriteCommand, 'operations' | 'idempotencyKey'>> {
   const operations =
@@ -266,7 +279,7 @@ export function readConditions(
   return conditionsAt(headers, { tree: kind.tree, path: stored });
 }
 
-/** The same for a stored path. */
+/** Like `readConditions`, for a path in its stored form. */
 export function conditionsAt(
   { 'if-match': match, 'if-none-match': noneMatch }: z.output<typeof CONDITIONAL_HEADERS>,
   at: Pick<Precondition, 'tree' | 'path'>,

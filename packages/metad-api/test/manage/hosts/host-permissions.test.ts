@@ -70,7 +70,7 @@ describe('a host with an identity', () => {
     });
   });
 
-  test('keeps its tenure of an address, with which its session tokens and streams would end', async () => {
+  test('keeps its lease of an address, with which its session tokens and streams would end', async () => {
     const { limited } = await open();
     const address = '/v1/hosts/web/addresses/10.0.0.1';
     const rebound = await limited('POST /v1/batch', { do: [{ delete: address }, { put: address }] });

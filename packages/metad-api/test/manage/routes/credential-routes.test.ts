@@ -308,9 +308,9 @@ describe('a limit to paths', () => {
 test('the history names the credential, whatever the client says', async () => {
   const { admin, make } = guarded();
   const ci = await make('ci', { write: true });
-  const claim = { 'x-metad-author': 'somebody' };
-  await ci('PUT', '/v1/data/a', '1', claim);
-  await admin('PUT', '/v1/data/a', '2', claim);
+  const asserted = { 'x-metad-author': 'somebody' };
+  await ci('PUT', '/v1/data/a', '1', asserted);
+  await admin('PUT', '/v1/data/a', '2', asserted);
   const { changes } = (await admin('GET', '/v1/history/a')).body as { changes: { author: string }[] };
   expect(changes.map(({ author }) => author)).toEqual(['somebody (127.0.0.1)', 'ci (127.0.0.1)']);
 });

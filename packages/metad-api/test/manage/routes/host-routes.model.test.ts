@@ -39,7 +39,7 @@ interface Call {
   readonly names: readonly string[];
   readonly host?: string;
   /** The addresses that it asks for without a takeover. */
-  readonly claims?: readonly string[];
+  readonly requested?: readonly string[];
 }
 
 const NONE: Grant = { mapping: {}, rules: null };
@@ -74,7 +74,7 @@ const plainCall = fc
       { line: `PATCH ${at}`, body: { mapping: keys, rules: body.rules }, host, names: [] },
       { line: `DELETE ${at}`, host, names: [] },
       { line: `DELETE ${at}/addresses/${one}`, names },
-      { line: `PUT ${at}/addresses/${one}`, body: {}, host, names, claims: names },
+      { line: `PUT ${at}/addresses/${one}`, body: {}, host, names, requested: names },
       { line: `PUT /v1/mapping/${one}`, body: keys, names },
       { line: `POST /v1/mapping/${one}`, body: keys, names },
       { line: `DELETE /v1/mapping/${one}`, names },
@@ -86,7 +86,7 @@ const plainCall = fc
         body,
         host,
         names: body.addresses,
-        claims: body.takeOver ? [] : body.addresses,
+        requested: body.takeOver ? [] : body.addresses,
       }
     );
   });
@@ -125,7 +125,7 @@ const UNDO = new RegExp(`${FORCED_UNDO.source}|^412 .*after this version`);
 const BATCH = /^(?:200 |404 .*no host is called|409 .*take it over)/;
 
 /** The status of a single call. */
-function statusOf({ line, host, claims = [] }: Call, before: State): number {
+function statusOf({ line, host, requested = [] }: Call, before: State): number {
   const [, patched, bound] = /^PATCH \/v1\/hosts\/(\w+)|^PUT \/v1\/hosts\/(\w+)\/addresses/.exec(line) ?? [];
   const needed = patched ?? bound;
   if (needed !== undefined && !before.hosts.some(({ name }) => name === needed)) return 404;
@@ -133,7 +133,7 @@ function statusOf({ line, host, claims = [] }: Call, before: State): number {
     const owner = ownerOf(before, one);
     return owner === undefined ? !isDeepStrictEqual(before.grants[one], NONE) : owner.name !== host;
   };
-  return claims.some(isTaken) ? 409 : 200;
+  return requested.some(isTaken) ? 409 : 200;
 }
 
 const SEEDS = seeds(isLong ? 10 : 1);
@@ -212,11 +212,11 @@ function ownerOf(state: State | undefined, one: string): Host | undefined {
   return state?.hosts.find((host) => host.addresses.includes(one));
 }
 
-function checkCall({ names, host, claims = [] }: Call, before: State, after: State): void {
+function checkCall({ names, host, requested = [] }: Call, before: State, after: State): void {
   for (const one of ADDRESSES) {
     const owner = ownerOf(before, one);
     if (owner !== undefined && owner.name === host) continue;
-    if (claims.includes(one))
+    if (requested.includes(one))
       expect([one, owner, before.grants[one], ownerOf(after, one)?.name]).toEqual([
         one,
         undefined,

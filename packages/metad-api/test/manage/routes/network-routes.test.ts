@@ -110,7 +110,7 @@ describe('behind a proxy', () => {
     expect((await node.askToken(forged)).status).toBe(403);
   });
 
-  test('removing the proxy counts before the change is delivered, and ends its waits', async () => {
+  test('removing the proxy counts before the change is published, and ends its waits', async () => {
     const node = await openNode();
     const held = await node.hold(`${SECRET_PATH}?wait=true`, viaProxy('red'));
     node.replica.holdBack();
