@@ -15,6 +15,7 @@ import type { TreeAnswers, TreeQuestion } from '../../read/tree-answers.ts';
 import type { Document } from '../../render/document.ts';
 import { nameOf, problemAnswer, renderDocument } from '../../render/render.ts';
 import type { Replica } from '../../replica.ts';
+import type { WideShapeOf } from '../../routing/client-types.ts';
 import type { Content, PortContext, ProblemForm, RequestVariables } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
 import { CONSISTENCY, queryOf, wholeNumber } from '../../routing/schemas.ts';
@@ -27,7 +28,6 @@ import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { findLevelProblem } from '../hosts/level.ts';
 import type { Crossings } from '../isolation/isolation-warnings.ts';
-import type { WideShapeOf } from './client-types.ts';
 import { DETAILS } from './details-schema.ts';
 
 // What most routes of the manage API use: the parts of the node, common query parameters, and ways to answer with a

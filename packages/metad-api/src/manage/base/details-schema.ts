@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { type ProblemDetails, REMEDIES } from '../../client/problem-details.ts';
+import type { WideShapeOf } from '../../routing/client-types.ts';
 import type { ShapeOf } from '../../routing/schemas.ts';
-import type { WideShapeOf } from './client-types.ts';
 
 /**
  * The schema of `ProblemDetails`. `remedy` is not an enum, because generated clients would refuse the names of a later

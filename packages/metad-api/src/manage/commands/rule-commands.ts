@@ -3,9 +3,9 @@ import { z } from 'zod';
 import type { AccessRule as ClientRule } from '../../client/documents.ts';
 import { badRequest, type Checked, invalidJson, ok, refuse } from '../../http/problem.ts';
 import { type PathLimits, readPath } from '../../http/target.ts';
+import type { WideShapeOf } from '../../routing/client-types.ts';
 import { isJsonArray, isJsonObject, type JsonValue } from '../../routing/json-body.ts';
 import type { StepMeter, Steps } from '../../steps.ts';
-import type { WideShapeOf } from '../base/client-types.ts';
 import { clientIn, type NamedNetwork, notAClient } from './named-network.ts';
 
 const MODE = z.literal([0, 1], {

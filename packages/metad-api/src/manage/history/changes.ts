@@ -13,8 +13,8 @@ import type { Change, RecordChange } from '../../client/documents.ts';
 import type { Problem } from '../../http/problem.ts';
 import { type Document, isScalar, record } from '../../render/document.ts';
 import { writeJson } from '../../render/json-writer.ts';
+import type { WideShapeOf } from '../../routing/client-types.ts';
 import { LOOK_LEAVES, MAX_STEP_LEAVES, StepMeter, type Steps } from '../../steps.ts';
-import type { WideShapeOf } from '../base/client-types.ts';
 import { recordDocument } from './records.ts';
 
 // The common parts of history pages, diffs and reads of earlier versions. The history stores only the values that each

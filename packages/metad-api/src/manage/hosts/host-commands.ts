@@ -17,11 +17,11 @@ import {
   tooLarge,
 } from '../../http/problem.ts';
 import { HOST_IDENTITY, IDENTITY_SHAPE, storedIdentity } from '../../identity/host-identity.ts';
+import type { NoExtras, Untyped, WideShapeOf } from '../../routing/client-types.ts';
 import { checkDocument, findOtherName } from '../../routing/invalid.ts';
 import type { JsonValue } from '../../routing/json-body.ts';
 import type { ShapeOf } from '../../routing/schemas.ts';
 import type { Steps } from '../../steps.ts';
-import type { NoExtras, Untyped, WideShapeOf } from '../base/client-types.ts';
 import { dataTree } from '../commands/data-tree.ts';
 import { GRANT, NEXT_GRANTS, readGrantMapping, readGrantRules } from '../commands/grant.ts';
 import { type LeafLimits, writeTree } from '../commands/tree-commands.ts';

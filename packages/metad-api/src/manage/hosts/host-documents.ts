@@ -14,11 +14,11 @@ import { type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
 import { IDENTITY_SHAPE, identityDocument } from '../../identity/host-identity.ts';
 import { type Document, record } from '../../render/document.ts';
 import { grantDocument, nextDocument } from '../../render/grant-document.ts';
+import type { NoExtras, WideShapeOf } from '../../routing/client-types.ts';
 import type { ShapeOf } from '../../routing/schemas.ts';
 import { MODE } from '../../sessions/policy.ts';
 import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
-import type { NoExtras, WideShapeOf } from '../base/client-types.ts';
 import { GRANT, NAMED_GRANT, NEXT_GRANTS } from '../commands/grant.ts';
 import { noSuchHost } from './conflicts.ts';
 

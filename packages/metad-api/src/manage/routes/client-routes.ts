@@ -10,6 +10,7 @@ import { findPathProblem } from '../../http/target.ts';
 import { type Document, record } from '../../render/document.ts';
 import { documentOf, type Found } from '../../render/read-result.ts';
 import { addRoute } from '../../routing/add-route.ts';
+import type { WideShapeOf } from '../../routing/client-types.ts';
 import type { PortApp } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
 import { needs, queryOf, REST, response, type ShapeOf } from '../../routing/schemas.ts';
@@ -20,7 +21,6 @@ import { bootAt } from '../../view/cloud-init.ts';
 import { LeafReader, METADATA_LIMITS } from '../../view/leaf-reader.ts';
 import { FAVICON } from '../../view/mapping.ts';
 import { readMetadata } from '../../view/metadata-read.ts';
-import type { WideShapeOf } from '../base/client-types.ts';
 import {
   answerDocument,
   contentOf,

@@ -5,11 +5,11 @@ import type { Diff, HistoryEntry, HistoryPage, UndoBody } from '../../client/doc
 import { badRequest } from '../../http/problem.ts';
 import { findPathProblem } from '../../http/target.ts';
 import { addRoute } from '../../routing/add-route.ts';
+import type { WideShapeOf } from '../../routing/client-types.ts';
 import type { PortApp } from '../../routing/context.ts';
 import { FEW_VALUES } from '../../routing/json-shape.ts';
 import { respond } from '../../routing/respond.ts';
 import { jsonBody, needs, queryOf, REST, response, type ShapeOf, SWITCH } from '../../routing/schemas.ts';
-import type { WideShapeOf } from '../base/client-types.ts';
 import {
   answerDocument,
   documentContent,

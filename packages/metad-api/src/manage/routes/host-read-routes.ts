@@ -16,12 +16,12 @@ import type { Reading, TreeQuestion } from '../../read/tree-answers.ts';
 import { type Document, record } from '../../render/document.ts';
 import { nameOf } from '../../render/render.ts';
 import { addRoute } from '../../routing/add-route.ts';
+import type { WideShapeOf } from '../../routing/client-types.ts';
 import type { PortApp, PortContext, RequestVariables, Result } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
 import { needs, queryOf, response } from '../../routing/schemas.ts';
 import { compareUtf8 } from '../../sort.ts';
 import type { Steps } from '../../steps.ts';
-import type { WideShapeOf } from '../base/client-types.ts';
 import {
   answerDocument,
   cursorOf,

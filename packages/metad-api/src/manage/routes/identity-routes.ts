@@ -33,11 +33,11 @@ import { type Document, record } from '../../render/document.ts';
 import { problemAnswer } from '../../render/render.ts';
 import { clusterTimeOf } from '../../replica.ts';
 import { addRoute } from '../../routing/add-route.ts';
+import type { NoExtras } from '../../routing/client-types.ts';
 import type { PortApp, PortContext } from '../../routing/context.ts';
 import { FEW_VALUES } from '../../routing/json-shape.ts';
 import { respond } from '../../routing/respond.ts';
 import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../routing/schemas.ts';
-import type { NoExtras } from '../base/client-types.ts';
 import {
   documentAnswer,
   documentContent,

@@ -9,6 +9,7 @@ import { tagHeaders } from '../../http/headers.ts';
 import { advised, badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
 import { addRoute } from '../../routing/add-route.ts';
+import type { NoExtras } from '../../routing/client-types.ts';
 import type { PortApp, PortContext, Result } from '../../routing/context.ts';
 import { findOtherName } from '../../routing/invalid.ts';
 import { FEW_VALUES } from '../../routing/json-shape.ts';
@@ -16,7 +17,6 @@ import { respond } from '../../routing/respond.ts';
 import { jsonBody, needs, queryOf, response, type ShapeOf, wholeNumber } from '../../routing/schemas.ts';
 import { keyCommands } from '../../sessions/policy.ts';
 import { nextTurn, type Steps } from '../../steps.ts';
-import type { NoExtras } from '../base/client-types.ts';
 import {
   answerDocument,
   documentAnswer,

@@ -9,13 +9,13 @@ import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
 import { grantDocument } from '../../render/grant-document.ts';
 import { addRoute } from '../../routing/add-route.ts';
+import type { Untyped, WideShapeOf } from '../../routing/client-types.ts';
 import type { PortApp, PortContext, RequestVariables, Result } from '../../routing/context.ts';
 import { checkDocument, findOtherName } from '../../routing/invalid.ts';
 import type { JsonValue } from '../../routing/json-body.ts';
 import { respond } from '../../routing/respond.ts';
 import { jsonBody, jsonDescribedBy, needs, queryOf, response } from '../../routing/schemas.ts';
 import { inTurns, LOOK_LEAVES, MAX_STEP_LEAVES, StepMeter, type Steps } from '../../steps.ts';
-import type { Untyped, WideShapeOf } from '../base/client-types.ts';
 import {
   answerDocument,
   cursorOf,

@@ -9,6 +9,7 @@ import { badRequest, type Checked, ok, refuse, tooLarge } from '../../http/probl
 import type { TreeQuestion } from '../../read/tree-answers.ts';
 import { nameOf, type RuleSets, renderRuleSets } from '../../render/render.ts';
 import { addRoute } from '../../routing/add-route.ts';
+import type { WideSchemaOf } from '../../routing/client-types.ts';
 import type { PortApp, PortContext, Result } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
 import { jsonBody, jsonDescribedBy, NAMES, needs, queryOf, response } from '../../routing/schemas.ts';
@@ -16,7 +17,6 @@ import { compareUtf8 } from '../../sort.ts';
 import { inTurns, LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import type { ReadLimits } from '../../view/leaf-reader.ts';
 import type { NamedChange } from '../../wait/change-window.ts';
-import type { WideSchemaOf } from '../base/client-types.ts';
 import { contentOf, FORMAT_QUERY, type ManageParts, READ_QUERY } from '../base/common.ts';
 import { clientIn, type NamedNetwork, NETWORK_QUERY, readNetwork } from '../commands/named-network.ts';
 import { deleteRules, RULES, type RuleCommand, setRules } from '../commands/rule-commands.ts';

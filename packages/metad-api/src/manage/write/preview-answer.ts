@@ -5,9 +5,9 @@ import type { AccessEffect, ValueList, WritePreviewBody } from '../../client/dry
 import type { Identity } from '../../credentials/credential.ts';
 import type { Forecast } from '../../delivery/reach/reach.ts';
 import { type Document, documentOf, record } from '../../render/document.ts';
+import type { WideShapeOf } from '../../routing/client-types.ts';
 import { queryOf, response, type ShapeOf, SWITCH } from '../../routing/schemas.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
-import type { WideShapeOf } from '../base/client-types.ts';
 import { documentContent, FORMAT_QUERY } from '../base/common.ts';
 import { DETAILS } from '../base/details-schema.ts';
 import { detailsOf, textOf } from '../base/warning-list.ts';
