@@ -1,6 +1,8 @@
 import type { AccessRule, Leaf } from '@metad/kv-store';
 import { z } from 'zod';
+import type { Grant } from '../../client/managed-records.ts';
 import { type Checked, invalidJson, ok, refuse } from '../../http/problem.ts';
+import type { WideShapeOf } from '../../routing/client-types.ts';
 import { isJsonObject, type JsonValue } from '../../routing/json-body.ts';
 import type { Steps } from '../../steps.ts';
 import { SELF } from '../../view/mapping.ts';
@@ -9,11 +11,11 @@ import { RULE, readRules } from './rule-commands.ts';
 import type { LeafLimits } from './tree-commands.ts';
 import type { WriteSize } from './write-size.ts';
 
-/** Describes the mapping and the rules of a host or a range in the OpenAPI document. */
+/** Describes a grant, the mapping and the rules of a host or a range, in the OpenAPI document. */
 export const GRANT = {
   mapping: MAPPING,
   rules: z.array(RULE).nullable().describe('null: the targets of the mapping are readable'),
-};
+} satisfies WideShapeOf<Grant>;
 
 export const NAMED_GRANT = z.object(GRANT).meta({ id: 'Grant' });
 

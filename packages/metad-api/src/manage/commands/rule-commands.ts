@@ -1,7 +1,9 @@
 import type { AccessRule, ContentCommand } from '@metad/kv-store';
 import { z } from 'zod';
+import type { AccessRule as ClientRule } from '../../client/documents.ts';
 import { badRequest, type Checked, invalidJson, ok, refuse } from '../../http/problem.ts';
 import { type PathLimits, readPath } from '../../http/target.ts';
+import type { WideShapeOf } from '../../routing/client-types.ts';
 import { isJsonArray, isJsonObject, type JsonValue } from '../../routing/json-body.ts';
 import type { StepMeter, Steps } from '../../steps.ts';
 import { clientIn, type NamedNetwork, notAClient } from './named-network.ts';
@@ -11,14 +13,16 @@ const MODE = z.literal([0, 1], {
 });
 /** The OpenAPI library would describe only the first value of the literal. */
 const DESCRIBED = { type: 'integer', enum: [0, 1], description: '1 allows; 0, null or none forbids' };
-export const RULE = z.object({ path: z.string(), mode: MODE.nullish().meta(DESCRIBED) }).meta({ id: 'Rule' });
+export const RULE = z
+  .object({ path: z.string(), mode: MODE.nullish().meta(DESCRIBED) } satisfies WideShapeOf<ClientRule>)
+  .meta({ id: 'Rule' });
 
 /** Lists of rules by client address. */
 export const RULES = z.record(z.string(), z.array(RULE).nullable()).meta({ id: 'Rules' });
 
 export type RuleCommand = Extract<ContentCommand, { type: 'setRules' | 'deleteRules' }>;
 
-/** Replaces the list of rules of each client in the document `{address: [{path, mode}]}`. */
+/** Returns the command that replaces the list of rules of each client in the document `{address: [{path, mode}]}`. */
 export function* setRules(
   document: JsonValue,
   limits: PathLimits,
@@ -40,7 +44,10 @@ export function* setRules(
   return ok({ type: 'setRules', rules: [...ruleSets] });
 }
 
-/** Names that are not IP addresses are ignored, as they have no rules. */
+/**
+ * Returns the command that deletes the rules of these clients. Names that are not IP addresses are ignored, as they
+ * have no rules.
+ */
 export function* deleteRules(
   names: readonly string[],
   steps: StepMeter,
@@ -55,7 +62,10 @@ export function* deleteRules(
   return { type: 'deleteRules', hosts: [...hosts] };
 }
 
-/** A rule without a mode forbids. `host` is the owner of the list, for messages; null if the request has only one. */
+/**
+ * Checks one list of rules. A rule without a mode forbids. `host` names the owner of the list in messages; it is null
+ * if the request has only one list.
+ */
 export function* readRules(
   host: string | null,
   list: JsonValue,

@@ -3,6 +3,8 @@ import { dataPathOf, MAX_HOST_ADDRESSES, type PutHost, SESSION_MODES } from '@me
 import { BOOT_FILES, HOST_NAME } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
 import { readMetaData } from '../../boot/files/meta-data.ts';
+import type { EncodedFile, HostBody, HostIdentity, ManagedHost } from '../../client/managed-hosts.ts';
+import type { Grant } from '../../client/managed-records.ts';
 import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import {
   advised,
@@ -15,18 +17,25 @@ import {
   tooLarge,
 } from '../../http/problem.ts';
 import { HOST_IDENTITY, IDENTITY_SHAPE, storedIdentity } from '../../identity/host-identity.ts';
+import type { NoExtras, Untyped, WideShapeOf } from '../../routing/client-types.ts';
 import { checkDocument, findOtherName } from '../../routing/invalid.ts';
 import type { JsonValue } from '../../routing/json-body.ts';
+import type { ShapeOf } from '../../routing/schemas.ts';
 import type { Steps } from '../../steps.ts';
 import { dataTree } from '../commands/data-tree.ts';
 import { GRANT, NEXT_GRANTS, readGrantMapping, readGrantRules } from '../commands/grant.ts';
 import { type LeafLimits, writeTree } from '../commands/tree-commands.ts';
 import type { WriteSize } from '../commands/write-size.ts';
 
+// Checks the body of `PUT` and `PATCH /v1/hosts/NAME`, and converts it to commands. Batches use this too.
+
 const LABEL = z.string().regex(/^\P{C}{1,255}$/u, 'expected 1 to 255 printable characters');
 const JSON_PART = z.custom<JsonValue>().optional();
 
-/** The length is checked first, because zod would describe each wrong item. */
+/**
+ * A list with a maximum length. A longer one is cut before its items are checked, because zod would describe each wrong
+ * item.
+ */
 function listOf<Item extends z.ZodType>(item: Item, what: string) {
   const expected = `expected a list of at most ${MAX_HOST_ADDRESSES} ${what}`;
   const cut = (list: unknown) => (Array.isArray(list) ? list.slice(0, MAX_HOST_ADDRESSES + 1) : list);
@@ -34,9 +43,11 @@ function listOf<Item extends z.ZodType>(item: Item, what: string) {
 }
 
 const FILE = z.union(
-  [z.string(), z.strictObject({ base64: z.string() })],
+  [z.string(), z.strictObject({ base64: z.string() } satisfies ShapeOf<EncodedFile>)],
   'expected a text, or {"base64": "…"}',
 );
+
+HOST_IDENTITY.shape satisfies ShapeOf<HostIdentity> & NoExtras<typeof HOST_IDENTITY, HostIdentity>;
 
 const HOST_BODY = z.strictObject({
   addresses: listOf(z.string(), 'addresses').describe('ADDRESS or ADDRESS@NETWORK'),
@@ -48,7 +59,10 @@ const HOST_BODY = z.strictObject({
   next: z
     .record(
       z.string().regex(NETWORK_NAME, EXPECTED_NETWORK),
-      z.strictObject({ mapping: JSON_PART.nonoptional(), rules: JSON_PART.nonoptional() }),
+      z.strictObject({
+        mapping: JSON_PART.nonoptional(),
+        rules: JSON_PART.nonoptional(),
+      } satisfies WideShapeOf<Untyped<Grant, keyof Grant>>),
     )
     .refine(
       (next) => Object.keys(next).length <= MAX_HOST_ADDRESSES,
@@ -65,9 +79,9 @@ const HOST_BODY = z.strictObject({
   session: z.enum(SESSION_MODES).nullish(),
   identity: HOST_IDENTITY.nullish(),
   takeOver: z.boolean().optional().describe('Take the addresses from their present owners'),
-});
+} satisfies WideShapeOf<Untyped<HostBody, 'mapping' | 'rules' | 'next' | 'data'>>);
 
-/** For the OpenAPI document. */
+/** The body as the OpenAPI document describes it. `PUT_BODY` and `PATCH_BODY` check the requests. */
 export const HOST_INPUT = HOST_BODY.extend({
   mapping: GRANT.mapping.optional(),
   rules: GRANT.rules.optional(),
@@ -85,6 +99,8 @@ export const HOST_INPUT = HOST_BODY.extend({
       'Lets the host ask for identity tokens; null for none. Only an admin may change a host that has one',
     ),
 });
+HOST_INPUT.shape satisfies WideShapeOf<Untyped<HostBody, 'cloudInit'>> &
+  NoExtras<typeof HOST_INPUT, HostBody>;
 
 /** A host that was read can be written back: the members that only the server sets are ignored. */
 const PUT_BODY = HOST_BODY.extend({
@@ -95,7 +111,7 @@ const PUT_BODY = HOST_BODY.extend({
   differs: z
     .strictObject({}, 'the addresses of this host differ; leave this member out to make them equal')
     .optional(),
-});
+} satisfies Record<Exclude<keyof ManagedHost, keyof HostBody>, z.ZodType>);
 const PATCH_BODY = PUT_BODY.partial({ addresses: true });
 
 /** Returns the stored name of `ADDRESS` or `ADDRESS@NETWORK`. */
@@ -110,7 +126,10 @@ export function readClient(text: string): Checked<string> {
   );
 }
 
-/** PUT `creates` a host; PATCH only changes one, which may have any name that a mapping gave it. */
+/**
+ * Converts the body of a host to commands. With `creates` (PUT), a missing host is registered, so its name must be
+ * valid. PATCH only changes a host that exists, which may have any name that a mapping gave it.
+ */
 export function* putHost(
   {
     name,
@@ -161,6 +180,7 @@ export function* putHost(
   return data.type === 'ok' ? ok([host, ...next.value, data.value]) : data;
 }
 
+/** Converts the member `next`: the grant of the host's next address in each network. */
 function* readNext(
   name: string,
   grants: NonNullable<z.output<typeof HOST_BODY>['next']>,
@@ -194,6 +214,7 @@ function readAddresses(texts: readonly string[]): Checked<string[]> {
   return ok([...clients]);
 }
 
+/** Checks the boot files and encodes them in base64. The instance id comes from the body or from the file `meta-data`. */
 function* readBoot(
   { cloudInit, instanceId: given }: Pick<z.output<typeof HOST_BODY>, 'cloudInit' | 'instanceId'>,
   { maxValueBytes }: LeafLimits,
@@ -207,7 +228,7 @@ function* readBoot(
     if (bytes.length > maxValueBytes)
       return refuseFile(tooLarge(`${name} is larger than ${maxValueBytes} bytes`));
     const base64 = bytes.toString('base64');
-    // Node.js skips what it can't decode.
+    // Node.js skips invalid characters when it decodes base64, so encode the bytes again and compare.
     if (typeof file !== 'string' && file.base64.replace(/[\r\n]+/g, '') !== base64)
       return refuseFile(badRequest(`${name}: expected standard base64, with padding`));
     files.push([name, base64]);
@@ -234,7 +255,7 @@ function instanceIdIn(metaData: Buffer, given: string | undefined): Checked<stri
   );
 }
 
-/** Binds an address, or releases it if `bind` is null. */
+/** Returns the command that binds an address to a host, or that releases it if `bind` is null. */
 export function addressCommand(
   name: string,
   text: string,

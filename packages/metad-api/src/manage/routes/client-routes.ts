@@ -3,16 +3,17 @@ import { canonicalPath, type Leaf, type StateView } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import { z } from 'zod';
-import type { Refusal } from '../../client/documents.ts';
+import type { ExplainedBranch, ExplainedLeaf, Explanation, Refusal } from '../../client/documents.ts';
 import { canonicalClient } from '../../http/client-name.ts';
 import { type Checked, NOT_FOUND, ok } from '../../http/problem.ts';
 import { findPathProblem } from '../../http/target.ts';
 import { type Document, record } from '../../render/document.ts';
 import { documentOf, type Found } from '../../render/read-result.ts';
 import { addRoute } from '../../routing/add-route.ts';
+import type { WideShapeOf } from '../../routing/client-types.ts';
 import type { PortApp } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
-import { needs, queryOf, REST, response } from '../../routing/schemas.ts';
+import { needs, queryOf, REST, response, type ShapeOf } from '../../routing/schemas.ts';
 import type { Steps } from '../../steps.ts';
 import { fileDocument, readBootFile } from '../../view/boot-files.ts';
 import { type ClientProfile, profileAt } from '../../view/client-profiles.ts';
@@ -29,7 +30,7 @@ import {
   pageSize,
   READ_QUERY,
 } from '../base/common.ts';
-import { type Branch, explain, type LeafVerdict } from '../read/explanation.ts';
+import { type Branch, explain, type LeafVisibility } from '../read/explanation.ts';
 import { findRefusals } from '../read/refusals.ts';
 
 const MAX_LISTED_BYTES = 4 * 1024 * 1024;
@@ -44,18 +45,19 @@ const ADDRESS = z
   .describe('An IPv4 or IPv6 address, with @NETWORK outside the default network');
 const CLIENT = z.object({ ip: ADDRESS, ...READ_QUERY });
 
+// These two are loose objects: the OpenAPI document leaves out the members that `Omit` names.
 const LEAF = z.looseObject({
   path: z.string(),
   data: z.string(),
   visible: z.boolean(),
   shadowedBy: z.string().optional(),
-});
+} satisfies ShapeOf<Omit<ExplainedLeaf, 'rule' | 'target' | 'reason'>>);
 const BRANCH = z.looseObject({
   path: z.string(),
   data: z.string(),
   layer: z.int().optional(),
   leaves: z.array(LEAF),
-});
+} satisfies ShapeOf<Omit<ExplainedBranch, 'key' | 'target'>>);
 const EXPLANATION = z
   .object({
     version: z.int(),
@@ -70,15 +72,24 @@ const EXPLANATION = z
     branches: z.array(BRANCH),
     truncated: z.boolean(),
     refusals: z
-      .array(z.object({ cause: z.string(), status: z.int(), certain: z.boolean(), reason: z.string() }))
+      .array(
+        z.object({
+          cause: z.string(),
+          status: z.int(),
+          certain: z.boolean(),
+          reason: z.string(),
+        } satisfies WideShapeOf<Refusal>),
+      )
       .describe(
         'Why the metadata port may refuse the client. `answer` is for a request that meets none of them',
       ),
-    answer: z.object({ status: z.int(), document: z.unknown(), truncated: z.boolean() }),
-  })
+    answer: z.object({ status: z.int(), document: z.unknown(), truncated: z.boolean() } satisfies WideShapeOf<
+      Explanation['answer']
+    >),
+  } satisfies WideShapeOf<Explanation>)
   .meta({ id: 'Explanation' });
 
-interface Question {
+interface ExplainRequest {
   readonly host: string;
   readonly path: string;
   readonly limit: number;
@@ -118,7 +129,7 @@ function explainRoute(app: PortApp, parts: ManageParts): void {
     const host = clientOf(query);
     const limit = pageSize(query.limit);
     const refusals = await findRefusals(host, parts);
-    // The refusals depend on more than the version.
+    // The refusals are part of the key, because they can change without a new version.
     return answerDocument(c, trees, `explain ${host} ${limit} ${JSON.stringify(refusals)} ${path}`, (view) =>
       report(view, clientProfile(host, view, parts), { host, path, limit, refusals }),
     );
@@ -140,6 +151,7 @@ function previewRoute(
     summary: 'Read a path of the metadata port as a client does',
     ...needs(['read', 'rules']),
     request: { query: queryOf(CLIENT) },
+    // Not tied: the response is a value or a tree of any shape.
     responses: { 200: response('The answer that the client gets', contentOf(z.unknown())) },
   });
   addRoute(app, route, async (c) => {
@@ -163,10 +175,11 @@ function clientProfile(host: string, view: StateView, { profiles, feed }: Manage
   return profileAt(profiles, host, { view, version: view.version(), changesKnownTo: feed.deliveredVersion });
 }
 
+/** Builds the response of `/v1/explain`. */
 function* report(
   view: StateView,
   profile: ClientProfile,
-  { host, path, limit, refusals }: Question,
+  { host, path, limit, refusals }: ExplainRequest,
 ): Steps<Checked<Document>> {
   const listed = new LeafReader(view, { maxLeaves: limit, maxBytes: MAX_LISTED_BYTES });
   const readers = { reader: listed, searcher: new LeafReader(view, METADATA_LIMITS) };
@@ -196,7 +209,7 @@ function* report(
 function* preview(
   view: StateView,
   profile: ClientProfile,
-  { path, limit }: Pick<Question, 'path' | 'limit'>,
+  { path, limit }: Pick<ExplainRequest, 'path' | 'limit'>,
 ): Steps<Document> {
   if (path === FAVICON) return previewDocument({ type: 'missing' }, limit);
   const boot = bootAt(profile, path);
@@ -216,17 +229,17 @@ function branchDocument({ path, data, mapped, leaves }: Branch, profile: ClientP
     data,
     ...mapping,
     ...(mapped !== null && mapped.targets.length > 1 ? { layer: mapped.layer } : {}),
-    leaves: leaves.map((leaf) => verdictDocument(leaf, profile)),
+    leaves: leaves.map((leaf) => leafDocument(leaf, profile)),
   });
 }
 
-function verdictDocument(leaf: LeafVerdict, profile: ClientProfile): Document {
+function leafDocument(leaf: LeafVisibility, profile: ClientProfile): Document {
   const { path, data, visible } = leaf;
   return record({ path, data, visible, ...reason(leaf, profile) });
 }
 
 function reason(
-  { ruling, isBehindSelf, shadowedBy }: LeafVerdict,
+  { ruling, isBehindSelf, shadowedBy }: LeafVisibility,
   profile: ClientProfile,
 ): Record<string, Document> {
   if (shadowedBy !== undefined) return { shadowedBy, reason: 'a later layer shadows it' };
@@ -241,7 +254,7 @@ function reason(
   return { target: record({ key: keyOfTarget(profile, index), path }) };
 }
 
-/** `index` counts the targets of all keys. */
+/** Returns the mapping key that has a target. `index` counts through the targets of all keys. */
 function keyOfTarget({ mapping }: ClientProfile, index: number): string {
   let count = 0;
   for (const { key, targets } of mapping ?? []) {

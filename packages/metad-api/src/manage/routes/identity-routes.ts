@@ -7,6 +7,12 @@ import {
   type SigningKey,
 } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import type {
+  IdentityState,
+  IssuerSettings,
+  ManagedKey,
+  RotationBody,
+} from '../../client/managed-identity.ts';
 import { answerOf } from '../../http/answer.ts';
 import { badRequest, type Problem } from '../../http/problem.ts';
 import {
@@ -27,10 +33,11 @@ import { type Document, record } from '../../render/document.ts';
 import { problemAnswer } from '../../render/render.ts';
 import { clusterTimeOf } from '../../replica.ts';
 import { addRoute } from '../../routing/add-route.ts';
+import type { NoExtras } from '../../routing/client-types.ts';
 import type { PortApp, PortContext } from '../../routing/context.ts';
 import { FEW_VALUES } from '../../routing/json-shape.ts';
 import { respond } from '../../routing/respond.ts';
-import { jsonBody, needs, queryOf, response } from '../../routing/schemas.ts';
+import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../routing/schemas.ts';
 import {
   documentAnswer,
   documentContent,
@@ -43,7 +50,12 @@ import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from '../writ
 const IDENTITY = z
   .object({
     settings: z
-      .object({ issuer: z.string(), algorithms: z.array(ALGORITHM), lifetime: z.int(), rotation: z.int() })
+      .object({
+        issuer: z.string(),
+        algorithms: z.array(ALGORITHM),
+        lifetime: z.int(),
+        rotation: z.int(),
+      } satisfies ShapeOf<NonNullable<IdentityState['settings']>>)
       .nullable()
       .describe('null: identity is off'),
     keys: z.array(
@@ -55,9 +67,9 @@ const IDENTITY = z
         published: z.iso.datetime(),
         signsUntil: z.iso.datetime(),
         expires: z.iso.datetime().describe('When it leaves the key set'),
-      }),
+      } satisfies ShapeOf<ManagedKey>),
     ),
-  })
+  } satisfies ShapeOf<IdentityState>)
   .meta({ id: 'Identity' });
 
 const READ = createRoute({
@@ -82,6 +94,7 @@ const TURN_OFF = createRoute({
   request,
   responses: WRITE_RESPONSES,
 });
+ISSUER.shape satisfies ShapeOf<IssuerSettings> & NoExtras<typeof ISSUER, IssuerSettings>;
 const SET = createRoute({
   ...TURN_OFF,
   method: 'put',
@@ -94,7 +107,7 @@ const ROTATION = z.strictObject({
   after: seconds(0, MAX_ROTATION_SECONDS)
     .default(60)
     .describe('Seconds for which the present keys may still sign'),
-});
+} satisfies ShapeOf<RotationBody>);
 const ROTATE = createRoute({
   ...SET,
   method: 'post',
@@ -157,13 +170,17 @@ export function identityRoutes(app: PortApp, parts: ManageParts): void {
   discoveryRoutes(app, parts);
 }
 
-/** These are open to everybody. They are not on the metadata port, where they would hide data. */
+/**
+ * The OpenID configuration and the key set, which need no token. They are not on the metadata port, where these paths
+ * would hide data, or data could replace the key set.
+ */
 function discoveryRoutes(app: PortApp, { freshness, feed, replica }: ManageParts): void {
   const routes = [
     [CONFIGURATION_PATH, 'getOpenidConfiguration', 'The OpenID configuration of the issuer'],
     [KEY_SET_PATH, 'getKeySet', 'The public keys that verify identity tokens'],
   ] as const;
   for (const [path, operationId, summary] of routes) {
+    // Not tied: OpenID Connect and RFC 7517 define these documents, so the schema is any object.
     const responses = { 200: response(summary, { 'application/json': z.record(z.string(), z.unknown()) }) };
     const route = createRoute({
       method: 'get',
@@ -175,12 +192,13 @@ function discoveryRoutes(app: PortApp, { freshness, feed, replica }: ManageParts
       responses,
     });
     addRoute(app, route, async (c) => {
-      // So every node has a key before it signs, and none shows a withdrawn one.
+      // After the barrier, every node that answers has a key before that key signs, and none shows a withdrawn key.
       const problem = await freshness.passBarrier();
       if (problem !== null) return respond(c, problem);
       const keySet = feed.read(readKeySet);
       const keys = publishedKeys(keySet, clusterTimeOf(replica));
-      // While identity is off, the key set is empty: after an error, verifiers would keep their cached keys.
+      // While identity is off, the key set is empty and not an error. After an error, verifiers would keep their cached
+      // keys.
       const document =
         path === KEY_SET_PATH ? jwkSet(keys) : keySet.issuer && openidConfiguration(keySet.issuer, keys);
       // The version tells the typed client that this 404 is not a proxy's.

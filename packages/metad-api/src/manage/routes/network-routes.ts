@@ -2,17 +2,19 @@ import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import type { ManagedNetwork, NetworkSettings, PageBody } from '../../client/managed-records.ts';
 import { MAX_NETWORKS, NETWORK, type Network, readNetwork, tokensDropped } from '../../hosts/networks.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import { tagHeaders } from '../../http/headers.ts';
 import { advised, badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
 import { addRoute } from '../../routing/add-route.ts';
+import type { NoExtras } from '../../routing/client-types.ts';
 import type { PortApp, PortContext, Result } from '../../routing/context.ts';
 import { findOtherName } from '../../routing/invalid.ts';
 import { FEW_VALUES } from '../../routing/json-shape.ts';
 import { respond } from '../../routing/respond.ts';
-import { jsonBody, needs, queryOf, response, wholeNumber } from '../../routing/schemas.ts';
+import { jsonBody, needs, queryOf, response, type ShapeOf, wholeNumber } from '../../routing/schemas.ts';
 import { keyCommands } from '../../sessions/policy.ts';
 import { nextTurn, type Steps } from '../../steps.ts';
 import {
@@ -31,10 +33,17 @@ import { CONDITIONAL_HEADERS, conditionsAt, previewOf, WRITE_RESPONSES, write } 
 const ONE = '/v1/networks/:name{[^]+}';
 const RECORDS_PER_STEP = 128;
 
-const SHOWN = z.object({ name: z.string(), ...NETWORK.shape }).meta({ id: 'Network' });
-const BODY = NETWORK.extend({ name: z.string().optional().describe('The name in the path') });
+NETWORK.shape satisfies ShapeOf<NetworkSettings> & NoExtras<typeof NETWORK, NetworkSettings>;
+const SHOWN = z
+  .object({ name: z.string(), ...NETWORK.shape } satisfies ShapeOf<ManagedNetwork>)
+  .meta({ id: 'Network' });
+const BODY = NETWORK.extend({
+  name: z.string().optional().describe('The name in the path'),
+} satisfies ShapeOf<Partial<Omit<ManagedNetwork, keyof NetworkSettings>>>);
 const PAGE = z
-  .object({ networks: z.array(SHOWN), cursor: z.string().nullable() })
+  .object({ networks: z.array(SHOWN), cursor: z.string().nullable() } satisfies ShapeOf<
+    PageBody<'networks', ManagedNetwork>
+  >)
   .meta({ id: 'NetworkPage' });
 const PAGE_QUERY = z.object({
   ...READ_QUERY,
@@ -164,7 +173,11 @@ function nameIn(c: PortContext): Checked<string> {
     : refuse(badRequest(`${JSON.stringify(name)}: ${EXPECTED_NETWORK}`));
 }
 
-/** A concurrent write can get past these checks. The metadata port then refuses Neutron's requests for those clients. */
+/**
+ * Returns a problem if there are too many networks, or if Neutron's proxy would serve clients that need session tokens,
+ * which that proxy drops. A concurrent write can get past these checks. The metadata port then refuses Neutron's
+ * requests for those clients.
+ */
 async function findConflict(name: string, network: Network, parts: ManageParts): Promise<Problem | null> {
   const before = parts.networks.get(name);
   if (before === undefined && parts.networks.size >= MAX_NETWORKS)
@@ -177,12 +190,12 @@ async function findConflict(name: string, network: Network, parts: ManageParts):
   if (before?.neutron) return null;
   for (const [client, mode] of clients)
     if (mode === 'required' && networkNameOf(client) === name) return tokensDropped(name, client);
-  const host = await findStrictHost(name, parts);
+  const host = await findHostRequiringTokens(name, parts);
   return host === undefined ? null : tokensDropped(name, `the host ${host}`);
 }
 
-/** A host in the network that requires session tokens. */
-async function findStrictHost(network: string, { feed }: ManageParts): Promise<string | undefined> {
+/** Returns a host of the network that requires session tokens, if there is one. */
+async function findHostRequiringTokens(network: string, { feed }: ManageParts): Promise<string | undefined> {
   let after: string | undefined;
   do {
     await nextTurn();

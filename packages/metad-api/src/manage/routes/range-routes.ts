@@ -2,12 +2,14 @@ import { createRoute } from '@hono/zod-openapi';
 import type { ContentCommand, StateView } from '@metad/kv-store';
 import { type Grant, networkNameOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import type { ManagedRange, PageBody, RangeSettings } from '../../client/managed-records.ts';
 import { canonicalRange, readRange } from '../../hosts/range.ts';
 import { tagHeaders } from '../../http/headers.ts';
 import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
 import { grantDocument } from '../../render/grant-document.ts';
 import { addRoute } from '../../routing/add-route.ts';
+import type { Untyped, WideShapeOf } from '../../routing/client-types.ts';
 import type { PortApp, PortContext, RequestVariables, Result } from '../../routing/context.ts';
 import { checkDocument, findOtherName } from '../../routing/invalid.ts';
 import type { JsonValue } from '../../routing/json-body.ts';
@@ -34,19 +36,33 @@ import { WriteSize } from '../commands/write-size.ts';
 import { catchUpWithTags, findUnchanged } from '../read/conditional-read.ts';
 import { CONDITIONAL_HEADERS, conditionsAt, WRITE_RESPONSES, write } from '../write/write.ts';
 
-/** A range is one record, which is parsed in one step. A page ends with the range that makes it as long. */
+/**
+ * The maximum length of a range, which is one record and is parsed in one step. A page ends when it reaches this
+ * length, too.
+ */
 const MAX_CHARACTERS = 256 * 1024;
 const MAX_ITEMS = 1000;
 const STANDARD_PAGE = 100;
 const MAX_PAGE = 1000;
 
+/** The client sends `RangeSettings`. The name is allowed too, so that a range that was read can be written back. */
+type RangeBody = RangeSettings & Partial<Pick<ManagedRange, 'range'>>;
+
 const PART = z.custom<JsonValue>().default(null);
 const BODY = z.strictObject(
-  { range: z.string().optional(), mapping: PART, rules: PART },
+  { range: z.string().optional(), mapping: PART, rules: PART } satisfies WideShapeOf<
+    Untyped<RangeBody, 'mapping' | 'rules'>
+  >,
   { error: ({ code }) => (code === 'invalid_type' ? 'expected an object with "mapping"' : undefined) },
 );
-const RANGE = z.object({ range: z.string(), ...GRANT }).meta({ id: 'Range' });
-const PAGE = z.object({ ranges: z.array(RANGE), cursor: z.string().nullable() }).meta({ id: 'RangePage' });
+const RANGE = z
+  .object({ range: z.string(), ...GRANT } satisfies WideShapeOf<ManagedRange>)
+  .meta({ id: 'Range' });
+const PAGE = z
+  .object({ ranges: z.array(RANGE), cursor: z.string().nullable() } satisfies WideShapeOf<
+    PageBody<'ranges', ManagedRange>
+  >)
+  .meta({ id: 'RangePage' });
 const CURSOR = z
   .string()
   .refine((cursor) => canonicalRange(nameIn(cursor)) !== null, 'expected the cursor of a page of ranges');
@@ -94,7 +110,11 @@ const SET = createRoute({
   summary: 'Set the mapping and the rules for the addresses of a range that have none of their own',
   request: {
     ...DELETE.request,
-    body: jsonBody(jsonDescribedBy(z.strictObject({ range: z.string(), ...GRANT }).partial())),
+    body: jsonBody(
+      jsonDescribedBy(
+        z.strictObject({ range: z.string(), ...GRANT } satisfies WideShapeOf<RangeBody>).partial(),
+      ),
+    ),
   },
 });
 
@@ -123,7 +143,10 @@ export function rangeRoutes(app: PortApp, parts: ManageParts): void {
   addRoute(app, DELETE, (c) => change(c, c.req.valid('header')));
 }
 
-/** Sets a range to `{mapping, rules}`, or removes it if there is no value. `name` may have any spelling. */
+/**
+ * Returns the command that sets a range to `{mapping, rules}`, or removes it if there is no value. `name` need not be
+ * canonical.
+ */
 export function* rangeOperation(
   name: string,
   value: JsonValue | undefined,

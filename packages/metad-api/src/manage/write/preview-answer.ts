@@ -1,9 +1,11 @@
 import type { Preview } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { Reach } from '../../client/delivery.ts';
+import type { AccessEffect, ValueList, WritePreviewBody } from '../../client/dry-runs.ts';
 import type { Identity } from '../../credentials/credential.ts';
 import type { Forecast } from '../../delivery/reach/reach.ts';
 import { type Document, documentOf, record } from '../../render/document.ts';
+import type { WideShapeOf } from '../../routing/client-types.ts';
 import { queryOf, response, type ShapeOf, SWITCH } from '../../routing/schemas.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
 import { documentContent, FORMAT_QUERY } from '../base/common.ts';
@@ -11,7 +13,9 @@ import { DETAILS } from '../base/details-schema.ts';
 import { detailsOf, textOf } from '../base/warning-list.ts';
 import { CHANGE, ChangeList, costOf, isSameDocument, priorDocument, RECORDS } from '../history/changes.ts';
 import { mayReadChange } from '../history/history-scope.ts';
-import type { Review } from './write-review.ts';
+import type { WriteReview } from './write-review.ts';
+
+// The query and the response of a preview, which tries a write and stores nothing. All preview routes share them.
 
 export const PREVIEW_QUERY = queryOf(
   z.object({
@@ -37,9 +41,15 @@ const VALUES = z.object({
   count: z.int(),
   paths: z.array(z.string()).describe('The first 50'),
   exact: z.boolean().describe('False: there may be more'),
-});
+} satisfies ShapeOf<ValueList>);
 const NAME = z.string().nullable();
-const EFFECT = z.object({ host: NAME, address: NAME, range: NAME, gains: VALUES, losses: VALUES });
+const EFFECT = z.object({
+  host: NAME,
+  address: NAME,
+  range: NAME,
+  gains: VALUES,
+  losses: VALUES,
+} satisfies ShapeOf<AccessEffect>);
 
 export const PREVIEW_RESPONSES = {
   200: response(
@@ -66,15 +76,16 @@ export const PREVIEW_RESPONSES = {
             .array(z.string())
             .optional()
             .describe('With `reach`: up to 20 new targets and layers of mappings that have no data'),
-        })
+        } satisfies WideShapeOf<WritePreviewBody>)
         .meta({ id: 'WritePreview' }),
     ),
   ),
 };
 
+/** Builds the response of a preview. It lists only the changes that the identity may read. */
 export function* previewDocument(
   { result, changes, isTruncated }: Preview,
-  { warnings, isUndoBlocked, forecast }: Review & { readonly forecast: Forecast | null },
+  { warnings, isUndoBlocked, reach }: WriteReview & { readonly reach: Forecast | null },
   identity: Identity,
 ): Steps<{ readonly document: Document }> {
   const [list, meter] = [new ChangeList(), new StepMeter()];
@@ -87,9 +98,9 @@ export function* previewDocument(
     if (meter.isFullWith(costOf(change), 0)) yield;
   }
   const undo = !isUndoBlocked && !('isFinal' in result);
-  const { warnings: foreseen = [], ...found } = forecast ?? {};
+  const { warnings: reachWarnings = [], ...found } = reach ?? {};
   const members = Object.entries(found).map(([name, value]) => [name, documentOf(value)]);
-  const all = [...foreseen, ...warnings];
+  const all = [...reachWarnings, ...warnings];
   const details = detailsOf(all);
   const more = {
     truncated: isTruncated,
