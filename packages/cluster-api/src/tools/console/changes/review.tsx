@@ -9,6 +9,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { type BatchPlan, unplanned } from '../../shared/previews.ts';
 import { Effects } from '../delivery/effects.tsx';
+import { Size } from '../delivery/write-impact.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Dialog } from '../parts/layout.tsx';
 import { Failure, Loaded, Warnings } from '../parts/notice.tsx';
@@ -16,7 +17,6 @@ import { isKind, useSession } from '../state/session.ts';
 import { ONCE, useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
 import { warningsIn } from '../state/wording.ts';
-import { Size } from './size.tsx';
 
 /** A write that a batch can't contain. */
 interface SinglePlan extends Omit<BatchPlan, 'batch'> {

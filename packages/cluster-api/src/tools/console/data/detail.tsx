@@ -1,7 +1,8 @@
 import { canonicalPath, joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/path';
 import { useState } from 'preact/hooks';
 import { deletionOf, differencesOf } from '../../shared/values.ts';
-import { Reach, Readers } from '../delivery/readers.tsx';
+import { Reach } from '../delivery/reach.tsx';
+import { Readers } from '../delivery/readers.tsx';
 import { Rollout } from '../delivery/rollout.tsx';
 import { HistoryList } from '../history/history-list.tsx';
 import { Copy, Switch, submitting } from '../parts/controls.tsx';

@@ -1,7 +1,7 @@
 import type { BatchCondition } from '@metad/metad-api/client';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { differencesOf, type Values } from '../../shared/values.ts';
-import { Reach } from '../delivery/readers.tsx';
+import { Reach } from '../delivery/reach.tsx';
 import { onReviewKey, Switch } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { TextArea } from '../parts/fields.tsx';

@@ -2,8 +2,8 @@ import { type FleetCounts, type FleetStates, MetadError, type StateFilter } from
 import { STATE_FILTERS } from '@metad/metad-api/internal/host-order';
 import { useState } from 'preact/hooks';
 import { Upkeep } from '../cluster/upkeep.tsx';
-import { NoHosts } from '../host-list/host-table.tsx';
 import { Card, PageHead, Table } from '../parts/layout.tsx';
+import { NoHosts } from '../parts/no-hosts.tsx';
 import { Failure, Loaded, Notice, Silence } from '../parts/notice.tsx';
 import { Ago, count } from '../parts/text.tsx';
 import { LINKS } from '../state/route.ts';

@@ -1,7 +1,7 @@
 import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal/path';
 import type { HistoryEntry, RecordChange } from '@metad/metad-api/client';
 import { branchesOf, recordDifferences } from '../../shared/differences.ts';
-import { type Group, groupsOf } from '../changes/summary.ts';
+import { type Group, groupsOf } from '../parts/change-groups.ts';
 import { count, shortened } from '../parts/text.tsx';
 import { labelOf } from '../state/wording.ts';
 

@@ -10,7 +10,6 @@ import { grantOf } from '../../shared/grant.ts';
 import { REQUESTS_REFRESH_MS } from '../delivery/requests.tsx';
 import { explainStanding, STATES } from '../delivery/states.ts';
 import { Badge, type SortingHead, Table } from '../parts/layout.tsx';
-import { Empty } from '../parts/notice.tsx';
 import { Ago, shortened, Text } from '../parts/text.tsx';
 import { type HostFilter, LINKS } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
@@ -118,24 +117,6 @@ function State({ of }: { readonly of: HostStanding }) {
         </small>
       )}
     </>
-  );
-}
-
-export function NoHosts({ isEarlier }: { readonly isEarlier: boolean }) {
-  return isEarlier ? (
-    <Empty icon="hosts" title="Hosts need feature level 3">
-      <p>
-        Upgrade all nodes. Until then, search the hosts for a whole address to see what its mapping and rules
-        give it.
-      </p>
-    </Empty>
-  ) : (
-    <Empty icon="hosts" title="There are no hosts yet">
-      <p>
-        A host is a machine with its addresses. With the scope rules, add one on the page Hosts or with{' '}
-        <code>metadctl host add</code>.
-      </p>
-    </Empty>
   );
 }
 

@@ -5,6 +5,7 @@ import { Pages } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { Card, PageHead, Table } from '../parts/layout.tsx';
 import { findExcess } from '../parts/limits.ts';
+import { NoHosts } from '../parts/no-hosts.tsx';
 import { Empty, Failure, Loaded, Notice, Silence } from '../parts/notice.tsx';
 import { Ago, count, shortened, Text } from '../parts/text.tsx';
 import { type HostFilter, LINKS, navigate } from '../state/route.ts';
@@ -13,7 +14,7 @@ import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { HostFilters } from './host-filters.tsx';
 import { type Found, findHosts, PAGE_HOSTS } from './host-search.ts';
-import { HostTable, Keys, NoHosts } from './host-table.tsx';
+import { HostTable, Keys } from './host-table.tsx';
 
 /** The node's limit. */
 const MAX_QUERY_CHARACTERS = 1024;

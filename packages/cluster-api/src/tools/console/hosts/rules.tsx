@@ -9,7 +9,7 @@ import { editGrant } from '../../shared/grant-edit.ts';
 import { ruleText } from '../../shared/text.ts';
 import { targetOf } from '../../shared/values.ts';
 import { GainsAndLosses } from '../delivery/effects.tsx';
-import { Reach } from '../delivery/readers.tsx';
+import { Reach } from '../delivery/reach.tsx';
 import { submitting, VERBATIM } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Icon } from '../parts/icon.tsx';

@@ -2,8 +2,8 @@ import type { WritePreview } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import type { Difference } from '../../shared/differences.ts';
 import { describeReach } from '../../shared/reach.ts';
+import { groupsOf, groupsOfDifferences, VERBS } from '../parts/change-groups.ts';
 import { count } from '../parts/text.tsx';
-import { groupsOf, groupsOfDifferences, VERBS } from './summary.ts';
 
 const LIST = new Intl.ListFormat('en');
 const TITLES = { added: 'Adds', changed: 'Changes', removed: 'Removes' };

@@ -1,0 +1,64 @@
+import type { Batch, BatchOperation, BatchPatch } from '@metad/metad-api/client';
+import type { Difference } from '../../shared/differences.ts';
+import { messageOf, Warnings } from '../parts/notice.tsx';
+import { MachineLink, Text } from '../parts/text.tsx';
+import { maySeeHosts } from '../state/scopes.ts';
+import { useSession } from '../state/session.ts';
+import { ONCE, useRead } from '../state/use-read.ts';
+import { warningsIn } from '../state/wording.ts';
+import { Size } from './write-impact.tsx';
+
+const MAX_NAMED = 8;
+
+/** Says, before a write, how large it is, whom it reaches and what the cluster warns of. With `path`, it also names the present readers. */
+export function Reach({
+  batch,
+  differences = [],
+  path,
+}: {
+  readonly batch: Batch<BatchOperation | BatchPatch>;
+  readonly differences?: readonly Difference[];
+  readonly path?: string;
+}) {
+  const { client, scopes } = useSession();
+  const mayAsk = maySeeHosts(scopes);
+  // The conditions are left out: they change with each version, and the write itself checks them.
+  const { value, error } = useRead(
+    JSON.stringify(batch.do),
+    async ({ signal }) => ({
+      preview: await client.dryRun.batch({ do: batch.do }, { signal, reach: mayAsk }),
+      readers:
+        mayAsk && path !== undefined
+          ? await client.audience.readersPage(path, { signal, pageSize: MAX_NAMED })
+          : null,
+    }),
+    ONCE,
+  );
+  if (value === undefined)
+    return (
+      <p class={error === undefined ? 'reach muted' : 'reach warn'} role="status">
+        {error === undefined ? 'Asking whom this reaches…' : `The preview failed: ${messageOf(error)}`}
+      </p>
+    );
+  const { preview, readers } = value;
+  const named = [...new Map(readers?.items.map((one) => [one.host ?? one.address ?? one.range, one]))];
+  return (
+    <>
+      <Size preview={preview} differences={differences}>
+        {named.length > 0 && (
+          <p>
+            Present readers of <Text of={path ?? ''} />:{' '}
+            {named.map(([name, reader], i) => (
+              <span key={name}>
+                {i > 0 && ', '}
+                <MachineLink of={reader} />
+              </span>
+            ))}
+            {readers?.cursor ? ' and more.' : '.'}
+          </p>
+        )}
+      </Size>
+      <Warnings of={warningsIn(preview)} />
+    </>
+  );
+}
