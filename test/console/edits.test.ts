@@ -2,18 +2,21 @@ import type { AccessRule } from '@metad/metad-api/client';
 import { Access } from '@metad/metad-api/internal/access';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { changedKeys, keysText } from '../../packages/cluster-api/src/tools/console/changes/keys.ts';
+import { changedKeys, keysText } from '../../packages/cluster-api/src/tools/console/changes/mapping-text.ts';
 import { mergeText } from '../../packages/cluster-api/src/tools/console/changes/merge-text.ts';
-import { ratesOf, withGaps } from '../../packages/cluster-api/src/tools/console/cluster/samples.ts';
+import { ratesOf, withGaps } from '../../packages/cluster-api/src/tools/console/cluster/metric-samples.ts';
 import {
   mergeValues,
   operationsOf,
   sourceOf,
   valuesIn,
 } from '../../packages/cluster-api/src/tools/console/data/content.ts';
-import { grantLike } from '../../packages/cluster-api/src/tools/console/hosts/likeness.ts';
+import { grantLike } from '../../packages/cluster-api/src/tools/console/hosts/copy-grant.ts';
 import { mergeRules } from '../../packages/cluster-api/src/tools/console/hosts/rule-effect.ts';
-import { applyEdit, normalized } from '../../packages/cluster-api/src/tools/console/parts/raw-text.ts';
+import {
+  applyEdit,
+  normalized,
+} from '../../packages/cluster-api/src/tools/console/parts/carriage-returns.ts';
 import { withDerivedRules } from '../../packages/cluster-api/src/tools/shared/derived-rules.ts';
 import { csvLine } from '../../packages/cluster-api/src/tools/shared/formulas.ts';
 

@@ -3,7 +3,7 @@ import uPlot from 'uplot';
 import { type Session, useSession } from '../state/session.ts';
 import { onThemeChange } from '../state/theme.ts';
 import { useRead } from '../state/use-read.ts';
-import { MAX_SAMPLES, ratesOf, SAMPLE_MS, type Sample, sampleOf, withGaps } from './samples.ts';
+import { MAX_SAMPLES, ratesOf, SAMPLE_MS, type Sample, sampleOf, withGaps } from './metric-samples.ts';
 
 const HEIGHT = 104;
 const SHORT = new Intl.NumberFormat('en', { notation: 'compact' });

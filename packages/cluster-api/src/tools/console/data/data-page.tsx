@@ -4,7 +4,7 @@ import { PageHead } from '../parts/layout.tsx';
 import { LINKS, navigate } from '../state/route.ts';
 import { pathsOf } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
-import { Detail } from './detail.tsx';
+import { Detail } from './path-panel.tsx';
 import { Matches, useSearch } from './search.tsx';
 import { Tree } from './tree.tsx';
 

@@ -25,7 +25,7 @@ import {
   sourceOf,
   valuesIn,
 } from './content.ts';
-import { UncoveredValues, useUncovered, withUncovered } from './removal.tsx';
+import { UncoveredValues, useUncovered, withUncovered } from './uncovered-values.tsx';
 
 const YAML_START = /^[\w.-]+:\s/;
 

@@ -8,7 +8,7 @@ import { LINKS, navigate } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
 import { take, useRead } from '../state/use-read.ts';
 import { type Listing, MAX_NAMES, PAGE_NAMES, type Row, rowsOf } from './tree-rows.ts';
-import { useWindow } from './use-window.ts';
+import { useWindow } from './use-virtual-list.ts';
 
 /** As in the style sheet. */
 const ROW_PIXELS = 28;

@@ -1,7 +1,7 @@
 import { type FleetCounts, type FleetStates, MetadError, type StateFilter } from '@metad/metad-api/client';
 import { STATE_FILTERS } from '@metad/metad-api/internal/host-order';
 import { useState } from 'preact/hooks';
-import { Upkeep } from '../cluster/upkeep.tsx';
+import { Upkeep } from '../cluster/maintenance-card.tsx';
 import { Card, PageHead, Table } from '../parts/layout.tsx';
 import { NoHosts } from '../parts/no-hosts.tsx';
 import { Failure, Loaded, Notice, Silence } from '../parts/notice.tsx';

@@ -14,8 +14,8 @@ import { isKind, useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
 import { warningsIn } from '../state/wording.ts';
+import { sentenceOf } from './describe-version.ts';
 import { readEntry } from './read-history.ts';
-import { sentenceOf } from './sentence.ts';
 
 const OVERRIDES = [
   ['overwrite', 'Overwrite later changes of the same paths'],

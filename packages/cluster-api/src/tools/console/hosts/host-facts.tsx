@@ -1,7 +1,7 @@
 import type { HostReport, ManagedHost } from '@metad/metad-api/client';
 import type { Grant } from '../../shared/grant.ts';
 import { Badge, Card, Facts } from '../parts/layout.tsx';
-import { useEmptyTargets } from '../parts/paths.tsx';
+import { useEmptyTargets } from '../parts/path-hints.tsx';
 import { DataLink, shortened, Text, Time } from '../parts/text.tsx';
 
 function lines(texts: readonly string[]) {

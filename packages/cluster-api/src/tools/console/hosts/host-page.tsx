@@ -15,9 +15,9 @@ import { useRead } from '../state/use-read.ts';
 import { BootFiles } from './boot-files.tsx';
 import { FileEditor, useFileDraft } from './edit-boot-file.tsx';
 import { draftOf, HostEditor, RemoveHost, useHostDraft } from './edit-host.tsx';
+import { Sees } from './explain-card.tsx';
 import { Details, Mapping, Report, ReportBadge } from './host-facts.tsx';
 import { LeftRules, Rules, RulesEditor, useRulesDraft } from './rules.tsx';
-import { Sees } from './sees.tsx';
 
 const PARENT = ['Hosts', LINKS.hosts()] as const;
 

@@ -20,10 +20,10 @@ import {
 import { type BootChange, planChange, planRemoval } from '../../shared/hosts/host-changes.ts';
 import type { BatchPlan } from '../../shared/previews.ts';
 import { deletionOf } from '../../shared/values.ts';
-import { overrideWarnings } from '../changes/keys.ts';
-import { newNetworkWarnings } from '../changes/new-network.ts';
+import { overrideWarnings } from '../changes/mapping-text.ts';
+import { newNetworkWarnings } from '../changes/new-network-warnings.ts';
 import type { Planning } from '../changes/review.tsx';
-import { grantLike } from './likeness.ts';
+import { grantLike } from './copy-grant.ts';
 
 /** A host when the user began to edit it. */
 export interface HostBase {

@@ -16,7 +16,7 @@ import { Icon } from '../parts/icon.tsx';
 import { Badge, Card, useFocusReturn } from '../parts/layout.tsx';
 import { findExcess, MAX_PATH_CHARACTERS } from '../parts/limits.ts';
 import { Failure, Loaded, Notice } from '../parts/notice.tsx';
-import { Completing } from '../parts/paths.tsx';
+import { Completing } from '../parts/path-hints.tsx';
 import { count, shortened, Text } from '../parts/text.tsx';
 import { mayDiscard, useDraft } from '../state/drafts.ts';
 import { mayChangeHost } from '../state/scopes.ts';

@@ -1,8 +1,8 @@
 import type { ComponentChildren, JSX, Ref } from 'preact';
 import { useId, useLayoutEffect, useRef } from 'preact/hooks';
+import { applyEdit, normalized } from './carriage-returns.ts';
 import { type Input, VERBATIM } from './controls.tsx';
 import { findExcess } from './limits.ts';
-import { applyEdit, normalized } from './raw-text.ts';
 import { count } from './text.tsx';
 
 export interface FieldProps extends Input {

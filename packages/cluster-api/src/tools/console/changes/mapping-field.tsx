@@ -1,7 +1,7 @@
 import { parseKey } from '../../shared/grant-edit.ts';
 import { Field, type FieldProps } from '../parts/fields.tsx';
 import { MAX_LIST_CHARACTERS } from '../parts/limits.ts';
-import { Completing, useEmptyTargets } from '../parts/paths.tsx';
+import { Completing, useEmptyTargets } from '../parts/path-hints.tsx';
 import { shortened } from '../parts/text.tsx';
 
 /** The lines of a mapping. Their paths complete, and those without data are named. */

@@ -20,7 +20,7 @@ import { useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
 import { type Content, readContent } from './content.ts';
 import { type Draft, draftOf, Editor } from './editor.tsx';
-import { UncoveredValues, useUncovered, withUncovered } from './removal.tsx';
+import { UncoveredValues, useUncovered, withUncovered } from './uncovered-values.tsx';
 
 const TABS = ['Content', 'Readers', 'History'] as const;
 const MAX_BEHIND = 5;
