@@ -2,7 +2,10 @@ import type { AccessRule } from '@metad/metad-api/client';
 import { Access } from '@metad/metad-api/internal/access';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { changedKeys, keysText } from '../../packages/cluster-api/src/tools/console/changes/mapping-text.ts';
+import {
+  changedKeys,
+  mappingText,
+} from '../../packages/cluster-api/src/tools/console/changes/mapping-text.ts';
 import { mergeText } from '../../packages/cluster-api/src/tools/console/changes/merge-text.ts';
 import { ratesOf, withGaps } from '../../packages/cluster-api/src/tools/console/cluster/metric-samples.ts';
 import {
@@ -11,7 +14,7 @@ import {
   sourceOf,
   valuesIn,
 } from '../../packages/cluster-api/src/tools/console/data/content.ts';
-import { grantLike } from '../../packages/cluster-api/src/tools/console/hosts/copy-grant.ts';
+import { copyGrant } from '../../packages/cluster-api/src/tools/console/hosts/copy-grant.ts';
 import { mergeRules } from '../../packages/cluster-api/src/tools/console/hosts/rule-effect.ts';
 import {
   applyEdit,
@@ -127,7 +130,7 @@ describe('merged text', () => {
   test.for([
     ['neighbouring lines', 'a\nb\n', 'A\nb\n', 'a\nB\n', 'A\nB\n', false],
     ['a removal and a new last line', 'a\nb\nc', 'b\nc', 'a\nb\nc\nd', 'b\nc\nd', false],
-    ['insertions at one place', 'a\n', 'a\nmine\n', 'a\ntheirs\n', 'a\ntheirs\nmine\n', false],
+    ['insertions at one position', 'a\n', 'a\nmine\n', 'a\ntheirs\n', 'a\ntheirs\nmine\n', false],
     ['the same change', 'a\nb\nc\n', 'A\nb\nc\n', 'A\nb\nC\n', 'A\nb\nC\n', false],
     ['one line', 'a\nb\nc\n', 'mine\nb\nc\n', 'theirs\nb\nC\n', 'mine\nb\nC\n', true],
     ['an insertion among removed lines', 'a\nb\nc\n', 'c\n', 'a\nx\nb\nc\n', 'c\n', true],
@@ -171,7 +174,7 @@ test('only the changed lines of a mapping become keys', () => {
     ['/gone', '/x'],
     ['/role', '/web'],
   ]);
-  expect(changedKeys(mapping, keysText({ mapping }))).toEqual({ keys: [], fault: null });
+  expect(changedKeys(mapping, mappingText({ mapping }))).toEqual({ keys: [], fault: null });
   expect(changedKeys(mapping, 'a/nested=/odd,/name\n role=/site,/db').keys).toEqual([
     ['/gone', null],
     ['/role', ['/site', '/db']],
@@ -197,7 +200,7 @@ test('a host like another may read its own data as that one may, and nothing els
   });
   const holds = fc.property(fc.uniqueArray(rule, { selector: ({ path }) => path }), (own) => {
     const rules = withDerivedRules(own);
-    const like = grantLike(
+    const like = copyGrant(
       { mapping: new Map([['/node', '/nodes/old']]), rules },
       { model: 'old', name: 'new' },
     );

@@ -6,7 +6,7 @@ import { clusterFlows } from './flows/cluster.ts';
 import { dataFlows } from './flows/data.ts';
 import { guestFlows } from './flows/guests.ts';
 import { historyFlows } from './flows/history.ts';
-import { fleetFlows } from './flows/host-list.ts';
+import { hostListFlows } from './flows/host-list.ts';
 import { hostFlows } from './flows/hosts.ts';
 import { networkFlows } from './flows/networks.ts';
 import { ruleFlows } from './flows/rules.ts';
@@ -19,7 +19,7 @@ describe('the console', NEEDS_CHROMIUM, () => {
   accessFlows(stage);
   clusterFlows(stage);
   guestFlows(stage);
-  fleetFlows(stage);
+  hostListFlows(stage);
   hostFlows(stage);
   ruleFlows(stage);
   networkFlows(stage);

@@ -141,7 +141,7 @@ export function guestFlows(stage: Stage): void {
     await tab.sees('changed the network flint (session tokens)');
   });
 
-  test('does not call the fleet empty for a link whose page is cut off', async () => {
+  test('does not call the host list empty for a link whose page is cut off', async () => {
     await stage.tab.go('#/hosts?after=WyIiLCJ3');
     await stage.tab.sees('expected the cursor of a page');
     await stage.tab.button('Previous').click();

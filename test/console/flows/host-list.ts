@@ -5,7 +5,7 @@ import { LONG_ONLY } from '../../skips.ts';
 import type { Stage } from '../stage.ts';
 
 /** The list of hosts. */
-export function fleetFlows(stage: Stage): void {
+export function hostListFlows(stage: Stage): void {
   const { cluster } = stage;
 
   test('finds hosts by name, address and network', async () => {
@@ -66,7 +66,7 @@ export function fleetFlows(stage: Stage): void {
     expect(await names.count()).toBe(4);
   });
 
-  test('says when a host last asked and has reported, and makes a host of a stranger', async () => {
+  test('says when a host last asked and has reported, and makes a host of an unknown client', async () => {
     const { client, tab } = stage;
     await client.hosts.put('seen-1', { addresses: ['10.22.0.1'], instanceId: 'i-22', data: { a: '1' } });
     await cluster.metadata(2, '/<b>self', '10.22.0.2');
@@ -84,10 +84,10 @@ export function fleetFlows(stage: Stage): void {
     await tab.shows(cells, [expect.stringMatching(/^\d+s ago$/), expect.stringMatching(/^\d+s ago$/)]);
 
     await tab.go('#/guests');
-    const stranger = tab.rows('Unknown addresses').filter({ hasText: '10.22.0.2' });
-    await stranger.getByText('/<b>self').waitFor();
+    const unknownClient = tab.rows('Unknown addresses').filter({ hasText: '10.22.0.2' });
+    await unknownClient.getByText('/<b>self').waitFor();
     await tab.expectAccessible();
-    await stranger.getByRole('link', { name: 'Make it a host' }).click();
+    await unknownClient.getByRole('link', { name: 'Make it a host' }).click();
     await tab.field('Name').fill('seen-2');
     await tab.button('Review changes').click();
     await tab.submit('Add the host');

@@ -1,5 +1,10 @@
 import type { ClusterStatus, InvitedLearner, Silence } from '@metad/metad-api/client';
 
+// Joins the statuses that the members report into one view of the cluster. Nodes report only facts: whether a read
+// barrier has passed lately, whether an fsync returns, and why a member gave no status. member-checks.ts and health.ts
+// evaluate the view. A status may come from any release, so the newer fields can be missing.
+
+/** One member of the cluster, as the answers of all members show it. */
 export interface Member {
   readonly id: number;
   readonly address: string;
@@ -10,13 +15,13 @@ export interface Member {
   readonly isConnected: boolean;
   /** Null: the member did not answer. */
   readonly status: ClusterStatus | null;
-  /** Why it did not answer. Null: it did. */
+  /** Why the member gave no status. Null if it gave one. */
   readonly silence: Silence | null;
   /** How many log entries the member has not applied yet. Null: unknown. */
   readonly lag: number | null;
-  /** Whether it is known to run without a recent proof that it has all committed writes. */
+  /** Whether the member is known to run without a recent proof that it has all committed writes. */
   readonly isStale: boolean;
-  /** Whether it can take part in a commit, as far as the answers show. */
+  /** Whether the member can take part in a commit, as far as the answers show. */
   readonly isWorking: boolean;
 }
 
@@ -25,7 +30,7 @@ export interface InvitedMember extends Member {
   readonly invitation: string;
   /** Whether its invitation would admit a new learner now. */
   readonly admits: boolean;
-  /** Whether it has no link with the leader. Without the leader's status, another voter is the witness. */
+  /** Whether it has no link with the leader. If the leader gave no status, the link with another voter counts. */
   readonly isAbsent: boolean;
   /** Null: it is not absent, or no voter answered. */
   readonly absentMs: number | null;
@@ -33,17 +38,20 @@ export interface InvitedMember extends Member {
   readonly removeAfterMs: number | null;
 }
 
-/** The cluster as one node sees it. It has asked the other members. */
+/** The cluster as one node sees it, after that node has asked the other members for their status. */
 export interface ClusterView {
-  /** The node that answered. */
+  /** The status of the node that metadctl or the console has asked. */
   readonly asked: ClusterStatus;
-  /** Null: no member that answered leads. */
+  /** The leader's status. Null if none of the members that answered is the leader. */
   readonly leader: ClusterStatus | null;
   /** The voters, and the learners that were added by hand. */
   readonly members: readonly Member[];
-  /** They are untrusted and come and go. They are kept apart, so that no test of `members` can fail because of them. */
+  /**
+   * The invited learners, which are untrusted and come and go. They are kept apart from `members`, so that no health
+   * test can fail because of them.
+   */
   readonly invited: readonly InvitedMember[];
-  /** During a change of the voters, those that will vote after it. */
+  /** The ids of the voters. During a change of the voters, those that will vote after it. */
   readonly voters: readonly number[];
   /** Whether a change of the voters is in progress. */
   readonly isChanging: boolean;
@@ -82,7 +90,10 @@ export function viewOf(asked: ClusterStatus, others: readonly ClusterStatus[]): 
   };
 }
 
-/** How many of the voters that `counts` are beyond a majority. Negative: they are none. */
+/**
+ * Returns by how many the voters for which `counts` is true exceed the smallest majority. Negative if they are no
+ * majority. During a change of the voters, the worse result of the old and the new voters counts.
+ */
 export function spareVoters(
   { asked, members }: Pick<ClusterView, 'asked' | 'members'>,
   counts: (member: Member) => boolean,
@@ -93,17 +104,17 @@ export function spareVoters(
   return Math.min(...asked.membership_config.membership.configs.map(spareIn));
 }
 
-type Witnesses = Pick<ClusterView, 'asked' | 'leader'>;
+type StatusSources = Pick<ClusterView, 'asked' | 'leader'>;
 
-function memberOf(id: number, status: ClusterStatus | null, { asked, leader }: Witnesses): Member {
+function memberOf(id: number, status: ClusterStatus | null, { asked, leader }: StatusSources): Member {
   const { configs, nodes } = asked.membership_config.membership;
   const isVoter = configs.flat().includes(id);
   const role = roleOf({ status, isVoter, leads: leader === null && asked.current_leader === id });
   const isConnected = id === asked.id || asked.links[id] === true;
-  const silence = status === null ? (asked.silent?.[id] ?? guessSilence(asked, isConnected)) : null;
-  const isHidden = isClosed({ silence, isConnected });
-  // Only the node that was asked may be cut off from it.
-  const runsElsewhere = !isConnected && silence?.cause !== 'down' && leader?.links[id] === true;
+  const noAnswer = status === null ? (asked.silent?.[id] ?? guessNoAnswer(asked, isConnected)) : null;
+  const isHidden = isClosed({ silence: noAnswer, isConnected });
+  // If the leader has a link with the member, it runs, and only the node that was asked is cut off from it.
+  const runsElsewhere = !isConnected && noAnswer?.cause !== 'down' && leader?.links[id] === true;
   return {
     id,
     address: nodes[id]?.addr ?? '',
@@ -111,7 +122,7 @@ function memberOf(id: number, status: ClusterStatus | null, { asked, leader }: W
     isVoter,
     isConnected,
     status,
-    silence,
+    silence: noAnswer,
     lag: isHidden ? unreplicated(id, leader) : lagOf(status, leader),
     isStale: status === null ? isHidden && isUnheard(id, leader) : isStaleBy(status, leader),
     isWorking: status === null ? isHidden || runsElsewhere : role !== 'quarantined' && !status.sync_fault,
@@ -123,13 +134,13 @@ function invitedOf(
   { invitation, admits, absent_ms, remove_after_ms }: InvitedLearner,
   { voter, leader }: { readonly voter: ClusterStatus; readonly leader: ClusterStatus | null },
 ): InvitedMember {
-  const { id, silence } = member;
+  const { id, silence: noAnswer } = member;
   const isAbsent = voter.links[id] !== true;
-  // The node that was asked has no link with it, so the leader vouches for it.
-  const isVouched = !isAbsent && silence?.cause === 'noLink';
+  // If the node that was asked has no link with the learner, its lag and staleness come from the leader's status.
+  const usesLeaderStatus = !isAbsent && noAnswer?.cause === 'noLink';
   return {
     ...member,
-    ...(isVouched && { lag: unreplicated(id, leader), isStale: isUnheard(id, leader) }),
+    ...(usesLeaderStatus && { lag: unreplicated(id, leader), isStale: isUnheard(id, leader) }),
     isConnected: !isAbsent,
     invitation,
     admits,
@@ -143,18 +154,22 @@ export function isInvited(member: Member): member is InvitedMember {
   return 'invitation' in member;
 }
 
-/** Nodes before release 0.4.0 don't say why a member is missing. */
-function guessSilence({ exposures }: ClusterStatus, isConnected: boolean): Silence {
+/** Guesses why a member gave no status, because nodes before release 0.4.0 don't say. */
+function guessNoAnswer({ exposures }: ClusterStatus, isConnected: boolean): Silence {
   if (!isConnected) return { cause: 'down' };
   const lacksToken = exposures?.some(({ remedy }) => remedy === 'set cluster_token_file on all nodes');
   return { cause: lacksToken ? 'noToken' : 'timeout' };
 }
 
 /** Whether the member is connected, but the settings keep the others from reading its status. */
-export function isClosed({ silence, isConnected }: Pick<Member, 'silence' | 'isConnected'>): boolean {
-  return isConnected && (silence?.cause === 'noToken' || silence?.cause === 'noTls');
+export function isClosed({
+  silence: noAnswer,
+  isConnected,
+}: Pick<Member, 'silence' | 'isConnected'>): boolean {
+  return isConnected && (noAnswer?.cause === 'noToken' || noAnswer?.cause === 'noTls');
 }
 
+/** Whether the member reports a thread that is stuck. */
 export function isStuck({ status }: Pick<Member, 'status'>): boolean {
   return (status?.stuck_threads?.length ?? 0) > 0;
 }
@@ -175,16 +190,24 @@ function roleOf({
   return isVoter ? 'voter' : 'learner';
 }
 
+/** Returns how many of the leader's entries a member has not applied, by its own status. Null if that is unknown. */
 function lagOf(status: ClusterStatus | null, leader: ClusterStatus | null): number | null {
   if (status === null || leader === null || isInferred(status)) return null;
   return Math.max(0, leader.last_log_index - (status.last_applied?.index ?? 0));
 }
 
+/**
+ * Returns how many entries the leader has not replicated to a member. This stands in for the lag if the member has no
+ * status.
+ */
 function unreplicated(id: number, leader: ClusterStatus | null): number | null {
   return leader?.replication ? leader.last_log_index - (leader.replication[id]?.index ?? 0) : null;
 }
 
-/** Nodes before release 0.4.0 don't say whether they are stale. Then the leader is the witness. */
+/**
+ * Whether a member that gave this status is stale. Nodes before release 0.4.0 don't say so themselves. Such a node
+ * counts as stale if it knows no leader, or if it lags and has stopped answering the leader.
+ */
 function isStaleBy(status: ClusterStatus, leader: ClusterStatus | null): boolean {
   if (typeof status.stale === 'boolean') return status.stale;
   if (isInferred(status)) return false;
@@ -204,7 +227,10 @@ function isUnheard(id: number, leader: ClusterStatus | null): boolean {
   return nanosOf(leader.id) - nanosOf(id) > UNHEARD_NANOS;
 }
 
-/** Whether the member is connected but can't be asked: it runs release 0.1.0 with a cluster token. Its lag stays unknown. */
+/**
+ * Whether the status is only inferred from the member's link. A member that runs release 0.1.0 with a cluster token
+ * can't be asked for its status. Its lag stays unknown.
+ */
 function isInferred(status: ClusterStatus | null): boolean {
   return status !== null && 'inferred' in status;
 }
@@ -216,6 +242,7 @@ export function hasCaughtUp({ lag, status, isStale, isConnected }: Member): bool
   return isConnected && !isStale && (lag === null ? isInferred(status) : lag <= SMALL_LAG);
 }
 
+/** Says how many more voters may fail, or that there is no quorum. */
 export function describeTolerance({ faultTolerance, hasQuorum, members }: ClusterView): string {
   if (!hasQuorum) {
     const voters = members.filter(({ isVoter }) => isVoter);
@@ -229,6 +256,7 @@ export function describeTolerance({ faultTolerance, hasQuorum, members }: Cluste
 /** Enough for the voters of a large cluster. */
 const MAX_LISTED = 7;
 
+/** Formats `node 2, node 3`. A long list ends with `and 5 more`. */
 export function listNodes(nodes: readonly { readonly id: number }[]): string {
   const names = nodes.slice(0, MAX_LISTED).map(({ id }) => `node ${id}`);
   return names.join(', ') + (nodes.length > MAX_LISTED ? ` and ${nodes.length - MAX_LISTED} more` : '');

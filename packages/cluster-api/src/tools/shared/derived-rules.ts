@@ -1,15 +1,19 @@
-// An exact name beats `*`, so `allow /roles/web` beats `forbid /roles/*/secret`. Our tools then derive the rule
-// `forbid /roles/web/secret`. Rules have no place for a mark, but their order is free: a rule counts as derived if it comes
-// after the rule that it can be derived from.
+// An exact name beats `*`, so `allow /roles/web` beats `forbid /roles/*/secret`. To make the forbidding rule work,
+// metadctl and the console add the derived rule `forbid /roles/web/secret`. A stored rule has no field that could mark
+// it as derived, but the order of rules has no meaning. So a rule counts as derived if it comes after the rule that it
+// can be derived from. In a rule, `mode` 1 allows and 0 forbids.
 
 import { segmentsOf } from '@metad/kv-store/internal/path';
 import type { AccessRule } from '@metad/metad-api/client';
 import { overruledPart } from '@metad/metad-api/internal/access';
 
-/** Wildcards at many levels have very many combinations. The node warns of a rule that still loses. */
+/**
+ * Wildcards at many levels have very many combinations. Beyond this limit, the node warns of a forbidding rule that
+ * still loses.
+ */
 const MAX_DERIVED = 10_000;
 
-/** Returns the rules that are not derived. */
+/** Returns the rules that the user has written: those that are not derived. */
 export function ownRules(rules: readonly AccessRule[]): AccessRule[] {
   const partsOf = overruledParts(rules);
   const derivable = new Set<string>();
@@ -28,7 +32,7 @@ export function withDerivedRules(own: readonly AccessRule[]): AccessRule[] {
   const rules = ownRules(own).length === own.length ? [...own] : own.toSorted((a, b) => rank(b) - rank(a));
   const partsOf = overruledParts(own);
   const paths = new Set(own.map(({ path }) => path));
-  // The loop also visits the rules that it adds, as they can lose in turn.
+  // The loop also visits the rules that it adds, as an allowing rule can beat those too.
   for (const { path, mode } of rules) {
     for (const part of mode === 1 ? [] : partsOf(path)) {
       if (paths.has(part) || rules.length >= own.length + MAX_DERIVED) continue;
@@ -39,7 +43,7 @@ export function withDerivedRules(own: readonly AccessRule[]): AccessRule[] {
   return rules;
 }
 
-/** Returns a function that lists where a forbidding rule loses to these rules. */
+/** Returns a function that lists the paths at which these allowing rules beat a forbidding rule. */
 function overruledParts(rules: readonly AccessRule[]): (forbidden: string) => string[] {
   const allowing = rules.filter(({ mode }) => mode === 1);
   return (forbidden) =>

@@ -7,17 +7,26 @@ import type {
 } from '@metad/metad-api/client';
 import { printable, ruleText } from './text.ts';
 
+// The common form in which metadctl and the console show changes, whether of a plan, a preview or the history. A record
+// is a stored object outside the data, mappings and rules, such as a host, a range or a network's settings.
+
 export type Content = string | readonly AccessRule[] | null;
 
-/** A place with its old and its new content. Null means no content, undefined that the content is unknown. */
+/**
+ * One changed thing with its old and its new content. Null means no content, undefined that the content is unknown.
+ * metadctl prints `place`, `from` and `to` in its JSON output, so these names are public.
+ */
 export interface Difference {
   /** `file` is the content of a boot file; `unknown` is a record that only a later release knows. */
   readonly kind: Change['kind'] | 'record' | 'file' | 'unknown';
-  /** The path for `data`. For other kinds it is a label, which only people read. */
+  /**
+   * Names the changed thing. For the kind `data` it is the path. For other kinds it is a label, such as
+   * `rules of 10.0.0.5`.
+   */
   readonly place: string;
   readonly from: Content | undefined;
   readonly to: Content | undefined;
-  /** For one member of a record. `record` is the label of the whole. */
+  /** Set if one member of a record changes. `record` is the label of the whole record. */
   readonly member?: { readonly name: string; readonly record: string };
   /** For the kind `file`. */
   readonly file?: { readonly host: string; readonly name: string };
@@ -31,6 +40,7 @@ export function isSecret({ kind }: Difference): boolean {
   return !OPEN_KINDS.has(kind);
 }
 
+/** Converts the changes that the API lists in a preview or a version. */
 export function differencesIn(
   changes: readonly Change[],
   records: readonly RecordChange[] = [],
@@ -38,20 +48,23 @@ export function differencesIn(
   return [
     ...changes.map((change) => ({
       kind: change.kind,
-      place: placeOf(change),
+      place: labelOfChange(change),
       from: change.before,
       to: change.after,
     })),
     ...records.flatMap(({ kind, path, before, after }) =>
       recordDifferences(`${kind} ${path}`, before, after).map(
-        (one): Difference => (isKnown(kind, one) ? one : { ...one, kind: 'unknown' }),
+        (one): Difference => (isKnownRecord(kind, one) ? one : { ...one, kind: 'unknown' }),
       ),
     ),
   ];
 }
 
-/** The record of a boot file only describes the content. */
-function isKnown(recordKind: string, { member }: Difference): boolean {
+/**
+ * Whether this release knows the record, and so knows that it has no secret. The record of a boot file is known to have
+ * only the size and the hash of the content.
+ */
+function isKnownRecord(recordKind: string, { member }: Difference): boolean {
   if (recordKind === 'file') return member?.name === 'size' || member?.name === 'sha256';
   return ['host', 'session', 'range', 'network'].includes(recordKind);
 }
@@ -59,7 +72,8 @@ function isKnown(recordKind: string, { member }: Difference): boolean {
 /** One difference for each member of a record that changes. Null means no record, undefined an unknown one. */
 export function recordDifferences(record: string, before: unknown, after: unknown): Difference[] {
   const [from, to] = [membersOf(before), membersOf(after)];
-  // The record itself is listed if all its members are defaults. That is news only if it comes or goes.
+  // A record with only default members is listed as a whole. That is a difference only if the record is added or
+  // removed.
   if ([before, after].every((one) => typeof one === 'object' && one !== null))
     for (const members of [from, to]) members.delete(null);
   const differences = differencesBetween(from, to, (name) =>
@@ -70,7 +84,10 @@ export function recordDifferences(record: string, before: unknown, after: unknow
   return differences.map((one) => (after === undefined ? { ...one, to: undefined } : one));
 }
 
-/** The key null stands for the record itself. */
+/**
+ * Returns the texts of a record's members, without those that are unset, false or empty. The key null stands for the
+ * record itself.
+ */
 function membersOf(record: unknown): Map<string | null, string> {
   if (record === null || record === undefined) return new Map();
   if (typeof record !== 'object') return new Map([[null, String(record)]]);
@@ -87,13 +104,14 @@ function memberText(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value);
 }
 
-export function dataDifference(place: string, { from, to }: Pick<Difference, 'from' | 'to'>): Difference {
-  return { kind: 'data', place, from, to };
+export function dataDifference(path: string, { from, to }: Pick<Difference, 'from' | 'to'>): Difference {
+  return { kind: 'data', place: path, from, to };
 }
 
 /** The part of a difference that says what changes. */
 type Subject = Omit<Difference, 'from' | 'to'>;
 
+/** Returns the subject of a difference in the content of a host's boot file. */
 export function fileOf(host: string, name: string): Subject {
   return { kind: 'file', place: `file ${host}/${name}`, file: { host, name } };
 }
@@ -114,7 +132,8 @@ export function reversed(difference: Difference): Difference {
   return { ...difference, from: difference.to, to: difference.from };
 }
 
-export function placeOf({ kind, path }: Pick<Change, 'kind' | 'path'>): string {
+/** Returns the `place` of the difference for a change of the data, a mapping or rules. */
+export function labelOfChange({ kind, path }: Pick<Change, 'kind' | 'path'>): string {
   switch (kind) {
     case 'data':
       return path;
@@ -130,11 +149,15 @@ export function signOf({ from, to }: Difference): '+' | '-' | '~' {
   return to === null ? '-' : '~';
 }
 
+/**
+ * Returns a clause such as `, all in /roles` for a version whose changes are too large to list. Empty if the branches
+ * are unknown.
+ */
 export function branchesOf({ within = [] }: HistoryEntry): string {
-  return within.length === 0 ? '' : `, all in ${within.map(placeOf).map(printable).join(' and ')}`;
+  return within.length === 0 ? '' : `, all in ${within.map(labelOfChange).map(printable).join(' and ')}`;
 }
 
-/** Null stands for no settings. */
+/** Compares the settings of a network. Null stands for no settings. */
 export function networkDifferences(
   name: string,
   before: NetworkSettings | null,

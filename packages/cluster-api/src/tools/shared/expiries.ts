@@ -3,7 +3,7 @@ import { type ClusterView, listNodes } from './cluster-view.ts';
 import type { Fault } from './member-checks.ts';
 import { formatSpan, printable } from './text.ts';
 
-/** `when` is like `expires in 3d`. `nodes` have reported it. */
+/** Words the warning for one kind of expiry. `when` is like `expires in 3d`. `nodes` lists the nodes that report it. */
 type Wording = (expiry: { readonly name: string; readonly when: string; readonly nodes: string }) => Fault;
 
 const WORDINGS: Readonly<Record<Expiry['kind'], Wording>> = {
@@ -27,14 +27,18 @@ const WORDINGS: Readonly<Record<Expiry['kind'], Wording>> = {
   }),
 };
 
-/** One fault for each thing that must be replaced, the most urgent first. Nodes up to release 0.4.0 report none. */
+/**
+ * Returns one fault for each certificate, authority, invitation and credential that expires soon or has expired, the
+ * most urgent first. The nodes decide which expiries are due. Nodes up to release 0.4.0 report none.
+ */
 export function findExpiryFaults({ asked, leader, members }: ClusterView): Fault[] {
   const statuses = members.flatMap(({ status }) => status ?? []);
-  // A member that lags may still have an invitation or a credential that was replaced.
-  const witness = [leader, asked, ...statuses].find((status) => status?.expiries);
+  // Invitations and credentials are taken from one node only, if possible the leader. A member that lags may still
+  // report one that was replaced.
+  const source = [leader, asked, ...statuses].find((status) => status?.expiries);
   const reported = statuses.flatMap(({ id, expiries }) =>
     (expiries ?? [])
-      .filter(({ kind }) => kind === 'certificate' || kind === 'authority' || id === witness?.id)
+      .filter(({ kind }) => kind === 'certificate' || kind === 'authority' || id === source?.id)
       .map((expiry) => ({ ...expiry, id })),
   );
   reported.sort((a, b) => a.left_ms - b.left_ms);

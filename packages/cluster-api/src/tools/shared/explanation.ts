@@ -3,10 +3,13 @@ import type { ExplainedLeaf, Refusal } from '@metad/metad-api/client';
 import { type Grant, targetsOf } from './grant.ts';
 import { printable, ruleText } from './text.ts';
 
+// Texts for the API's explanation of what a client sees and why. `metadctl explain` and the console's host page show
+// them.
+
 /** The most values that the API explains in one answer. */
 export const MAX_VALUES = 1000;
 
-/** The branches that rules allow, except those that the host sees at `/self`. */
+/** Returns the highest branches that the rules allow, except those that the host sees at `/self`. */
 export function allowedOutsideSelf({ mapping, rules }: Grant): string[] {
   const targets = targetsOf({ mapping });
   const allowed = (rules ?? [])
@@ -19,17 +22,19 @@ export function allowedOutsideSelf({ mapping, rules }: Grant): string[] {
   );
 }
 
+/** Names the rule or the key of the mapping that decides whether a value is visible. */
 export function reasonOf({ rule, target, reason }: ExplainedLeaf): string {
   if (rule !== undefined) return `rule ${rule.index + 1}: ${ruleText(rule)}`;
   if (target !== undefined) return `mapping: ${pathText(`/self${target.key}`, target.path)}`;
   return reason ?? '';
 }
 
-/** One sentence. */
+/** Says in one sentence with which status the node refuses the client, and why. */
 export function refusalText({ status, certain, reason }: Refusal): string {
   return printable(`It gets ${status}${certain ? ' for each request:' : ''} ${reason}.`);
 }
 
+/** Formats the path that a client reads, with the path of the data behind it if that differs. */
 export function pathText(path: string, data: string): string {
   return printable(path === data ? path : `${path} → ${data}`);
 }

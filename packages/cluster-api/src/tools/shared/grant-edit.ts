@@ -3,10 +3,10 @@ import type { AccessRule } from '@metad/metad-api/client';
 import { ownRules, withDerivedRules } from './derived-rules.ts';
 import { type Grant, type Target, targetsOf } from './grant.ts';
 
-/** A null target removes the key. */
+/** Sets one key of a mapping. A null target removes the key. */
 export type Key = readonly [key: string, target: Target | null];
 
-/** The options that change a mapping and its rules. */
+/** The changes of a mapping and its rules, named like the flags of metadctl. */
 export interface GrantFlags {
   readonly path?: readonly Key[];
   readonly allow?: readonly string[];
@@ -15,8 +15,8 @@ export interface GrantFlags {
 }
 
 /**
- * A new target gets a rule that allows it, unless it has a rule. A target that no key has any more loses the allowing rule.
- * The derived rules are renewed.
+ * Applies changes to a grant, and lets its rules follow its mapping. A new target gets a rule that allows it, unless it
+ * has a rule. A target that no key has any more loses the allowing rule. The derived rules are renewed.
  */
 export function editGrant(grant: Grant, flags: GrantFlags): Grant {
   const { path = [], allow = [], forbid = [], remove_rule: removed = [] } = flags;
@@ -29,7 +29,8 @@ export function editGrant(grant: Grant, flags: GrantFlags): Grant {
     if (target === null) mapping.delete(key);
     else mapping.set(key, target);
   }
-  // Without rules, a client may read the targets of its mapping. Its first rule ends that.
+  // Without rules, a client may read the targets of its mapping. The first rule ends that, so the targets then get
+  // rules too.
   if (grant.rules === null && allow.length + forbid.length === 0) return { mapping, rules: null };
   const before = new Set(targetsOf(grant).map(canonicalPath));
   const after = new Set(targetsOf({ mapping }).map(canonicalPath));

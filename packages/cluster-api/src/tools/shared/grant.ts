@@ -7,6 +7,9 @@ import {
 import type { AccessRule, Grant as GrantDocument, ManagedHost, Mapping } from '@metad/metad-api/client';
 import { type Difference, differencesBetween } from './differences.ts';
 
+// A grant is a mapping together with its rules. It has three forms: the API's nested `GrantDocument`, the `StoredGrant`
+// of kv-store, and the flat `Grant` that the tools edit and compare. This file converts between them.
+
 /** A path, or layers of which later ones win. */
 export type Target = string | readonly string[];
 
@@ -28,7 +31,7 @@ function keysOf(node: Mapping[string], path: string): [key: string, target: Targ
   return Object.entries(node).flatMap(([name, member]) => keysOf(member, `${path}/${name}`));
 }
 
-/** Converts a grant of the model of hosts. */
+/** Converts a grant of kv-store's host model. */
 export function fromStored({ mapping, rules }: StoredGrant): Grant {
   const targetOf = (value: string): Target => (hasLayers(value) ? layersOf(value) : value);
   return { mapping: new Map(mapping.map(([key, value]) => [key, targetOf(value)])), rules };
@@ -38,7 +41,10 @@ function toStored(grant: Grant): StoredGrant {
   return { mapping: [...textsOf(grant)], rules: grant.rules };
 }
 
-/** What a new address in this network gets, as the cluster decides it. */
+/**
+ * Returns the grant that a new address of the host would get in this network. It runs the cluster's own function for
+ * that.
+ */
 export function grantForNext(
   host: {
     readonly clients: readonly (Grant & { readonly address: string })[];
@@ -55,7 +61,10 @@ export function grantForNext(
   return fromStored(nextGrant(grants, network));
 }
 
-/** By network: what the released addresses of a host saw. Empty if that is what all its addresses see. */
+/**
+ * Returns the grants of a host's released addresses, by network. The next address in such a network gets no more than
+ * that grant. Empty if they equal the grant of all its addresses.
+ */
 export function nextOf(host: ManagedHost | null): Map<string, Grant> {
   return new Map(Object.entries(host?.next ?? {}).map(([network, grant]) => [network, grantOf(grant)]));
 }
@@ -98,7 +107,7 @@ export function targetsOf({ mapping }: Pick<Grant, 'mapping'>): string[] {
   return [...new Set([...mapping.values()].flat())];
 }
 
-/** `owner` is the address, host or range that has the grant. */
+/** Compares two grants. `owner` is the address, host or range that has the grant, for the labels. */
 export function grantDifferences(owner: string, before: Grant, after: Grant): Difference[] {
   if (isSame(before, after)) return [];
   const mapped = differencesBetween(textsOf(before), textsOf(after), (key) => ({
@@ -113,7 +122,7 @@ function textsOf({ mapping }: Grant): Map<string, string> {
   return new Map([...mapping].map(([key, target]) => [key, textOf(target)]));
 }
 
-/** Layers are written as in the history. */
+/** Formats a target. Layers are written as a JSON list, as in the history. */
 function textOf(target: Target): string {
   return typeof target === 'string' ? target : JSON.stringify(target);
 }

@@ -8,6 +8,9 @@ import {
 import type { Fault } from './member-checks.ts';
 import { printable } from './text.ts';
 
+// The health warning for a lock-out: a network in which many guests that were served are now refused. The node decides
+// which networks are locked out. This file words the cause and the remedy.
+
 const MAX_NAMED_NETWORKS = 10;
 /** Enough for one attempt in a large fleet. */
 const TIMEOUT_MS = 15_000;
@@ -57,8 +60,9 @@ const CAUSES: Readonly<
 };
 
 /**
- * One fault for each network whose guests are locked out. A node up to release 0.4.0 gives none. Any other failure of the
- * call is a fault too, so that it changes no exit code.
+ * Returns one fault for each network whose guests are locked out. A node up to release 0.4.0 gives none. If the call
+ * fails in any other way, that is returned as a fault too. It then becomes a warning, and does not change the exit
+ * code.
  */
 export async function readGuestFaults(
   fleet: Pick<Fleet, 'guests'>,
@@ -69,7 +73,7 @@ export async function readGuestFaults(
     return faultsOf(networks.filter(({ lockedOut }) => lockedOut));
   } catch (error) {
     if (!(error instanceof MetadError)) throw error;
-    // Those nodes need `admin` for a route that they don't know.
+    // An older node lacks this route. It answers 404 to an admin, and 403 to other tokens.
     if (error.kind === 'notFound' || error.kind === 'forbidden') return [];
     return [
       {

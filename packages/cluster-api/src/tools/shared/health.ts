@@ -27,6 +27,13 @@ import {
 } from './member-checks.ts';
 import { formatBytes } from './text.ts';
 
+// The health tests and warnings of a cluster. They are made from the view in cluster-view.ts and the checks in
+// member-checks.ts. `metadctl check health`, `status --wait`, the `member` commands and the console all use these three
+// files, and decide nothing about health by themselves.
+
+/**
+ * The result of one test, or one warning. `metadctl check health` prints it as JSON, so the member names are public.
+ */
 export interface Finding extends Partial<Fault> {
   readonly test: string;
   readonly passed: boolean;
@@ -46,14 +53,14 @@ const TESTS: Readonly<Record<string, (view: ClusterView) => Fault | null>> = {
   disks: (view) => diagnose(BAD_DISK, view),
   releases: findMixedReleases,
   threads: (view) => diagnose([STUCK], view),
-  strays: findStrays,
+  strays: findForeignNodes,
 };
 
-/** The result of each test. All pass only if the cluster takes writes, and each of `members` answers and is current. */
+/** Runs all tests. They all pass only if the cluster takes writes, and each of `members` answers and is current. */
 export function testCluster(view: ClusterView): Finding[] {
-  const outside = findOutsider(view);
-  // Its list of members is out of date, so the other tests would blame the wrong nodes.
-  if (outside !== null) return ['leader', 'connections'].map((test) => findingOf(test, outside));
+  const nonMember = findOutsider(view);
+  // The node's list of members is out of date, so the other tests would blame the wrong nodes.
+  if (nonMember !== null) return ['leader', 'connections'].map((test) => findingOf(test, nonMember));
   return Object.entries(TESTS).map(([test, findFault]) => findingOf(test, findFault(view)));
 }
 
@@ -61,7 +68,7 @@ export function findingOf(test: string, found: Fault | null): Finding {
   return { test, passed: found === null, ...found };
 }
 
-/** The node that was asked is no member any more. */
+/** Returns a fault if the node that was asked is no longer a member: it was removed, or left behind by a restore. */
 export function findOutsider({ asked: { id, removed, left_behind } }: ClusterView): Fault | null {
   if (left_behind)
     return {
@@ -75,12 +82,14 @@ export function findOutsider({ asked: { id, removed, left_behind } }: ClusterVie
   };
 }
 
+/** Returns a fault if no leader has given its status. */
 export function findLeaderFault(view: ClusterView): Fault | null {
   const { asked, leader, members } = view;
   if (leader !== null) return null;
-  const silent = members.filter(({ role, isConnected }) => role === 'leader' && isConnected);
-  const cause = diagnose([...CLOSED, ...UNREACHABLE], view, silent);
-  if (cause !== null) return { ...cause, fault: `${listNodes(silent)} leads, but ${cause.fault}` };
+  const unresponsiveLeaders = members.filter(({ role, isConnected }) => role === 'leader' && isConnected);
+  const cause = diagnose([...CLOSED, ...UNREACHABLE], view, unresponsiveLeaders);
+  if (cause !== null)
+    return { ...cause, fault: `${listNodes(unresponsiveLeaders)} leads, but ${cause.fault}` };
   return {
     fault: `node ${asked.id} finds none, so nothing can be written through it`,
     remedy: view.hasQuorum
@@ -89,11 +98,16 @@ export function findLeaderFault(view: ClusterView): Fault | null {
   };
 }
 
+/**
+ * Returns a fault if the cluster can't take writes: it lacks a quorum or a working leader, or the state or too many
+ * disks are full.
+ */
 function findWriteFault(view: ClusterView): Fault | null {
   const { asked, leader, members, hasQuorum } = view;
   if (!hasQuorum) return { fault: describeTolerance(view), remedy: quorumRemedy(view) };
   if (leader === null) {
-    // A node that is current has proved a leader, also one whose status it may not read.
+    // A node that is current has passed a read barrier. That proves a working leader, even if the node may not read its
+    // status.
     const isProven = !asked.stale && members.some((member) => member.role === 'leader' && isClosed(member));
     return isProven ? null : findLeaderFault(view);
   }
@@ -113,6 +127,7 @@ function findWriteFault(view: ClusterView): Fault | null {
   return full && { ...full, fault: `too few voters have room: the disk is ${full.fault}` };
 }
 
+/** Returns a fault if the cluster could not survive the failure of another voter. */
 function findToleranceFault(view: ClusterView): Fault | null {
   const { voters, members, hasQuorum, faultTolerance } = view;
   // A single node is a cluster by choice.
@@ -132,7 +147,7 @@ function isVoter(member: Member): boolean {
 }
 
 function bringBack(voters: readonly Member[]): string {
-  const down = voters.filter(({ silence }) => silence?.cause === 'down');
+  const down = voters.filter(({ silence: noAnswer }) => noAnswer?.cause === 'down');
   const others = voters.filter((voter) => !down.includes(voter));
   return [
     ...(down.length > 0 ? [`start ${listNodes(down)}`] : []),
@@ -157,12 +172,13 @@ function findMixedReleases({ members }: ClusterView): Fault | null {
   return { fault: `the nodes run different ones: ${list}`, remedy: 'upgrade all nodes to the newest' };
 }
 
-function findStrays({ members }: ClusterView): Fault | null {
-  const strays = new Map(
+/** Returns a fault if nodes of other clusters try to connect to members of this one. The status calls them `strays`. */
+function findForeignNodes({ members }: ClusterView): Fault | null {
+  const foreignNodes = new Map(
     members.flatMap(({ status }) => status?.strays ?? []).map(({ id, host }) => [id, host]),
   );
   return joinFaults(
-    [...strays].map(([id, host]) => ({
+    [...foreignNodes].map(([id, host]) => ({
       fault: `node ${id} on ${host} belongs to another cluster, and takes nodes of this one for its members`,
       remedy:
         `stop node ${id}, if a restore has left it behind with old data. To use it here, start it ${START_EMPTY}, and ` +
@@ -171,7 +187,7 @@ function findStrays({ members }: ClusterView): Fault | null {
   );
 }
 
-/** The problems that leave the cluster working. `ofGuests` comes from `readGuestFaults`. */
+/** Returns the warnings: problems that leave the cluster working. `ofGuests` comes from `readGuestFaults`. */
 export function warningsOf(view: ClusterView, ofGuests: readonly Fault[] = []): Finding[] {
   if (findOutsider(view) !== null) return [];
   const closed = view.leader === null ? null : diagnose(CLOSED, view);

@@ -12,8 +12,12 @@ import { branchesAbove } from './files/tree.ts';
 import { printable } from './text.ts';
 import type { Values } from './values.ts';
 
+// A path can have a value and also values below it. Its own value is then hidden: no read shows it, but it stays
+// stored. Deleting the last value below it uncovers it, so that clients can read it again, although it may be an old
+// secret. metadctl and the console therefore look for such values before a write, and delete them too.
+
 /** The part of the data that a plan is based on. */
-export interface Known {
+export interface PlanBase {
   readonly roots: readonly string[];
   /** The values at and below the roots. */
   readonly values: Values;
@@ -26,8 +30,9 @@ export interface Uncovered {
   readonly branches: readonly string[];
   /** The hidden values that these deletions remove. */
   readonly differences: readonly Difference[];
-  /** For the data outside the roots. */
+  /** The conditions on data outside the roots, on which these additions rely. */
   readonly conditions: readonly BatchCondition[];
+  /** One for each hidden value that will come back, because the credential may not delete it. */
   readonly warnings: readonly string[];
   /** All hidden values that were found, also those that stay. */
   readonly hidden: HiddenValues;
@@ -36,12 +41,12 @@ export interface Uncovered {
 const MAX_WARNINGS = 10;
 
 /**
- * Finds the hidden values that would lose the last value below them. A node of release 0.3.0 can't list hidden values. Then each
- * branch that becomes empty may have one.
+ * Finds the hidden values that these changes would uncover. A node of release 0.3.0 can't list hidden values. Then each
+ * branch that becomes empty is treated as if it had one.
  */
 export async function findUncovered(
   client: MetadManageClient,
-  { roots, values, version }: Known,
+  { roots, values, version }: PlanBase,
   changes: readonly Difference[],
   options: ManageReadOptions,
 ): Promise<Uncovered> {
@@ -51,29 +56,30 @@ export async function findUncovered(
   const changedRoots = roots.filter((root) => changed.has(root) || removed.has(root));
   const hidden = await readHidden(client, changedRoots, options);
   const suspects = emptied.filter((branch) => hidden?.has(branch) ?? true);
-  const may = await readRights(client, suspects, options);
+  const mayAccess = await readRights(client, suspects, options);
   const branches = new Set<string>();
   const conditions: BatchCondition[] = [];
   const warnings: string[] = [];
   for (const branch of suspects) {
     if (findAtOrAbove(branch, branches) !== null) continue;
-    const isKnown = roots.some((root) => isAtOrBelow(branch, root));
-    const other = isKnown || !may('read', branch) ? null : await findOther(client, branch, roots, options);
+    const isInRoots = roots.some((root) => isAtOrBelow(branch, root));
+    const other =
+      isInRoots || !mayAccess('read', branch) ? null : await findOther(client, branch, roots, options);
     if (other !== null) {
       // Two deletions at once must not each rely on the value that the other one removes.
       if (hidden !== null) conditions.push({ path: other, present: true });
-    } else if (may('read', branch) && may('write', branch)) {
+    } else if (mayAccess('read', branch) && mayAccess('write', branch)) {
       branches.add(branch);
-      if (!isKnown) conditions.push({ path: branch, version });
+      if (!isInRoots) conditions.push({ path: branch, version });
     } else if (hidden !== null && warnings.length < MAX_WARNINGS) warnings.push(comesBack(branch));
   }
   const differences = [...(hidden ?? [])]
-    .filter(([place]) => findAtOrAbove(place, branches) !== null)
-    .map(([place, from]) => dataDifference(place, { from: from ?? undefined, to: null }));
+    .filter(([path]) => findAtOrAbove(path, branches) !== null)
+    .map(([path, from]) => dataDifference(path, { from: from ?? undefined, to: null }));
   return { branches: [...branches], differences, conditions, warnings, hidden: hidden ?? new Map() };
 }
 
-/** The branches in which none of the paths stays, highest first. */
+/** Returns the branches that have no value left after the removals, highest first. */
 function emptiedBranches(removed: ReadonlySet<string>, paths: readonly string[]): string[] {
   if (removed.size === 0) return [];
   const staying = new Set(paths.filter((path) => !removed.has(path)));
@@ -93,6 +99,7 @@ export function findAtOrAbove(path: string, paths: Pick<ReadonlySet<string>, 'ha
   return null;
 }
 
+/** Reads the hidden values at and below the roots. Null if the node can't list them. */
 async function readHidden(
   client: MetadManageClient,
   roots: readonly string[],

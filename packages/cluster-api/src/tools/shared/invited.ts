@@ -1,29 +1,35 @@
 import { type ClusterView, hasCaughtUp, type InvitedMember, listNodes } from './cluster-view.ts';
-import { type Ailment, BAD_DISK, FAR_BEHIND, type Fault, hasWrongClock, STUCK } from './member-checks.ts';
+import { BAD_DISK, FAR_BEHIND, type Fault, hasWrongClock, type MemberCheck, STUCK } from './member-checks.ts';
 import { formatSpan, printable } from './text.ts';
 
-/** One way in which an invited learner can be unwell. Its texts quote nothing that a learner says, so many share one line. */
-interface Trouble {
+// The health of invited learners. A cluster may have hundreds, and does not trust them or depend on them. So their
+// problems are only warnings, and are summarized by kind instead of by node.
+
+/**
+ * A check for one problem of an invited learner. Its texts quote nothing that a learner reports, so one line can cover
+ * many learners.
+ */
+interface LearnerCheck {
   readonly name: string;
   readonly has: (learner: InvitedMember, view: ClusterView) => boolean;
   readonly remedy: string;
 }
 
 const anyOf =
-  (...ailments: readonly Ailment[]): Trouble['has'] =>
+  (...checks: readonly MemberCheck[]): LearnerCheck['has'] =>
   (learner, view) =>
-    ailments.some(({ has }) => has(learner, view));
+    checks.some(({ has }) => has(learner, view));
 
-const WAIT_OR_LOOK = 'wait for those that have just started. Check the disks and the network of the others';
+const WAIT_OR_CHECK = 'wait for those that have just started. Check the disks and the network of the others';
 
-const EXPIRING: Trouble = {
+const EXPIRING: LearnerCheck = {
   name: 'with a certificate that expires soon or has expired',
   has: ({ status }) => Boolean(status?.expiries?.length),
   remedy: 'renew their certificates. No restart is needed',
 };
 
-/** A learner counts for the first one that it has. */
-const TROUBLES: readonly Trouble[] = [
+/** A learner is reported only under the first problem that it has. */
+const LEARNER_CHECKS: readonly LearnerCheck[] = [
   {
     name: 'absent',
     has: ({ isAbsent }) => isAbsent,
@@ -32,13 +38,13 @@ const TROUBLES: readonly Trouble[] = [
   },
   {
     name: 'connected, but without a valid status',
-    has: ({ silence }) => silence !== null && silence.cause !== 'noLink',
+    has: ({ silence: noAnswer }) => noAnswer !== null && noAnswer.cause !== 'noLink',
     remedy: 'read their logs, and restart those that hang',
   },
   { name: 'with a stuck thread', has: anyOf(STUCK), remedy: 'restart them' },
   { name: 'with a full or failing disk', has: anyOf(...BAD_DISK), remedy: 'check their disks' },
-  { name: 'stale', has: ({ isStale }) => isStale, remedy: WAIT_OR_LOOK },
-  { name: 'far behind', has: anyOf(FAR_BEHIND), remedy: WAIT_OR_LOOK },
+  { name: 'stale', has: ({ isStale }) => isStale, remedy: WAIT_OR_CHECK },
+  { name: 'far behind', has: anyOf(FAR_BEHIND), remedy: WAIT_OR_CHECK },
   {
     name: 'on another release than the voters',
     has: ({ status }, { members }) =>
@@ -54,29 +60,28 @@ const TROUBLES: readonly Trouble[] = [
   EXPIRING,
 ];
 
-export function troubleOf(learner: InvitedMember, view: ClusterView): Trouble | undefined {
-  return TROUBLES.find(({ has }) => has(learner, view));
+/** Returns the first check that finds a problem in this learner. */
+export function firstProblemOf(learner: InvitedMember, view: ClusterView): LearnerCheck | undefined {
+  return LEARNER_CHECKS.find(({ has }) => has(learner, view));
 }
 
-/** One fault for each trouble, however many learners have it. */
+/** Returns one fault for each kind of problem, however many learners have it. */
 export function findInvitedFaults(view: ClusterView): Fault[] {
-  const groups = Map.groupBy(view.invited, (learner) => troubleOf(learner, view));
-  return TROUBLES.flatMap((trouble) => {
-    // Another trouble may last until the expiry, so it must not hide this one.
+  const groups = Map.groupBy(view.invited, (learner) => firstProblemOf(learner, view));
+  return LEARNER_CHECKS.flatMap((check) => {
+    // Another problem may last until the certificate expires, so it must not hide the expiry.
     const group =
-      trouble === EXPIRING
-        ? view.invited.filter((one) => trouble.has(one, view))
-        : (groups.get(trouble) ?? []);
+      check === EXPIRING ? view.invited.filter((one) => check.has(one, view)) : (groups.get(check) ?? []);
     if (group.length === 0) return [];
-    const fault = `${group.length} of ${countInvited(view)} ${trouble.name}: ${listNodes(group)}`;
-    return [{ fault, remedy: trouble.remedy }];
+    const fault = `${group.length} of ${countInvited(view)} ${check.name}: ${listNodes(group)}`;
+    return [{ fault, remedy: check.remedy }];
   });
 }
 
 const MAX_REFUSED_NAMES = 7;
 const MAX_REASONS = 5;
 
-/** One fault for each reason for which the voters refuse learners that run. */
+/** Returns one fault for each reason for which the voters refuse running learners. */
 export function findRefusedFaults({ members }: ClusterView): Fault[] {
   const refused = members.flatMap(({ status }) => status?.refused_learners ?? []);
   return [...Map.groupBy(refused, ({ reason }) => reason)].slice(0, MAX_REASONS).map(([reason, group]) => {
@@ -98,8 +103,9 @@ export function isCatchingUp(learner: InvitedMember, view: ClusterView): boolean
   return !hasCaughtUp(learner) && !anyOf(STUCK, ...BAD_DISK)(learner, view);
 }
 
+/** Whether the learner has a problem, or is still catching up. */
 export function isUnwell(learner: InvitedMember, view: ClusterView): boolean {
-  return troubleOf(learner, view) !== undefined || isCatchingUp(learner, view);
+  return firstProblemOf(learner, view) !== undefined || isCatchingUp(learner, view);
 }
 
 const MAX_ROWS = 10;
@@ -112,13 +118,14 @@ export function chooseRows(
   return invited.length <= MAX_ROWS ? invited : invited.filter(needsAttention).slice(0, MAX_ROWS);
 }
 
-/** `100 invited learners: 96 well, 3 absent, 1 stale` */
+/** Counts the learners by state: `100 invited learners: 96 well, 3 absent, 1 stale`. */
 export function summarizeInvited(view: ClusterView): string {
   const groups = Map.groupBy(
     view.invited,
-    (learner) => troubleOf(learner, view)?.name ?? (isCatchingUp(learner, view) ? 'catching up' : 'well'),
+    (learner) =>
+      firstProblemOf(learner, view)?.name ?? (isCatchingUp(learner, view) ? 'catching up' : 'well'),
   );
-  const counts = ['well', 'catching up', ...TROUBLES.map(({ name }) => name)].flatMap((name) =>
+  const counts = ['well', 'catching up', ...LEARNER_CHECKS.map(({ name }) => name)].flatMap((name) =>
     groups.has(name) ? [`${groups.get(name)?.length} ${name}`] : [],
   );
   return `${countInvited(view)}: ${counts.join(', ')}`;
@@ -128,16 +135,19 @@ function countInvited({ invited }: ClusterView): string {
   return `${invited.length} invited ${invited.length === 1 ? 'learner' : 'learners'}`;
 }
 
-/** Says why a learner is absent or has no status. Null: it is present and has one. */
+/** Says why a learner is absent or has no status. Null if it is present and has a status. */
 export function describeSilence(learner: InvitedMember, { asked }: ClusterView): string | null {
-  const { isAbsent, silence } = learner;
+  const { isAbsent, silence: noAnswer } = learner;
   if (isAbsent) return describeAbsence(learner);
-  if (silence === null) return null;
-  if (silence.cause === 'noLink') return `no link with node ${asked.id}; the leader has its status`;
-  return `connected, but ${silence.detail ?? 'does not answer'}`;
+  if (noAnswer === null) return null;
+  if (noAnswer.cause === 'noLink') return `no link with node ${asked.id}; the leader has its status`;
+  return `connected, but ${noAnswer.detail ?? 'does not answer'}`;
 }
 
-/** The time of the removal is the earliest one: a new leader counts afresh, and removals are spaced out. */
+/**
+ * Says how long a learner has been absent, and when it is removed at the earliest. That can be later: a new leader
+ * counts afresh, and removals are spaced out.
+ */
 function describeAbsence({ absentMs, removeAfterMs }: InvitedMember): string {
   if (absentMs === null) return 'absent';
   const absent = `absent for ${formatSpan(absentMs)}`;

@@ -3,20 +3,26 @@ import type { ClusterView } from './cluster-view.ts';
 import type { Fault } from './member-checks.ts';
 import { formatSpan, printable } from './text.ts';
 
-/** The record of the leader, or else of the member that has applied most. Nodes up to release 0.4.0 report none. */
+/**
+ * Returns the cluster's record of its last backup, as the leader reports it, or else the member that has applied most.
+ * Nodes up to release 0.4.0 report none.
+ */
 export function lastBackupOf({ asked, leader, members }: ClusterView): LastBackup | null {
   const statuses = [asked, ...members.flatMap(({ status }) => status ?? [])];
   statuses.sort((a, b) => (b.last_applied?.index ?? 0) - (a.last_applied?.index ?? 0));
   return [leader, ...statuses].find((status) => status?.last_backup)?.last_backup ?? null;
 }
 
-/** `5m ago, version 31, encrypted` */
+/** Formats a record as `5m ago, version 31, encrypted`. */
 export function describeBackup({ age_ms, version, encrypted, overdue }: LastBackup): string {
   const age = `${formatSpan(age_ms)} ago${overdue ? ' (overdue)' : ''}`;
   return `${age}, version ${version}, ${encrypted ? 'encrypted' : 'not encrypted'}`;
 }
 
-/** A cluster that has never recorded a backup may be backed up in another way, so it has no fault. */
+/**
+ * Returns a fault if the last backup is overdue. A cluster that has never recorded a backup may be backed up in another
+ * way, so it has no fault.
+ */
 export function findBackupFaults(view: ClusterView): Fault[] {
   const last = lastBackupOf(view);
   if (!last?.overdue) return [];

@@ -1,13 +1,17 @@
 import { type ClusterView, isClosed, isStuck, listNodes, type Member } from './cluster-view.ts';
 import { formatBytes } from './text.ts';
 
+// Lists each problem that a member can have, with its remedy. health.ts makes its tests of these checks, and metadctl
+// uses them to say why it is waiting for a member. In a list of checks, the order matters: the first match counts.
+
+/** What is wrong, and what the operator should do. Both are sentence parts, without a final full stop. */
 export interface Fault {
   readonly fault: string;
   readonly remedy: string;
 }
 
-/** The members that have one ailment. */
-interface Patients {
+/** The members in which one check has found its problem, with the text pieces for its message. */
+interface AffectedMembers {
   readonly members: readonly Member[];
   /** `node 2, node 3` */
   readonly nodes: string;
@@ -18,21 +22,25 @@ interface Patients {
   readonly learner: string;
 }
 
-/** One way in which a member can be unwell. */
-export interface Ailment {
+/** A health check of one member, for one problem. */
+export interface MemberCheck {
+  /** Whether the member has the problem. */
   readonly has: (member: Member, view: ClusterView) => boolean;
-  readonly describe: (patients: Patients, view: ClusterView) => Fault;
+  readonly describe: (affected: AffectedMembers, view: ClusterView) => Fault;
 }
 
-/** Describes each member by the first of the ailments that it has. Returns null if none has any. */
+/**
+ * Runs the checks on the members, and joins the results into one fault. Each member is reported under the first problem
+ * that it has. Returns null if no member has any.
+ */
 export function diagnose(
-  ailments: readonly Ailment[],
+  checks: readonly MemberCheck[],
   view: ClusterView,
   members = view.members,
 ): Fault | null {
-  const groups = Map.groupBy(members, (member) => ailments.find(({ has }) => has(member, view)));
+  const groups = Map.groupBy(members, (member) => checks.find(({ has }) => has(member, view)));
   return joinFaults(
-    [...groups].flatMap(([ailment, group]) => ailment?.describe(patientsOf(group), view) ?? []),
+    [...groups].flatMap(([check, group]) => check?.describe(affectedMembersOf(group), view) ?? []),
   );
 }
 
@@ -44,7 +52,7 @@ export function joinFaults(faults: readonly Fault[]): Fault | null {
   };
 }
 
-function patientsOf(members: readonly Member[]): Patients {
+function affectedMembersOf(members: readonly Member[]): AffectedMembers {
   const only = members.length === 1 ? members[0] : undefined;
   return {
     members,
@@ -55,47 +63,52 @@ function patientsOf(members: readonly Member[]): Patients {
   };
 }
 
-function detailsOf({ members }: Patients, detail: (member: Member) => string | null | undefined): string {
+function detailsOf(
+  { members }: AffectedMembers,
+  detail: (member: Member) => string | null | undefined,
+): string {
   return [...new Set(members.map(detail))].join(', ');
 }
 
-const silentBy =
+const hasNoAnswerCause =
   (cause: NonNullable<Member['silence']>['cause']) =>
-  ({ silence }: Member): boolean =>
-    silence?.cause === cause;
+  ({ silence: noAnswer }: Member): boolean =>
+    noAnswer?.cause === cause;
 
+/** Follows "start node 2" in a remedy. */
 export const START_EMPTY = 'with --standby and a new, empty data directory (keep the old one)';
 
-function rebuild({ nodes, id, address, learner }: Patients): string {
+function rebuild({ nodes, id, address, learner }: AffectedMembers): string {
   return `start ${nodes} ${START_EMPTY}, and run metadctl member replace ${id} ${id} ${address}${learner}`;
 }
 
-function ifLost({ id, learner }: Patients): string {
+function ifLost({ id, learner }: AffectedMembers): string {
   return learner === ''
     ? `If a voter is lost for good, run metadctl member replace ${id} NEW_ID ADDRESS`
     : `If a learner is lost for good, run metadctl member remove ${id}`;
 }
 
-const DOWN: Ailment['describe'] = (patients, { asked }) => ({
-  fault: `node ${asked.id} can't reach ${patients.nodes}`,
-  remedy: `start ${patients.nodes}. ${ifLost(patients)}`,
+const DOWN: MemberCheck['describe'] = (affected, { asked }) => ({
+  fault: `node ${asked.id} can't reach ${affected.nodes}`,
+  remedy: `start ${affected.nodes}. ${ifLost(affected)}`,
 });
 
-export const UNREACHABLE: readonly Ailment[] = [
+/** The reasons why the node that was asked has no status from a member, or no link with it. */
+export const UNREACHABLE: readonly MemberCheck[] = [
   {
-    has: silentBy('otherCluster'),
-    describe: (patients, { asked }) => ({
-      fault: `a node of another cluster answers at the address of ${patients.nodes}`,
+    has: hasNoAnswerCause('otherCluster'),
+    describe: (affected, { asked }) => ({
+      fault: `a node of another cluster answers at the address of ${affected.nodes}`,
       remedy:
-        `decide which cluster stays. To keep that of node ${asked.id}, ${rebuild(patients)}. ` +
+        `decide which cluster stays. To keep that of node ${asked.id}, ${rebuild(affected)}. ` +
         `To keep the other one, as after a restore, stop node ${asked.id} and add it there with an empty data directory`,
     }),
   },
   {
-    has: silentBy('otherNode'),
-    describe: (patients) => {
-      const { nodes, id, address, learner, members } = patients;
-      const found = detailsOf(patients, ({ silence }) => silence?.detail);
+    has: hasNoAnswerCause('otherNode'),
+    describe: (affected) => {
+      const { nodes, id, address, learner, members } = affected;
+      const found = detailsOf(affected, ({ silence: noAnswer }) => noAnswer?.detail);
       return {
         fault: `node ${found} answers at the address of ${nodes}`,
         remedy:
@@ -105,7 +118,7 @@ export const UNREACHABLE: readonly Ailment[] = [
     },
   },
   {
-    has: silentBy('otherDisk'),
+    has: hasNoAnswerCause('otherDisk'),
     describe: ({ nodes, id, address, learner }) => ({
       fault: `${nodes} runs on another data directory than the one that joined the cluster`,
       remedy:
@@ -115,26 +128,26 @@ export const UNREACHABLE: readonly Ailment[] = [
   },
   {
     // A node without the token that the other one demands gets no link either.
-    has: ({ silence, isConnected }) =>
-      silence?.cause === 'failed' || (silence?.cause === 'noToken' && !isConnected),
-    describe: (patients, { asked }) => ({
-      fault: `node ${asked.id} can't talk to ${patients.nodes}: ${detailsOf(patients, ({ silence }) => silence?.detail ?? 'it asks for a token')}`,
-      remedy: `compare the cluster token and the certificates of ${patients.nodes} with those of node ${asked.id}. Their logs say more`,
+    has: ({ silence: noAnswer, isConnected }) =>
+      noAnswer?.cause === 'failed' || (noAnswer?.cause === 'noToken' && !isConnected),
+    describe: (affected, { asked }) => ({
+      fault: `node ${asked.id} can't talk to ${affected.nodes}: ${detailsOf(affected, ({ silence: noAnswer }) => noAnswer?.detail ?? 'it asks for a token')}`,
+      remedy: `compare the cluster token and the certificates of ${affected.nodes} with those of node ${asked.id}. Their logs say more`,
     }),
   },
   {
-    has: silentBy('timeout'),
-    describe: (patients, { asked }) => ({
-      fault: `node ${asked.id} gets no answer from ${patients.nodes}`,
+    has: hasNoAnswerCause('timeout'),
+    describe: (affected, { asked }) => ({
+      fault: `node ${asked.id} gets no answer from ${affected.nodes}`,
       remedy:
-        `check that the machine of ${patients.nodes} runs, and that the network passes packets both ways. ` +
-        `Resume or restart a process that is paused or hangs. ${ifLost(patients)}`,
+        `check that the machine of ${affected.nodes} runs, and that the network passes packets both ways. ` +
+        `Resume or restart a process that is paused or hangs. ${ifLost(affected)}`,
     }),
   },
   { has: (member) => member.status === null && !isClosed(member) && member.isVoter, describe: DOWN },
   { has: (member) => member.status === null && !isClosed(member), describe: DOWN },
   {
-    // A node in quarantine closes its links. It has a test of its own.
+    // A node in quarantine closes its links on purpose. `QUARANTINED` reports it.
     has: ({ isConnected, role }, { asked }) =>
       !isConnected && role !== 'quarantined' && asked.state !== 'Shutdown',
     describe: ({ nodes }, { asked }) => ({
@@ -144,23 +157,23 @@ export const UNREACHABLE: readonly Ailment[] = [
   },
 ];
 
-export const QUARANTINED: Ailment = {
+export const QUARANTINED: MemberCheck = {
   has: ({ role }) => role === 'quarantined',
-  describe: (patients) => ({
-    fault: `the data of ${patients.nodes} differs from that of the others, or was set back`,
-    remedy: rebuild(patients),
+  describe: (affected) => ({
+    fault: `the data of ${affected.nodes} differs from that of the others, or was set back`,
+    remedy: rebuild(affected),
   }),
 };
 
-const HANGING_DISK: Ailment = {
+const HANGING_DISK: MemberCheck = {
   has: ({ status }) => Boolean(status?.sync_fault),
-  describe: (patients) => ({
-    fault: `on ${patients.nodes}: ${detailsOf(patients, ({ status }) => status?.sync_fault)}`,
-    remedy: `check the disk of ${patients.nodes}. If it stays broken, replace the node with metadctl member replace`,
+  describe: (affected) => ({
+    fault: `on ${affected.nodes}: ${detailsOf(affected, ({ status }) => status?.sync_fault)}`,
+    remedy: `check the disk of ${affected.nodes}. If it stays broken, replace the node with metadctl member replace`,
   }),
 };
 
-export const FULL_DISK: Ailment = {
+export const FULL_DISK: MemberCheck = {
   has: ({ status }) => status?.disk_short === true,
   describe: ({ nodes, members }) => ({
     fault: `nearly full on ${nodes} (${members.map(({ status }) => formatBytes(status?.disk_free_bytes ?? 0)).join(', ')} free)`,
@@ -168,9 +181,9 @@ export const FULL_DISK: Ailment = {
   }),
 };
 
-export const BAD_DISK: readonly Ailment[] = [HANGING_DISK, FULL_DISK];
+export const BAD_DISK: readonly MemberCheck[] = [HANGING_DISK, FULL_DISK];
 
-export const STUCK: Ailment = {
+export const STUCK: MemberCheck = {
   has: isStuck,
   describe: ({ nodes }) => ({
     fault: `a thread of ${nodes} is stuck, so its clients get no response`,
@@ -185,29 +198,36 @@ export function hasWrongClock({ status }: Pick<Member, 'status'>): boolean {
   return Math.abs(status?.clock_skew_ms ?? 0) > LARGE_SKEW_MS;
 }
 
-const WAIT_OR_LOOK = (nodes: string): string =>
+const WAIT_OR_CHECK = (nodes: string): string =>
   `wait, if ${nodes} has just started. Otherwise check the disk of ${nodes}, and its network to the leader`;
 
 /** A member this far behind the leader has a problem, whatever the clients write just now. */
 const LARGE_LAG = 10_000;
 
-export const FAR_BEHIND: Ailment = {
+export const FAR_BEHIND: MemberCheck = {
   has: ({ lag, role }) => lag !== null && lag > LARGE_LAG && role !== 'quarantined',
-  describe: ({ nodes }) => ({ fault: `${nodes} is far behind`, remedy: WAIT_OR_LOOK(nodes) }),
+  describe: ({ nodes }) => ({ fault: `${nodes} is far behind`, remedy: WAIT_OR_CHECK(nodes) }),
 };
 
-/** A stale member with this cause. A member in quarantine serves nothing, so it is not stale. */
-function staleBy(has: Ailment['has'], remedy: (patients: Patients, view: ClusterView) => string): Ailment {
+/**
+ * Makes a check for stale members with one cause, which `has` detects. A member in quarantine serves nothing, so it is
+ * not stale.
+ */
+function staleBy(
+  has: MemberCheck['has'],
+  remedy: (affected: AffectedMembers, view: ClusterView) => string,
+): MemberCheck {
   return {
     has: (member, view) => member.isStale && member.role !== 'quarantined' && has(member, view),
-    describe: (patients, view) => ({
-      fault: `${patients.nodes} ${patients.members.length === 1 ? 'is' : 'are'} stale, so clients may get old data`,
-      remedy: remedy(patients, view),
+    describe: (affected, view) => ({
+      fault: `${affected.nodes} ${affected.members.length === 1 ? 'is' : 'are'} stale, so clients may get old data`,
+      remedy: remedy(affected, view),
     }),
   };
 }
 
-export const STALE: readonly Ailment[] = [
+/** The causes of a stale member. The last check matches any stale member. */
+export const STALE: readonly MemberCheck[] = [
   ...[STUCK, ...BAD_DISK].map(({ has, describe }) => staleBy(has, (...args) => describe(...args).remedy)),
   staleBy(
     (_, { leader, hasQuorum }) => leader === null || !hasQuorum,
@@ -219,12 +239,12 @@ export const STALE: readonly Ailment[] = [
   ),
   staleBy(
     () => true,
-    ({ nodes }) => WAIT_OR_LOOK(nodes),
+    ({ nodes }) => WAIT_OR_CHECK(nodes),
   ),
 ];
 
-/** The settings, not the member, are the cause. */
-export const CLOSED: readonly Ailment[] = [
+/** Members that are connected, but whose status can't be read. The cause is the cluster's settings, not the member. */
+export const CLOSED: readonly MemberCheck[] = [
   {
     has: (member) => isClosed(member) && member.silence?.cause === 'noToken',
     describe: ({ nodes }, { asked }) => ({
@@ -242,14 +262,14 @@ export const CLOSED: readonly Ailment[] = [
 ];
 
 /** Every reason why a member has not caught up, the most specific one first. */
-export const LATE: readonly Ailment[] = [
+export const LATE: readonly MemberCheck[] = [
   QUARANTINED,
   ...UNREACHABLE,
   STUCK,
   ...STALE,
   {
     has: ({ lag }) => lag !== null,
-    describe: ({ nodes }) => ({ fault: `${nodes} is behind the leader`, remedy: WAIT_OR_LOOK(nodes) }),
+    describe: ({ nodes }) => ({ fault: `${nodes} is behind the leader`, remedy: WAIT_OR_CHECK(nodes) }),
   },
   ...CLOSED,
 ];

@@ -10,17 +10,24 @@ import type {
 } from '@metad/metad-api/client';
 import { type Difference, differencesIn, recordDifferences, reversed } from './differences.ts';
 
-/** A write, and its changes in the operator's words. */
+// metadctl and the console plan a write themselves, then ask the cluster for a preview: a dry run that lists its
+// changes. These functions combine a plan with its preview.
+
+/** A batch that is ready to be sent, with the differences and warnings to show before. */
 export interface BatchPlan {
   readonly differences: readonly Difference[];
   readonly warnings?: readonly string[];
   readonly batch: Batch<BatchOperation | BatchPatch>;
 }
 
-/** The members of a host that the cluster may change on its own account. */
+/** The members of a host that the cluster may change although the write does not name them. */
 const DERIVED = ['networks', 'instanceId', 'tenant'];
 
-/** The changes in a preview that a plan lacks. A plan has its own words for records and files, and names all of those. */
+/**
+ * Returns the changes in a preview that the plan does not list. `planned` has the `place` of each difference in the
+ * plan. Of records and files, only side effects are returned, because a plan lists the others itself, under its own
+ * labels.
+ */
 export function unplanned(
   planned: ReadonlySet<string>,
   { changes, records = [] }: WritePreview,
@@ -36,8 +43,8 @@ export function unplanned(
 }
 
 /**
- * What an undo changes; null if that is too much to list. Without a preview it is the version in reverse, which is wrong
- * where later writes have changed the same places.
+ * Returns the differences that an undo makes, or null if they are too many to list. Without a preview, it reverses the
+ * version's own changes, which is wrong where later writes have changed the same paths.
  */
 export function undoDifferences(
   entry: HistoryEntry | null,
@@ -47,7 +54,7 @@ export function undoDifferences(
   return entry?.changed ? differencesIn(entry.changed, entry.records).map(reversed) : null;
 }
 
-/** The addresses that leave their hosts because their key `node` leads to another one. */
+/** Returns a difference for each address that leaves its host because its key `node` gets another target. */
 function departures(changes: readonly Change[], records: readonly RecordChange[]): Difference[] {
   const ownersIn = (side: 'before' | 'after') =>
     new Map(

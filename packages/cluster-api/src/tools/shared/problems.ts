@@ -1,26 +1,35 @@
 import type { MetadError, ProblemDetails, Remedy, Warned } from '@metad/metad-api/client';
 
-/** A node advises programs. These are the same remedies in the terms of one interface. An empty text means no advice. */
+// Words the API's errors and warnings for people. A node sends each with `ProblemDetails`: the cause, advice in terms
+// of the HTTP API, and a code for the remedy. metadctl and the console replace that advice by their own.
+
+/** A tool's own advice for each remedy code, such as the name of a flag. An empty text means no advice. */
 export type Wordings = { readonly [remedy in Remedy]?: string };
 
-/** Checks no class, because most commands of metadctl don't load the client. */
+/**
+ * Returns the details of a MetadError, or null. It avoids `instanceof`, because most commands of metadctl don't load
+ * the client.
+ */
 export function detailsOf(error: Error): ProblemDetails | null {
   return (error as Partial<MetadError>).details ?? null;
 }
 
-/** The index of the refused operation of a batch. */
+/** Returns the index of the refused operation of a batch. Null if the error is not about an operation. */
 export function operationOf(error: Error): number | null {
   const position = detailsOf(error)?.position;
   return position?.list === 'do' ? position.index : null;
 }
 
-/** The message without its position in a batch, which the user has not seen. */
+/**
+ * Returns an error's message with the tool's own advice. It leaves out the position in the batch, which the user has
+ * not seen.
+ */
 export function refusalText(error: Error, wordings: Wordings = {}): string {
   const details = detailsOf(error);
   return details === null ? error.message : textOf(details, wordings);
 }
 
-/** Like `refusalText`, but the message of a condition keeps its position. */
+/** Returns an error's message without the position of a refused operation. A failed condition keeps its position. */
 export function withoutOperation(error: Error): string {
   return operationOf(error) === null ? error.message : refusalText(error);
 }
@@ -32,7 +41,7 @@ export function warningTexts({ warnings = [], warningDetails }: Warned, wordings
   });
 }
 
-/** The warnings whose details don't meet a condition. */
+/** Returns the warnings, except those whose details match `isLeftOut`. */
 export function warningsExcept(
   { warnings = [], warningDetails }: Warned,
   isLeftOut: (details: ProblemDetails) => boolean,

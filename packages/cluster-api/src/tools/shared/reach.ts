@@ -1,5 +1,8 @@
 import type { AccessEffect, Reach, ValueList } from '@metad/metad-api/client';
 
+// Texts for the preview of a write. Its reach is the hosts, addresses and ranges that it affects. Its effects are the
+// values that each of them gains or loses access to.
+
 function counted(count: number, noun: string, nouns = `${noun}s`): string {
   return `${count.toLocaleString('en')} ${count === 1 ? noun : nouns}`;
 }
@@ -14,7 +17,10 @@ export function describeReach({ hosts, addresses, ranges, exact }: Reach): strin
   return `This reaches ${exact ? '' : 'about '}${new Intl.ListFormat('en').format(parts)}.`;
 }
 
-/** For a plan of several writes, which may or may not reach the same hosts. */
+/**
+ * Combines the reach of two writes of one plan. They may or may not reach the same hosts, so each count is the larger
+ * of the two, and the result is exact only if one write reaches nobody.
+ */
 export function joinReach(one: Reach | undefined, other: Reach | undefined): Reach | undefined {
   if (one === undefined || other === undefined) return one ?? other;
   const [some, none] = isNobody(one) ? [other, one] : [one, other];
@@ -40,7 +46,7 @@ export function subjectOf({ host, address, range }: AccessEffect): string {
   return address === null ? `host ${host}` : `host ${host} at ${address}`;
 }
 
-/** Follows "gains" or "loses". */
+/** Formats the number of values that follows "gains" or "loses". */
 export function amountOf({ count, exact }: ValueList): string {
   if (count === 0) return exact ? 'nothing' : 'none of the values that were checked';
   return `${exact ? '' : 'at least '}${counted(count, 'value')}`;

@@ -3,6 +3,8 @@ import { type Difference, dataDifference } from './differences.ts';
 import { Leaves } from './files/leaves.ts';
 import type { Parsed } from './files/tree.ts';
 
+// Compares values of the data, and makes the batch operations that write them.
+
 /** Values by path. */
 export type Values = ReadonlyMap<string, string>;
 
@@ -19,23 +21,25 @@ export function valuesAt(path: string, document: Parsed): Values {
 }
 
 export function differencesOf({ before, after }: PlaceChange): Difference[] {
-  const set = [...after].map(([place, to]) => dataDifference(place, { from: before.get(place) ?? null, to }));
-  const removed = [...before].filter(([place]) => !after.has(place));
+  const set = [...after].map(([path, to]) => dataDifference(path, { from: before.get(path) ?? null, to }));
+  const removed = [...before].filter(([path]) => !after.has(path));
   return [
     ...set.filter(({ from, to }) => from !== to),
-    ...removed.map(([place, from]) => dataDifference(place, { from, to: null })),
+    ...removed.map(([path, from]) => dataDifference(path, { from, to: null })),
   ];
 }
 
-/** The API accepts relative paths as names. */
+/**
+ * Returns the document that writes these values at `path`. It is flat, because the API accepts relative paths as names.
+ */
 export function documentOf(path: string, values: Values): MetadataValue {
   const own = values.get(path);
   if (own !== undefined) return own;
   const start = path === '/' ? 1 : path.length + 1;
-  return Object.fromEntries([...values].map(([place, value]) => [place.slice(start), value]));
+  return Object.fromEntries([...values].map(([leaf, value]) => [leaf.slice(start), value]));
 }
 
-/** The target of a batch operation. */
+/** Returns the URL path by which a batch operation names its target. */
 export function targetOf(
   tree: '/v1/data' | '/v1/mapping' | '/v1/hosts' | '/v1/ranges',
   path: string,
@@ -47,7 +51,10 @@ export function deletionOf(path: string): BatchOperation {
   return { delete: targetOf('/v1/data', path) };
 }
 
-/** A merge has no limit for the number of places. */
+/**
+ * Returns one operation that merges all new values into `path`. A batch limits its operations, but a merge can hold any
+ * number of paths.
+ */
 export function mergeOf(path: string, differences: readonly Difference[]): BatchOperation {
   const values = new Map(differences.map(({ place, to }) => [place, String(to)]));
   return { put: targetOf('/v1/data', path), value: documentOf(path, values) };

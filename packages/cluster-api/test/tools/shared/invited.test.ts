@@ -16,10 +16,10 @@ const [LAST_INDEX, NOW, DAY_MS] = [50_000, 1e18, 86_400_000];
 interface Situation {
   readonly asked?: number;
   readonly count?: number;
-  /** How many of the learners, from the first on, have the trouble. Default: 1. */
-  readonly troubled?: number;
+  /** How many of the learners, from the first on, have the problem. Default: 1. */
+  readonly affected?: number;
   readonly isAbsent?: true;
-  readonly silence?: Silence;
+  readonly noAnswer?: Silence;
   readonly report?: Partial<ClusterStatus>;
   /** Their last log entry, as the leader knows it. */
   readonly matched?: number;
@@ -32,15 +32,15 @@ function byId<T>(ids: readonly number[], value: (id: number) => T): Record<strin
 }
 
 function see(situation: Situation): ClusterView {
-  const { asked = 1, count = 2, troubled = 1, matched = LAST_INDEX, removeAfterMs = DAY_MS } = situation;
+  const { asked = 1, count = 2, affected = 1, matched = LAST_INDEX, removeAfterMs = DAY_MS } = situation;
   const invited = Array.from({ length: count }, (_, at) => FIRST + at);
   const all = [...TRUSTED, ...invited];
-  const isTroubled = (id: number) => id >= FIRST && id < FIRST + troubled;
-  const isAbsent = (id: number) => isTroubled(id) && situation.isAbsent === true;
-  const silenceOf = (id: number): Silence | undefined => {
+  const isAffected = (id: number) => id >= FIRST && id < FIRST + affected;
+  const isAbsent = (id: number) => isAffected(id) && situation.isAbsent === true;
+  const noAnswerOf = (id: number): Silence | undefined => {
     if (id < FIRST) return id === 1 && situation.isLeaderDown ? { cause: 'down' } : undefined;
     if (asked === 4 || isAbsent(id)) return { cause: 'noLink' };
-    return isTroubled(id) ? situation.silence : undefined;
+    return isAffected(id) ? situation.noAnswer : undefined;
   };
   const peersOf = (id: number) =>
     (id >= FIRST ? VOTERS : id === 4 ? TRUSTED : all).filter((one) => one !== id);
@@ -58,21 +58,21 @@ function see(situation: Situation): ClusterView {
         membership: { configs: [VOTERS], nodes: byId(all, (one) => ({ addr: `n${one}` })) },
       },
       links: byId(peersOf(id), (peer) => !isAbsent(peer)),
-      replication: id === 1 ? byId(all, (one) => ({ index: isTroubled(one) ? matched : LAST_INDEX })) : null,
+      replication: id === 1 ? byId(all, (one) => ({ index: isAffected(one) ? matched : LAST_INDEX })) : null,
       heartbeat: id === 1 ? byId(all, () => NOW) : null,
       fault_tolerance: 1,
       disk_free_bytes: 1024,
       stale: false,
-      silent: byId(all, silenceOf),
+      silent: byId(all, noAnswerOf),
       invited: byId(invited, (one) => ({
         invitation: 'abc',
         admits: true,
         absent_ms: isAbsent(one) && id !== 4 ? 300_000 : null,
         remove_after_ms: removeAfterMs,
       })),
-      ...(isTroubled(id) && situation.report),
+      ...(isAffected(id) && situation.report),
     }) as ClusterStatus;
-  return viewOf(statusOf(asked), all.filter((id) => id !== asked && !silenceOf(id)).map(statusOf));
+  return viewOf(statusOf(asked), all.filter((id) => id !== asked && !noAnswerOf(id)).map(statusOf));
 }
 
 /** The failed tests and the warnings. */
@@ -104,8 +104,8 @@ test.each<[string, Situation, isAwaited: boolean]>([
   ['absent', { isAbsent: true, matched: 0 }, false],
   ['absent', { isAbsent: true, matched: 0, asked: 2 }, false],
   ['absent', { isAbsent: true, matched: 0, asked: 4 }, false],
-  [NO_STATUS, { silence: { cause: 'timeout' }, matched: 0 }, false],
-  [NO_STATUS, { silence: { cause: 'failed', detail: 'its status is malformed' } }, false],
+  [NO_STATUS, { noAnswer: { cause: 'timeout' }, matched: 0 }, false],
+  [NO_STATUS, { noAnswer: { cause: 'failed', detail: 'its status is malformed' } }, false],
   ['with a stuck thread', { report: { stuck_threads: ['http'], stale: true } }, false],
   ['with a full or failing disk', { report: { disk_short: true, ...BEHIND } }, false],
   ['with a full or failing disk', { report: { sync_fault: 'hangs', stale: true } }, false],
@@ -120,7 +120,7 @@ test.each<[string, Situation, isAwaited: boolean]>([
   expect(isAwaited(situation)).toBe(awaited);
 });
 
-test('another trouble does not hide that the certificate of a learner expires', () => {
+test('another problem does not hide that the certificate of a learner expires', () => {
   const expiries = [{ kind: 'certificate', name: 'tls_cert', left_ms: DAY_MS }] as const;
   const warning = `warning learners: 1 of 2 invited learners with a certificate that expires soon or has expired: node ${FIRST}`;
   expect(findings({ report: { expiries } })).toEqual([warning]);
@@ -131,7 +131,7 @@ test('another trouble does not hide that the certificate of a learner expires', 
 });
 
 test('a learner that only the asked follower misses is not absent', () => {
-  const situation: Situation = { asked: 2, silence: { cause: 'noLink' } };
+  const situation: Situation = { asked: 2, noAnswer: { cause: 'noLink' } };
   expect(findings(situation)).toEqual([]);
   expect(table(situation)[5]).toMatch(/ no link with node 2; the leader has its status$/);
 });
@@ -145,7 +145,7 @@ test.each([2, 4])('without the leader, node %i takes the word of a voter', (aske
 });
 
 test('many absent learners are one short warning', () => {
-  expect(findings({ count: 100, troubled: 90, isAbsent: true })).toEqual([
+  expect(findings({ count: 100, affected: 90, isAbsent: true })).toEqual([
     expect.stringMatching(
       /^warning learners: 90 of 100 invited learners absent: (node \d+,? ){7}and 83 more$/,
     ),
@@ -168,8 +168,8 @@ test('status has a row for each of 10 learners, and beyond that for at most 10 u
   expect(table({ count: 11 }).slice(5)).toEqual([
     '11 invited learners: 11 well; --all shows the 11 without a row',
   ]);
-  expect(rows(table({ count: 100, troubled: 3, isAbsent: true }))).toBe(3);
-  const many: Situation = { count: 100, troubled: 40, isAbsent: true };
+  expect(rows(table({ count: 100, affected: 3, isAbsent: true }))).toBe(3);
+  const many: Situation = { count: 100, affected: 40, isAbsent: true };
   expect(rows(table(many))).toBe(10);
   expect(table(many).at(-1)).toBe(
     '100 invited learners: 60 well, 40 absent; --all shows the 90 without a row',

@@ -1,38 +1,42 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { Loading } from '../parts/notice.tsx';
-import { claimDrafts, dropDrafts, hasDrafts } from '../state/drafts.ts';
-import { isKind, type Pulse, Session, SessionContext } from '../state/session.ts';
-import { recall, store } from '../state/storage.ts';
+import { dropDrafts, hasDrafts, setDraftOwner } from '../state/drafts.ts';
+import { isKind, Session, SessionContext, type SessionStatus } from '../state/session.ts';
+import { readStored, writeStored } from '../state/storage.ts';
 import { Shell } from './shell.tsx';
 import { SignIn } from './sign-in.tsx';
 
 type State =
   | { readonly type: 'starting' }
-  /** `error` is null if nothing went wrong. */
+  /** `error` is the reason for the sign-out, or null if nothing went wrong. */
   | { readonly type: 'signedOut'; readonly error: unknown }
-  | { readonly type: 'signedIn'; readonly session: Session; readonly first: Pulse };
+  | { readonly type: 'signedIn'; readonly session: Session; readonly first: SessionStatus };
 
+/**
+ * The root component: the sign-in form, or the signed-in console. It first tries the token in the tab's storage, or no
+ * token at all, because the manage port may need none.
+ */
 export function App() {
   const [state, setState] = useState<State>({ type: 'starting' });
   const signOut = (error: unknown): void => {
     // A token that was not refused stays, so that a reload can try it again.
-    if (error === null || isKind(error, 'forbidden')) store('sessionStorage', 'token', null);
+    if (error === null || isKind(error, 'forbidden')) writeStored('sessionStorage', 'token', null);
     setState({ type: 'signedOut', error });
   };
   const signIn = async (token: string | null): Promise<void> => {
     const session = new Session(token);
     try {
-      const first: Pulse = { ...(await session.identify()), contact: 'live' };
-      store('sessionStorage', 'token', token);
-      claimDrafts(first.name);
+      const first: SessionStatus = { ...(await session.identify()), contact: 'live' };
+      writeStored('sessionStorage', 'token', token);
+      setDraftOwner(first.name);
       setState({ type: 'signedIn', session, first });
     } catch (error) {
       const asksForToken = token === null && isKind(error, 'forbidden') && error.status === 401;
       signOut(asksForToken ? null : error);
     }
   };
-  useEffect(() => void signIn(recall('sessionStorage', 'token')), []);
-  if (state.type === 'signedIn') return <Live {...state} onEnd={signOut} />;
+  useEffect(() => void signIn(readStored('sessionStorage', 'token')), []);
+  if (state.type === 'signedIn') return <SignedInApp {...state} onEnd={signOut} />;
   if (state.type === 'signedOut') return <SignIn error={state.error} onToken={signIn} />;
   return (
     <main class="gate">
@@ -41,20 +45,24 @@ export function App() {
   );
 }
 
-function Live({
+/**
+ * Provides the session to all pages, and polls its status. It calls `onEnd` when the user signs out or the node refuses
+ * the token.
+ */
+function SignedInApp({
   session,
   first,
   onEnd,
 }: {
   readonly session: Session;
-  readonly first: Pulse;
+  readonly first: SessionStatus;
   readonly onEnd: (error: unknown) => void;
 }) {
-  const [pulse, setPulse] = useState(first);
+  const [status, setStatus] = useState(first);
   useEffect(() => {
     const leaving = new AbortController();
     const follow = async () => {
-      for await (const next of session.follow(first, leaving.signal)) setPulse(next);
+      for await (const next of session.follow(first, leaving.signal)) setStatus(next);
     };
     follow().catch((error: unknown) => leaving.signal.aborted || onEnd(error));
     return () => {
@@ -62,7 +70,7 @@ function Live({
       session.client.close();
     };
   }, [session]);
-  const signedIn = useMemo(() => ({ ...pulse, session, client: session.client }), [pulse, session]);
+  const signedIn = useMemo(() => ({ ...status, session, client: session.client }), [status, session]);
   const signOut = (): void => {
     if (hasDrafts() && !confirm('Sign out, and discard your unsaved changes?')) return;
     dropDrafts();

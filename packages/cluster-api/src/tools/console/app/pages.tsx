@@ -11,15 +11,18 @@ import type { IconName } from '../parts/icon.tsx';
 import { PageHead } from '../parts/layout.tsx';
 import { Empty, Forbidden } from '../parts/notice.tsx';
 import { LINKS, type Route, routeOf } from '../state/route.ts';
-import { has, maySeeData, maySeeHosts } from '../state/scopes.ts';
+import { hasScope, maySeeData, maySeeHosts } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 
+/** An entry of the navigation. */
 interface Section {
   readonly title: string;
   readonly icon: IconName;
   readonly link: string;
+  /** The routes that belong to this section. */
   readonly routes: readonly Route['type'][];
   readonly isOffered: (scopes: CredentialScopes) => boolean;
+  /** The scopes that `isOffered` requires, in words for a user who lacks them. */
   readonly needs: string;
 }
 
@@ -37,7 +40,7 @@ export const SECTIONS: readonly Section[] = [
     icon: 'cluster',
     link: LINKS.cluster,
     routes: ['cluster'],
-    isOffered: (scopes) => has(scopes, 'metrics'),
+    isOffered: (scopes) => hasScope(scopes, 'metrics'),
     needs: 'the scope metrics',
   },
   {
@@ -74,12 +77,13 @@ export const SECTIONS: readonly Section[] = [
   },
 ];
 
-/** The console starts with the first section that the token may see. */
+/** Returns the section of a route. The start route belongs to the first section that the token may see. */
 export function sectionOf({ type }: Route, scopes: CredentialScopes): Section | undefined {
   if (type === 'start') return SECTIONS.find(({ isOffered }) => isOffered(scopes));
   return SECTIONS.find(({ routes }) => routes.includes(type));
 }
 
+/** Shows the page of a route, or says which scopes the token lacks for it. */
 export function Page({ route: given }: { readonly route: Route }) {
   const { scopes } = useSession();
   const section = sectionOf(given, scopes);

@@ -9,7 +9,7 @@ import { Secret } from '../parts/secret.tsx';
 import { shortened } from '../parts/text.tsx';
 import { setMasking, useMasking } from '../state/mask.ts';
 import { LINKS, useRoute } from '../state/route.ts';
-import { has, maySeeHosts } from '../state/scopes.ts';
+import { hasScope, maySeeHosts } from '../state/scopes.ts';
 import { type Contact, useSession } from '../state/session.ts';
 import { applyTheme, storedTheme, THEMES } from '../state/theme.ts';
 import { useToast } from '../state/toast.ts';
@@ -62,18 +62,18 @@ export function Shell({ onSignOut }: { readonly onSignOut: () => void }) {
       </header>
       <main ref={main} tabIndex={-1}>
         <ContactNotice contact={contact} />
-        {has(scopes, 'metrics') && <OtherConsoles isShown={contact !== 'live'} />}
-        <Contained key={current?.title}>
+        {hasScope(scopes, 'metrics') && <OtherConsoles isShown={contact !== 'live'} />}
+        <PageErrorBoundary key={current?.title}>
           <Page route={route} />
-        </Contained>
+        </PageErrorBoundary>
         <Toasts />
       </main>
     </div>
   );
 }
 
-/** A fault in one page must leave the navigation, and the drafts of other pages. */
-function Contained({ children }: { readonly children: ComponentChildren }) {
+/** Catches an exception in a page, so that the navigation and the drafts of other pages survive it. */
+function PageErrorBoundary({ children }: { readonly children: ComponentChildren }) {
   const [error, retry] = useErrorBoundary((thrown) => console.error(thrown));
   if (error === undefined) return <>{children}</>;
   return (
@@ -86,6 +86,7 @@ function Contained({ children }: { readonly children: ComponentChildren }) {
   );
 }
 
+/** Lets the key `/` move the focus to the page's search box, unless the user is typing in a field. */
 function focusSearch(event: KeyboardEvent): void {
   const isTyping = event.target instanceof Element && event.target.matches('input, textarea, select');
   const search = document.querySelector<HTMLElement>('input[type=search]');
@@ -94,6 +95,7 @@ function focusSearch(event: KeyboardEvent): void {
   search.focus();
 }
 
+/** The foot of the sidebar: the token's name and scopes, sign-out, masking and the theme. */
 function Account({ onSignOut }: { readonly onSignOut: () => void }) {
   const { name, scopes, session } = useSession();
   const [theme, setTheme] = useState(storedTheme);
@@ -128,6 +130,7 @@ function Account({ onSignOut }: { readonly onSignOut: () => void }) {
   );
 }
 
+/** A banner above every page while the node has no quorum or does not answer. */
 function ContactNotice({ contact }: { readonly contact: Contact }) {
   if (contact === 'live') return null;
   return contact === 'alone' ? (
@@ -147,6 +150,7 @@ function ContactNotice({ contact }: { readonly contact: Contact }) {
   );
 }
 
+/** The confirmation of the last write, with its warnings and a link to its rollout. */
 function Toasts() {
   const [toast, dismiss] = useToast();
   const { scopes } = useSession();

@@ -6,6 +6,9 @@ import { isKind } from '../state/session.ts';
 
 const MAX_TOKEN_CHARACTERS = 4096;
 
+/**
+ * The form that asks for a token. `error` says why the last attempt or session ended, and is null if nothing failed.
+ */
 export function SignIn({
   error,
   onToken,

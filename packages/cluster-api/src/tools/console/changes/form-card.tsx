@@ -14,9 +14,12 @@ export function FormCard({
   onDiscard,
 }: {
   readonly title: string;
+  /** Whether the user must confirm before the form is discarded. */
   readonly isChanged: boolean;
+  /** Whether the form can be reviewed. */
   readonly isComplete?: boolean;
   readonly children: ComponentChildren;
+  /** Renders the `Review` dialog, which makes the write. */
   readonly review: (close: () => void) => ComponentChildren;
   readonly onDiscard: () => void;
 }) {

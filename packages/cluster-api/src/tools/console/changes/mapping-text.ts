@@ -1,13 +1,14 @@
 import type { Grant } from '../../shared/grant.ts';
 import { type Key, parseKey } from '../../shared/grant-edit.ts';
 import { printable } from '../../shared/text.ts';
-import { findExcess, MAX_LIST_CHARACTERS } from '../parts/limits.ts';
+import { findLengthError, MAX_LIST_CHARACTERS } from '../parts/limits.ts';
 
 // A mapping is edited as lines of KEY=PATH. Only the lines that differ are applied, so that other keys keep a colleague's changes.
 
-export const KEYS_HINT = 'One KEY=PATH on each line. Of several paths, later ones win.';
+export const MAPPING_HINT = 'One KEY=PATH on each line. Of several paths, later ones win.';
 
-export function keysText({ mapping }: Pick<Grant, 'mapping'>): string {
+/** Formats a mapping as the text that the user edits. */
+export function mappingText({ mapping }: Pick<Grant, 'mapping'>): string {
   return [...mapping].map(([key, target]) => `${printable(`${key.slice(1)}=${target}`)}\n`).join('');
 }
 
@@ -15,14 +16,14 @@ function linesIn(text: string): string[] {
   return text.split('\n').flatMap((line) => line.trim() || []);
 }
 
-/** The keys that differ between a mapping and its edited text, or what is wrong with the text. */
+/** Returns the keys that differ between a mapping and its edited text. `fault` is set if the text is invalid. */
 export function changedKeys(
   mapping: Grant['mapping'],
   text: string,
 ): { readonly keys: readonly Key[]; readonly fault: string | null } {
-  const excess = findExcess(text, MAX_LIST_CHARACTERS);
-  if (excess !== null) return { keys: [], fault: excess };
-  const old = new Map([...mapping].map((key) => [keysText({ mapping: new Map([key]) }).trim(), key[0]]));
+  const lengthError = findLengthError(text, MAX_LIST_CHARACTERS);
+  if (lengthError !== null) return { keys: [], fault: lengthError };
+  const old = new Map([...mapping].map((key) => [mappingText({ mapping: new Map([key]) }).trim(), key[0]]));
   const lines = [...new Set(linesIn(text))];
   const added = lines.filter((line) => !old.has(line));
   const invalid = added.find((line) => parseKey(line) === null);

@@ -1,6 +1,6 @@
 import { diffArrays } from 'diff';
 
-/** Beyond this, the comparison would block the page. Then the whole text counts as changed. */
+/** A comparison with more edits would block the page. Then the whole text counts as changed. */
 const MAX_EDITS = 1000;
 
 /** Replaces the lines of the base from `start` up to before `end`. */
@@ -12,13 +12,16 @@ interface Hunk {
 
 export interface MergedText {
   readonly text: string;
-  /** Whether both changed the same lines. Mine have then replaced theirs. */
+  /** Whether both sides changed the same lines. The user's lines have then replaced the colleague's. */
   readonly overrides: boolean;
 }
 
-/** Applies my changes of `base` to their text, line by line. */
+/**
+ * A three-way merge by lines. `mine` is the user's edit of `base`, and `theirs` is the text that a colleague has saved
+ * meanwhile. In a conflict, `mine` wins.
+ */
 export function mergeText(texts: Readonly<Record<'base' | 'mine' | 'theirs', string>>): MergedText {
-  // With a line feed at each end, a line that follows the last one does not change it.
+  // Every line gets a line feed, also the last. Otherwise appending a line would count as a change of the last line.
   const linesOf = (text: string): string[] => text.split('\n').map((line) => `${line}\n`);
   const base = linesOf(texts.base);
   const [mine, theirs] = [hunksOf(base, linesOf(texts.mine)), hunksOf(base, linesOf(texts.theirs))];
@@ -52,7 +55,7 @@ function hunksOf(base: string[], lines: string[]): Hunk[] {
   return hunks;
 }
 
-/** Two different insertions at one place both stay. */
+/** Whether two hunks conflict or are equal. Two different insertions at one position don't conflict: both stay. */
 function overlap(one: Hunk, other: Hunk): boolean {
   return isSame(one, other) || (one.start < other.end && other.start < one.end);
 }

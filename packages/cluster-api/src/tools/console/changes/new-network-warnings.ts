@@ -1,10 +1,13 @@
 import { networkNameOf } from '@metad/kv-store/internal/host-model';
-import type { Planning } from './review.tsx';
+import type { PlanContext } from './review.tsx';
 
-/** A network begins with its first address or range. So a typing error would make one. */
+/**
+ * Warns of each network in these addresses or ranges that does not exist yet. A network is created by its first address
+ * or range, so a typing error would create one unnoticed.
+ */
 export async function newNetworkWarnings(
   addresses: readonly string[],
-  { client, signal }: Planning,
+  { client, signal }: PlanContext,
 ): Promise<string[]> {
   const named = [...new Set(addresses.filter((address) => address.includes('@')).map(networkNameOf))];
   if (named.length === 0) return [];

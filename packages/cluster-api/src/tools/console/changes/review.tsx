@@ -9,7 +9,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { type BatchPlan, unplanned } from '../../shared/previews.ts';
 import { Effects } from '../delivery/effects.tsx';
-import { Size } from '../delivery/write-impact.tsx';
+import { WriteImpact } from '../delivery/write-impact.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Dialog } from '../parts/layout.tsx';
 import { Failure, Loaded, Warnings } from '../parts/notice.tsx';
@@ -18,40 +18,47 @@ import { ONCE, useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
 import { warningsIn } from '../state/wording.ts';
 
-/** A write that a batch can't contain. */
+/** The plan of a write that a batch can't contain, such as the settings of a network. */
 interface SinglePlan extends Omit<BatchPlan, 'batch'> {
   readonly preview: (options: PreviewOptions) => Promise<WritePreview | null>;
   readonly send: (options: WriteOptions) => Promise<WriteResult>;
 }
 
+/** A write that is ready to be sent, with the differences that it will make. */
 export type Plan = BatchPlan | SinglePlan;
 
 /** What a plan needs to read the present state. */
-export interface Planning {
+export interface PlanContext {
   readonly client: MetadManageClient;
   readonly signal: AbortSignal;
 }
 
 interface Props {
   readonly title: string;
-  /** The text of the button, and that of the message afterwards. */
+  /** The label of the button that writes, and the start of the message after the write. */
   readonly words: readonly [action: string, done: string];
   readonly isRemoval?: boolean;
-  /** The write must have conditions that hold while the state that it has read is unchanged. */
-  readonly plan: (planning: Planning) => Promise<Plan>;
-  /** Names the choices among the children on which the plan depends. */
+  /** Reads the present state, and plans the write. The write must have conditions that fail if that state changes. */
+  readonly plan: (context: PlanContext) => Promise<Plan>;
+  /**
+   * The values of those inputs in `children` on which the plan depends. When this text changes, the plan is made again.
+   */
   readonly choices?: string;
   readonly children?: ComponentChildren;
   readonly onDone: () => void;
   readonly onClose: () => void;
 }
 
-/** Like metadctl's `--dry-run`: shows a plan with the cluster's own changes, warnings and refusals. Then it writes exactly that plan. */
+/**
+ * The dialog that confirms a form's write, like metadctl's `--dry-run`. A form yields only what the user has changed,
+ * and `plan` applies that to the present state. The dialog shows the cluster's preview of the plan: its changes,
+ * warnings and refusals. Then it sends exactly that plan.
+ */
 export function Review({ title, words, isRemoval, plan, choices = '', children, onDone, onClose }: Props) {
   const { client } = useSession();
   const [round, setRound] = useState(0);
   const key = `${round} ${choices}`;
-  const read = useRead(key, ({ signal }) => tryPlan(plan, { client, signal }), ONCE);
+  const read = useRead(key, ({ signal }) => previewPlan(plan, { client, signal }), ONCE);
   const write = useWrite(key);
   const send = async () => {
     if (read.value !== undefined && (await write.send(words[1], read.value.send))) onDone();
@@ -60,8 +67,8 @@ export function Review({ title, words, isRemoval, plan, choices = '', children, 
     write.clear();
     setRound(round + 1);
   };
-  const isOvertaken = isKind(write.error ?? read.error, 'preconditionFailed');
-  const action = isOvertaken ? (
+  const hasConflict = isKind(write.error ?? read.error, 'preconditionFailed');
+  const action = hasConflict ? (
     <button type="button" class="primary" onClick={again}>
       Review again
     </button>
@@ -93,7 +100,7 @@ export function Review({ title, words, isRemoval, plan, choices = '', children, 
             {differences.length === 0 ? (
               <p>Nothing changes.</p>
             ) : (
-              <Size preview={preview} differences={differences} />
+              <WriteImpact preview={preview} differences={differences} />
             )}
             <Warnings of={warnings} />
             <Effects of={preview} />
@@ -105,15 +112,18 @@ export function Review({ title, words, isRemoval, plan, choices = '', children, 
   );
 }
 
-async function tryPlan(planOf: Props['plan'], planning: Planning) {
-  const { client, signal } = planning;
-  const plan = await planOf(planning);
+/**
+ * Makes the plan, and lets the cluster try it in a dry run. Adds the changes and warnings that only the cluster knows.
+ */
+async function previewPlan(planOf: Props['plan'], context: PlanContext) {
+  const { client, signal } = context;
+  const plan = await planOf(context);
   const preview = await ('batch' in plan
     ? client.dryRun.batch(plan.batch, { signal, reach: true })
     : plan.preview({ signal, reach: true }));
-  const places = new Set(plan.differences.map(({ place }) => place));
+  const planned = new Set(plan.differences.map(({ place }) => place));
   return {
-    differences: [...plan.differences, ...(preview === null ? [] : unplanned(places, preview))],
+    differences: [...plan.differences, ...(preview === null ? [] : unplanned(planned, preview))],
     warnings: [
       ...new Set([...(plan.warnings ?? []), ...warningsIn(preview)]),
       ...(preview?.truncated ? ['This has more changes than the preview lists.'] : []),

@@ -12,6 +12,7 @@ const MIN_SPAN_SECONDS = 30;
 /** A node keeps no past metrics. The console collects them, and keeps them while another page is open. */
 const collected = new WeakMap<Session, readonly Sample[]>();
 
+/** Charts of reads, writes and waiting requests. `node` is the id of the node that serves the console. */
 export function Charts({ node }: { readonly node: number }) {
   const { client, session } = useSession();
   const { value: samples = [] } = useRead(
@@ -36,7 +37,9 @@ export function Charts({ node }: { readonly node: number }) {
 
 interface Series {
   readonly title: string;
+  /** Whose numbers these are: one node or the cluster. */
   readonly scope: string;
+  /** In seconds, one for each value. */
   readonly times: number[];
   readonly values: (number | null)[];
 }

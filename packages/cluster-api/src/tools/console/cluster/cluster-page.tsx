@@ -21,8 +21,12 @@ import { Topology, toneOf } from './topology.tsx';
 import { useClusterView } from './use-cluster-view.ts';
 
 const REFRESH_MS = 2000;
+/** The first feature level with invitations. */
 const INVITATION_LEVEL = 4;
 
+/**
+ * The page Cluster: the leader, the members with their links, health, charts and invitations, as one node sees them.
+ */
 export function ClusterPage() {
   const { contact } = useSession();
   const read = useClusterView(REFRESH_MS);
@@ -57,7 +61,7 @@ export function ClusterPage() {
   );
 }
 
-/** `isOld`: the node does not answer any more, so nothing may look well. */
+/** The content of the page. With `isOld`, the node no longer answers, so nothing is shown that could look healthy. */
 function Overview({ view, isOld }: { readonly view: ClusterView; readonly isOld: boolean }) {
   const { scopes } = useSession();
   return (
@@ -89,6 +93,7 @@ function Overview({ view, isOld }: { readonly view: ClusterView; readonly isOld:
   );
 }
 
+/** The table of members. Of many invited learners, it first shows only those that need attention. */
 function Members({ view }: { readonly view: ClusterView }) {
   const [showsAll, setShowsAll] = useState(false);
   const chosen = chooseRows(view, (learner) => isUnwell(learner, view));
@@ -116,12 +121,13 @@ function Members({ view }: { readonly view: ClusterView }) {
   );
 }
 
+/** The row of tiles: leader, fault tolerance, members that answer, last backup and release. */
 function Summary({ view }: { readonly view: ClusterView }) {
   const { leader, members, invited, voters, faultTolerance, asked } = view;
   const all = [...members, ...invited];
-  // The leader vouches for an invited learner that has no link with this node.
+  // An invited learner that has no link with this node counts as answering if it has a link with the leader.
   const answering = all.filter(
-    ({ silence, isConnected }) => silence === null || (silence.cause === 'noLink' && isConnected),
+    ({ silence: noAnswer, isConnected }) => noAnswer === null || (noAnswer.cause === 'noLink' && isConnected),
   ).length;
   const learners = all.filter(({ isVoter }) => !isVoter).length;
   // The leader may be known, although it does not answer.
@@ -176,7 +182,7 @@ function Summary({ view }: { readonly view: ClusterView }) {
 function MemberRow({ member, view }: { readonly member: Member; readonly view: ClusterView }) {
   const { id, role, address, status, lag } = member;
   const links = Object.values(status?.links ?? {});
-  const silence = isInvited(member) ? describeSilence(member, view) : null;
+  const missingStatus = isInvited(member) ? describeSilence(member, view) : null;
   return (
     <tr>
       <th scope="row">{id}</th>
@@ -186,9 +192,9 @@ function MemberRow({ member, view }: { readonly member: Member; readonly view: C
       <td>
         <Text of={address} />
       </td>
-      {silence !== null ? (
+      {missingStatus !== null ? (
         <td colSpan={5} class={toneOf(member, view) === 'warn' ? 'warn' : 'muted'}>
-          {printable(silence)}
+          {printable(missingStatus)}
         </td>
       ) : status === null ? (
         <td colSpan={5} class="bad">

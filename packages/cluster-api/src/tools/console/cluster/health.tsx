@@ -8,9 +8,10 @@ import { count } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
-/** Each time, the node compares the guests of all members. */
+/** Each read makes the node query the request logs of all members, so it is rare. */
 const GUESTS = { everyMs: 10_000, isCostly: true };
 
+/** The text for each test in shared/health.ts when it passes. */
 const PASSED: Readonly<Record<string, string>> = {
   leader: 'There is a leader',
   writes: 'The cluster takes writes',
@@ -25,7 +26,7 @@ const PASSED: Readonly<Record<string, string>> = {
   strays: 'No node of another cluster connects',
 };
 
-/** The tests and warnings of `metadctl check health`. */
+/** The card with the tests and warnings of `metadctl check health`. All results come from shared/health.ts. */
 export function Health({ view }: { readonly view: ClusterView }) {
   const { client } = useSession();
   const guests = useRead('guests', (options) => readGuestFaults(client.fleet, options), GUESTS);
@@ -65,7 +66,10 @@ export function Health({ view }: { readonly view: ClusterView }) {
   );
 }
 
-/** One cause often fails several tests, and nodes with the same settings have the same warnings. */
+/**
+ * Groups the findings by their remedy. One cause often fails several tests, and nodes with the same settings have the
+ * same warnings.
+ */
 function byRemedy(findings: readonly Finding[]): Finding[][] {
   return [...Map.groupBy(findings, ({ remedy }) => remedy).values()];
 }

@@ -10,11 +10,15 @@ import { isKind, useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
 const MAX_TERM_CHARACTERS = 40;
-/** Those of `metadctl member invite`. */
-const STANDARD = { uses: '1', expires: '1h', removeAfter: '1d', reports: false, tokens: false };
+/** The defaults of `metadctl member invite`. */
+const DEFAULT_FORM = { uses: '1', expires: '1h', removeAfter: '1d', reports: false, tokens: false };
 const REFRESH_MS = 5000;
 
-/** Like `metadctl member invite`, `invitations` and `revoke`. Only for an admin. An open dialog stays while the list is hidden. */
+/**
+ * The card that lists, creates and revokes the invitations of learners, like `metadctl member invite`, `invitations`
+ * and `revoke`. It needs the scope `admin`. `isHidden` hides only the list: an open dialog stays, as it may show a new
+ * secret.
+ */
 export function Invitations({ isHidden }: { readonly isHidden: boolean }) {
   const { client } = useSession();
   const [isInviting, setInviting] = useState(false);
@@ -62,7 +66,7 @@ export function Invitations({ isHidden }: { readonly isHidden: boolean }) {
   return (
     <>
       {!isHidden && list}
-      {isInviting && <InviteDialog onMade={refresh} onClose={() => setInviting(false)} />}
+      {isInviting && <InviteDialog onCreated={refresh} onClose={() => setInviting(false)} />}
     </>
   );
 }
@@ -93,10 +97,10 @@ function Row({ invitation, onRevoke }: { readonly invitation: Invitation; readon
   );
 }
 
-function InviteDialog({ onMade, onClose }: Readonly<Record<'onMade' | 'onClose', () => void>>) {
+function InviteDialog({ onCreated, onClose }: Readonly<Record<'onCreated' | 'onClose', () => void>>) {
   const { client } = useSession();
-  const [form, setForm] = useState(STANDARD);
-  const [state, setState] = useState<{ isBusy?: true; error?: unknown; made?: NewInvitation }>({});
+  const [form, setForm] = useState(DEFAULT_FORM);
+  const [state, setState] = useState<{ isBusy?: true; error?: unknown; created?: NewInvitation }>({});
   const bind = (part: 'uses' | 'expires' | 'removeAfter') => ({
     limit: MAX_TERM_CHARACTERS,
     value: form[part],
@@ -114,12 +118,12 @@ function InviteDialog({ onMade, onClose }: Readonly<Record<'onMade' | 'onClose',
     void client.cluster
       .invite({ ...form, ...limits })
       .then(
-        (made) => setState({ made }),
+        (created) => setState({ created }),
         (error: unknown) => setState({ error }),
       )
-      .finally(onMade);
+      .finally(onCreated);
   };
-  if (state.made) return <Made invitation={state.made} onClose={onClose} />;
+  if (state.created) return <NewInvitationDialog invitation={state.created} onClose={onClose} />;
   const send = (
     <button type="submit" form="invite" class="primary" disabled={state.isBusy}>
       Make the invitation
@@ -171,7 +175,8 @@ function InviteDialog({ onMade, onClose }: Readonly<Record<'onMade' | 'onClose',
   );
 }
 
-function Made({
+/** Shows the secret of a new invitation, which the cluster never returns again. */
+function NewInvitationDialog({
   invitation: { invitation, uses, addresses },
   onClose,
 }: {

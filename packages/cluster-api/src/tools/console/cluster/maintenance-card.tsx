@@ -12,8 +12,11 @@ import { useClusterView } from './use-cluster-view.ts';
 
 const REFRESH_MS = 5000;
 
-/** What could stop the service soon: the cluster's tests, the last backup, and whatever expires. */
-export function Upkeep() {
+/**
+ * The card on the page Guests with everything that could stop the service soon: failed health tests, an overdue backup,
+ * and certificates, invitations and credentials that expire.
+ */
+export function MaintenanceCard() {
   const { contact } = useSession();
   const read = useClusterView(REFRESH_MS);
   if (contact === 'lost') return null;
@@ -59,7 +62,7 @@ function Backup({ view }: { readonly view: ClusterView }) {
   return overdue ? <Line tone="warn" text={text} remedy={overdue.remedy} /> : <Line text={text} />;
 }
 
-/** Without a tone, all is well. */
+/** One finding. Without `tone`, it shows a check mark. */
 function Line({
   tone,
   text,

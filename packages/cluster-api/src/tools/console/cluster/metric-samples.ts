@@ -11,6 +11,7 @@ export interface Sample {
   readonly waits: number | null;
 }
 
+/** Picks the charts' numbers out of a node's Prometheus text. `seconds` is the time of the scrape. */
 export function sampleOf(metrics: string, seconds: number): Sample {
   const lines = metrics.split('\n');
   const sum = (series: RegExp): number =>
@@ -37,7 +38,10 @@ export function withGaps(samples: readonly Sample[]): Sample[] {
   });
 }
 
-/** The growth per second before each sample. Null for the first, around a gap, and where a restart has reset the counter. */
+/**
+ * Returns a counter's growth per second up to each sample. Null for the first sample, around a gap, and where a restart
+ * has reset the counter.
+ */
 export function ratesOf(samples: readonly Sample[], counter: 'reads' | 'writes'): (number | null)[] {
   return samples.map((sample, i) => {
     const before = samples[i - 1];

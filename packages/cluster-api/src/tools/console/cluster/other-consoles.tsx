@@ -6,8 +6,9 @@ const CONSOLE_URL = /^https?:\/\/[\w.:[\]-]+\/console\/$/;
 const LOOPBACK = /^\w+:\/\/(?:127\.|localhost:|\[::1\])/;
 
 /**
- * Links to the same page at the other members. It stays mounted, because their addresses are needed when this node can no longer
- * tell them. Invited learners are not trusted with a token.
+ * Links to the same page in the consoles of the other members, for when this node fails. The component stays mounted
+ * while hidden, because it must learn their addresses while this node still answers. It leaves out invited learners:
+ * they are not trusted with the user's token.
  */
 export function OtherConsoles({ isShown }: { readonly isShown: boolean }) {
   const { value: view } = useClusterView(REFRESH_MS);

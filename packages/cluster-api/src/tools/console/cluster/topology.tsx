@@ -5,10 +5,11 @@ import type { Tone } from '../parts/layout.tsx';
 
 const [WIDTH, HEIGHT] = [560, 280];
 const RADIUS = 23;
-/** Those in trouble are drawn first. The table can list all of them. */
+/** The drawing prefers learners that have a problem. The table of members can list all learners. */
 const MAX_LEARNERS = 6;
 
-interface Placed {
+/** A member with its position in the drawing. */
+interface PositionedMember {
   readonly member: Member;
   readonly x: number;
   readonly y: number;
@@ -16,6 +17,9 @@ interface Placed {
   readonly isLabelAbove: boolean;
 }
 
+/**
+ * Returns the colour for a member's health. An invited learner is never `bad`, as the cluster does not depend on it.
+ */
 export function toneOf(member: Member, view: ClusterView): Tone {
   if (isInvited(member)) return isUnwell(member, view) ? 'warn' : 'plain';
   const { status, role, lag } = member;
@@ -31,7 +35,10 @@ export function toneOf(member: Member, view: ClusterView): Tone {
   return role === 'leader' ? 'accent' : 'plain';
 }
 
-/** The voters in a ring, and the learners beside it. Each node keeps its place when the leader changes. */
+/**
+ * Draws the voters in a ring, the learners beside it, and their links. Each node keeps its position when the leader
+ * changes.
+ */
 export function Topology({ view }: { readonly view: ClusterView }) {
   const learners = [...view.members.filter(({ isVoter }) => !isVoter), ...view.invited];
   const voters = ring(
@@ -47,7 +54,7 @@ export function Topology({ view }: { readonly view: ClusterView }) {
     ...(source === undefined ? [] : drawn.map((learner) => [source, learner] as const)),
   ];
   const label = [...view.members, ...chosen.filter(isInvited)]
-    .map((member) => `node ${member.id}: ${silenceOf(member) ?? member.role}`)
+    .map((member) => `node ${member.id}: ${noteOf(member) ?? member.role}`)
     .join(', ');
   return (
     <svg class="topology" viewBox={`0 0 ${WIDTH} ${HEIGHT}`} role="img" aria-label={label}>
@@ -61,8 +68,8 @@ export function Topology({ view }: { readonly view: ClusterView }) {
           y2={b.y}
         />
       ))}
-      {[...voters, ...drawn].map((placed) => (
-        <NodeMark key={placed.member.id} {...placed} tone={toneOf(placed.member, view)} />
+      {[...voters, ...drawn].map((positioned) => (
+        <NodeMark key={positioned.member.id} {...positioned} tone={toneOf(positioned.member, view)} />
       ))}
       {learners.length > drawn.length && (
         <text class="note" x={450} y={HEIGHT - 4}>
@@ -73,7 +80,7 @@ export function Topology({ view }: { readonly view: ClusterView }) {
   );
 }
 
-function ring(members: readonly Member[], centre: number): Placed[] {
+function ring(members: readonly Member[], centre: number): PositionedMember[] {
   if (members.length === 1)
     return members.map((member) => ({ member, x: centre, y: 120, isLabelAbove: false }));
   const [middle, height] = members.length === 3 ? [153, 82] : [135, 68];
@@ -88,7 +95,7 @@ function ring(members: readonly Member[], centre: number): Placed[] {
   });
 }
 
-function grid(members: readonly Member[]): Placed[] {
+function grid(members: readonly Member[]): PositionedMember[] {
   const columns = members.length > 3 ? 2 : 1;
   const rows = Math.ceil(members.length / columns);
   return members.map((member, i) => ({
@@ -99,6 +106,7 @@ function grid(members: readonly Member[]): Placed[] {
   }));
 }
 
+/** Returns the CSS class of a link. A link is down if either end says so. */
 function linkClass(a: Member, b: Member): string {
   const reports = [a.status?.links[b.id], b.status?.links[a.id]];
   if (reports.includes(false)) return 'down';
@@ -106,12 +114,13 @@ function linkClass(a: Member, b: Member): string {
   return a.role === 'leader' || b.role === 'leader' ? 'leading' : 'up';
 }
 
-function silenceOf(member: Member): string | null {
+/** Returns the note below a member that is absent or does not answer, or else null. */
+function noteOf(member: Member): string | null {
   if (isInvited(member) && member.isAbsent) return 'absent';
   return member.silence === null || member.silence.cause === 'noLink' ? null : 'no answer';
 }
 
-function NodeMark({ member, x, y, isLabelAbove, tone }: Placed & { readonly tone: Tone }) {
+function NodeMark({ member, x, y, isLabelAbove, tone }: PositionedMember & { readonly tone: Tone }) {
   const { id, role, status, lag, isVoter } = member;
   const free = status?.disk_free_bytes ?? null;
   const facts = [...(lag === null ? [] : [`lag ${lag}`]), ...(free === null ? [] : [formatBytes(free)])];
@@ -126,7 +135,7 @@ function NodeMark({ member, x, y, isLabelAbove, tone }: Placed & { readonly tone
         {role}
       </text>
       <text class="note" y={top + 14}>
-        {silenceOf(member) ?? facts.join(' · ')}
+        {noteOf(member) ?? facts.join(' · ')}
       </text>
     </g>
   );

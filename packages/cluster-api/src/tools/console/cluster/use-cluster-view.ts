@@ -2,7 +2,7 @@ import { type ClusterView, viewOf } from '../../shared/cluster-view.ts';
 import { useSession } from '../state/session.ts';
 import { type Read, useRead } from '../state/use-read.ts';
 
-/** Needs the scope `metrics`. Each time, the node asks all members. */
+/** Polls the status of all members. It needs the scope `metrics`. For each poll, the node asks all other members. */
 export function useClusterView(everyMs: number): Read<ClusterView> {
   const { client } = useSession();
   return useRead(

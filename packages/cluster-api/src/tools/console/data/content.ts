@@ -15,6 +15,9 @@ import {
 import { mergeText } from '../changes/merge-text.ts';
 import type { ReadOptions } from '../state/use-read.ts';
 
+// The logic of the page Data, without components: it reads the values at a path, converts them to and from the editor's
+// text, merges concurrent edits, and turns an edit into batch operations.
+
 /** Larger branches are shown in part, and can't be edited as a whole. */
 export const MAX_VALUES = 200;
 export const MAX_CHARACTERS = 2 * 1024 * 1024;
@@ -25,7 +28,9 @@ const MAX_LINES = 20_000;
 export interface Content {
   readonly path: string;
   readonly values: Values;
+  /** False if the branch has more than `MAX_VALUES` values. Then `values` has only the first of them. */
   readonly isComplete: boolean;
+  /** Whether the content is complete, and small enough for the editor. */
   readonly isEditable: boolean;
   readonly version: number;
 }
@@ -50,7 +55,9 @@ export async function readContent(
   };
 }
 
-/** The value above a missing path, which values at that path would hide. */
+/**
+ * Returns the path above a missing path that holds a value, or null. A write to the missing path would hide that value.
+ */
 export async function findValueAbove(
   client: MetadManageClient,
   path: string,
@@ -71,9 +78,10 @@ export interface Source {
   readonly text: string;
 }
 
-/** The root, and the data of hosts. */
+/** The paths that are edited as YAML even while they are empty: the root, `/nodes` and `/nodes/HOST`. */
 const USUAL_BRANCH = /^\/(?:nodes(?:\/[^/]+)?)?$/;
 
+/** Returns the text for the editor: a single value as it is, and a branch as YAML. */
 export function sourceOf(path: string, values: Values): Source {
   if (values.size === 0) return { format: USUAL_BRANCH.test(path) ? 'YAML' : 'Value', text: '' };
   const tree = treeOf(path, values);
@@ -82,7 +90,7 @@ export function sourceOf(path: string, values: Values): Source {
     : { format: 'YAML', text: formatYaml(tree) };
 }
 
-/** Throws a FileError with the line. */
+/** Parses the editor's text into values. Throws a FileError that names the line. */
 export function valuesIn(path: string, { format, text }: Source): Values {
   if (format === 'Value') return new Map([[path, text]]);
   const parsed = parseTree(text, 'line', { nameLine: (line) => `Line ${line}` });
@@ -91,11 +99,14 @@ export function valuesIn(path: string, { format, text }: Source): Values {
 
 export interface Merged {
   readonly values: Values;
-  /** The paths at which my change has replaced theirs. */
+  /** The paths at which the user's change has replaced the colleague's. */
   readonly overridden: readonly string[];
 }
 
-/** Applies my changes of `base` to theirs, line by line. If a value would collide with a branch, mine replace all of theirs. */
+/**
+ * A three-way merge of values, and of the lines within each value. `mine` is the user's edit of `base`, and `theirs` is
+ * the present content. If the result would have a value and a branch at one path, `mine` replaces all of `theirs`.
+ */
 export function mergeValues({
   base,
   mine,
@@ -121,15 +132,16 @@ export function mergeValues({
 }
 
 /**
- * Writes only the differences. Replacing the whole path would also delete the values that untouched branches hide. An emptied branch is
- * deleted as a whole, so that its hidden value does not come back.
+ * Returns the batch operations that write only the differences. Replacing the whole path would also delete hidden
+ * values, which no read shows: those that untouched branches hide. An emptied branch is deleted as a whole, so that its
+ * hidden value does not come back.
  */
 export function operationsOf(change: PlaceChange): BatchOperation[] {
   const differences = differencesOf(change);
   const staying = branchesAbove(change.after.keys());
-  const topOf = (place: string): string => {
-    const up = parentOf(place);
-    return place === change.path || up === null || staying.has(up) ? place : topOf(up);
+  const topOf = (path: string): string => {
+    const up = parentOf(path);
+    return path === change.path || up === null || staying.has(up) ? path : topOf(up);
   };
   const removed = new Set(differences.filter(({ to }) => to === null).map(({ place }) => topOf(place)));
   const written = differences.filter(({ to }) => to !== null);

@@ -4,16 +4,17 @@ import { PageHead } from '../parts/layout.tsx';
 import { LINKS, navigate } from '../state/route.ts';
 import { pathsOf } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
-import { Detail } from './path-panel.tsx';
+import { PathPanel } from './path-panel.tsx';
 import { Matches, useSearch } from './search.tsx';
 import { Tree } from './tree.tsx';
 
+/** The page Data: the tree or the search results, and beside them the panel of the selected `path`. */
 export function DataPage({ path }: { readonly path: string }) {
   const roots = pathsOf(useSession().scopes, 'read');
-  // Not in the URL: people search for secrets, too.
+  // The query is not in the URL, because people also search for secrets.
   const [query, setQuery] = useState('');
   const search = useSearch(query, roots);
-  // Enter may come before the first result.
+  // Enter opens the first match, but may be pressed before that arrives. This holds the query for which it was pressed.
   const [toOpen, setToOpen] = useState<string | null>(null);
   const first = search.matches[0]?.[0];
   useEffect(() => {
@@ -41,7 +42,7 @@ export function DataPage({ path }: { readonly path: string }) {
             <Matches search={search} selected={path} />
           )}
         </div>
-        <Detail path={path} />
+        <PathPanel path={path} />
       </div>
     </>
   );

@@ -6,11 +6,11 @@ import { onReviewKey, Switch } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { TextArea } from '../parts/fields.tsx';
 import { useFocusReturn } from '../parts/layout.tsx';
-import { findExcess } from '../parts/limits.ts';
+import { findLengthError } from '../parts/limits.ts';
 import { Failure, messageOf, Notice } from '../parts/notice.tsx';
 import { count, shortened } from '../parts/text.tsx';
 import { mayDiscard } from '../state/drafts.ts';
-import { may } from '../state/scopes.ts';
+import { mayAccess } from '../state/scopes.ts';
 import { isKind, useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { useLateSuccess, useWrite } from '../state/use-write.ts';
@@ -29,8 +29,9 @@ import { UncoveredValues, useUncovered, withUncovered } from './uncovered-values
 
 const YAML_START = /^[\w.-]+:\s/;
 
+/** The unsaved text of the editor. */
 export interface Draft extends Source {
-  /** The content that the user has edited. */
+  /** The content when the user began to edit, or at the last merge. */
   readonly base: Content;
 }
 
@@ -46,7 +47,10 @@ interface Props {
   readonly onSaved: (version: number) => void;
 }
 
-/** Edits a value as text, or a branch as YAML. A save needs a look at the differences first. */
+/**
+ * Edits a value as text, or a branch as YAML. The user must review the differences before saving. If a colleague
+ * changes the content meanwhile, the editor keeps the text and offers a merge.
+ */
 export function Editor({ draft, present = draft.base, onChange, onSaved }: Props) {
   const { client } = useSession();
   const { base, format, text } = draft;
@@ -58,7 +62,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
     () => differencesOf({ path, before: base.values, after: present.values }),
     [base, present],
   );
-  const isOvertaken = theirs.length > 0 || !present.isComplete;
+  const hasConflict = theirs.length > 0 || !present.isComplete;
   // While the content equals the base, its newest version is the condition. A change that was reversed is no conflict.
   const condition: BatchCondition =
     base.values.size === 0 ? { path, absent: true } : { path, version: present.version };
@@ -76,11 +80,11 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
   useEffect(() => (review === null ? area : heading).current?.focus(), [review === null]);
 
   // YAML's names and quotes make the text longer than the values.
-  const excess = findExcess(text, 2 * MAX_CHARACTERS);
+  const lengthError = findLengthError(text, 2 * MAX_CHARACTERS);
   const parse = (): Values | null => {
     try {
       setInvalid(null);
-      return excess !== null ? null : valuesIn(path, draft);
+      return lengthError !== null ? null : valuesIn(path, draft);
     } catch (error) {
       setInvalid(messageOf(error));
       return null;
@@ -115,7 +119,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
   return (
     <>
       <div class="padded stack">
-        {isOvertaken && !write.isBusy && (
+        {hasConflict && !write.isBusy && (
           <Notice tone="warn" title="This has changed since you began">
             <Differences of={present.isComplete ? theirs : []} first={10} />
             <p>
@@ -159,7 +163,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
                 </button>
               </Notice>
             )}
-            {excess !== null && <Notice tone="bad" title={`${excess} Use metadctl put.`} />}
+            {lengthError !== null && <Notice tone="bad" title={`${lengthError} Use metadctl put.`} />}
             {invalid !== null && (
               <Notice tone="bad" title="This is not valid YAML">
                 <p>{invalid}</p>
@@ -181,7 +185,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
             <UncoveredValues read={uncovered} />
           </>
         )}
-        {!(isOvertaken && isKind(write.error, 'preconditionFailed')) && <Failure error={write.error} />}
+        {!(hasConflict && isKind(write.error, 'preconditionFailed')) && <Failure error={write.error} />}
       </div>
       <footer class="actions in-view">
         <span class="muted grow">
@@ -220,7 +224,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
             <button
               type="button"
               class="primary"
-              disabled={!batch || isOvertaken || write.isBusy}
+              disabled={!batch || hasConflict || write.isBusy}
               onClick={() => void save()}
             >
               Save
@@ -232,10 +236,11 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
   );
 }
 
+/** Warns if creating this path would hide a value above it. */
 function HiddenValue({ path }: { readonly path: string }) {
   const { client, scopes } = useSession();
   const { value: above } = useRead(path, (options) =>
-    findValueAbove(client, path, { ...options, mayRead: (up) => may(scopes, 'read', up) }),
+    findValueAbove(client, path, { ...options, mayRead: (up) => mayAccess(scopes, 'read', up) }),
   );
   if (!above) return null;
   return (

@@ -14,7 +14,7 @@ import { Empty, Failure, Forbidden, Loaded, Notice } from '../parts/notice.tsx';
 import { Block, comparePaths, count, DataLink, shortened, Text, Value } from '../parts/text.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { LINKS, navigate } from '../state/route.ts';
-import { may, maySeeHosts } from '../state/scopes.ts';
+import { mayAccess, maySeeHosts } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
@@ -23,15 +23,19 @@ import { type Draft, draftOf, Editor } from './editor.tsx';
 import { UncoveredValues, useUncovered, withUncovered } from './uncovered-values.tsx';
 
 const TABS = ['Content', 'Readers', 'History'] as const;
-const MAX_BEHIND = 5;
+/** After a save, the rollout lists at most this many hosts that lack the change. */
+const MAX_PENDING_HOSTS = 5;
 
-/** The selected path. Reading is the default: each change begins with a button. */
-export function Detail({ path }: { readonly path: string }) {
+/**
+ * The panel of the selected path, with tabs for its content, its readers and its history. It opens read-only: each
+ * change begins with a button.
+ */
+export function PathPanel({ path }: { readonly path: string }) {
   const { scopes } = useSession();
   return (
     <section class="card detail" aria-label="Selected path" tabIndex={-1}>
-      {may(scopes, 'read', path) ? (
-        <Readable key={path} path={path} />
+      {mayAccess(scopes, 'read', path) ? (
+        <ReadablePath key={path} path={path} />
       ) : path === ROOT ? (
         <Empty icon="branch" title="Choose a branch">
           <p>The tree has the paths that your token may read.</p>
@@ -43,7 +47,7 @@ export function Detail({ path }: { readonly path: string }) {
   );
 }
 
-function Readable({ path }: { readonly path: string }) {
+function ReadablePath({ path }: { readonly path: string }) {
   const { client, scopes } = useSession();
   const [tab, setTab] = useState<(typeof TABS)[number]>('Content');
   const [draft, setDraft] = useDraft<Draft>(`data ${path}`);
@@ -53,7 +57,7 @@ function Readable({ path }: { readonly path: string }) {
   const read = useRead(path, (options) => readContent(client, path, options));
   const content = read.value;
   const isOffered =
-    may(scopes, 'write', path) && content !== undefined && draft === null && tab === 'Content';
+    mayAccess(scopes, 'write', path) && content !== undefined && draft === null && tab === 'Content';
   return (
     <>
       <header>
@@ -89,7 +93,7 @@ function Readable({ path }: { readonly path: string }) {
           <h3>
             Rollout of <a href={LINKS.version(saved)}>version {saved}</a>
           </h3>
-          <Rollout version={saved} limit={MAX_BEHIND} />
+          <Rollout version={saved} limit={MAX_PENDING_HOSTS} />
         </section>
       )}
       {tab === 'Content' && draft !== null && (
@@ -98,7 +102,7 @@ function Readable({ path }: { readonly path: string }) {
       {tab === 'Content' && draft === null && (
         <Loaded read={read}>
           {(loaded) => (
-            <Shown
+            <StoredValues
               content={loaded}
               onCreate={isOffered && path !== ROOT ? () => setDraft(draftOf(loaded)) : null}
             />
@@ -130,7 +134,8 @@ function Crumbs({ path }: { readonly path: string }) {
   );
 }
 
-function Shown({
+/** Shows a single value as text, and a branch as a table. `onCreate` is null if the user can't create the path. */
+function StoredValues({
   content: { path, values, isComplete, isEditable },
   onCreate,
 }: {
@@ -189,6 +194,7 @@ function Shown({
   );
 }
 
+/** Confirms the deletion of a path. The write fails if the path has changed since `content` was read. */
 function DeleteDialog({
   content,
   onDeleted,
@@ -235,6 +241,7 @@ function DeleteDialog({
   );
 }
 
+/** Asks for the name of a new path below `branch`, then opens the editor there. It writes nothing. */
 function NameDialog({ branch, onClose }: { readonly branch: string; readonly onClose: () => void }) {
   const { client } = useSession();
   const [name, setName] = useState('');

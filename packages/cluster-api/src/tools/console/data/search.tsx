@@ -22,7 +22,10 @@ export interface Search {
   readonly error?: unknown;
 }
 
-/** A query that is a path first finds the names that complete it, which takes no search. */
+/**
+ * Yields the matches of a query. A query that is a path first yields the names that complete it, which is cheap. Only
+ * if there are none does the node search all names and values below `roots`.
+ */
 async function* matchesOf(
   client: MetadManageClient,
   query: string,
@@ -46,7 +49,10 @@ async function* matchesOf(
   }
 }
 
-/** Shows matches as they arrive. It is not live: each change would start it again. */
+/**
+ * Runs a search, and returns the matches that have arrived so far. It does not follow changes of the data, because each
+ * change would restart the search.
+ */
 export function useSearch(query: string, roots: readonly string[]): Search {
   const { client } = useSession();
   const [search, setSearch] = useState<Search>({ query, matches: [], isDone: false });
@@ -78,6 +84,7 @@ export function useSearch(query: string, roots: readonly string[]): Search {
   return search.query === query ? search : { query, matches: [], isDone: false };
 }
 
+/** The list of search results, which replaces the tree while there is a query. */
 export function Matches({
   search: { query, matches, isDone, error },
   selected,

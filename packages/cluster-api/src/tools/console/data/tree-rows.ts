@@ -1,14 +1,17 @@
 import { isAtOrBelow, joinPath, segmentsOf } from '@metad/kv-store/internal/path';
 
-/** One request of the node. */
+/** The number of names that the node returns for one request. */
 export const PAGE_NAMES = 1000;
-/** Each change of the state reads the shown names again. The search finds the others. */
+/**
+ * The most names that one branch shows, because each change of the state reads them all again. The search finds the
+ * others.
+ */
 export const MAX_NAMES = 10_000;
 
-/** The first names in a branch. Those of branches end with a slash. */
+/** The first names in a branch. The name of a sub-branch ends with a slash. */
 export interface Listing {
   readonly names: readonly string[];
-  /** How many were asked for. */
+  /** How many names were asked for. */
   readonly limit: number;
   readonly version: number;
 }
@@ -22,22 +25,22 @@ export interface Row {
   readonly isOpen: boolean;
 }
 
-interface Shape {
+interface TreeState {
   readonly open: ReadonlyMap<string, unknown>;
   readonly listings: ReadonlyMap<string, Listing>;
   readonly selected: string;
 }
 
-/** The visible rows, from top to bottom. */
-export function rowsOf(roots: readonly string[], shape: Shape): Row[] {
+/** Flattens the open branches of the tree into its visible rows, from top to bottom. */
+export function rowsOf(roots: readonly string[], state: TreeState): Row[] {
   const rows: Row[] = [];
   const visit = (path: string, name: string, level: number): void => {
-    const isOpen = shape.open.has(path);
+    const isOpen = state.open.has(path);
     rows.push({ type: 'branch', path, name, level, isOpen });
-    const listing = shape.listings.get(path);
+    const listing = state.listings.get(path);
     if (!isOpen || listing === undefined) return;
     const isCut = listing.names.length >= listing.limit;
-    for (const listed of isCut ? withSelected(path, listing.names, shape.selected) : listing.names) {
+    for (const listed of isCut ? withSelected(path, listing.names, state.selected) : listing.names) {
       const own = listed.replace(/\/$/, '');
       const child = joinPath(path, `/${own}`);
       if (own !== listed) visit(child, own, level + 1);
@@ -56,10 +59,10 @@ export function rowsOf(roots: readonly string[], shape: Shape): Row[] {
   return rows;
 }
 
-/** A deep link may lead beyond the names that were read. Its row then follows them. */
+/** Appends the name that leads to the selected path, if a deep link points beyond the names that were read. */
 function withSelected(branch: string, names: readonly string[], selected: string): readonly string[] {
   const name = isAtOrBelow(selected, branch) ? segmentsOf(selected)[segmentsOf(branch).length] : undefined;
-  // Whether it is a branch is unknown. As one, it can be opened.
+  // The name may be a value or a branch. It is shown as a branch, so that it can be opened.
   return name === undefined || names.includes(name) || names.includes(`${name}/`)
     ? names
     : [...names, `${name}/`];

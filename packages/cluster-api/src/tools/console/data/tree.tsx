@@ -8,16 +8,16 @@ import { LINKS, navigate } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
 import { take, useRead } from '../state/use-read.ts';
 import { type Listing, MAX_NAMES, PAGE_NAMES, type Row, rowsOf } from './tree-rows.ts';
-import { useWindow } from './use-virtual-list.ts';
+import { useVirtualList } from './use-virtual-list.ts';
 
-/** As in the style sheet. */
+/** Must equal the height of a row in the style sheet. */
 const ROW_PIXELS = 28;
 const NOTHING: ReadonlyMap<string, Listing> = new Map();
 
 /** The open branches, and how many names each shows. */
 type Open = ReadonlyMap<string, number>;
 
-/** Reads the names of the visible open branches. Opening one does not read the others again. */
+/** Reads the names in the visible open branches. Opening a branch does not read the other branches again. */
 function useListings(roots: readonly string[], open: Open) {
   const { client } = useSession();
   const known = useRef(NOTHING);
@@ -40,7 +40,10 @@ function useListings(roots: readonly string[], open: Open) {
   );
 }
 
-/** The keys follow the tree pattern of WAI-ARIA. The selection follows the focus, so the value shows beside it. */
+/**
+ * The tree of the data, which reads each branch when it is opened. The keyboard follows the tree pattern of WAI-ARIA.
+ * The selection follows the focus, so the panel beside the tree shows the focused path.
+ */
 export function Tree({ roots, selected }: { readonly roots: readonly string[]; readonly selected: string }) {
   const opened = (paths: Iterable<string>): Open => new Map([...paths].map((path) => [path, PAGE_NAMES]));
   const [open, setOpen] = useState(() => opened([...roots, ...branchesAbove([selected]), selected]));
@@ -54,7 +57,7 @@ export function Tree({ roots, selected }: { readonly roots: readonly string[]; r
     [roots.join('\n'), open, listings, selected],
   );
   const scroller = useRef<HTMLDivElement>(null);
-  const list = useWindow(scroller, { count: rows.length, rowPixels: ROW_PIXELS });
+  const list = useVirtualList(scroller, { count: rows.length, rowPixels: ROW_PIXELS });
   const at = rows.findIndex(({ type, path }) => type !== 'more' && path === selected);
   useLayoutEffect(() => {
     if (at >= 0) list.scrollToIndex(at);

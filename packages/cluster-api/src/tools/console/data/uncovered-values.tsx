@@ -9,6 +9,9 @@ import { useSession } from '../state/session.ts';
 import { ONCE, type Read, useRead } from '../state/use-read.ts';
 import type { Content } from './content.ts';
 
+// A path's own value is hidden while there are values below it. Deleting the last of them uncovers it, so that clients
+// can read it again. The editor and the delete dialog therefore delete such values too (see shared/hidden-values.ts).
+
 /** Finds the hidden values that these changes would show again. The write must wait for the result. */
 export function useUncovered(
   { path, values, version }: Content,
@@ -18,15 +21,18 @@ export function useUncovered(
   return useRead(
     JSON.stringify([path, changes.map(({ place, to }) => [place, to === null])]),
     (options) => findUncovered(client, { roots: [path], values, version }, changes, options),
-    // A retry must repeat the same write. Its conditions notice changes.
+    // The read does not follow changes, because a retry must repeat the same write. The write's conditions detect
+    // changes.
     ONCE,
   );
 }
 
+/** Extends a batch so that it also deletes the hidden values that it would uncover. */
 export function withUncovered(batch: Batch, { conditions, branches }: Uncovered): Batch {
   return { if: [...(batch.if ?? []), ...conditions], do: [...branches.map(deletionOf), ...batch.do] };
 }
 
+/** Lists the hidden values that the write also deletes, and warns of those that the token may not delete. */
 export function UncoveredValues({ read: { value, error } }: { readonly read: Read<Uncovered> }) {
   if (value === undefined) return <Failure error={error} />;
   const { differences, warnings } = value;

@@ -2,8 +2,8 @@ import { elementScroll, observeElementOffset, observeElementRect, Virtualizer } 
 import type { RefObject } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 
-/** Tells which rows of a long list are in view. All rows have the same height. */
-export function useWindow(
+/** Tells which rows of a long list are in view, so that only those are rendered. All rows have the same height. */
+export function useVirtualList(
   scroller: RefObject<HTMLElement | null>,
   { count, rowPixels }: { readonly count: number; readonly rowPixels: number },
 ): Virtualizer<HTMLElement, Element> {

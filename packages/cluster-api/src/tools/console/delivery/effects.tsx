@@ -5,7 +5,9 @@ import { Text } from '../parts/text.tsx';
 const MAX_LISTED = 50;
 const MAX_UNFOLDED = 2;
 
-/** The values that a write would show or hide, for each host, address and range whose mapping or rules it changes. */
+/**
+ * Lists the values that a write would show or hide, for each host, address and range whose mapping or rules it changes.
+ */
 export function Effects({ of }: { readonly of: Pick<WritePreview, 'effects' | 'effectsTruncated'> | null }) {
   const { effects = [], effectsTruncated } = of ?? {};
   const all = (

@@ -1,37 +1,42 @@
 import { type FleetCounts, type FleetStates, MetadError, type StateFilter } from '@metad/metad-api/client';
 import { STATE_FILTERS } from '@metad/metad-api/internal/host-order';
 import { useState } from 'preact/hooks';
-import { Upkeep } from '../cluster/maintenance-card.tsx';
+import { MaintenanceCard } from '../cluster/maintenance-card.tsx';
 import { Card, PageHead, Table } from '../parts/layout.tsx';
 import { NoHosts } from '../parts/no-hosts.tsx';
-import { Failure, Loaded, Notice, Silence } from '../parts/notice.tsx';
+import { Failure, Loaded, Notice, UnreachableNodes } from '../parts/notice.tsx';
 import { Ago, count } from '../parts/text.tsx';
 import { LINKS } from '../state/route.ts';
-import { has } from '../state/scopes.ts';
+import { hasScope } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { REQUESTS_REFRESH_MS } from './requests.tsx';
 import { REASONS, STATES } from './states.ts';
-import { Strangers } from './unknown-clients.tsx';
+import { UnknownClients } from './unknown-clients.tsx';
 
 const FIRST_NETWORKS = 12;
 const MORE_NETWORKS = 200;
 const HEADS = ['Network', 'Hosts', 'Served', 'Refused', 'Silent', 'Failed', 'Refused because'];
 
-/** Do the machines get their metadata? The networks come from an index, at once. Their states follow. */
+/**
+ * The page Guests, which shows whether the machines get their metadata: how many hosts are served, refused, silent or
+ * failed, in all and by network. The list of networks comes from an index, so it appears at once. The states follow,
+ * because the node must query the request logs of all members for them.
+ */
 export function GuestsPage() {
   const { client, scopes, contact } = useSession();
-  const fleet = useRead('counts', (options) => client.fleet.counts(options), { isCostly: true });
-  // In a large fleet, the node would answer all of these in turns, and the first one late.
-  const hasBegun = !fleet.isOutdated;
+  const countsRead = useRead('counts', (options) => client.fleet.counts(options), { isCostly: true });
+  // The other reads wait for the counts. With many hosts, the node would interleave them all, and the counts would come
+  // late.
+  const hasBegun = !countsRead.isOutdated;
   const read = useRead(
     `states ${hasBegun}`,
     async (options) => (hasBegun ? client.fleet.states(options) : undefined),
     { everyMs: REQUESTS_REFRESH_MS },
   );
-  // Nothing may look well when the node does not answer any more.
+  // When the node no longer answers, the last states are dropped, so that the page does not look healthy.
   const states = read.error === undefined && contact !== 'lost' ? read.value : undefined;
-  const isEarlier = fleet.error instanceof MetadError && fleet.error.status === 409;
+  const isLegacyCluster = countsRead.error instanceof MetadError && countsRead.error.status === 409;
   return (
     <>
       <PageHead title="Guests">
@@ -42,31 +47,32 @@ export function GuestsPage() {
         )}
       </PageHead>
       <WithoutHost of={states?.withoutHost ?? []} />
-      {isEarlier || fleet.value?.hosts === 0 ? (
+      {isLegacyCluster || countsRead.value?.hosts === 0 ? (
         <div class="card">
-          <NoHosts isEarlier={isEarlier} />
+          <NoHosts isLegacyCluster={isLegacyCluster} />
         </div>
       ) : (
-        <Loaded read={fleet}>
+        <Loaded read={countsRead}>
           {(counts) => (
             <>
               <Failure error={read.error} />
-              <Silence of={states?.silent ?? []} />
+              <UnreachableNodes of={states?.silent ?? []} />
               <Totals states={states} />
               <Networks counts={counts} states={states} />
             </>
           )}
         </Loaded>
       )}
-      {(fleet.value?.ranges ?? 0) > 0 && (
+      {(countsRead.value?.ranges ?? 0) > 0 && (
         <p class="muted">Guests that only a range serves are not counted here.</p>
       )}
-      {has(scopes, 'metrics') && <Upkeep />}
-      {hasBegun && <Strangers />}
+      {hasScope(scopes, 'metrics') && <MaintenanceCard />}
+      {hasBegun && <UnknownClients />}
     </>
   );
 }
 
+/** Warns of guests that were served, are now refused, and belong to no host. The counts by host don't include them. */
 function WithoutHost({ of }: { readonly of: FleetStates['withoutHost'] }) {
   if (of.length === 0) return null;
   const total = of.reduce((sum, { refused }) => sum + refused, 0);
@@ -85,6 +91,9 @@ function WithoutHost({ of }: { readonly of: FleetStates['withoutHost'] }) {
   );
 }
 
+/**
+ * One tile for each state, which links to the hosts in that state. In `states`, `silent` lists the unreachable nodes.
+ */
 function Totals({ states }: { readonly states: FleetStates | undefined }) {
   const of = states?.total;
   const meaningOf = (state: StateFilter): string =>
@@ -105,7 +114,9 @@ function Totals({ states }: { readonly states: FleetStates | undefined }) {
   );
 }
 
-/** Those with refused hosts come first, then those with failures, then the largest. */
+/**
+ * The table of states by network. Networks with refused hosts come first, then those with failures, then the largest.
+ */
 function Networks({
   counts,
   states,

@@ -6,11 +6,14 @@ import { maySeeHosts } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { ONCE, useRead } from '../state/use-read.ts';
 import { warningsIn } from '../state/wording.ts';
-import { Size } from './write-impact.tsx';
+import { WriteImpact } from './write-impact.tsx';
 
 const MAX_NAMED = 8;
 
-/** Says, before a write, how large it is, whom it reaches and what the cluster warns of. With `path`, it also names the present readers. */
+/**
+ * Previews a batch in a dry run, and shows how large it is, which hosts it reaches and the cluster's warnings. With
+ * `path`, it also names the present readers of that path.
+ */
 export function Reach({
   batch,
   differences = [],
@@ -44,7 +47,7 @@ export function Reach({
   const named = [...new Map(readers?.items.map((one) => [one.host ?? one.address ?? one.range, one]))];
   return (
     <>
-      <Size preview={preview} differences={differences}>
+      <WriteImpact preview={preview} differences={differences}>
         {named.length > 0 && (
           <p>
             Present readers of <Text of={path ?? ''} />:{' '}
@@ -57,7 +60,7 @@ export function Reach({
             {readers?.cursor ? ' and more.' : '.'}
           </p>
         )}
-      </Size>
+      </WriteImpact>
       <Warnings of={warningsIn(preview)} />
     </>
   );

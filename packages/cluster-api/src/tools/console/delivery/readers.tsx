@@ -9,7 +9,7 @@ import { useRead } from '../state/use-read.ts';
 
 const PAGE_READERS = 50;
 
-/** The hosts, addresses and ranges that can see a value at or below a path. */
+/** Lists the hosts, addresses and ranges that can see a value at or below a path. */
 export function Readers({ path }: { readonly path: string }) {
   const { client } = useSession();
   const [cursors, setCursors] = useState<readonly string[]>([]);

@@ -1,15 +1,18 @@
 import type { GuestRequest, RequestOptions } from '@metad/metad-api/client';
 import { Badge, Card, Table } from '../parts/layout.tsx';
-import { Failure, Loaded, Silence } from '../parts/notice.tsx';
+import { Failure, Loaded, UnreachableNodes } from '../parts/notice.tsx';
 import { Ago, shortened, Text } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
-/** Requests make no version, so the session's pulse does not tell of them. Each time, the node asks all members. */
+/**
+ * The interval for reads of the request log. A guest's request makes no version, so the session's status poll can't
+ * signal it. For each read, the node asks all members.
+ */
 export const REQUESTS_REFRESH_MS = 3000;
 const MAX_REQUESTS = 20;
 
-/** Like `metadctl requests`: the latest request for each path, on all nodes. */
+/** The card with the latest request of a host or an address for each path, on all nodes. Like `metadctl requests`. */
 export function Requests({ of }: { readonly of: Pick<RequestOptions, 'host' | 'address'> }) {
   const { client } = useSession();
   const read = useRead(
@@ -23,7 +26,7 @@ export function Requests({ of }: { readonly of: Pick<RequestOptions, 'host' | 'a
         {({ requests, truncated, silent, gaps }) => (
           <>
             <Failure error={read.error} />
-            <Silence of={silent} />
+            <UnreachableNodes of={silent} />
             {requests.length === 0 ? (
               <p class="padded muted">No node remembers a request.</p>
             ) : (

@@ -1,13 +1,13 @@
-import type { AppliedState, Rollout as Found, RolloutHost } from '@metad/metad-api/client';
+import type { AppliedState, RolloutHost, Rollout as RolloutResult } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { Check } from '../parts/controls.tsx';
 import { Badge, Table, type Tone } from '../parts/layout.tsx';
-import { Failure, Loaded, Silence } from '../parts/notice.tsx';
+import { Failure, Loaded, UnreachableNodes } from '../parts/notice.tsx';
 import { Ago, MachineLink, shortened, Text } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
-/** Requests make no version, so the session's pulse does not tell of them. */
+/** A rollout is polled: a guest's request makes no version, so the session's status poll can't signal it. */
 const REFRESH_MS = 1000;
 const ACTIVE_SECONDS = 600;
 
@@ -20,13 +20,19 @@ const STATES: Readonly<Record<AppliedState, { readonly tone: Tone; readonly mean
   idle: { tone: 'plain', meaning: 'They have not asked for a changed value' },
 };
 const ORDER = Object.keys(STATES) as AppliedState[];
-/** When the change must be applied, sending it is not enough. */
+/**
+ * Replaces `STATES.delivered` when the user asks whether hosts have applied the change. Then delivery is no success
+ * yet.
+ */
 const UNAPPLIED = {
   tone: 'plain',
   meaning: 'They were sent the change, and have not said that they have applied it',
 } as const;
 
-/** Like `metadctl rollout`, and live. It lists up to `limit` hosts that hold the rollout back. */
+/**
+ * Shows live how far a version has reached the hosts, like `metadctl rollout`. It lists up to `limit` hosts that hold
+ * the rollout back.
+ */
 export function Rollout({ version, limit }: { readonly version: number; readonly limit: number }) {
   const { client } = useSession();
   const [isRecent, setRecent] = useState(false);
@@ -39,27 +45,27 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
   );
   return (
     <Loaded read={read}>
-      {(found) => (
+      {(rollout) => (
         <>
           <div class="padded stack">
             <Failure error={read.error} />
-            <Bar rollout={found} />
-            <Silence of={found.silent} />
-            {found.supersededBy && (
+            <Bar rollout={rollout} />
+            <UnreachableNodes of={rollout.silent} />
+            {rollout.supersededBy && (
               <p class="warn">
-                Version {found.supersededBy} has replaced this one before every host{' '}
+                Version {rollout.supersededBy} has replaced this one before every host{' '}
                 {applied ? 'had applied' : 'was sent'} it.
               </p>
             )}
-            {!found.exact && (
+            {!rollout.exact && (
               <p class="muted">
-                {(found.unkept ?? version) === version
+                {(rollout.unkept ?? version) === version
                   ? 'The changes of this version are not kept, so it concerns every host.'
-                  : `The changes of the later version ${found.unkept} are not kept, and may have replaced these.`}
+                  : `The changes of the later version ${rollout.unkept} are not kept, and may have replaced these.`}
               </p>
             )}
             <Check label="Show whether the hosts have applied it" checked={applied} onChange={setApplied} />
-            {(isRecent || !found.complete) && (
+            {(isRecent || !rollout.complete) && (
               <Check
                 label="Count only the requests of the last 10 minutes"
                 checked={isRecent}
@@ -67,26 +73,27 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
               />
             )}
           </div>
-          {found.hosts.length > 0 && (
+          {rollout.hosts.length > 0 && (
             <div class="readers">
               <Table
                 label="Hosts that lack the change"
                 heads={['Host', 'State', 'Last asked', 'For', 'Has version', 'Note']}
               >
-                {found.hosts.map((one) => (
-                  <Straggler key={one.host ?? one.address ?? one.range} host={one} />
+                {rollout.hosts.map((one) => (
+                  <PendingHostRow key={one.host ?? one.address ?? one.range} host={one} />
                 ))}
               </Table>
             </div>
           )}
-          {found.truncated && <p class="padded muted">These are the first {limit}.</p>}
+          {rollout.truncated && <p class="padded muted">These are the first {limit}.</p>}
         </>
       )}
     </Loaded>
   );
 }
 
-function Bar({ rollout: { counts } }: { readonly rollout: Found<AppliedState> }) {
+/** The bar and the counts of hosts by state. `counts.applied` is present only if the guests' claims were asked for. */
+function Bar({ rollout: { counts } }: { readonly rollout: RolloutResult<AppliedState> }) {
   const byClaims = counts.applied !== undefined;
   const present = ORDER.filter((state) => counts[state]);
   if (present.length === 0) return <p class="muted">This version concerns no host.</p>;
@@ -114,7 +121,7 @@ function Bar({ rollout: { counts } }: { readonly rollout: Found<AppliedState> })
   );
 }
 
-function Straggler({ host }: { readonly host: RolloutHost<AppliedState> }) {
+function PendingHostRow({ host }: { readonly host: RolloutHost<AppliedState> }) {
   const { state, time, path, version, reason, waiting } = host;
   return (
     <tr>

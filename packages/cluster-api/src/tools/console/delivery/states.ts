@@ -1,6 +1,9 @@
 import type { HostStanding, RefusalCause, StateFilter } from '@metad/metad-api/client';
 import type { Tone } from '../parts/layout.tsx';
 
+// The console's words for the state of a host, which follows from the requests of its guest.
+
+/** The colour of each state, and a text that follows a number of hosts. */
 export const STATES: Readonly<Record<StateFilter, { readonly tone: Tone; readonly meaning: string }>> = {
   served: { tone: 'good', meaning: 'got an answer in the last 10 minutes' },
   refused: { tone: 'bad', meaning: 'were turned away at their last read' },
@@ -8,6 +11,7 @@ export const STATES: Readonly<Record<StateFilter, { readonly tone: Tone; readonl
   failed: { tone: 'warn', meaning: 'say that they could not apply a change' },
 };
 
+/** Why a guest is refused. */
 export const REASONS: Readonly<Record<RefusalCause, string>> = {
   tokenMissing: 'a session token is required, and none is sent',
   tokenInvalid: 'the session token has expired, or is that of another host',
@@ -19,11 +23,11 @@ export const REASONS: Readonly<Record<RefusalCause, string>> = {
   overloaded: 'a limit for clients is exceeded',
 };
 
-/** The causes that a setting of the network can have. */
+/** The refusals that a setting of the network can cause. */
 export const NETWORK_CAUSES: readonly RefusalCause[] = ['tokenMissing', 'proxy', 'neutron', 'unavailable'];
 
-/** Why a host is refused, and what it has failed at. Empty if neither applies. */
-export function explainStanding({ cause, failure }: HostStanding): string {
+/** Says why a host is refused, and which change it has failed to apply. Empty if neither is the case. */
+export function explainGuestStatus({ cause, failure }: HostStanding): string {
   const failed =
     failure && `version ${failure.version} of ${failure.path} failed at the step ${failure.step}`;
   return [cause && REASONS[cause], failed].filter(Boolean).join('; ');

@@ -1,40 +1,43 @@
 import type { GuestRequest } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { Card, Table } from '../parts/layout.tsx';
-import { Silence } from '../parts/notice.tsx';
+import { UnreachableNodes } from '../parts/notice.tsx';
 import { Ago, shortened, Text } from '../parts/text.tsx';
 import { LINKS } from '../state/route.ts';
-import { has } from '../state/scopes.ts';
+import { hasScope } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { REQUESTS_REFRESH_MS } from './requests.tsx';
 
-const MAX_STRANGERS = 50;
-const FIRST_STRANGERS = 3;
+const MAX_CLIENTS = 50;
+const FIRST_CLIENTS = 3;
 
-/** Like `metadctl requests --unknown`. It shows nothing while there are none. */
-export function Strangers() {
+/**
+ * The card with the clients that have asked for metadata, but belong to nobody. Like `metadctl requests --unknown`. It
+ * shows nothing while there are none.
+ */
+export function UnknownClients() {
   const { client } = useSession();
   const [showsAll, setShowsAll] = useState(false);
   const { value: found } = useRead(
     'unknown',
-    (options) => client.audience.requests({ ...options, unknown: true, limit: MAX_STRANGERS }),
+    (options) => client.audience.requests({ ...options, unknown: true, limit: MAX_CLIENTS }),
     // Each node goes through all addresses that it has seen.
     { everyMs: REQUESTS_REFRESH_MS, isCostly: true },
   );
   if (found === undefined || found.requests.length === 0) return null;
   const { requests, truncated } = found;
-  const toggle = requests.length > FIRST_STRANGERS && (
+  const toggle = requests.length > FIRST_CLIENTS && (
     <button type="button" onClick={() => setShowsAll(!showsAll)}>
       {showsAll ? 'Show fewer' : `Show ${truncated ? 'the latest' : 'all'} ${requests.length}`}
     </button>
   );
   return (
     <Card title="Addresses that asked and belong to nobody" actions={toggle}>
-      <Silence of={found.silent} />
+      <UnreachableNodes of={found.silent} />
       <Table label="Unknown addresses" heads={['Address', 'Last asked', 'For', 'Refused because', 'Remedy']}>
-        {requests.slice(0, showsAll ? undefined : FIRST_STRANGERS).map((request) => (
-          <Stranger key={`${request.identified} ${request.address}`} request={request} />
+        {requests.slice(0, showsAll ? undefined : FIRST_CLIENTS).map((request) => (
+          <UnknownClientRow key={`${request.identified} ${request.address}`} request={request} />
         ))}
       </Table>
       {showsAll && truncated && <footer class="muted">metadctl requests --unknown lists more.</footer>}
@@ -42,12 +45,13 @@ export function Strangers() {
   );
 }
 
-function Stranger({
+/** If the request is not `identified`, `address` is that of a proxy, so the row does not offer to make it a host. */
+function UnknownClientRow({
   request: { address, identified, time, path, reason },
 }: {
   readonly request: GuestRequest;
 }) {
-  const mayAdd = has(useSession().scopes, 'rules');
+  const mayAdd = hasScope(useSession().scopes, 'rules');
   return (
     <tr>
       <th scope="row">

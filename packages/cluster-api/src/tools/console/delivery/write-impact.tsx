@@ -9,10 +9,11 @@ const LIST = new Intl.ListFormat('en');
 const TITLES = { added: 'Adds', changed: 'Changes', removed: 'Removes' };
 
 /**
- * The beginning of every review. If the write takes anything away, this has the class `destructive`, which makes the button of its
- * dialog or card red.
+ * The summary at the top of every review: what a write adds, changes and removes, its reach, and who gains or loses
+ * access. If the write takes anything away, the element has the class `destructive`. The style sheet then colours the
+ * button of the surrounding dialog or card red.
  */
-export function Size({
+export function WriteImpact({
   preview,
   differences,
   children,
@@ -62,7 +63,10 @@ export function Size({
   );
 }
 
-/** `2 of them gain access to values, up to 3 each.` Null if nobody does. */
+/**
+ * Returns a sentence such as `2 of them gain access, each to up to 3 values.` Null if nobody gains or loses on this
+ * side.
+ */
 function effectText(preview: WritePreview | null, side: 'gains' | 'losses'): string | null {
   const lists = preview?.effects?.map((effect) => effect[side]).filter((list) => list.count > 0) ?? [];
   if (lists.length === 0) return null;

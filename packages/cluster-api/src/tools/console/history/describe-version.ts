@@ -1,7 +1,7 @@
 import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal/path';
 import type { HistoryEntry, RecordChange } from '@metad/metad-api/client';
 import { branchesOf, recordDifferences } from '../../shared/differences.ts';
-import { type Group, groupsOf } from '../parts/change-groups.ts';
+import { type ChangeGroup, groupsOf } from '../parts/change-groups.ts';
 import { count, shortened } from '../parts/text.tsx';
 import { labelOf } from '../state/wording.ts';
 
@@ -11,10 +11,10 @@ const LIST = new Intl.ListFormat('en');
 
 const short = (name: string): string => shortened(name, MAX_NAME_CHARACTERS);
 
-/** `alice removed web-1`. It has no values, which may be secrets. */
-export function sentenceOf(entry: HistoryEntry): string {
+/** Describes a version in one sentence, such as `alice removed web-1`. It never quotes values, which may be secrets. */
+export function describeVersion(entry: HistoryEntry): string {
   const { author, changed, records = [], erased = [] } = entry;
-  // The address of the author is beside the sentence.
+  // The author's address is left out, because the list shows it beside the sentence.
   const who = short(author.replace(/ \([\da-f.:]+\)$/, '')) || 'Somebody';
   if (changed === null) return `${who} changed too much to list${branchesOf(entry)}`;
   const clauses = [...Map.groupBy(groupsOf(changed, records), ({ verb }) => verb)].map(
@@ -24,7 +24,8 @@ export function sentenceOf(entry: HistoryEntry): string {
   return `${who} ${clauses.join('; ')}`;
 }
 
-function objectOf({ noun, names, verb }: Group, records: readonly RecordChange[]): string {
+/** Returns the grammatical object for one group of changes, such as `the rules of 10.0.0.5` or `4 values in /roles`. */
+function objectOf({ noun, names, verb }: ChangeGroup, records: readonly RecordChange[]): string {
   const [first = ''] = names;
   if (noun === 'value' && names.length > 1) {
     const branch = commonBranch(names);
@@ -42,7 +43,7 @@ function objectOf({ noun, names, verb }: Group, records: readonly RecordChange[]
   return verb === 'changed' && names.length === 1 && record ? subject + membersOf(record) : subject;
 }
 
-/** ` (session tokens)` */
+/** Names the changed members of a record in parentheses, such as ` (session tokens)`. Empty if they are unknown. */
 function membersOf({ before, after }: RecordChange): string {
   const names = recordDifferences('', before, after).flatMap((one) =>
     one.member ? labelOf(one).replace(/ of $/, '') : [],

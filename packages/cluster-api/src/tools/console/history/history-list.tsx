@@ -9,7 +9,7 @@ import { type HistoryFilter, LINKS } from '../state/route.ts';
 import { maySeePartOf } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
-import { sentenceOf } from './describe-version.ts';
+import { describeVersion } from './describe-version.ts';
 import { readHistory } from './read-history.ts';
 import { UndoDialog } from './undo-dialog.tsx';
 import { useMayUndo } from './use-may-undo.ts';
@@ -17,7 +17,7 @@ import { VersionDetails } from './version-details.tsx';
 
 const PAGE_VERSIONS = 20;
 
-/** The changes that match a filter, and that the token may read. */
+/** Lists the versions that match a filter and that the token may read, newest first. */
 export function HistoryList({
   filter,
   limit = PAGE_VERSIONS,
@@ -97,6 +97,10 @@ function NoChanges({
   );
 }
 
+/**
+ * One version: its description, author and time, its differences, and Undo if the token may do that. With `isBrief`,
+ * the differences are folded and shortened.
+ */
 export function Entry({
   entry,
   isBrief,
@@ -109,7 +113,7 @@ export function Entry({
   const { version, time, author, changed, records = [], undo } = entry;
   const [isOpen, setOpen] = useState(!isBrief);
   const isOffered = useMayUndo(entry);
-  const sentence = <bdi>{sentenceOf(entry)}</bdi>;
+  const sentence = <bdi>{describeVersion(entry)}</bdi>;
   return (
     <li aria-label={`Version ${version}`}>
       <div class="what">

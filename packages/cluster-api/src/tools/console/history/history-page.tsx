@@ -11,9 +11,10 @@ import { Entry, HistoryList } from './history-list.tsx';
 import { readEntry } from './read-history.ts';
 import { UndoDialog } from './undo-dialog.tsx';
 
-const MAX_BEHIND = 100;
+/** The rollout lists at most this many hosts that lack the change. */
+const MAX_PENDING_HOSTS = 100;
 
-/** The label of the field that narrows each kind. */
+/** The label of the filter's name field, for each kind of change. */
 const NAMES: Readonly<Record<HistoryFilter['kind'], string>> = {
   all: 'Path',
   data: 'Path',
@@ -24,6 +25,7 @@ const NAMES: Readonly<Record<HistoryFilter['kind'], string>> = {
   network: 'Network',
 };
 
+/** The page History: the versions, with filters by kind, name and author. */
 export function HistoryPage({ filter }: { readonly filter: HistoryFilter }) {
   return (
     <>
@@ -38,6 +40,7 @@ export function HistoryPage({ filter }: { readonly filter: HistoryFilter }) {
   );
 }
 
+/** The filter form. Submitting it navigates to a new link. Typed text is kept only while the page has the same link. */
 function Filters({ filter }: { readonly filter: HistoryFilter }) {
   const { scopes } = useSession();
   const link = LINKS.history(filter);
@@ -94,7 +97,7 @@ function Filters({ filter }: { readonly filter: HistoryFilter }) {
   );
 }
 
-/** One version with all its differences, and its rollout. */
+/** The page of one version, with all its differences and its rollout. */
 export function VersionPage({ version }: { readonly version: number }) {
   const { client, scopes } = useSession();
   const [isUndoing, setUndoing] = useState(false);
@@ -117,7 +120,7 @@ export function VersionPage({ version }: { readonly version: number }) {
               </Card>
               {maySeeHosts(scopes) && (
                 <Card title="Rollout">
-                  <Rollout version={version} limit={MAX_BEHIND} />
+                  <Rollout version={version} limit={MAX_PENDING_HOSTS} />
                 </Card>
               )}
               {isUndoing && <UndoDialog entry={entry} onClose={() => setUndoing(false)} />}

@@ -8,18 +8,23 @@ import type {
   MetadManageClient,
 } from '@metad/metad-api/client';
 import { differencesIn } from '../../shared/differences.ts';
-import type { Linked } from '../parts/differences.tsx';
+import type { LinkedDifference } from '../parts/differences.tsx';
 import { type HistoryFilter, LINKS } from '../state/route.ts';
-import { may, maySeeHosts } from '../state/scopes.ts';
+import { mayAccess, maySeeHosts } from '../state/scopes.ts';
 import type { SignedIn } from '../state/session.ts';
 import type { ReadOptions } from '../state/use-read.ts';
 
-/** Each takes two searches of the history. A change of a host's mapping or rules shows at all its addresses. */
+/**
+ * The most addresses of a host whose history is read, as each takes two searches. A few are enough: a change of a
+ * host's mapping or rules shows at all its addresses.
+ */
 const MAX_ADDRESSES = 2;
 
+/** A tree and a path whose history one request reads. */
 type Source = readonly [tree: HistoryOptions['tree'], path: string];
 type Page = Pick<HistoryPage, 'changes' | 'next'>;
 
+/** Reads one page of the versions that match a filter. For a host, it joins the histories of several paths. */
 export async function readHistory(
   signedIn: SignedIn,
   filter: HistoryFilter,
@@ -33,7 +38,7 @@ export async function readHistory(
   return joinPages(pages, options.limit);
 }
 
-/** All parts of one version that the token may read. Null if the history lacks it. */
+/** Reads all parts of one version that the token may read. Null if the history lacks that version. */
 export async function readEntry(
   client: MetadManageClient,
   version: number,
@@ -48,7 +53,10 @@ export async function readEntry(
   return changes.find((one) => one.version === version) ?? null;
 }
 
-/** A host's history has its record and files, its own data, and the mapping and rules of its present addresses. */
+/**
+ * Returns the histories to read for a filter. Those of a host are its record and files, its own data, and the mapping
+ * and rules of its present addresses.
+ */
 async function sourcesOf(
   { client, scopes }: SignedIn,
   { kind, name }: HistoryFilter,
@@ -60,12 +68,15 @@ async function sourcesOf(
   const addresses = host.found ? host.value.addresses.slice(0, MAX_ADDRESSES) : [];
   return [
     ['host', `/${name}`],
-    ...(may(scopes, 'read', dataPathOf(name)) ? [['data', dataPathOf(name)] as const] : []),
+    ...(mayAccess(scopes, 'read', dataPathOf(name)) ? [['data', dataPathOf(name)] as const] : []),
     ...addresses.flatMap((one) => [['mapping', `/${one}`] as const, ['rule', `/${one}`] as const]),
   ];
 }
 
-/** The result ends where the first of the pages ends, because older versions may lack that page's part. */
+/**
+ * Joins pages of several histories by version. The result ends at the newest version at which any page ends, because
+ * older versions could lack the changes of that history.
+ */
 function joinPages(pages: readonly Page[], limit: number): Page {
   const end = Math.max(0, ...pages.map(({ next }) => next ?? 0));
   const complete = pages.flatMap(({ changes }) => changes).filter(({ version }) => version >= end);
@@ -83,11 +94,11 @@ function joinPages(pages: readonly Page[], limit: number): Page {
   return { changes, next: all.length > limit ? (changes.at(-1)?.version ?? null) : end || null };
 }
 
-/** The differences of a version, each with the page of its place. */
+/** Returns the differences of a version, each with a link to the page of the changed path, host, address or network. */
 export function linkedDifferences(
   { changed, records = [] }: HistoryEntry,
   scopes: CredentialScopes,
-): Linked[] {
+): LinkedDifference[] {
   const linkOf = ({ kind, path }: { readonly kind: string; readonly path: string }): string | undefined => {
     if (kind === 'data') return LINKS.data(path);
     if (!maySeeHosts(scopes)) return undefined;

@@ -4,24 +4,26 @@ import { useState } from 'preact/hooks';
 import { branchesOf } from '../../shared/differences.ts';
 import { undoDifferences } from '../../shared/previews.ts';
 import { Effects } from '../delivery/effects.tsx';
-import { Size } from '../delivery/write-impact.tsx';
+import { WriteImpact } from '../delivery/write-impact.tsx';
 import { Check } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Dialog } from '../parts/layout.tsx';
 import { Failure, Loaded, messageOf, Notice, Warnings } from '../parts/notice.tsx';
-import { may, maySeeHosts } from '../state/scopes.ts';
+import { mayAccess, maySeeHosts } from '../state/scopes.ts';
 import { isKind, useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
 import { warningsIn } from '../state/wording.ts';
-import { sentenceOf } from './describe-version.ts';
+import { describeVersion } from './describe-version.ts';
 import { readEntry } from './read-history.ts';
 
+/** The options of an undo that override a refusal of the node, with their labels. */
 const OVERRIDES = [
   ['overwrite', 'Overwrite later changes of the same paths'],
   ['expose', 'Restore it even if newer rules or mappings show it to other hosts'],
 ] as const;
 
+/** Previews the undo of a version, and sends it. If a later change conflicts with the undo, it offers the overrides. */
 export function UndoDialog({
   entry: listed,
   onClose,
@@ -107,11 +109,11 @@ export function UndoDialog({
           const changes = undoDifferences(entry, preview);
           return (
             <>
-              <Size preview={preview} differences={changes ?? []} />
+              <WriteImpact preview={preview} differences={changes ?? []} />
               <p>
-                It reverses this: <bdi>{sentenceOf(entry)}</bdi>.
+                It reverses this: <bdi>{describeVersion(entry)}</bdi>.
               </p>
-              {placesIn(entry) > placesIn(listed) && (
+              {countChanges(entry) > countChanges(listed) && (
                 <Notice
                   tone="warn"
                   title="This version changed more than the list shows. All of it is undone."
@@ -128,13 +130,14 @@ export function UndoDialog({
           );
         }}
       </Loaded>
-      {!may(scopes, 'read', ROOT) && (
+      {!mayAccess(scopes, 'read', ROOT) && (
         <p class="muted">The version may also have changed paths that your token can't read.</p>
       )}
     </Dialog>
   );
 }
 
-function placesIn({ changed, records = [] }: HistoryEntry): number {
+/** Counts the changes of a version. Infinite if they were too large to be kept. */
+function countChanges({ changed, records = [] }: HistoryEntry): number {
   return changed === null ? Number.POSITIVE_INFINITY : changed.length + records.length;
 }

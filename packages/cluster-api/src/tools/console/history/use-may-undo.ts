@@ -3,12 +3,19 @@ import { maySeeHosts, mayUndo } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { type ReadOptions, useRead } from '../state/use-read.ts';
 
-/** Each takes one request. For further ones, the node's refusal must do. */
+/**
+ * The most hosts, and the most addresses, that are looked up; each takes one request. Beyond them, Undo may be offered
+ * and then refused by the node.
+ */
 const MAX_HOSTS = 5;
 /** Identities rarely change, and a page has many versions. */
 const REFRESH_MS = 60_000;
 
-/** Only `admin` may undo a change of a host with an identity. The history does not tell which hosts have one now. */
+/**
+ * Returns whether to offer Undo for a version. Besides the scopes, this depends on the hosts that the version changed:
+ * only `admin` may undo a change of a host with an identity. The history does not say which hosts have an identity now,
+ * so this hook looks them up.
+ */
 export function useMayUndo(entry: HistoryEntry): boolean {
   const { client, scopes } = useSession();
   const isInScope = mayUndo(scopes, entry);
@@ -32,8 +39,8 @@ async function touchesIdentity(
   if (recorded.some(hasIdentity)) return true;
   // These paths begin with the name of a host, or with an address.
   const ownersOf = (...kinds: string[]): string[] => {
-    const places = [...(changed ?? within ?? []), ...records].filter(({ kind }) => kinds.includes(kind));
-    return [...new Set(places.flatMap(({ path }) => path.split('/').find(Boolean) ?? []))].slice(
+    const changes = [...(changed ?? within ?? []), ...records].filter(({ kind }) => kinds.includes(kind));
+    return [...new Set(changes.flatMap(({ path }) => path.split('/').find(Boolean) ?? []))].slice(
       0,
       MAX_HOSTS,
     );

@@ -7,7 +7,7 @@ import type {
 } from '@metad/metad-api/client';
 import { fileOf } from '../../shared/differences.ts';
 import { MAX_FILE_CHARACTERS, textIn } from '../parts/boot-text.ts';
-import { Differences, type Linked } from '../parts/differences.tsx';
+import { Differences, type LinkedDifference } from '../parts/differences.tsx';
 import { LINKS } from '../state/route.ts';
 import { maySeeHosts } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
@@ -15,7 +15,7 @@ import { ONCE, type ReadOptions, useRead } from '../state/use-read.ts';
 import { linkedDifferences } from './read-history.ts';
 
 const FIRST_DIFFERENCES = { brief: 10, whole: 20 };
-/** Each takes two searches of the history. */
+/** The most boot files whose text is shown. Each takes two searches of the history. */
 const MAX_FILES = 5;
 
 /** The differences of a version. A boot file shows its text where that is still kept, and else its size and hash. */
@@ -29,10 +29,10 @@ export function VersionDetails({
   const { client, scopes } = useSession();
   const { records = [] } = entry;
   const files = records.filter(({ kind }) => kind === 'file').slice(0, MAX_FILES);
-  const { value: texts = new Map<string, Linked>() } = useRead(
+  const { value: texts = new Map<string, LinkedDifference>() } = useRead(
     JSON.stringify(files),
     async (options) => {
-      const found = new Map<string, Linked>();
+      const found = new Map<string, LinkedDifference>();
       for (const file of files) {
         const [host = '', name = ''] = file.path.split('/');
         const [from, to] = await Promise.all([
@@ -57,7 +57,10 @@ export function VersionDetails({
   );
 }
 
-/** Null: there was no file. Undefined: it is no longer kept, too large, or not text. */
+/**
+ * Reads the text of a boot file before or after a change. Null: there was no file. Undefined: the file is no longer
+ * kept, too large, or not text.
+ */
 async function readText(
   client: MetadManageClient,
   record: RecordChange,

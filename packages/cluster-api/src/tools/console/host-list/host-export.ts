@@ -1,22 +1,22 @@
 import type { MetadManageClient, RosterHost } from '@metad/metad-api/client';
 import { orderOf, placeOf } from '@metad/metad-api/internal/host-order';
 import { csvLine } from '../../shared/formulas.ts';
-import { explainStanding } from '../delivery/states.ts';
+import { explainGuestStatus } from '../delivery/states.ts';
 import type { HostFilter } from '../state/route.ts';
 import { pause } from '../state/session.ts';
-import { rosterOptions } from './host-search.ts';
+import { hostListOptions } from './host-search.ts';
 
 const PAGE_HOSTS = 500;
 const RETRY_MS = 500;
-/** A browser needs the address until the download has begun. */
+/** How long the object URL stays valid. The browser needs it until the download has begun. */
 const DOWNLOAD_MS = 60_000;
 
 const COLUMNS: Readonly<Record<string, (host: RosterHost) => string>> = {
   name: ({ name }) => name,
-  state: ({ standing }) => standing?.state ?? '',
-  failed: ({ standing }) => (standing?.failure ? 'yes' : 'no'),
-  reason: ({ standing }) => (standing ? explainStanding(standing) : ''),
-  last_read: ({ standing }) => standing?.asked ?? '',
+  state: ({ standing: guestStatus }) => guestStatus?.state ?? '',
+  failed: ({ standing: guestStatus }) => (guestStatus?.failure ? 'yes' : 'no'),
+  reason: ({ standing: guestStatus }) => (guestStatus ? explainGuestStatus(guestStatus) : ''),
+  last_read: ({ standing: guestStatus }) => guestStatus?.asked ?? '',
   addresses: ({ addresses }) => addresses.join(' '),
   networks: ({ networks }) => networks.join(' '),
   tenant: ({ tenant = '' }) => tenant,
@@ -24,13 +24,17 @@ const COLUMNS: Readonly<Record<string, (host: RosterHost) => string>> = {
   boot_files: ({ files }) => files.join(' '),
 };
 
-/** All pages of the list, in its order. They are read by name, because each page in another order takes a scan of all hosts. */
+/**
+ * Returns all hosts that match the filter as CSV, in the filter's order. It reads them by name and sorts them here,
+ * because in any other order each page takes a scan of all hosts. It repeats a page that came without the hosts'
+ * states.
+ */
 export async function exportHosts(
   client: MetadManageClient,
   filter: HostFilter,
   { signal, onProgress }: { readonly signal: AbortSignal; readonly onProgress: (hosts: number) => void },
 ): Promise<string> {
-  const { sort, descending, ...options } = rosterOptions(filter);
+  const { sort, descending, ...options } = hostListOptions(filter);
   const rows = [];
   for (let cursor: string | null = null; ; ) {
     const page = await client.fleet.roster({
@@ -46,7 +50,7 @@ export async function exportHosts(
     }
     for (const host of page.hosts)
       rows.push({
-        place: placeOf(host, sort),
+        sortKey: placeOf(host, sort),
         line: csvLine(Object.values(COLUMNS).map((cellOf) => cellOf(host))),
       });
     onProgress(rows.length);
@@ -54,7 +58,7 @@ export async function exportHosts(
     cursor = page.cursor;
   }
   const order = orderOf({ sort, descending });
-  rows.sort((a, b) => order(a.place, b.place));
+  rows.sort((a, b) => order(a.sortKey, b.sortKey));
   return csvLine(Object.keys(COLUMNS)) + rows.map(({ line }) => line).join('');
 }
 

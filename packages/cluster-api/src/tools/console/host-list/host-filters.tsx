@@ -8,10 +8,11 @@ import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { download, exportHosts } from './host-export.ts';
 
-/** They offer the names of networks and tenants, which rarely change. */
+/** How often the networks and tenants in the drop-down lists are read. They rarely change. */
 const CHOICES = { everyMs: 30_000 };
 const MAX_CHOICE_CHARACTERS = 60;
 
+/** The toolbar of the host list: search, filters and export. Each change of a filter navigates to a new link. */
 export function HostFilters({
   filter,
   onEnter,
@@ -65,6 +66,7 @@ export function HostFilters({
   );
 }
 
+/** The button that downloads the filtered list as CSV. While the export runs, it shows the progress and cancels. */
 function Export({ filter }: { readonly filter: HostFilter }) {
   const { client } = useSession();
   const [done, setDone] = useState<number | null>(null);

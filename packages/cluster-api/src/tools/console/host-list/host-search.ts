@@ -14,15 +14,18 @@ export const PAGE_HOSTS = 50;
 const ADDRESS = /^(?:\d{1,3}(?:\.\d{1,3}){3}|[\da-f.]*:[\da-f.]*:[\da-f:.]*)$/i;
 const NOTHING: RosterPage = { hosts: [], cursor: null, surveyed: null, silent: [] };
 
-export interface Found extends RosterPage {
+/** One page of the host list, with what the search has learnt about the query. */
+export interface HostSearchResult extends RosterPage {
   /** Set if the query is an address, and no host has exactly that one. */
   readonly address: string | null;
-  /** False below feature level 3. */
+  /** Whether the cluster supports hosts. False below feature level 3. */
   readonly hasHosts: boolean;
 }
 
-/** The query is `TEXT`, `@NETWORK` or `TEXT@NETWORK`. */
-export function rosterOptions({
+/**
+ * Converts the page's filter to the options of the API's host list. The query is `TEXT`, `@NETWORK` or `TEXT@NETWORK`.
+ */
+export function hostListOptions({
   query,
   network,
   tenant,
@@ -41,21 +44,24 @@ export function rosterOptions({
   };
 }
 
-/** In the order by name, the host with exactly this name or address comes first. */
+/**
+ * Reads one page of the hosts that match a filter. In ascending order by name, the host with exactly the typed name or
+ * address comes first, followed by the hosts that have this address in another network.
+ */
 export async function findHosts(
   client: MetadManageClient,
   filter: HostFilter,
   options: ReadOptions & { readonly cursor: string | null },
-): Promise<Found> {
-  const wanted = rosterOptions(filter);
+): Promise<HostSearchResult> {
+  const wanted = hostListOptions(filter);
   const { search: text = '', network } = wanted;
   const address = ADDRESS.test(text) ? [text, network].filter(Boolean).join('@') : null;
   const isFirstPage = options.cursor === null;
   try {
-    const roster = client.fleet.roster({ ...options, ...wanted, pageSize: PAGE_HOSTS });
+    const listing = client.fleet.roster({ ...options, ...wanted, pageSize: PAGE_HOSTS });
     const [page, exact] = await Promise.all([
-      // On a later page, it is the cursor that the node refuses.
-      isFirstPage ? orNothing(roster) : roster,
+      // On a later page, a refusal means a bad cursor, and the user must see that error.
+      isFirstPage ? orNothing(listing) : listing,
       isFirstPage && text !== ''
         ? orNothing(
             client.hosts.page({
@@ -73,7 +79,8 @@ export async function findHosts(
     const isUnowned = isFirstPage && named === undefined && elsewhere.length === 0;
     const found = { ...rest, address: isUnowned ? address : null, hasHosts: true };
     if (filter.sort !== 'name' || filter.descending) return { ...found, hosts };
-    // It may be on a later page. Then it is not known whether it has the wanted state.
+    // The exact match may belong to a later page. Its state is then unknown, so it is added only without a state
+    // filter.
     const isWanted = named && filter.state === '' && (wanted.tenant ?? named.tenant) === named.tenant;
     const first: RosterHost[] = isWanted
       ? [{ ...named, standing: null }]
@@ -88,7 +95,9 @@ export async function findHosts(
   }
 }
 
-/** The node refuses half-typed addresses and impossible networks. No host has them. */
+/**
+ * Turns a 400 into null. The node refuses half-typed addresses and invalid network names, which simply match no host.
+ */
 async function orNothing<Page>(page: Promise<Page>): Promise<Page | null> {
   try {
     return await page;

@@ -8,7 +8,7 @@ import type {
 } from '@metad/metad-api/client';
 import { grantOf } from '../../shared/grant.ts';
 import { REQUESTS_REFRESH_MS } from '../delivery/requests.tsx';
-import { explainStanding, STATES } from '../delivery/states.ts';
+import { explainGuestStatus, STATES } from '../delivery/states.ts';
 import { Badge, type SortingHead, Table } from '../parts/layout.tsx';
 import { Ago, shortened, Text } from '../parts/text.tsx';
 import { type HostFilter, LINKS } from '../state/route.ts';
@@ -17,7 +17,10 @@ import { useRead } from '../state/use-read.ts';
 
 const MAX_LISTED = 3;
 
-/** The rows don't wait for their activity, which a silent member can delay. */
+/**
+ * The sortable table of hosts. Their last requests and reports are a separate read. The rows don't wait for it, because
+ * an unreachable member can delay it.
+ */
 export function HostTable({
   hosts,
   filter,
@@ -67,7 +70,7 @@ function HostRow({
   readonly activity: FleetActivity | undefined;
   readonly filter: HostFilter;
 }) {
-  const { id, name, addresses, tenant, instanceId, files, differs, standing } = host;
+  const { id, name, addresses, tenant, instanceId, files, differs, standing: guestStatus } = host;
   const own = activity?.hosts.find((one) => one.id === id);
   const text = filter.query.trim().toLowerCase();
   const isFoundById =
@@ -79,7 +82,7 @@ function HostRow({
           <bdi>{shortened(name)}</bdi>
         </a>
       </th>
-      <td class="state">{standing ? <State of={standing} /> : <span class="muted">–</span>}</td>
+      <td class="state">{guestStatus ? <State of={guestStatus} /> : <span class="muted">–</span>}</td>
       <td class="when asked">{own && <Asked of={own} isComplete={activity?.complete ?? false} />}</td>
       <td>
         {addresses.length === 0 ? <span class="muted">none</span> : <Text of={some(addresses)} />}
@@ -106,7 +109,7 @@ function HostRow({
 }
 
 function State({ of }: { readonly of: HostStanding }) {
-  const reason = explainStanding(of);
+  const reason = explainGuestStatus(of);
   return (
     <>
       <Badge tone={STATES[of.state].tone}>{of.state}</Badge>{' '}
@@ -120,6 +123,7 @@ function State({ of }: { readonly of: HostStanding }) {
   );
 }
 
+/** The time of a host's last request. `isComplete` says that no request can be missing, so that none means "never". */
 function Asked({
   of: { asked, status, waiting },
   isComplete,
@@ -148,6 +152,7 @@ function Reported({ of: { reported, mayReport } }: { readonly of: HostActivity }
   return <span class="muted">{mayReport ? 'not yet' : 'reports are off'}</span>;
 }
 
+/** The first keys of a mapping, on one line. */
 export function Keys({ of }: { readonly of: Grant }) {
   return <bdi>{shortened(some([...grantOf(of).mapping.keys()].map((key) => key.slice(1))))}</bdi>;
 }

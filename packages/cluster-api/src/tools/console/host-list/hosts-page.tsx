@@ -4,22 +4,25 @@ import { HistoryList } from '../history/history-list.tsx';
 import { Pages } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { Card, PageHead, Table } from '../parts/layout.tsx';
-import { findExcess } from '../parts/limits.ts';
+import { findLengthError } from '../parts/limits.ts';
 import { NoHosts } from '../parts/no-hosts.tsx';
-import { Empty, Failure, Loaded, Notice, Silence } from '../parts/notice.tsx';
+import { Empty, Failure, Loaded, Notice, UnreachableNodes } from '../parts/notice.tsx';
 import { Ago, count, shortened, Text } from '../parts/text.tsx';
 import { type HostFilter, LINKS, navigate } from '../state/route.ts';
-import { has } from '../state/scopes.ts';
+import { hasScope } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { HostFilters } from './host-filters.tsx';
-import { type Found, findHosts, PAGE_HOSTS } from './host-search.ts';
+import { findHosts, type HostSearchResult, PAGE_HOSTS } from './host-search.ts';
 import { HostTable, Keys } from './host-table.tsx';
 
-/** The node's limit. */
+/** The longest search text that a node accepts. */
 const MAX_QUERY_CHARACTERS = 1024;
 
-/** `cursors` has the cursor of each page after the first. They are in the link, so that Back returns to the same page. */
+/**
+ * The page Hosts: the list of all hosts with their states. `cursors` has the cursor of each page after the first. They
+ * are in the link, so that Back returns to the same page.
+ */
 export function HostsPage({
   filter,
   cursors,
@@ -28,7 +31,7 @@ export function HostsPage({
   readonly cursors: readonly string[];
 }) {
   const { client, scopes } = useSession();
-  const excess = findExcess(filter.query, MAX_QUERY_CHARACTERS);
+  const lengthError = findLengthError(filter.query, MAX_QUERY_CHARACTERS);
   const cursor = cursors.at(-1) ?? null;
   const read = useRead(
     JSON.stringify([filter, cursor]),
@@ -37,7 +40,7 @@ export function HostsPage({
   );
   const isFiltered = [filter.query, filter.network, filter.tenant, filter.state].some(Boolean);
   const mayBeNetwork = read.value?.hosts.some(
-    ({ standing }) => standing?.cause && NETWORK_CAUSES.includes(standing.cause),
+    ({ standing: guestStatus }) => guestStatus?.cause && NETWORK_CAUSES.includes(guestStatus.cause),
   );
   const openFirst = async () => {
     const found = read.isOutdated
@@ -56,7 +59,7 @@ export function HostsPage({
       <PageHead
         title="Hosts"
         actions={
-          has(scopes, 'rules') &&
+          hasScope(scopes, 'rules') &&
           read.value?.hasHosts !== false && (
             <a class="button primary" href={LINKS.addHost()}>
               <Icon name="plus" />
@@ -78,13 +81,13 @@ export function HostsPage({
         {/* The list shows a failure of the same read. */}
         <HostFilters filter={filter} onEnter={() => void openFirst().catch(console.warn)} />
         {read.value && <Failure error={read.error} />}
-        <Silence of={read.value?.silent ?? []} />
-        {excess === null ? (
+        <UnreachableNodes of={read.value?.silent ?? []} />
+        {lengthError === null ? (
           <Loaded read={read}>
             {(found) => <Results found={found} filter={filter} isFiltered={isFiltered} />}
           </Loaded>
         ) : (
-          <Notice tone="bad" title={excess} />
+          <Notice tone="bad" title={lengthError} />
         )}
         <Pages
           cursors={cursors}
@@ -102,7 +105,7 @@ function Results({
   filter,
   isFiltered,
 }: {
-  readonly found: Found;
+  readonly found: HostSearchResult;
   readonly filter: HostFilter;
   readonly isFiltered: boolean;
 }) {
@@ -120,7 +123,7 @@ function Results({
         <p>A range or a mapping may still serve it: {explain}.</p>
       </Empty>
     );
-  if (!hasHosts || !isFiltered) return <NoHosts isEarlier={!hasHosts} />;
+  if (!hasHosts || !isFiltered) return <NoHosts isLegacyCluster={!hasHosts} />;
   return (
     <Empty icon="search" title="No host matches">
       <p>Type any part of a name, an address or an instance id, or clear a filter.</p>
@@ -128,7 +131,7 @@ function Results({
   );
 }
 
-/** The likeliest cause of a lock-out, with the way back. */
+/** Shows the last change of a network, with its Undo button. That change is the likeliest cause of a lock-out. */
 function LastChange({ network }: { readonly network: string }) {
   const filter = { kind: 'network', name: network, author: '' } as const;
   return (
@@ -141,7 +144,10 @@ function LastChange({ network }: { readonly network: string }) {
   );
 }
 
-/** The first addresses that have a mapping or rules, and no host. A cluster that was upgraded from release 0.2.0 has only these. */
+/**
+ * Lists the first addresses that have a mapping or rules, but no host. A cluster that was upgraded from release 0.2.0
+ * has only such addresses.
+ */
 function Clients() {
   const { client } = useSession();
   const read = useRead('clients', (options) => client.clients.page({ ...options, pageSize: PAGE_HOSTS }));

@@ -2,8 +2,8 @@ import { canonicalPath } from '@metad/kv-store/internal/path';
 import { grantDifferences, NO_GRANT } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
 import { FormCard } from '../changes/form-card.tsx';
-import { KeysField } from '../changes/mapping-field.tsx';
-import { changedKeys, KEYS_HINT } from '../changes/mapping-text.ts';
+import { MappingField } from '../changes/mapping-field.tsx';
+import { changedKeys, MAPPING_HINT } from '../changes/mapping-text.ts';
 import { Review } from '../changes/review.tsx';
 import { MAX_FILE_CHARACTERS } from '../parts/boot-text.ts';
 import { Check } from '../parts/controls.tsx';
@@ -12,10 +12,10 @@ import { Field, wordsIn } from '../parts/fields.tsx';
 import { Card, PageHead } from '../parts/layout.tsx';
 import { MAX_LIST_CHARACTERS, MAX_NAME_CHARACTERS } from '../parts/limits.ts';
 import { Forbidden } from '../parts/notice.tsx';
-import { Completing } from '../parts/path-hints.tsx';
+import { PathCompletion } from '../parts/path-hints.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { LINKS, navigate } from '../state/route.ts';
-import { bootPathOf, has, may } from '../state/scopes.ts';
+import { bootPathOf, hasScope, mayAccess } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { firstUserData } from './boot-plans.ts';
@@ -23,23 +23,28 @@ import { ADDRESSES_HINT, TAKE_OVER } from './edit-host.tsx';
 import { firstGrantOf, planHost } from './host-plans.ts';
 
 const BLANK = { name: '', addresses: '', like: '', keys: '', forbidden: '', userData: '' };
-/** Until a tenant is typed, it is that of the host that this one is like. */
+/**
+ * The unsaved form. `like` names a host to copy. Until the user types a tenant, the form shows the tenant of that host.
+ */
 type Draft = typeof BLANK & { readonly takesOver?: boolean; readonly tenant?: string };
 
-type Given = Readonly<Record<'address' | 'like', string>>;
+type AddHostParameters = Readonly<Record<'address' | 'like', string>>;
 
-/** `address` and `like` fill in those fields. */
-export function AddHostPage(given: Given) {
+/**
+ * The page that adds a host, like `metadctl host add`. `address` and `like` come from the link, and prefill those
+ * fields.
+ */
+export function AddHostPage(given: AddHostParameters) {
   const { scopes } = useSession();
   return (
     <>
       <PageHead title="Add a host" parent={['Hosts', LINKS.hosts()]} />
-      {has(scopes, 'rules') ? <Form {...given} /> : <Forbidden needs="the scope rules" />}
+      {hasScope(scopes, 'rules') ? <Form {...given} /> : <Forbidden needs="the scope rules" />}
     </>
   );
 }
 
-function Form({ address, like: linked }: Given) {
+function Form({ address, like: linked }: AddHostParameters) {
   const { client, scopes } = useSession();
   const [draft, setDraft] = useDraft<Draft>(`new host ${address} ${linked}`.trim());
   const form: Draft = { ...BLANK, addresses: address, like: linked, ...draft };
@@ -62,7 +67,7 @@ function Form({ address, like: linked }: Given) {
     .slice(0, MAX_LIST_CHARACTERS)
     .split('\n')
     .flatMap((line) => line.trim() || []);
-  const origin = { like, tenant: tenant.trim(), forbid: paths.map(canonicalPath) };
+  const initial = { like, tenant: tenant.trim(), forbid: paths.map(canonicalPath) };
   const boot = userData === '' ? null : firstUserData(name, userData);
   const leave = (link: string): void => {
     setDraft(null);
@@ -72,10 +77,10 @@ function Form({ address, like: linked }: Given) {
     <Review
       title={`Add ${name}?`}
       words={['Add the host', 'Added the host']}
-      plan={(planning) =>
-        planHost({ name, base: null, added, removed: [], keys, takesOver, boot, origin }, planning)
+      plan={(context) =>
+        planHost({ name, base: null, added, removed: [], keys, takesOver, boot, initial }, context)
       }
-      choices={origin.tenant}
+      choices={initial.tenant}
       onDone={() => leave(LINKS.host(name))}
       onClose={close}
     />
@@ -119,15 +124,15 @@ function Form({ address, like: linked }: Given) {
             onInput={(text) => setDraft({ ...form, tenant: text })}
           />
         </div>
-        <KeysField
+        <MappingField
           label="More keys in /self"
           placeholder={'role=/roles/web\nconfig=/sites/a,/roles/web'}
-          hint={`Optional. ${KEYS_HINT}`}
+          hint={`Optional. ${MAPPING_HINT}`}
           fault={fault}
           rows={3}
           {...bind('keys')}
         />
-        <Completing text={form.forbidden}>
+        <PathCompletion text={form.forbidden}>
           <Field
             label="Forbidden paths"
             placeholder="/roles/web/secret"
@@ -137,8 +142,8 @@ function Form({ address, like: linked }: Given) {
             limit={MAX_LIST_CHARACTERS}
             {...bind('forbidden')}
           />
-        </Completing>
-        {(may(scopes, 'write', bootPathOf(name)) || userData !== '') && (
+        </PathCompletion>
+        {(mayAccess(scopes, 'write', bootPathOf(name)) || userData !== '') && (
           <Field
             label="user-data"
             placeholder="#cloud-config"
@@ -159,7 +164,7 @@ function Form({ address, like: linked }: Given) {
               of={grantDifferences(
                 name,
                 NO_GRANT,
-                editGrant(firstGrantOf(name, model ?? null), { path: keys, forbid: origin.forbid }),
+                editGrant(firstGrantOf(name, model ?? null), { path: keys, forbid: initial.forbid }),
               )}
             />
           )}

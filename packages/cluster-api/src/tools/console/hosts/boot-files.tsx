@@ -6,7 +6,7 @@ import { Switch } from '../parts/controls.tsx';
 import { Card } from '../parts/layout.tsx';
 import { Loaded } from '../parts/notice.tsx';
 import { Block } from '../parts/text.tsx';
-import { bootPathOf, may, mayChangeBootFiles } from '../state/scopes.ts';
+import { bootPathOf, mayAccess, mayChangeBootFiles } from '../state/scopes.ts';
 import { type SignedIn, useSession } from '../state/session.ts';
 import { type ReadOptions, useRead } from '../state/use-read.ts';
 import { planFile } from './boot-plans.ts';
@@ -14,16 +14,18 @@ import { type FileDraft, missingFiles } from './edit-boot-file.tsx';
 
 const BINARY = 'This file is not text.';
 
-interface Machine {
+/** A host, and the address as which its boot files are shown. The address is undefined if the host has none. */
+interface HostAtAddress {
   readonly host: ManagedHost;
   readonly address: string | undefined;
 }
 
+/** The card on a host's page that shows its boot files, one at a time. */
 export function BootFiles({
   host,
   address,
   onEdit,
-}: Machine & { readonly onEdit: (draft: FileDraft) => void }) {
+}: HostAtAddress & { readonly onEdit: (draft: FileDraft) => void }) {
   const mayChange = mayChangeBootFiles(useSession().scopes, host);
   const [chosen, setChosen] = useState<BootFile>('user-data');
   // The node makes meta-data for every host that has boot files.
@@ -36,7 +38,7 @@ export function BootFiles({
     <>
       {file && <Switch label="Boot file" options={files} value={file} onChange={setChosen} />}
       {mayChange && file && host.files.includes(file) && (
-        <Changes key={file} host={host.name} file={file} onEdit={onEdit} />
+        <FileButtons key={file} host={host.name} file={file} onEdit={onEdit} />
       )}
       {mayChange && missing && (
         <button type="button" onClick={() => onEdit({ file: missing, base: null, text: '' })}>
@@ -56,8 +58,11 @@ export function BootFiles({
   );
 }
 
-/** An edit begins with the stored file, which may differ from the served one. */
-function Changes({
+/**
+ * The Edit and Remove buttons of a boot file. An edit begins with the stored file, which may differ from the served
+ * one.
+ */
+function FileButtons({
   host,
   file,
   onEdit,
@@ -87,7 +92,7 @@ function Changes({
           title={`Remove ${file}?`}
           words={['Remove the file', `Removed ${file}`]}
           isRemoval
-          plan={(planning) => planFile(host, { file, base: null, text: null }, planning)}
+          plan={(context) => planFile(host, { file, base: null, text: null }, context)}
           onDone={() => setRemoving(false)}
           onClose={() => setRemoving(false)}
         />
@@ -96,10 +101,10 @@ function Changes({
   );
 }
 
-function Content({ file, ...machine }: Machine & { readonly file: BootFile }) {
+function Content({ file, ...hostAtAddress }: HostAtAddress & { readonly file: BootFile }) {
   const signedIn = useSession();
-  const read = useRead(`${machine.address} ${file}`, (options) =>
-    readFile(signedIn, { ...machine, file }, options),
+  const read = useRead(`${hostAtAddress.address} ${file}`, (options) =>
+    readFile(signedIn, { ...hostAtAddress, file }, options),
   );
   return (
     <Loaded read={read}>
@@ -113,10 +118,13 @@ function Content({ file, ...machine }: Machine & { readonly file: BootFile }) {
   );
 }
 
-/** Prefers the file as it is served, because the node completes some of them. */
+/**
+ * Reads a boot file, with a note on where the text comes from. It prefers the served file to the stored one, because
+ * the node completes some files when it serves them.
+ */
 async function readFile(
   { client, scopes }: SignedIn,
-  { host, address, file }: Machine & { readonly file: BootFile },
+  { host, address, file }: HostAtAddress & { readonly file: BootFile },
   options: ReadOptions,
 ): Promise<{ readonly text: string | null; readonly origin: string }> {
   const path = file === 'network_data.json' ? `/openstack/latest/${file}` : `/nocloud/${file}`;
@@ -127,7 +135,7 @@ async function readFile(
       ? { text: document, origin: `As it is served at ${path}.` }
       : { text: null, origin: `${BINARY} It is served at ${path}.` };
   }
-  if (!may(scopes, 'read', bootPathOf(host.name)))
+  if (!mayAccess(scopes, 'read', bootPathOf(host.name)))
     return { text: null, origin: 'This file is not served now, and your token may not read the stored one.' };
   const stored = await client.hosts.file(host.name, file, options);
   if (!stored.found) return { text: null, origin: 'This file is missing.' };

@@ -3,33 +3,37 @@ import { fileOf } from '../../shared/differences.ts';
 import { type BootChange, planChange } from '../../shared/hosts/host-changes.ts';
 import type { BatchPlan } from '../../shared/previews.ts';
 import { mergeText } from '../changes/merge-text.ts';
-import type { Planning } from '../changes/review.tsx';
+import type { PlanContext } from '../changes/review.tsx';
 import { textIn } from '../parts/boot-text.ts';
 import { readExisting } from './host-plans.ts';
 
 export interface FileEdit {
   readonly file: BootFile;
-  /** The text at which the user began. Null: the file was missing. */
+  /** The text when the user began to edit. Null: the file was missing. */
   readonly base: string | null;
   /** Null removes the file. */
   readonly text: string | null;
 }
 
+/** Returns the change that gives a new host its `user-data`. */
 export function firstUserData(host: string, text: string): BootChange {
   const differences = [{ ...fileOf(host, 'user-data'), from: null, to: text }];
   return { differences, warnings: [], cloudInit: { 'user-data': text }, operations: [] };
 }
 
-/** A write replaces all boot files, so the others are sent back byte for byte. */
+/**
+ * Plans the change of one boot file of a host, and merges it with a colleague's concurrent change. A write replaces all
+ * boot files, so the other files are sent back byte for byte.
+ */
 export async function planFile(
   name: string,
   { file, base, text }: FileEdit,
-  planning: Planning,
+  context: PlanContext,
 ): Promise<BatchPlan> {
-  const before = await readExisting(name, planning);
+  const before = await readExisting(name, context);
   const stored = new Map<BootFile, Uint8Array>();
   for (const one of before.record?.files ?? []) {
-    const state = await planning.client.hosts.file(name, one, { signal: planning.signal });
+    const state = await context.client.hosts.file(name, one, { signal: context.signal });
     if (state.found) stored.set(one, state.value);
   }
   const bytes = stored.get(file);

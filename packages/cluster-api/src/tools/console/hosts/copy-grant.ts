@@ -5,10 +5,11 @@ import { ownRules, withDerivedRules } from '../../shared/derived-rules.ts';
 import type { Grant } from '../../shared/grant.ts';
 
 /**
- * The mapping and rules of the host `model`, for the host `name`. Each has its own data in the same place of its grant. What the model
- * may not read of its own data stays forbidden for the new host too, if a wider rule would allow it.
+ * Copies the mapping and rules of the host `model` for the host `name`. Each path in the model's own data,
+ * `/nodes/MODEL`, becomes the same path in `/nodes/NAME`. A rule that forbids a part of the model's data is also kept
+ * unchanged, if a wider rule would otherwise let the new host read that part.
  */
-export function grantLike(
+export function copyGrant(
   { mapping, rules }: Grant,
   { model, name }: Readonly<Record<'model' | 'name', string>>,
 ): Grant {

@@ -15,10 +15,12 @@ export interface FileDraft extends FileEdit {
 
 export const useFileDraft = (host: string) => useDraft<FileDraft>(`file ${host}`);
 
+/** Returns the boot files that a host could still get. */
 export function missingFiles(present: readonly BootFile[]): BootFile[] {
   return BOOT_FILES.filter((file) => !present.includes(file));
 }
 
+/** The form that adds or edits a boot file. `present` names the files that the host has. */
 export function FileEditor({
   host,
   present,
@@ -35,7 +37,7 @@ export function FileEditor({
     <Review
       title={`Save ${file} of ${shortened(host)}?`}
       words={['Save', `Saved ${file}`]}
-      plan={(planning) => planFile(host, draft, planning)}
+      plan={(context) => planFile(host, draft, context)}
       onDone={() => onChange(null)}
       onClose={close}
     />

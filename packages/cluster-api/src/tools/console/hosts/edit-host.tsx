@@ -3,8 +3,8 @@ import type { ManagedHost } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { grantOf } from '../../shared/grant.ts';
 import { FormCard } from '../changes/form-card.tsx';
-import { KeysField } from '../changes/mapping-field.tsx';
-import { changedKeys, KEYS_HINT, keysText } from '../changes/mapping-text.ts';
+import { MappingField } from '../changes/mapping-field.tsx';
+import { changedKeys, MAPPING_HINT, mappingText } from '../changes/mapping-text.ts';
 import { Review } from '../changes/review.tsx';
 import { Check } from '../parts/controls.tsx';
 import { Field, wordsIn } from '../parts/fields.tsx';
@@ -12,13 +12,14 @@ import { MAX_LIST_CHARACTERS } from '../parts/limits.ts';
 import { shortened } from '../parts/text.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { LINKS, navigate } from '../state/route.ts';
-import { may } from '../state/scopes.ts';
+import { mayAccess } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
-import { type HostBase, planEnd, planHost } from './host-plans.ts';
+import { type HostBase, planHost, planHostRemoval } from './host-plans.ts';
 
 export const ADDRESSES_HINT = 'Separate several by spaces. Write 10.0.0.13@red for another network.';
 export const TAKE_OVER = 'Take addresses from their present owners';
 
+/** The unsaved form. `addresses` and `keys` hold the typed text. */
 interface Draft {
   readonly base: HostBase;
   readonly addresses: string;
@@ -30,9 +31,10 @@ export const useHostDraft = (name: string) => useDraft<Draft>(`host ${name}`);
 
 export function draftOf(host: ManagedHost): Draft {
   const base = { addresses: host.addresses, mapping: grantOf(host).mapping };
-  return { base, addresses: host.addresses.join(' '), keys: keysText(base), takesOver: false };
+  return { base, addresses: host.addresses.join(' '), keys: mappingText(base), takesOver: false };
 }
 
+/** The form for the addresses and the mapping of an existing host. */
 export function HostEditor({
   name,
   draft,
@@ -51,7 +53,7 @@ export function HostEditor({
     <Review
       title={`Change ${shortened(name)}?`}
       words={['Save', 'Saved the host']}
-      plan={(planning) => planHost({ name, base, added, removed, keys, takesOver }, planning)}
+      plan={(context) => planHost({ name, base, added, removed, keys, takesOver }, context)}
       onDone={() => onChange(null)}
       onClose={close}
     />
@@ -77,9 +79,9 @@ export function HostEditor({
           onChange={(next) => onChange({ ...draft, takesOver: next })}
         />
       )}
-      <KeysField
+      <MappingField
         label="Keys in /self"
-        hint={`${KEYS_HINT} The rules follow the paths.`}
+        hint={`${MAPPING_HINT} The rules follow the paths.`}
         fault={fault}
         rows={Math.min(base.mapping.size + 2, 12)}
         value={draft.keys}
@@ -89,6 +91,7 @@ export function HostEditor({
   );
 }
 
+/** The dialog that removes a host, and on request also its data. */
 export function RemoveHost({ name, onClose }: { readonly name: string; readonly onClose: () => void }) {
   const { scopes } = useSession();
   const [withData, setWithData] = useState(false);
@@ -99,11 +102,11 @@ export function RemoveHost({ name, onClose }: { readonly name: string; readonly 
       words={['Remove the host', 'Removed the host']}
       isRemoval
       choices={String(withData)}
-      plan={(planning) => planEnd(name, withData, planning)}
+      plan={(context) => planHostRemoval(name, withData, context)}
       onDone={() => navigate(LINKS.hosts())}
       onClose={onClose}
     >
-      {may(scopes, 'write', path) && may(scopes, 'read', path) && (
+      {mayAccess(scopes, 'write', path) && mayAccess(scopes, 'read', path) && (
         <Check
           label={`Remove its data at ${shortened(path)}, too`}
           checked={withData}

@@ -5,24 +5,27 @@ import { useState } from 'preact/hooks';
 import { MAX_VALUES, reasonOf, refusalText } from '../../shared/explanation.ts';
 import { Switch, submitting, VERBATIM } from '../parts/controls.tsx';
 import { Badge, Card, Table } from '../parts/layout.tsx';
-import { findExcess, MAX_PATH_CHARACTERS } from '../parts/limits.ts';
+import { findLengthError, MAX_PATH_CHARACTERS } from '../parts/limits.ts';
 import { Empty, Loaded, Notice } from '../parts/notice.tsx';
 import { Block, comparePaths, count, DataLink, shortened, Text, Value } from '../parts/text.tsx';
 import { LINKS, navigate, SELF } from '../state/route.ts';
-import { has } from '../state/scopes.ts';
+import { hasScope } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
 const VIEWS = ['Explained', 'Response'] as const;
 const MAX_OTHER_PATHS = 5;
 
-interface Question {
+interface ExplainQuery {
   readonly address: string;
   readonly path: string;
 }
 
-/** Answers "what does it see, and why?". The node decides; the console only shows its explanation. */
-export function Sees({
+/**
+ * The card "What it sees", like `metadctl explain`: the values that an address gets at a path, each with its source and
+ * the deciding rule. The node evaluates the mapping and the rules; the console only shows its explanation.
+ */
+export function ExplainCard({
   address,
   path,
   linkOf,
@@ -32,17 +35,18 @@ export function Sees({
 }: {
   readonly address: string;
   readonly path: string;
-  /** The explained path is in the page's link, so that it survives a reload. */
+  /** Returns the page's link for another path. The explained path is in the link, so that it survives a reload. */
   readonly linkOf: (path: string) => string;
-  /** The paths outside `/self` that its rules allow. */
+  /** The paths outside `/self` that the rules allow. They are offered as shortcuts. */
   readonly otherPaths: readonly string[];
+  /** Whether to say which host or range has the address. */
   readonly namesOwner?: boolean;
   readonly children?: ComponentChildren;
 }) {
   const [view, setView] = useState<(typeof VIEWS)[number]>('Explained');
   const [edit, setEdit] = useState<{ readonly of: string; readonly text: string } | null>(null);
   const typed = edit?.of === path ? edit.text : path;
-  const excess = findExcess(typed, MAX_PATH_CHARACTERS);
+  const lengthError = findLengthError(typed, MAX_PATH_CHARACTERS);
   const ask = (text: string): void => {
     setEdit(null);
     navigate(linkOf(canonicalPath(text || SELF)), { replace: true });
@@ -62,7 +66,7 @@ export function Sees({
           onInput={(event) => setEdit({ of: path, text: event.currentTarget.value })}
           {...VERBATIM}
         />
-        <button type="submit" disabled={excess !== null}>
+        <button type="submit" disabled={lengthError !== null}>
           Explain
         </button>
         {[SELF, ...otherPaths.slice(0, MAX_OTHER_PATHS)]
@@ -73,7 +77,7 @@ export function Sees({
             </button>
           ))}
       </form>
-      {excess !== null && <Notice tone="bad" title={excess} />}
+      {lengthError !== null && <Notice tone="bad" title={lengthError} />}
       <Refusals address={address} />
       {view === 'Explained' ? (
         <Explained address={address} path={path} namesOwner={namesOwner} />
@@ -84,8 +88,8 @@ export function Sees({
   );
 }
 
-/** They decide before any rule does, so both views show them. */
-function Refusals({ address }: Pick<Question, 'address'>) {
+/** Warns if the node would refuse the address's requests. A refusal comes before any rule, so both views show it. */
+function Refusals({ address }: Pick<ExplainQuery, 'address'>) {
   const { client } = useSession();
   const read = useRead(address, (options) => client.explain({ ip: address, path: SELF, limit: 1 }, options));
   const refusals = read.value?.refusals ?? [];
@@ -103,7 +107,8 @@ function Refusals({ address }: Pick<Question, 'address'>) {
   );
 }
 
-function Response({ address, path }: Question) {
+/** The response that the address would get for the path. */
+function Response({ address, path }: ExplainQuery) {
   const { client } = useSession();
   const read = useRead(`${address} ${path}`, (options) => client.preview({ ip: address, path }, options));
   return (
@@ -125,7 +130,7 @@ function Nothing() {
   );
 }
 
-function Explained({ address, path, namesOwner }: Question & { readonly namesOwner: boolean }) {
+function Explained({ address, path, namesOwner }: ExplainQuery & { readonly namesOwner: boolean }) {
   const { client } = useSession();
   const read = useRead(`${address} ${path}`, (options) =>
     client.explain({ ip: address, path, limit: MAX_VALUES }, options),
@@ -135,13 +140,14 @@ function Explained({ address, path, namesOwner }: Question & { readonly namesOwn
       {(explanation) => (
         <>
           {namesOwner && <Owner explanation={explanation} />}
-          <Verdicts explanation={explanation} />
+          <ExplainedValues explanation={explanation} />
         </>
       )}
     </Loaded>
   );
 }
 
+/** Says which host, range or mapping serves the address. */
 function Owner({ explanation: { ip, host, range, mapping, rules } }: { readonly explanation: Explanation }) {
   const { scopes } = useSession();
   if (host)
@@ -157,12 +163,13 @@ function Owner({ explanation: { ip, host, range, mapping, rules } }: { readonly 
   return (
     <p class="padded">
       {range ? `The range ${range} serves this address.` : without}{' '}
-      {has(scopes, 'rules') && <a href={LINKS.addHost(ip)}>Make it a host</a>}
+      {hasScope(scopes, 'rules') && <a href={LINKS.addHost(ip)}>Make it a host</a>}
     </p>
   );
 }
 
-function Verdicts({ explanation }: { readonly explanation: Explanation }) {
+/** The table of the values at the explained path, including those that a rule hides or a later layer shadows. */
+function ExplainedValues({ explanation }: { readonly explanation: Explanation }) {
   const { branches, bootFiles, answer, truncated } = explanation;
   if (bootFiles !== undefined && answer.status === 200)
     return (
@@ -183,7 +190,7 @@ function Verdicts({ explanation }: { readonly explanation: Explanation }) {
       <div class="sees">
         <Table label="Values and reasons" heads={['Path', 'Value', 'Comes from', 'Decided by']}>
           {leaves.map(({ leaf, layer }, i) => (
-            <Verdict key={i} leaf={leaf} layer={layer} explanation={explanation} />
+            <ExplainedRow key={i} leaf={leaf} layer={layer} explanation={explanation} />
           ))}
           {empty.map(({ path, data }) => (
             <tr key={`${path} ${data}`} class="dim">
@@ -210,7 +217,7 @@ function Verdicts({ explanation }: { readonly explanation: Explanation }) {
   );
 }
 
-function Verdict({
+function ExplainedRow({
   leaf,
   layer,
   explanation,
@@ -250,7 +257,7 @@ function valueAt({ path: asked, answer }: Explanation, path: string): string | n
   return typeof part === 'string' ? part : null;
 }
 
-/** The asked path is in the field above the table, so the rows don't repeat it. */
+/** Returns `path` relative to the explained path, which the field above the table shows already. */
 function below({ path: asked }: Explanation, path: string): string {
   return asked === '/' || asked === path ? path : path.slice(asked.length + 1);
 }

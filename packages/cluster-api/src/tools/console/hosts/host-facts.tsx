@@ -4,6 +4,8 @@ import { Badge, Card, Facts } from '../parts/layout.tsx';
 import { useEmptyTargets } from '../parts/path-hints.tsx';
 import { DataLink, shortened, Text, Time } from '../parts/text.tsx';
 
+// The read-only cards of a host's page.
+
 function lines(texts: readonly string[]) {
   return texts.length === 0
     ? null
@@ -14,6 +16,7 @@ function lines(texts: readonly string[]) {
       ));
 }
 
+/** The host's addresses and settings. The audiences and JWT claims are those of its identity tokens. */
 export function Details({
   host: { addresses, networks, instanceId, tenant, session, identity },
 }: {
@@ -39,6 +42,7 @@ export function Details({
   );
 }
 
+/** The keys in `/self` with their targets. It marks targets without data. */
 export function Mapping({ grant: { mapping } }: { readonly grant: Grant }) {
   const empty = useEmptyTargets([...mapping.values()].flat());
   const rows = [...mapping].map(([key, target]) => {
@@ -63,6 +67,7 @@ export function ReportBadge({ report: { boot, allowed } }: { readonly report: Ho
   return allowed ? <Badge tone="warn">has not reported</Badge> : <Badge>reports are off</Badge>;
 }
 
+/** What the guest has posted after its boot. It only says that there is a password, and never shows it. */
 export function Report({ report: { boot, password, allowed } }: { readonly report: HostReport }) {
   return (
     <Card title="Report of the guest">

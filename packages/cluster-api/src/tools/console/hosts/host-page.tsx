@@ -9,21 +9,24 @@ import { Select } from '../parts/controls.tsx';
 import { Card, PageHead } from '../parts/layout.tsx';
 import { Empty, Loaded, Notice, Warnings } from '../parts/notice.tsx';
 import { LINKS } from '../state/route.ts';
-import { has, mayChangeHost } from '../state/scopes.ts';
+import { hasScope, mayChangeHost } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { BootFiles } from './boot-files.tsx';
 import { FileEditor, useFileDraft } from './edit-boot-file.tsx';
 import { draftOf, HostEditor, RemoveHost, useHostDraft } from './edit-host.tsx';
-import { Sees } from './explain-card.tsx';
+import { ExplainCard } from './explain-card.tsx';
 import { Details, Mapping, Report, ReportBadge } from './host-facts.tsx';
-import { LeftRules, Rules, RulesEditor, useRulesDraft } from './rules.tsx';
+import { OrphanedRulesDraft, Rules, RulesEditor, useRulesDraft } from './rules.tsx';
 
 const PARENT = ['Hosts', LINKS.hosts()] as const;
 
 const HISTORY_VERSIONS = 5;
 
-/** `path` is the explained one. */
+/**
+ * The page of one host: what it sees, its boot files, mapping, rules, requests and history, with their editors. `path`
+ * is the path that `ExplainCard` explains.
+ */
 export function HostPage({ name, path }: { readonly name: string; readonly path: string }) {
   const { client, scopes } = useSession();
   const read = useRead(name, async (options) => {
@@ -49,7 +52,7 @@ export function HostPage({ name, path }: { readonly name: string; readonly path:
   );
   const actions = (
     <>
-      {present !== null && has(scopes, 'rules') && (
+      {present !== null && hasScope(scopes, 'rules') && (
         <a class="button" href={LINKS.addHost('', name)}>
           Add one like this
         </a>
@@ -82,7 +85,7 @@ export function HostPage({ name, path }: { readonly name: string; readonly path:
                 <Empty icon="hosts" title="There is no such host">
                   <p>If it was removed, its history can bring it back.</p>
                 </Empty>
-                <LeftRules host={name} />
+                <OrphanedRulesDraft host={name} />
                 {fileEditor}
               </>
             )}
@@ -98,12 +101,15 @@ export function HostPage({ name, path }: { readonly name: string; readonly path:
   );
 }
 
-/** An address that a range or a plain mapping serves. */
+/**
+ * The page of one address: what it sees, and its requests. It is meant for addresses without a host, such as those that
+ * a range or a plain mapping serves.
+ */
 export function ClientPage({ address, path }: { readonly address: string; readonly path: string }) {
   return (
     <>
       <PageHead title={address} parent={PARENT} />
-      <Sees
+      <ExplainCard
         address={address}
         path={path}
         linkOf={(next) => LINKS.client(address, next)}
@@ -115,6 +121,10 @@ export function ClientPage({ address, path }: { readonly address: string; readon
   );
 }
 
+/**
+ * The cards of an existing host, for the address that the user has chosen. `children` renders the boot files for that
+ * address.
+ */
 function Host({
   host,
   version,
@@ -162,7 +172,7 @@ function Host({
               </Empty>
             </div>
           ) : (
-            <Sees
+            <ExplainCard
               address={address}
               path={path}
               linkOf={(next) => LINKS.host(host.name, next)}
@@ -171,7 +181,7 @@ function Host({
               {addresses.length > 1 && (
                 <Select label="As address" options={addresses} value={address} onChange={setChosen} />
               )}
-            </Sees>
+            </ExplainCard>
           )}
           {bootFilesAt(address)}
           {report && <Report report={report} />}

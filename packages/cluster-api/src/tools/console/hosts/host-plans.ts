@@ -22,58 +22,67 @@ import type { BatchPlan } from '../../shared/previews.ts';
 import { deletionOf } from '../../shared/values.ts';
 import { overrideWarnings } from '../changes/mapping-text.ts';
 import { newNetworkWarnings } from '../changes/new-network-warnings.ts';
-import type { Planning } from '../changes/review.tsx';
-import { grantLike } from './copy-grant.ts';
+import type { PlanContext } from '../changes/review.tsx';
+import { copyGrant } from './copy-grant.ts';
 
-/** A host when the user began to edit it. */
+// Turns the host forms into batches for `Review`. This file reads the present state and applies the user's changes to
+// it. The batch itself comes from shared/hosts/host-changes.ts, so the console writes a host in the same way as
+// metadctl.
+
+/** The addresses and the mapping of a host when the user began to edit it. */
 export interface HostBase {
   readonly addresses: readonly string[];
   readonly mapping: Grant['mapping'];
 }
 
-/** What a new host begins with. */
-export interface Origin {
-  /** The host whose mapping, rules and session mode it gets. Empty for none. */
+/** The fields that only the form of a new host has. */
+export interface NewHostOptions {
+  /** The name of the host whose mapping, rules and session mode are copied. Empty for none. */
   readonly like: string;
   readonly tenant: string;
   readonly forbid: readonly string[];
 }
 
-/** What the user has changed. It is applied to the host as it is now, so a colleague's other changes stay. */
+/** The user's changes of a host. They are applied to the host as it is now, so a colleague's other changes stay. */
 export interface HostEdit {
   readonly name: string;
   /** Null for a new host. */
   readonly base: HostBase | null;
+  /** The addresses to add, as they were typed. */
   readonly added: readonly string[];
   readonly removed: readonly string[];
   readonly keys: readonly Key[];
+  /** Whether added addresses may be taken from their present owners. */
   readonly takesOver: boolean;
   readonly boot?: BootChange | null;
   /** For a new host. */
-  readonly origin?: Origin;
+  readonly initial?: NewHostOptions;
 }
 
-export async function readHost(name: string, { client, signal }: Planning): Promise<Host> {
+export async function readHost(name: string, { client, signal }: PlanContext): Promise<Host> {
   const state = await client.hosts.get(name, { signal });
   return state.found ? hostOf(state.value, state.version) : missingHost(name);
 }
 
-export async function readExisting(name: string, planning: Planning): Promise<Host> {
-  const host = await readHost(name, planning);
+export async function readExisting(name: string, context: PlanContext): Promise<Host> {
+  const host = await readHost(name, context);
   if (exists(host)) return host;
   throw new Error(`Somebody has removed ${name}. The history can bring it back`);
 }
 
-/** Like `metadctl host add` and `host edit`. */
-export async function planHost(change: HostEdit, planning: Planning): Promise<BatchPlan> {
-  const { name, keys, boot = null, origin } = change;
+/**
+ * Plans to add or edit a host, like `metadctl host add` and `host edit`. Throws an error for the user if that is
+ * impossible.
+ */
+export async function planHost(change: HostEdit, context: PlanContext): Promise<BatchPlan> {
+  const { name, keys, boot = null, initial } = change;
   const isNew = change.base === null;
-  const before = await (isNew ? readHost : readExisting)(name, planning);
+  const before = await (isNew ? readHost : readExisting)(name, context);
   if (isNew && exists(before)) throw new Error('A host with this name exists. Choose another name');
-  const { owners, own } = await readOwners(change, planning);
-  const model = origin?.like ? await readHost(origin.like, planning) : null;
-  if (model?.record === null) throw new Error(`There is no host ${origin?.like} to make this one like`);
-  const edit = (grant: Grant) => editGrant(grant, { path: keys, forbid: origin?.forbid ?? [] });
+  const { owners, own } = await readOwners(change, context);
+  const model = initial?.like ? await readHost(initial.like, context) : null;
+  if (model?.record === null) throw new Error(`There is no host ${initial?.like} to make this one like`);
+  const edit = (grant: Grant) => editGrant(grant, { path: keys, forbid: initial?.forbid ?? [] });
   const start = isNew ? firstGrantOf(name, model?.record ?? null) : undefined;
   const gone = before.clients.filter(({ address }) => change.removed.includes(address) && !own.has(address));
   // An address that replaces one other keeps its mapping and rules.
@@ -92,11 +101,11 @@ export async function planHost(change: HostEdit, planning: Planning): Promise<Ba
   const kept = added[0] && networksAfterMove(before, added[0].address);
   const networks =
     kept && [...new Set([...kept, ...clients.map(({ address }) => networkNameOf(address))])].sort();
-  const settings = { networks, tenant: origin?.tenant || undefined, session: model?.record.session };
+  const settings = { networks, tenant: initial?.tenant || undefined, session: model?.record.session };
   const plan = planChange({ before, clients, edit, start, owners, boot, settings });
   const warnings = [
     ...conflictWarnings(change, before, clients),
-    ...(await newNetworkWarnings([...owners.keys()], planning)),
+    ...(await newNetworkWarnings([...owners.keys()], context)),
     ...(differs(clients) ? [`The addresses of ${name} differ in their mappings or rules.`] : []),
     ...(model && differs(model.clients)
       ? [`The addresses of ${model.name} differ. This host is like the first.`]
@@ -106,13 +115,17 @@ export async function planHost(change: HostEdit, planning: Planning): Promise<Ba
   return { ...plan, batch, warnings: [...warnings, ...(plan.warnings ?? [])] };
 }
 
+/** Returns the grant with which a new host starts: a copy of the grant of the host `model`, or else the default. */
 export function firstGrantOf(name: string, model: ManagedHost | null): Grant {
   return model === null
     ? fromStored(ruledGrant(name))
-    : grantLike(grantOf(model), { model: model.name, name });
+    : copyGrant(grantOf(model), { model: model.name, name });
 }
 
-/** The form shows the host as it was. Says where a colleague's change makes the result differ from it. */
+/**
+ * Warns where a colleague's change makes the result differ from the form, which shows the host as it was when the edit
+ * began.
+ */
 function conflictWarnings(
   { base, added, removed, keys }: HostEdit,
   { record }: Host,
@@ -120,8 +133,8 @@ function conflictWarnings(
 ): string[] {
   if (base === null || record === null) return [];
   const warnings = overrideWarnings(keys, { base: base.mapping, present: grantOf(record).mapping });
-  const isOvertaken = String(record.addresses.toSorted()) !== String(base.addresses.toSorted());
-  if (!isOvertaken || added.length + removed.length === 0) return warnings;
+  const hasConflict = String(record.addresses.toSorted()) !== String(base.addresses.toSorted());
+  if (!hasConflict || added.length + removed.length === 0) return warnings;
   const result = after.map(({ address }) => address).join(', ') || 'none';
   return [
     `Somebody else has changed the addresses meanwhile. With both changes, the host has ${result}.`,
@@ -129,23 +142,24 @@ function conflictWarnings(
   ];
 }
 
-/** The owners of the added addresses, in the cluster's spelling. `own` has those that the host has already. */
-async function readOwners({ name, added, takesOver }: HostEdit, planning: Planning) {
+/**
+ * Reads the present owner of each added address, keyed by the cluster's spelling of the address. `own` has the
+ * addresses that this host has already. Throws if an address is taken, unless the user allows a takeover.
+ */
+async function readOwners({ name, added, takesOver }: HostEdit, context: PlanContext) {
   if (added.length > MAX_HOST_ADDRESSES)
     throw new Error(`A host can have at most ${MAX_HOST_ADDRESSES} addresses`);
   const [owners, own] = [new Map<string, Host>(), new Set<string>()];
   for (const typed of added) {
-    const { ip: address, host } = await planning.client.explain(
+    const { ip: address, host } = await context.client.explain(
       { ip: typed, limit: 1 },
-      { signal: planning.signal },
+      { signal: context.signal },
     );
     if (host === name) {
       own.add(address);
       continue;
     }
-    const owner = await (host
-      ? readHost(host, planning)
-      : readAlone(address, { isEarlier: false }, planning));
+    const owner = await (host ? readHost(host, context) : readAlone(address, { isEarlier: false }, context));
     if (exists(owner) && !takesOver)
       throw new Error(
         `${address} ${host ? `belongs to the host ${host}` : 'has a mapping or rules of its own'}. Choose another address, or let the form take it over`,
@@ -157,12 +171,19 @@ async function readOwners({ name, added, takesOver }: HostEdit, planning: Planni
 
 const MAX_NAMED_READERS = 5;
 
-/** Like `metadctl host remove`. The preview lists the values that `withData` removes. */
-export async function planEnd(name: string, withData: boolean, planning: Planning): Promise<BatchPlan> {
-  const plan = planRemoval(await readExisting(name, planning));
+/**
+ * Plans to remove a host, like `metadctl host remove`. `withData` also deletes its data: the cluster's preview lists
+ * those values, and the plan warns of their other readers.
+ */
+export async function planHostRemoval(
+  name: string,
+  withData: boolean,
+  context: PlanContext,
+): Promise<BatchPlan> {
+  const plan = planRemoval(await readExisting(name, context));
   if (!withData) return plan;
   const path = dataPathOf(name);
-  const { client, signal } = planning;
+  const { client, signal } = context;
   const { items } = await client.audience.readersPage(path, {
     signal,
     pageSize: MAX_HOST_ADDRESSES + MAX_NAMED_READERS,

@@ -6,10 +6,12 @@ import { MAX_VALUES } from '../../shared/explanation.ts';
 import { type Grant, targetsOf } from '../../shared/grant.ts';
 import type { ReadOptions } from '../state/use-read.ts';
 
-/** Each takes one request. */
+// The logic of the rules editor: the preview of what new rules show and hide, and the merge of concurrent edits.
+
+/** The most branches that the preview checks. Each takes one request. */
 const MAX_BRANCHES = 20;
 
-/** The present values whose visibility a change of rules would turn. */
+/** The present values that a change of rules would make visible (`gains`) or invisible (`losses`). */
 export interface Effect {
   readonly gains: readonly string[];
   readonly losses: readonly string[];
@@ -17,14 +19,18 @@ export interface Effect {
   readonly unchecked: readonly string[];
 }
 
-/** The node lists the values below each changed rule. Its own matcher then judges them, here in the browser. */
+/**
+ * Computes what an address gains and loses by new rules. The node lists the values below each changed rule. The node's
+ * own matcher, `Access`, then checks them here in the browser, so the console needs no second implementation of the
+ * rules.
+ */
 export async function readEffect(
   client: MetadManageClient,
   { address, before, after }: { readonly address: string; readonly before: Grant; readonly after: Grant },
   options: ReadOptions,
 ): Promise<Effect> {
   const branches = changedBranches(before, after);
-  // In a large branch, the host's own values might not be among the first.
+  // The mapping's targets are listed separately: in a large branch, their values might not be among the first.
   const own = targetsOf(after).filter((target) =>
     branches.some((branch) => branch !== target && isAtOrBelow(target, branch)),
   );
@@ -51,7 +57,10 @@ function accessOf(grant: Grant): Access {
   return grant.rules === null ? Access.ofTargets(targetsOf(grant)) : Access.ofRules(grant.rules);
 }
 
-/** A rule decides only at and below its path, up to the first `*`. */
+/**
+ * Returns the branches in which access can differ. A rule can matter only at and below its path, cut off at the first
+ * `*`.
+ */
 function changedBranches(before: Grant, after: Grant): string[] {
   const [old, next] = [rulesOf(before), rulesOf(after)];
   const lacking = (list: readonly AccessRule[], other: readonly AccessRule[]) =>
@@ -63,11 +72,17 @@ function changedBranches(before: Grant, after: Grant): string[] {
   return [...new Set(changed.map(({ path }) => path.replace(/\/\*(\/.*)?$/s, '') || '/'))];
 }
 
+/**
+ * Returns the rules of a grant. A grant without rules may read the targets of its mapping, so it gets a rule for each.
+ */
 function rulesOf(grant: Grant): readonly AccessRule[] {
   return grant.rules ?? targetsOf(grant).map((path) => ({ path, mode: 1 }));
 }
 
-/** Applies my changes of `base` to their rules. Where both changed the rule of a path, mine wins. */
+/**
+ * A three-way merge of rules. `mine` is the user's edit of `base`, and `theirs` is the present grant. Where both
+ * changed the rule of a path, `mine` wins.
+ */
 export function mergeRules(
   { base, mine }: Readonly<Record<'base' | 'mine', Grant['rules']>>,
   theirs: Grant,

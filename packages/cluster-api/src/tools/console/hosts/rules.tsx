@@ -14,9 +14,9 @@ import { submitting, VERBATIM } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { Badge, Card, useFocusReturn } from '../parts/layout.tsx';
-import { findExcess, MAX_PATH_CHARACTERS } from '../parts/limits.ts';
+import { findLengthError, MAX_PATH_CHARACTERS } from '../parts/limits.ts';
 import { Failure, Loaded, Notice } from '../parts/notice.tsx';
-import { Completing } from '../parts/path-hints.tsx';
+import { PathCompletion } from '../parts/path-hints.tsx';
 import { count, shortened, Text } from '../parts/text.tsx';
 import { mayDiscard, useDraft } from '../state/drafts.ts';
 import { mayChangeHost } from '../state/scopes.ts';
@@ -26,34 +26,37 @@ import { useLateSuccess, useWrite } from '../state/use-write.ts';
 import { mergeRules, readEffect } from './rule-effect.ts';
 
 interface Draft {
-  /** The host's rules when the user last looked at them. */
+  /** The host's rules when the user began to edit, or at the last merge. */
   readonly base: Grant['rules'];
   readonly rules: Grant['rules'];
   /** The path of the next rule. */
   readonly typed: string;
 }
 
-interface Subject {
+interface RulesOwner {
   readonly host: ManagedHost;
   /** The version at which the host was read. */
   readonly version: number;
   readonly grant: Grant;
 }
 
-interface Editing extends Subject {
+interface RulesEditing extends RulesOwner {
   readonly draft: Draft | null;
   readonly setDraft: (draft: Draft | null) => void;
 }
 
 const useDraftOf = (host: string) => useDraft<Draft>(`rules ${host}`);
 
-export function useRulesDraft(subject: Subject): Editing {
-  const [draft, setDraft] = useDraftOf(subject.host.name);
-  return { ...subject, draft, setDraft };
+/**
+ * Returns the props that the card `Rules` and the `RulesEditor` share, as they stand in different columns of the page.
+ */
+export function useRulesDraft(owner: RulesOwner): RulesEditing {
+  const [draft, setDraft] = useDraftOf(owner.host.name);
+  return { ...owner, draft, setDraft };
 }
 
-/** The unsaved rules of a host that somebody has removed. */
-export function LeftRules({ host }: { readonly host: string }) {
+/** Shows the unsaved rules of a host that somebody has removed, so that the user can copy or discard them. */
+export function OrphanedRulesDraft({ host }: { readonly host: string }) {
   const [draft, setDraft] = useDraftOf(host);
   if (draft === null) return null;
   const discard = (
@@ -71,7 +74,8 @@ export function LeftRules({ host }: { readonly host: string }) {
 const isSame = (one: Grant['rules'], other: Grant['rules']): boolean =>
   JSON.stringify(one) === JSON.stringify(other);
 
-export function Rules({ host, grant: { rules }, draft, setDraft }: Editing) {
+/** The card with a host's present rules. */
+export function Rules({ host, grant: { rules }, draft, setDraft }: RulesEditing) {
   const { scopes } = useSession();
   const edit = mayChangeHost(scopes, host) && (
     <button
@@ -89,6 +93,7 @@ export function Rules({ host, grant: { rules }, draft, setDraft }: Editing) {
   );
 }
 
+/** Lists rules. `action` renders a button for each, except for derived rules (see shared/derived-rules.ts). */
 function RuleList({
   rules,
   action,
@@ -113,7 +118,8 @@ function RuleList({
   );
 }
 
-export function RulesEditor({ draft, ...rest }: Editing & { readonly address: string | undefined }) {
+/** The form that edits a host's rules, with a live preview for `address`. It shows nothing without a draft. */
+export function RulesEditor({ draft, ...rest }: RulesEditing & { readonly address: string | undefined }) {
   return draft && <Editor draft={draft} {...rest} />;
 }
 
@@ -124,13 +130,13 @@ function Editor({
   address,
   draft,
   setDraft,
-}: Editing & { readonly draft: Draft; readonly address: string | undefined }) {
+}: RulesEditing & { readonly draft: Draft; readonly address: string | undefined }) {
   const { client } = useSession();
   const { base, rules, typed } = draft;
   const write = useWrite([rules, version]);
   const after = { ...grant, rules };
-  const excess = findExcess(typed, MAX_PATH_CHARACTERS);
-  const isPath = typed.startsWith('/') && excess === null;
+  const lengthError = findLengthError(typed, MAX_PATH_CHARACTERS);
+  const isPath = typed.startsWith('/') && lengthError === null;
   const input = useRef<HTMLInputElement>(null);
   const change = (parts: Partial<Draft>): void => {
     write.clear();
@@ -142,8 +148,8 @@ function Editor({
     change({ rules: editGrant(after, { [kind]: [canonicalPath(typed)] }).rules, typed: '' });
   const isUnchanged = isSame(rules, grant.rules);
   // The page is live, so most conflicts show before the user saves. The condition catches the others.
-  const isOvertaken = !isSame(base, grant.rules) && !isUnchanged;
-  const isReady = !isUnchanged && !isOvertaken;
+  const hasConflict = !isSame(base, grant.rules) && !isUnchanged;
+  const isReady = !isUnchanged && !hasConflict;
   useLateSuccess(write, isUnchanged, () => setDraft(null));
   useFocusReturn();
   useEffect(() => input.current?.focus(), []);
@@ -177,7 +183,7 @@ function Editor({
           </button>
         )}
       />
-      <Completing text={typed}>
+      <PathCompletion text={typed}>
         <form class="toolbar" onSubmit={submitting(() => undefined)}>
           <input
             type="text"
@@ -196,7 +202,7 @@ function Editor({
             Forbid
           </button>
         </form>
-      </Completing>
+      </PathCompletion>
       <div class="padded stack">
         {isUnchanged && (
           <p class="muted">These are its present rules. Add or remove one to see what it gains and loses.</p>
@@ -220,7 +226,7 @@ function Editor({
             title="All addresses get these rules. The preview is only for the chosen one."
           />
         )}
-        {isOvertaken && (
+        {hasConflict && (
           <Notice tone="warn" title="Somebody else has changed the rules meanwhile">
             <Differences of={[{ kind: 'rule', place: 'their change', from: base, to: grant.rules }]} />
             <button
@@ -238,7 +244,7 @@ function Editor({
           {typed !== '' &&
             (isPath
               ? 'Allow or forbid the typed path before you save.'
-              : (excess ?? 'A path starts with /.'))}
+              : (lengthError ?? 'A path starts with /.'))}
         </span>
         <button type="button" onClick={() => mayDiscard(!isUnchanged || typed !== '') && setDraft(null)}>
           {isUnchanged ? 'Close' : 'Discard'}
@@ -256,6 +262,7 @@ function Editor({
   );
 }
 
+/** Lists the values that the address would gain and lose by the edited rules. */
 function Preview(change: { readonly address: string; readonly before: Grant; readonly after: Grant }) {
   const { client } = useSession();
   const key = JSON.stringify([

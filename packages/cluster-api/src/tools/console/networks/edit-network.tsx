@@ -1,7 +1,7 @@
 import type { ManagedNetwork, NetworkSettings } from '@metad/metad-api/client';
 import { networkDifferences } from '../../shared/differences.ts';
 import { FormCard } from '../changes/form-card.tsx';
-import { type Plan, type Planning, Review } from '../changes/review.tsx';
+import { type Plan, type PlanContext, Review } from '../changes/review.tsx';
 import { Check, Switch } from '../parts/controls.tsx';
 import { Field, wordsIn } from '../parts/fields.tsx';
 import { MAX_LIST_CHARACTERS, MAX_NAME_CHARACTERS } from '../parts/limits.ts';
@@ -43,6 +43,7 @@ export function networkDraft({
   return { name, isNew: name === '', base, ...base };
 }
 
+/** Returns only the settings that the user has changed. */
 function changesIn({ base, proxies, maxLag, session, neutron, reports }: NetworkDraft): NetworkSettings {
   return {
     ...(proxies !== base.proxies && { proxies: wordsIn(proxies) }),
@@ -61,11 +62,11 @@ function overrides(draft: NetworkDraft, present: ManagedNetwork): boolean {
   );
 }
 
-/** Like `metadctl network set`. Null instead of a draft removes the settings. */
+/** Plans to change the settings of a network, like `metadctl network set`. A null `draft` removes the settings. */
 export async function planNetwork(
   name: string,
   draft: NetworkDraft | null,
-  { client, signal }: Planning,
+  { client, signal }: PlanContext,
 ): Promise<Plan> {
   const state = await client.networks.get(name, { signal });
   // The form of a new network shows the defaults, which an existing one may not have.
@@ -88,6 +89,7 @@ export async function planNetwork(
   };
 }
 
+/** The form for the settings of a new or an existing network. */
 export function NetworkEditor({
   draft,
   onChange,
@@ -104,7 +106,7 @@ export function NetworkEditor({
     <Review
       title={`Save the settings of ${shortened(name)}?`}
       words={['Save', 'Saved the network']}
-      plan={(planning) => planNetwork(name, draft, planning)}
+      plan={(context) => planNetwork(name, draft, context)}
       onDone={() => onChange(null)}
       onClose={close}
     />

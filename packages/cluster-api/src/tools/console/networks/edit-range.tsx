@@ -3,10 +3,10 @@ import { type Grant, grantOf, NO_GRANT } from '../../shared/grant.ts';
 import { editGrant, type Key } from '../../shared/grant-edit.ts';
 import { planRange } from '../../shared/hosts/range-changes.ts';
 import { FormCard } from '../changes/form-card.tsx';
-import { KeysField } from '../changes/mapping-field.tsx';
-import { changedKeys, KEYS_HINT, keysText, overrideWarnings } from '../changes/mapping-text.ts';
+import { MappingField } from '../changes/mapping-field.tsx';
+import { changedKeys, MAPPING_HINT, mappingText, overrideWarnings } from '../changes/mapping-text.ts';
 import { newNetworkWarnings } from '../changes/new-network-warnings.ts';
-import { type Plan, type Planning, Review } from '../changes/review.tsx';
+import { type Plan, type PlanContext, Review } from '../changes/review.tsx';
 import { Field } from '../parts/fields.tsx';
 import { MAX_NAME_CHARACTERS } from '../parts/limits.ts';
 import { shortened } from '../parts/text.tsx';
@@ -15,6 +15,7 @@ export interface RangeDraft {
   readonly range: string;
   /** The mapping when the user began. Null for a new range. */
   readonly base: Grant['mapping'] | null;
+  /** The typed mapping, with one `KEY=PATH` on each line. */
   readonly keys: string;
 }
 
@@ -22,16 +23,19 @@ export const NEW_RANGE: RangeDraft = { range: '', base: null, keys: '' };
 
 export function rangeDraft(range: ManagedRange): RangeDraft {
   const grant = grantOf(range);
-  return { range: range.range, base: grant.mapping, keys: keysText(grant) };
+  return { range: range.range, base: grant.mapping, keys: mappingText(grant) };
 }
 
-/** Like `metadctl range set`, `edit` and `remove`. Null instead of the changed keys removes the range. */
+/**
+ * Plans to add, edit or remove a range, like `metadctl range set`, `edit` and `remove`. `keys` are the changed keys of
+ * its mapping; null removes the range.
+ */
 export async function planRangeChange(
   { range, base }: RangeDraft,
   keys: readonly Key[] | null,
-  planning: Planning,
+  context: PlanContext,
 ): Promise<Plan> {
-  const state = await planning.client.ranges.get(range, { signal: planning.signal });
+  const state = await context.client.ranges.get(range, { signal: context.signal });
   if (state.found && base === null) throw new Error('This range exists. Edit it instead');
   if (!state.found && base !== null) throw new Error('Somebody has removed this range');
   const grant = state.found ? grantOf(state.value) : null;
@@ -40,9 +44,10 @@ export async function planRangeChange(
     keys && editGrant(grant ?? NO_GRANT, { path: keys }),
   );
   const overridden = base && grant ? overrideWarnings(keys ?? [], { base, present: grant.mapping }) : [];
-  return { ...plan, warnings: [...overridden, ...(await newNetworkWarnings([range], planning))] };
+  return { ...plan, warnings: [...overridden, ...(await newNetworkWarnings([range], context))] };
 }
 
+/** The form that adds a range, or edits its mapping. */
 export function RangeEditor({
   draft,
   onChange,
@@ -58,7 +63,7 @@ export function RangeEditor({
     <Review
       title={`Save the range ${shortened(range)}?`}
       words={['Save', 'Saved the range']}
-      plan={(planning) => planRangeChange({ ...draft, range }, keys, planning)}
+      plan={(context) => planRangeChange({ ...draft, range }, keys, context)}
       onDone={() => onChange(null)}
       onClose={close}
     />
@@ -81,10 +86,10 @@ export function RangeEditor({
           onInput={(text) => onChange({ ...draft, range: text })}
         />
       )}
-      <KeysField
+      <MappingField
         label="Keys in /self"
         placeholder="cluster=/clusters/shop"
-        hint={KEYS_HINT}
+        hint={MAPPING_HINT}
         fault={fault}
         rows={4}
         value={draft.keys}

@@ -26,6 +26,10 @@ const HEADS = [
   'Maximum lag',
 ];
 
+/**
+ * The page Networks: each network with its counts and settings, and below them the ranges. If the search singles out
+ * one network, only its ranges are listed.
+ */
 export function NetworksPage() {
   const { client, scopes } = useSession();
   const [query, setQuery] = useState('');
@@ -121,7 +125,7 @@ export function NetworksPage() {
           title={`Remove the settings of ${clearing}?`}
           words={['Remove the settings', 'Removed the settings']}
           isRemoval
-          plan={(planning) => planNetwork(clearing, null, planning)}
+          plan={(context) => planNetwork(clearing, null, context)}
           onDone={() => setClearing(null)}
           onClose={() => setClearing(null)}
         >

@@ -9,7 +9,7 @@ import { Card, Table } from '../parts/layout.tsx';
 import { Loaded } from '../parts/notice.tsx';
 import { DataLink, shortened, Text } from '../parts/text.tsx';
 import { useDraft } from '../state/drafts.ts';
-import { has } from '../state/scopes.ts';
+import { hasScope } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { NEW_RANGE, planRangeChange, type RangeDraft, RangeEditor, rangeDraft } from './edit-range.tsx';
@@ -17,7 +17,7 @@ import { NEW_RANGE, planRangeChange, type RangeDraft, RangeEditor, rangeDraft } 
 const PAGE_RANGES = 50;
 const MAX_LISTED = 10;
 
-/** The ranges of one network, or of all. */
+/** The card that lists and edits the ranges of one network, or of all networks if `network` is undefined. */
 export function Ranges({ network }: { readonly network: string | undefined }) {
   const { client, scopes } = useSession();
   const [cursors, setCursors] = useState<readonly string[]>([]);
@@ -27,7 +27,7 @@ export function Ranges({ network }: { readonly network: string | undefined }) {
   const read = useRead(`${cursor}`, (options) =>
     client.ranges.page({ ...options, network, cursor, pageSize: PAGE_RANGES }),
   );
-  const mayChange = has(scopes, 'rules');
+  const mayChange = hasScope(scopes, 'rules');
   const add = mayChange && (
     <button type="button" disabled={draft !== null} onClick={() => setDraft(NEW_RANGE)}>
       Add a range
@@ -86,7 +86,7 @@ export function Ranges({ network }: { readonly network: string | undefined }) {
           title={`Remove the range ${removing.range}?`}
           words={['Remove the range', 'Removed the range']}
           isRemoval
-          plan={(planning) => planRangeChange(removing, null, planning)}
+          plan={(context) => planRangeChange(removing, null, context)}
           onDone={() => setRemoving(null)}
           onClose={() => setRemoving(null)}
         />

@@ -1,7 +1,7 @@
-/** The default limit of a node, if each character is one byte. */
+/** The largest boot file that the console edits. This is a node's default limit, if each character is one byte. */
 export const MAX_FILE_CHARACTERS = 1024 * 1024;
 
-/** Returns null if the bytes are not UTF-8. A byte order mark stays. */
+/** Decodes a boot file. Returns null if the bytes are not UTF-8. A byte order mark stays. */
 export function textIn(bytes: Uint8Array): string | null {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);

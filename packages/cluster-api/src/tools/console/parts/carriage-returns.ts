@@ -1,6 +1,7 @@
-// A text area turns each carriage return into a line feed. These functions keep the text that was stored or pasted beside it.
+// A text area turns each carriage return into a line feed, but values and boot files must be stored exactly. So
+// `TextArea` keeps the raw text, with its carriage returns, and these functions repeat each of the user's edits on it.
 
-/** The text as a text area has it. */
+/** Returns the text as a text area holds it: with line feeds only. */
 export function normalized(raw: string): string {
   return raw.replace(/\r\n?/g, '\n');
 }
@@ -36,6 +37,7 @@ export function applyEdit(raw: string, { shown, caret, pasted }: Edit): string {
   );
 }
 
+/** Converts an offset in the normalized text to the offset in the raw text. */
 function rawOffset(raw: string, offset: number): number {
   let at = 0;
   for (let i = 0; i < offset; i += 1) at += raw.startsWith('\r\n', at) ? 2 : 1;

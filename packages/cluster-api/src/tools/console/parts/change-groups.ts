@@ -1,19 +1,24 @@
 import type { Change, JsonValue, RecordChange } from '@metad/metad-api/client';
 import { type Difference, signOf } from '../../shared/differences.ts';
 
-// A write has many rows for one thing that an operator has done. These functions count the things.
+// One action of an operator, such as adding a host, changes many paths and records. These functions group such changes
+// into things that can be counted and named: "adds 1 host and 3 values". Reviews and the history use them.
 
 export const VERBS = ['added', 'changed', 'removed'] as const;
 export type Verb = (typeof VERBS)[number];
 
-/** The largest things first. */
+/** The kinds of things, in the order in which they are shown: the largest first. */
 const NOUNS = ['host', 'network', 'range', 'boot file', 'value', 'mapping', 'rule list', 'record'] as const;
 export type Noun = (typeof NOUNS)[number];
 
-export interface Group {
+/** The things of one kind that a write adds, changes or removes. */
+export interface ChangeGroup {
   readonly verb: Verb;
   readonly noun: Noun;
-  /** Of hosts, networks and ranges; paths of values; addresses of mappings and rules; `HOST/FILE`. */
+  /**
+   * The names of hosts, networks or ranges; paths for values; addresses for mappings and rules; `HOST/FILE` for boot
+   * files.
+   */
   readonly names: readonly string[];
 }
 
@@ -33,8 +38,11 @@ function addressesOf(host: JsonValue | undefined): readonly string[] {
   return Object(host).addresses ?? [];
 }
 
-/** The files, mappings and rules that come or go with a host or its address are a part of that host. */
-export function groupsOf(changes: readonly Change[], records: readonly RecordChange[] = []): Group[] {
+/**
+ * Groups the changes of a preview or a version. The files, mappings and rules that come or go with a host or its
+ * address count as a part of that host.
+ */
+export function groupsOf(changes: readonly Change[], records: readonly RecordChange[] = []): ChangeGroup[] {
   const hosts = records.filter(({ kind }) => kind === 'host');
   const verbs = new Map(hosts.map((host) => [host.path, verbOf(host)]));
   const owned = new Set(
@@ -49,7 +57,7 @@ export function groupsOf(changes: readonly Change[], records: readonly RecordCha
     const [host = ''] = path.split('/');
     if ((kind === 'file' || kind === 'session') && (verbs.get(host) ?? 'changed') !== 'changed') continue;
     if (kind === 'session') note('changed', 'host', path);
-    // A network exists without settings too.
+    // A network always counts as changed, never as added or removed, because it exists without settings too.
     else note(kind === 'network' ? 'changed' : verbOf(record), RECORD_NOUNS[kind] ?? 'record', path);
   }
   for (const change of changes) {
@@ -65,8 +73,11 @@ export function groupsOf(changes: readonly Change[], records: readonly RecordCha
   );
 }
 
-/** For a write whose preview is missing, or shows the token nothing. */
-export function groupsOfDifferences(differences: readonly Difference[]): Group[] {
+/**
+ * Groups the differences of a plan, only into values and records. It is the fallback for a write whose preview is
+ * missing, or shows the token nothing.
+ */
+export function groupsOfDifferences(differences: readonly Difference[]): ChangeGroup[] {
   const verbs = { '+': 'added', '~': 'changed', '-': 'removed' } as const;
   const groups = Map.groupBy(differences, (one) => `${signOf(one)} ${one.kind === 'data'}`);
   return [...groups.values()].flatMap(([first, ...others]) =>

@@ -3,7 +3,10 @@ import { Icon } from './icon.tsx';
 
 const COPIED_MS = 1500;
 
-/** A browser must neither correct names and secrets, nor remember them or send them to a spelling service. */
+/**
+ * Attributes for every text input. A browser must not correct names and secrets, remember them, or send them to a
+ * spelling service.
+ */
 export const VERBATIM = { autocomplete: 'off', autocapitalize: 'off', spellcheck: false } as const;
 
 export interface Input {
@@ -13,7 +16,7 @@ export interface Input {
   readonly onInput: (value: string) => void;
 }
 
-/** The key `/` leads to it. */
+/** The search field of a page. The key `/` moves the focus to it. */
 export function SearchBox({
   label,
   value,
@@ -92,7 +95,7 @@ export function Check({
   );
 }
 
-/** For a button below a list that replaces the list. */
+/** Scrolls to the top of the card that contains the clicked button. The paging buttons below a list call it. */
 export function showStartOfList({ currentTarget }: Event): void {
   const card = currentTarget instanceof Element ? currentTarget.closest('.card') : null;
   card?.scrollTo(0, 0);
@@ -135,7 +138,9 @@ export function Pages({
   );
 }
 
-/** Browsers offer the clipboard only with TLS and on localhost. Elsewhere the button is missing. */
+/**
+ * A button that copies text. It is missing without TLS, except on localhost, because browsers then offer no clipboard.
+ */
 export function Copy({ text, label }: { readonly text: string; readonly label: string }) {
   const [outcome, setOutcome] = useState<'check' | 'warning' | null>(null);
   useEffect(() => {
@@ -155,6 +160,7 @@ export function Copy({ text, label }: { readonly text: string; readonly label: s
   );
 }
 
+/** A shell command with a button that copies it. */
 export function Command({ text }: { readonly text: string }) {
   return (
     <div class="command">
@@ -164,7 +170,10 @@ export function Command({ text }: { readonly text: string }) {
   );
 }
 
-/** A handler for `onSubmit`. The policy of the page forbids the browser to send a form. */
+/**
+ * Returns a handler for `onSubmit` that runs the action instead. The page's Content-Security-Policy forbids sending a
+ * form.
+ */
 export function submitting(action: () => unknown): (event: Event) => void {
   return (event) => {
     event.preventDefault();
@@ -172,7 +181,10 @@ export function submitting(action: () => unknown): (event: Event) => void {
   };
 }
 
-/** A handler for `onKeyDown`. It takes the key: Firefox would pass it on to the button that a new dialog has focused. */
+/**
+ * Returns a handler for `onKeyDown` that runs the action on Ctrl+Enter or Cmd+Enter. It consumes the key: Firefox would
+ * pass it on to the button that a new dialog has focused.
+ */
 export function onReviewKey(action: () => unknown): (event: KeyboardEvent) => void {
   return (event) => {
     if (event.key !== 'Enter' || !(event.ctrlKey || event.metaKey)) return;

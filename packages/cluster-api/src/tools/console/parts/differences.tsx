@@ -11,23 +11,26 @@ const MAX_INLINE_CHARACTERS = 120;
 const FIRST_LINES = 60;
 const BRIEF_LINES = 6;
 const MORE = 500;
-/** Beyond this, the comparison would block the page. Then both texts are shown whole. */
+/** A comparison with more edits would block the page. Then both texts are shown whole. */
 const MAX_EDITS = 1000;
 
 const KINDS = { '+': 'added', '-': 'removed', '~': 'changed' } as const;
 
-/** A difference whose place may have a page. */
-export interface Linked extends Difference {
+/** A difference, perhaps with a link to the page of the changed thing. */
+export interface LinkedDifference extends Difference {
   readonly link?: string | undefined;
 }
 
-/** `isBrief` shows only the start of long values, so that one of them can't fill a list of versions. */
+/**
+ * Lists differences with their old and new content, `first` of them until the user asks for more. `isBrief` shows only
+ * the start of long values, so that one of them can't fill a list of versions.
+ */
 export function Differences({
   of,
   first = 50,
   isBrief = false,
 }: {
-  readonly of: readonly Linked[];
+  readonly of: readonly LinkedDifference[];
   readonly first?: number;
   readonly isBrief?: boolean;
 }) {
@@ -61,9 +64,9 @@ function More({
   );
 }
 
-function Row({ difference, isBrief }: { readonly difference: Linked; readonly isBrief: boolean }) {
+function Row({ difference, isBrief }: { readonly difference: LinkedDifference; readonly isBrief: boolean }) {
   const { link } = difference;
-  const place = labelOf(difference);
+  const label = labelOf(difference);
   const sign = signOf(difference);
   const [from, to] = [textOf(difference.from), textOf(difference.to)];
   const isLong = [from, to].some(
@@ -80,10 +83,10 @@ function Row({ difference, isBrief }: { readonly difference: Linked; readonly is
         {sign}
       </span>
       {link === undefined ? (
-        <Text of={place} />
+        <Text of={label} />
       ) : (
         <a href={link}>
-          <Text of={place} />
+          <Text of={label} />
         </a>
       )}
       {isSecret(difference) ? <Secret of={`${from} ${to}`}>{change}</Secret> : change}

@@ -2,26 +2,29 @@ import type { ComponentChildren, JSX, Ref } from 'preact';
 import { useId, useLayoutEffect, useRef } from 'preact/hooks';
 import { applyEdit, normalized } from './carriage-returns.ts';
 import { type Input, VERBATIM } from './controls.tsx';
-import { findExcess } from './limits.ts';
+import { findLengthError } from './limits.ts';
 import { count } from './text.tsx';
 
+// Typed text goes through these components, because plain fields change it unnoticed: a browser cuts pasted text at
+// `maxlength`, and a text area drops carriage returns.
+
 export interface FieldProps extends Input {
-  /** In characters. */
+  /** The maximum length in characters. A longer text is not cut, but shown as an error. */
   readonly limit: number;
   readonly hint?: ComponentChildren;
-  /** What else is wrong with the text. */
+  /** An error message for the text, apart from its length. */
   readonly fault?: string | null;
-  /** With this, it takes several lines. */
+  /** If set, the field is a text area with this many rows. */
   readonly rows?: number;
-  /** Whether its lines are stored byte for byte. */
+  /** Whether the text is stored byte for byte, so that its carriage returns must be kept. */
   readonly isExact?: boolean;
 }
 
-/** A field with a fault keeps its form from being submitted. */
+/** A labelled text field with a hint or an error. While it has an error, its form can't be submitted. */
 export function Field({ label, hint, limit, fault, rows, isExact = false, onInput, ...rest }: FieldProps) {
   const id = useId();
   const box = useRef<HTMLDivElement>(null);
-  const wrong = findExcess(rest.value, limit) ?? fault ?? '';
+  const wrong = findLengthError(rest.value, limit) ?? fault ?? '';
   useLayoutEffect(
     () => box.current?.querySelector<HTMLInputElement>('input, textarea')?.setCustomValidity(wrong),
     [wrong],
@@ -58,7 +61,7 @@ export function Field({ label, hint, limit, fault, rows, isExact = false, onInpu
 type AreaProps = Omit<JSX.IntrinsicElements['textarea'], 'value' | 'onInput'> &
   Pick<Input, 'value' | 'onInput'> & { readonly isExact: boolean; readonly area?: Ref<HTMLTextAreaElement> };
 
-/** With `isExact`, it keeps carriage returns, and says so. */
+/** A text area. With `isExact`, it keeps pasted carriage returns, and tells the user that the text has some. */
 export function TextArea({ value, onInput, isExact, area = null, ...rest }: AreaProps) {
   const pasted = useRef('');
   const note = (transfer: DataTransfer | null): void => {

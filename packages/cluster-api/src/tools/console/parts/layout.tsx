@@ -37,6 +37,7 @@ export function PageHead({
   );
 }
 
+/** A box with a title. `actions` stand beside the title. */
 export function Card({ title, actions, children }: Titled) {
   const id = useId();
   return (
@@ -50,6 +51,7 @@ export function Card({ title, actions, children }: Titled) {
   );
 }
 
+/** A colour by its meaning. Each is a CSS class. */
 export type Tone = 'good' | 'warn' | 'bad' | 'accent' | 'plain';
 
 export function Badge({
@@ -66,7 +68,7 @@ export function Badge({
 export interface SortingHead {
   readonly text: string;
   readonly link: string;
-  /** Set if the table is sorted by it. */
+  /** Set if the table is sorted by this column. */
   readonly order: 'ascending' | 'descending' | undefined;
 }
 
@@ -129,10 +131,14 @@ export function Facts({
 export function useFocusReturn(): void {
   const [opener] = useState(document.activeElement);
   const restore = (): void => {
-    const places = [opener, document.querySelector('main [tabindex="-1"]'), document.querySelector('main')];
-    for (const place of places)
-      if (document.activeElement === document.body && place instanceof HTMLElement)
-        place.focus({ preventScroll: true });
+    const candidates = [
+      opener,
+      document.querySelector('main [tabindex="-1"]'),
+      document.querySelector('main'),
+    ];
+    for (const candidate of candidates)
+      if (document.activeElement === document.body && candidate instanceof HTMLElement)
+        candidate.focus({ preventScroll: true });
   };
   // The form keeps the focus until it has left the page.
   useLayoutEffect(() => () => queueMicrotask(restore), []);
@@ -147,8 +153,9 @@ export function Dialog({
   closing = 'Cancel',
   onClose,
 }: Titled & {
-  /** They stay in view with the buttons, while the children scroll. */
+  /** Options and errors that stay in view with the buttons, while the children scroll. */
   readonly choices?: ComponentChildren;
+  /** The label of the button that closes the dialog. */
   readonly closing?: string;
   readonly onClose: () => void;
 }) {

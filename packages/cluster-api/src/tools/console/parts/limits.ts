@@ -4,8 +4,8 @@ export const MAX_NAME_CHARACTERS = 253;
 export const MAX_PATH_CHARACTERS = 4096;
 export const MAX_LIST_CHARACTERS = 32 * 1024;
 
-/** Returns null if the text is short enough. */
-export function findExcess(text: string, limit: number): string | null {
+/** Returns an error message if the text is longer than the limit, or else null. */
+export function findLengthError(text: string, limit: number): string | null {
   if (text.length <= limit) return null;
   return `This has ${text.length.toLocaleString('en')} characters, and the console takes at most ${limit.toLocaleString('en')}.`;
 }

@@ -1,7 +1,11 @@
 import { Empty } from './notice.tsx';
 
-export function NoHosts({ isEarlier }: { readonly isEarlier: boolean }) {
-  return isEarlier ? (
+/**
+ * Stands in for the hosts of a cluster that has none. `isLegacyCluster`: it is below feature level 3, so it can't have
+ * any.
+ */
+export function NoHosts({ isLegacyCluster }: { readonly isLegacyCluster: boolean }) {
+  return isLegacyCluster ? (
     <Empty icon="hosts" title="Hosts need feature level 3">
       <p>
         Upgrade all nodes. Until then, search the hosts for a whole address to see what its mapping and rules

@@ -14,6 +14,7 @@ interface Message {
   readonly children?: ComponentChildren;
 }
 
+/** A coloured message box. Screen readers announce it. */
 export function Notice({ tone, title, children }: Message & { readonly tone: 'info' | 'warn' | 'bad' }) {
   return (
     <div class={`notice ${tone}`} role={tone === 'bad' ? 'alert' : 'status'}>
@@ -26,7 +27,7 @@ export function Notice({ tone, title, children }: Message & { readonly tone: 'in
   );
 }
 
-/** Fills a place that has nothing to show, and says what to do. */
+/** Stands in for content that is missing, and says what to do. */
 export function Empty({ icon, title, children }: Message & { readonly icon: IconName }) {
   return (
     <div class="empty">
@@ -37,6 +38,7 @@ export function Empty({ icon, title, children }: Message & { readonly icon: Icon
   );
 }
 
+/** Stands in for content that the token may not see. `needs` names the missing scopes. */
 export function Forbidden({ needs }: { readonly needs: string }) {
   return (
     <Empty icon="lock" title="Your token may not see this">
@@ -77,7 +79,7 @@ export function messageOf(error: unknown): string {
   return asSentence(errorText(error));
 }
 
-/** Shows nothing without an error. */
+/** Shows an error with advice for its kind. It shows nothing if `error` is null or undefined. */
 export function Failure({ error }: { readonly error: unknown }) {
   if (error === null || error === undefined) return null;
   const [title, advice] = error instanceof MetadError ? ADVICE[error.kind] : ['That does not work', ''];
@@ -89,7 +91,7 @@ export function Failure({ error }: { readonly error: unknown }) {
   );
 }
 
-/** Warnings may quote boot files, so they are masked with them. */
+/** Shows the cluster's warnings. They may quote boot files, so they are masked whenever values are. */
 export function Warnings({ of, title }: { readonly of: readonly string[]; readonly title?: string }) {
   if (of.length === 0) return null;
   return (
@@ -105,8 +107,8 @@ export function Warnings({ of, title }: { readonly of: readonly string[]; readon
   );
 }
 
-/** Names the members whose requests are missing. */
-export function Silence({ of }: { readonly of: readonly SilentNode[] }) {
+/** Warns that these members did not answer a peer query, so the requests in their logs are missing from the page. */
+export function UnreachableNodes({ of }: { readonly of: readonly SilentNode[] }) {
   if (of.length === 0) return null;
   const nodes = shortened(of.map(({ node }) => node).join(', '));
   return (

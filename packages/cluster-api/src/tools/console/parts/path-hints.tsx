@@ -1,19 +1,24 @@
 import { canonicalPath } from '@metad/kv-store/internal/path';
 import type { ComponentChildren } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { may, pathsOf } from '../state/scopes.ts';
+import { mayAccess, pathsOf } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { take, useRead } from '../state/use-read.ts';
 import { MAX_PATH_CHARACTERS } from './limits.ts';
 import { Text } from './text.tsx';
 
+// Help with typed paths: completions, and a check for paths without data.
+
 const MAX_COMPLETIONS = 8;
-/** Each takes one request. */
+/** The most targets that `useEmptyTargets` checks. Each takes one request. */
 const MAX_CHECKED = 20;
 
 type Typed = HTMLInputElement | HTMLTextAreaElement;
 
-/** The path that ends at the caret: a whole line, a target after `KEY=`, or a later layer. */
+/**
+ * Returns the path that ends at the caret: a whole line, a target after `KEY=`, or a later layer. Null if there is
+ * none.
+ */
 export function pathBefore(text: string, caret: number): string | null {
   const line = text.slice(0, caret).split('\n').at(-1)?.trimStart() ?? '';
   const path =
@@ -24,8 +29,8 @@ export function pathBefore(text: string, caret: number): string | null {
   return path.startsWith('/') && path.length <= MAX_PATH_CHARACTERS ? path : null;
 }
 
-/** Offers the names that complete the path at the caret of the field inside. `text` is that of the field. */
-export function Completing({
+/** Wraps a text field, and offers completions for the path at its caret. `text` is the content of that field. */
+export function PathCompletion({
   text,
   children,
 }: {
@@ -41,7 +46,7 @@ export function Completing({
     async (options) => {
       if (typed === null) return [];
       const branch = typed.slice(0, typed.lastIndexOf('/') + 1);
-      if (!may(scopes, 'read', canonicalPath(branch)))
+      if (!mayAccess(scopes, 'read', canonicalPath(branch)))
         return pathsOf(scopes, 'read')
           .filter((path) => path.startsWith(typed))
           .slice(0, MAX_COMPLETIONS);
@@ -84,11 +89,13 @@ export function Completing({
   );
 }
 
-/** Those of the first targets that the token may read, and that have no data. */
+/**
+ * Returns the targets of a mapping that have no data. It checks only the first `MAX_CHECKED` that the token may read.
+ */
 export function useEmptyTargets(targets: readonly string[]): readonly string[] {
   const { client, scopes } = useSession();
   const checked = [...new Set(targets)]
-    .filter((path) => path.length <= MAX_PATH_CHARACTERS && may(scopes, 'read', canonicalPath(path)))
+    .filter((path) => path.length <= MAX_PATH_CHARACTERS && mayAccess(scopes, 'read', canonicalPath(path)))
     .slice(0, MAX_CHECKED);
   const { value: empty = [] } = useRead(
     JSON.stringify(checked),

@@ -2,7 +2,10 @@ import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { useMasking } from '../state/mask.ts';
 
-/** While values are masked, the children enter the page only after a click. Another text in `of` masks them again. */
+/**
+ * Masks its children if the user has turned masking on: they enter the DOM only after a click. `of` is the text that
+ * they show. When it changes, they are masked again.
+ */
 export function Secret({ of, children }: { readonly of: string; readonly children: ComponentChildren }) {
   const isMasking = useMasking();
   const [revealed, setRevealed] = useState<string | null>(null);

@@ -1,16 +1,17 @@
 import { canonicalPath } from '@metad/kv-store/internal/path';
 import { ago, printable } from '../../shared/text.ts';
 import { LINKS } from '../state/route.ts';
-import { may } from '../state/scopes.ts';
+import { mayAccess } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { Secret } from './secret.tsx';
 
-// Names, values and reports come from users and guests. Control and bidi characters in them could make one text look like another.
+// Names, values and reports come from users and guests. Control and bidi characters in them could make one text look
+// like another. So such untrusted text is shown through this file, which makes those characters visible.
 
 const MAX_UNBROKEN_CHARACTERS = 24;
 const MAX_LINE_CHARACTERS = 300;
 const MAX_BLOCK_CHARACTERS = 200_000;
-/** The time for the layout grows with the lines. */
+/** The browser's layout gets slow with more lines. */
 const MAX_BLOCK_LINES = 5000;
 
 /** Like `printable`, but keeps line breaks and tabs. */
@@ -18,11 +19,12 @@ export function printableLines(text: string): string {
   return text.replace(/[^\n\t]+/g, printable);
 }
 
+/** Makes untrusted text safe to show, and cuts it after `max` characters. */
 export function shortened(text: string, max = MAX_LINE_CHARACTERS): string {
   return text.length > max ? `${printable(text.slice(0, max))}…` : printable(text);
 }
 
-/** Foreign text on one line. */
+/** Untrusted text on one line. */
 export function Text({ of }: { readonly of: string }) {
   if (of === '') return <span class="muted">(empty)</span>;
   const text = shortened(of);
@@ -54,9 +56,9 @@ export function Block({ of, label }: { readonly of: string; readonly label: stri
   );
 }
 
-/** Plain text if the token may not read the path. */
+/** A link to a path on the page Data. It is plain text if the token may not read the path. */
 export function DataLink({ path, text = path }: { readonly path: string; readonly text?: string }) {
-  if (!may(useSession().scopes, 'read', canonicalPath(path))) return <Text of={text} />;
+  if (!mayAccess(useSession().scopes, 'read', canonicalPath(path))) return <Text of={text} />;
   return (
     <a href={LINKS.data(path)}>
       <Text of={text} />
@@ -67,6 +69,7 @@ export function DataLink({ path, text = path }: { readonly path: string; readonl
 /** Puts item 10 of a list after item 9. */
 export const comparePaths = new Intl.Collator('en', { numeric: true }).compare;
 
+/** Formats a number with its noun: `1 host`, `1,200 hosts`. */
 export function count(number: number, noun: string): string {
   return `${number.toLocaleString('en')} ${noun}${number === 1 ? '' : 's'}`;
 }

@@ -1,14 +1,16 @@
 import { useState } from 'preact/hooks';
-import { recall, store } from './storage.ts';
+import { readStored, writeStored } from './storage.ts';
 
-// Typed text outlives its form: the user may look at another page, reload, or have to sign in again. It may contain secrets, so it is
-// in the tab's storage only between two loads of the page.
+// A draft is the unsaved content of a form. It outlives the form: the user may look at another page, reload, or have to
+// sign in again. A draft may contain secrets, so it is in the tab's storage only between two loads of the page.
 
-/** Raise the number when a draft changes its shape, because a reload may bring a new release. */
+/**
+ * The key in the storage. Raise its number when a draft changes its shape, because a reload may bring a new release.
+ */
 const STORED_AS = 'drafts 1';
 
 let drafts = new Map<string, unknown>();
-/** The name of the credential that made the drafts. Null for the port's own token. */
+/** The name of the credential that made the drafts. Null for the manage token, or without a token. */
 let owner: string | null = null;
 
 /** Like `useState`, but kept by name until it is set to null. A draft may contain JSON values and maps. */
@@ -35,21 +37,24 @@ export function dropDrafts(): void {
   drafts.clear();
 }
 
-/** Drops the drafts of any other credential: they contain values that this one may not be allowed to read. */
-export function claimDrafts(name: string | null): void {
+/**
+ * Records who has signed in, and drops the drafts of any other credential: they contain values that this credential may
+ * not be allowed to read.
+ */
+export function setDraftOwner(name: string | null): void {
   if (name !== owner) dropDrafts();
   owner = name;
 }
 
 /** Carries the drafts across a reload, and lets the browser ask before it closes a page that has some. */
 export function guardDrafts(): void {
-  const stored = recall('sessionStorage', STORED_AS);
+  const stored = readStored('sessionStorage', STORED_AS);
   if (stored !== null)
     ({ owner, drafts } = JSON.parse(stored, (_, part) => (part?.pairs ? new Map(part.pairs) : part)));
-  addEventListener('pageshow', () => store('sessionStorage', STORED_AS, null));
+  addEventListener('pageshow', () => writeStored('sessionStorage', STORED_AS, null));
   addEventListener('pagehide', () => {
     if (hasDrafts())
-      store(
+      writeStored(
         'sessionStorage',
         STORED_AS,
         JSON.stringify({ owner, drafts }, (_, part) => (part instanceof Map ? { pairs: [...part] } : part)),

@@ -1,12 +1,12 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
-import { recall, store } from './storage.ts';
+import { readStored, writeStored } from './storage.ts';
 
 let isMasking: boolean | undefined;
 const changes = new EventTarget();
 
 export function setMasking(next: boolean): void {
   isMasking = next;
-  store('localStorage', 'mask', next ? 'on' : null);
+  writeStored('localStorage', 'mask', next ? 'on' : null);
   changes.dispatchEvent(new Event('change'));
 }
 
@@ -18,6 +18,6 @@ export function useMasking(): boolean {
     changes.addEventListener('change', follow);
     return () => changes.removeEventListener('change', follow);
   }, []);
-  isMasking ??= recall('localStorage', 'mask') !== null;
+  isMasking ??= readStored('localStorage', 'mask') !== null;
   return isMasking;
 }

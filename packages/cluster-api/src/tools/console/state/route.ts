@@ -3,7 +3,8 @@ import type { RosterSort, StateFilter } from '@metad/metad-api/client';
 import { ROSTER_SORTS, STATE_FILTERS } from '@metad/metad-api/internal/host-order';
 import { useLayoutEffect, useState } from 'preact/hooks';
 
-// The place is in the fragment. So links work below any path of a proxy, and names never reach its log.
+// The console's routes: `LINKS` makes the link to each page, and `routeOf` parses it. The route is in the URL's
+// fragment. So links work below any path of a proxy, and names never reach the proxy's log.
 
 export const HISTORY_KINDS = ['all', 'data', 'host', 'mapping', 'rule', 'range', 'network'] as const;
 
@@ -14,7 +15,7 @@ export interface HistoryFilter {
   readonly author: string;
 }
 
-/** An empty part lets all hosts pass. */
+/** The search, filters and order of the host list. An empty text matches all hosts. */
 export interface HostFilter {
   readonly query: string;
   readonly network: string;
@@ -29,7 +30,7 @@ export type Route =
   /** `cursors` has the cursor of each page after the first, up to the shown one. */
   | { readonly type: 'hosts'; readonly filter: HostFilter; readonly cursors: readonly string[] }
   | { readonly type: 'addHost'; readonly address: string; readonly like: string }
-  /** `path` is the explained one. */
+  /** For a host and a client, `path` is the path that the page explains. */
   | { readonly type: 'host'; readonly name: string; readonly path: string }
   | { readonly type: 'client'; readonly address: string; readonly path: string }
   | { readonly type: 'data'; readonly path: string }
@@ -77,8 +78,8 @@ export const LINKS = {
 };
 
 export function routeOf(fragment: string): Route {
-  const [, place = '', search = ''] = /^#?\/?([^?]*)\??(.*)$/s.exec(fragment) ?? [];
-  const names = fragment.length > MAX_LINK_CHARACTERS ? null : decode(place);
+  const [, routePath = '', search = ''] = /^#?\/?([^?]*)\??(.*)$/s.exec(fragment) ?? [];
+  const names = fragment.length > MAX_LINK_CHARACTERS ? null : decode(routePath);
   if (names === null) return { type: 'unknown' };
   const [page = '', ...rest] = names;
   const name = rest.join('/');
@@ -110,9 +111,9 @@ function hostFilterOf(given: (parameter: string) => string): HostFilter {
   };
 }
 
-function decode(place: string): string[] | null {
+function decode(routePath: string): string[] | null {
   try {
-    return place.split('/').map(decodeURIComponent);
+    return routePath.split('/').map(decodeURIComponent);
   } catch (error) {
     if (error instanceof URIError) return null;
     throw error;
@@ -129,10 +130,10 @@ export function useRoute(): Route {
   return routeOf(fragment);
 }
 
-/** `replace` keeps steps such as key presses out of the browser's history. */
+/** Goes to a link. With `replace`, it adds no entry to the browser's history, which suits steps such as key presses. */
 export function navigate(link: string, { replace = false } = {}): void {
   if (replace) location.replace(link);
   else location.assign(link);
-  // The browser's own event comes later, perhaps after the next key press.
+  // The route must change at once. The browser's own event comes later, perhaps after the next key press.
   dispatchEvent(new HashChangeEvent('hashchange'));
 }

@@ -1,9 +1,10 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store/internal/path';
 import type { CredentialScopes, HistoryEntry, ManagedHost } from '@metad/metad-api/client';
 
-// These decide only what the console offers. The node checks every request.
+// Checks of the token's scopes. They decide only which pages and buttons the console offers. The node decides what is
+// allowed, and checks every request.
 
-/** The highest paths that the scope covers. */
+/** Returns the paths that the scope covers, without those that are below another. */
 export function pathsOf(scopes: CredentialScopes, scope: 'read' | 'write'): readonly string[] {
   const given = scopes.admin ?? scopes[scope] ?? [];
   if (given === true) return [ROOT];
@@ -11,21 +12,21 @@ export function pathsOf(scopes: CredentialScopes, scope: 'read' | 'write'): read
   return paths.filter((path) => !paths.some((other) => other !== path && isAtOrBelow(path, other)));
 }
 
-export function may(scopes: CredentialScopes, scope: 'read' | 'write', path: string): boolean {
+export function mayAccess(scopes: CredentialScopes, scope: 'read' | 'write', path: string): boolean {
   return pathsOf(scopes, scope).some((allowed) => isAtOrBelow(path, allowed));
 }
 
-export function has(scopes: CredentialScopes, scope: 'rules' | 'metrics'): boolean {
+export function hasScope(scopes: CredentialScopes, scope: 'rules' | 'metrics'): boolean {
   return scopes.admin ?? scopes[scope] ?? false;
 }
 
 export function maySeeHosts(scopes: CredentialScopes): boolean {
-  return has(scopes, 'rules') || may(scopes, 'read', ROOT);
+  return hasScope(scopes, 'rules') || mayAccess(scopes, 'read', ROOT);
 }
 
-/** Whoever changes a host that has an identity could get its tokens. */
+/** A host with an identity needs `admin`, because whoever changes it could get its identity tokens. */
 export function mayChangeHost(scopes: CredentialScopes, { identity }: ManagedHost): boolean {
-  return identity === undefined ? has(scopes, 'rules') : scopes.admin === true;
+  return identity === undefined ? hasScope(scopes, 'rules') : scopes.admin === true;
 }
 
 export function maySeeData(scopes: CredentialScopes): boolean {
@@ -34,10 +35,12 @@ export function maySeeData(scopes: CredentialScopes): boolean {
 
 /** Whether the token may read the path, or one below it. */
 export function maySeePartOf(scopes: CredentialScopes, path: string): boolean {
-  return may(scopes, 'read', path) || pathsOf(scopes, 'read').some((allowed) => isAtOrBelow(allowed, path));
+  return (
+    mayAccess(scopes, 'read', path) || pathsOf(scopes, 'read').some((allowed) => isAtOrBelow(allowed, path))
+  );
 }
 
-/** The path at which boot files count as data. */
+/** Returns the path for which a token needs the scope `read` or `write` to read or write the boot files of a host. */
 export function bootPathOf(host: string): string {
   return `/nodes/${host}/cloud-init`;
 }
@@ -45,18 +48,23 @@ export function bootPathOf(host: string): string {
 /** A write replaces all boot files of a host, so the console must also read them. */
 export function mayChangeBootFiles(scopes: CredentialScopes, host: ManagedHost): boolean {
   const path = bootPathOf(host.name);
-  return may(scopes, 'read', path) && may(scopes, 'write', path) && (!host.identity || scopes.admin === true);
+  return (
+    mayAccess(scopes, 'read', path) &&
+    mayAccess(scopes, 'write', path) &&
+    (!host.identity || scopes.admin === true)
+  );
 }
 
+/** Whether the version can be undone, and the scopes cover all its changes. `useMayUndo` also checks for identities. */
 export function mayUndo(
   scopes: CredentialScopes,
   { undo, changed, within, records = [] }: HistoryEntry,
 ): boolean {
   if (!undo || scopes.admin) return undo;
-  const places = [...(changed ?? within ?? [{ kind: 'data', path: ROOT }]), ...records];
-  return places.every(({ kind, path }) => {
-    if (kind === 'data') return may(scopes, 'write', path);
-    if (kind === 'file') return may(scopes, 'write', bootPathOf(path.slice(0, path.indexOf('/'))));
-    return ['mapping', 'rule', 'host', 'range'].includes(kind) && has(scopes, 'rules');
+  const changes = [...(changed ?? within ?? [{ kind: 'data', path: ROOT }]), ...records];
+  return changes.every(({ kind, path }) => {
+    if (kind === 'data') return mayAccess(scopes, 'write', path);
+    if (kind === 'file') return mayAccess(scopes, 'write', bootPathOf(path.slice(0, path.indexOf('/'))));
+    return ['mapping', 'rule', 'host', 'range'].includes(kind) && hasScope(scopes, 'rules');
   });
 }

@@ -2,22 +2,31 @@ import { type CallOptions, MetadError, MetadManageClient, type OwnCredential } f
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
 
-const PULSE_MS = 1000;
-/** Longer than an election, which is no reason to alarm anybody. */
+const POLL_MS = 1000;
+/** Longer than an election, so that a change of the leader does not show as "No quorum". */
 const QUORUM_TIMEOUT_MS = 3000;
 const LOCAL_TIMEOUT_MS = 2000;
 const CALL_TIMEOUT_MS = 15_000;
 
-/** `alone`: the node answers, but can't confirm with a quorum that its data are current. */
+/**
+ * The state of the connection to the node.
+ * - `live`: the node answers, and a quorum confirms that its data are current.
+ * - `alone`: the node answers, but gets no such confirmation.
+ * - `lost`: the node does not answer.
+ */
 export type Contact = 'live' | 'alone' | 'lost';
 
-export interface Pulse extends OwnCredential {
+/** The result of one status poll: the token's name and scopes, the version of the state, and the connection. */
+export interface SessionStatus extends OwnCredential {
   readonly contact: Contact;
 }
 
 /**
- * The connection to the one node that served the page. It asks each second for the version and the scopes. A long poll would
- * download a whole branch for each change, and hold one of the six connections that a browser allows for all tabs.
+ * The connection to the one node that served the page. Its status poll asks `/v1/whoami` each second for the version,
+ * the scopes and a quorum. When the answer changes, each `useRead` without an interval of its own reads again.
+ *
+ * The console uses no long polls. Each would download a whole branch for each change, and hold one of the six
+ * connections that a browser allows for all tabs.
  */
 export class Session {
   readonly client: MetadManageClient;
@@ -29,14 +38,14 @@ export class Session {
     this.client = new MetadManageClient({
       endpoints: [new URL('..', location.origin + location.pathname).href],
       token: token ?? undefined,
-      // The history names it where the token has no name of its own.
+      // The history shows this author if the token has no name of its own.
       author: 'console',
       timeoutMs: CALL_TIMEOUT_MS,
-      maxBackoffMs: PULSE_MS,
+      maxBackoffMs: POLL_MS,
     });
   }
 
-  /** Resolves when the state may differ from all earlier answers. */
+  /** Resolves at the next sign that the state may have changed: a new status, or a write from this tab. */
   get nextChange(): Promise<void> {
     return this.#change.promise;
   }
@@ -46,25 +55,28 @@ export class Session {
     this.#change = Promise.withResolvers();
   }
 
-  /** Needs no quorum, so that an operator can sign in during an outage. */
+  /** Asks who the token belongs to. It needs no quorum, so that an operator can sign in during an outage. */
   identify(options: CallOptions = {}): Promise<OwnCredential> {
     return this.client.credentials.whoami({ ...options, consistency: 'local' });
   }
 
-  /** Yields each new pulse. Throws when the node refuses the token, or when the signal is aborted. */
-  async *follow(first: Pulse, signal: AbortSignal): AsyncGenerator<Pulse, never> {
-    for (let last = first; ; await pause(PULSE_MS)) {
+  /**
+   * Polls the status while the tab is visible, and yields it whenever it changes. Throws when the node refuses the
+   * token, or when the signal is aborted.
+   */
+  async *follow(first: SessionStatus, signal: AbortSignal): AsyncGenerator<SessionStatus, never> {
+    for (let last = first; ; await pause(POLL_MS)) {
       signal.throwIfAborted();
       if (document.hidden) continue;
-      const pulse = await this.#takePulse(last, signal);
-      if (JSON.stringify(pulse) === JSON.stringify(last)) continue;
-      last = pulse;
+      const status = await this.#pollStatus(last, signal);
+      if (JSON.stringify(status) === JSON.stringify(last)) continue;
+      last = status;
       this.noteChange();
-      yield pulse;
+      yield status;
     }
   }
 
-  async #takePulse(last: Pulse, signal: AbortSignal): Promise<Pulse> {
+  async #pollStatus(last: SessionStatus, signal: AbortSignal): Promise<SessionStatus> {
     const confirmed = await ifAvailable(
       this.client.credentials.whoami({ timeoutMs: QUORUM_TIMEOUT_MS, signal }),
     );
@@ -74,6 +86,7 @@ export class Session {
   }
 }
 
+/** Returns null if the call fails, except that a refusal of the token is thrown. */
 async function ifAvailable<T>(call: Promise<T>): Promise<T | null> {
   try {
     return await call;
@@ -91,7 +104,8 @@ export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-export interface SignedIn extends Pulse {
+/** The value of `useSession`: the latest status, and the client for all calls. */
+export interface SignedIn extends SessionStatus {
   readonly session: Session;
   readonly client: MetadManageClient;
 }

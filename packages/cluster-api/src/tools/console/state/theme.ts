@@ -1,19 +1,19 @@
-import { recall, store } from './storage.ts';
+import { readStored, writeStored } from './storage.ts';
 
 export const THEMES = ['system', 'light', 'dark'] as const;
 export type Theme = (typeof THEMES)[number];
 
 export function storedTheme(): Theme {
-  const stored = recall('localStorage', 'theme');
+  const stored = readStored('localStorage', 'theme');
   return THEMES.find((theme) => theme === stored) ?? 'system';
 }
 
 export function applyTheme(theme: Theme): void {
   document.documentElement.dataset.theme = theme;
-  store('localStorage', 'theme', theme === 'system' ? null : theme);
+  writeStored('localStorage', 'theme', theme === 'system' ? null : theme);
 }
 
-/** Follows the user's choice and the system's. Returns a function that stops that. */
+/** Calls the listener when the user or the system changes the theme. Returns a function that removes the listener. */
 export function onThemeChange(listener: () => void): () => void {
   const system = matchMedia('(prefers-color-scheme: dark)');
   const choice = new MutationObserver(listener);

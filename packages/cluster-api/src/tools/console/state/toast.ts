@@ -2,6 +2,7 @@ import { useEffect, useState } from 'preact/hooks';
 
 const SHOWN_MS = 8000;
 
+/** The short message that confirms a write. */
 export interface Toast {
   readonly text: string;
   readonly warnings: readonly string[];
@@ -11,12 +12,12 @@ export interface Toast {
 
 let show: ((toast: Toast) => void) | null = null;
 
-/** Confirms a write, even if its page has been left. */
+/** Shows a toast, even if the user has left the page that made the write. */
 export function announce(toast: Toast): void {
   show?.(toast);
 }
 
-/** The message to show, and a function that dismisses it. One with warnings stays until then. */
+/** Returns the toast to show, and a function that dismisses it. A toast without warnings also disappears by itself. */
 export function useToast(): [Toast | null, () => void] {
   const [toast, setToast] = useState<Toast | null>(null);
   show = setToast;

@@ -2,16 +2,22 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { isKind, pause, useSession } from './session.ts';
 
 const RETRY_MS = 1000;
-/** A costly read then takes at most 5% of the node's time, unless it is very slow. */
+/**
+ * After a costly read, the pause is this many times its duration. So it takes at most 5% of the node's time, unless it
+ * is so slow that `MAX_REST_MS` applies.
+ */
 const REST_FACTOR = 20;
-/** For one with an interval, because somebody waits for its result to change. */
+/** The factor for a costly read with `everyMs`. It is smaller, because the user is waiting for the result to change. */
 const POLL_REST_FACTOR = 4;
 const MAX_REST_MS = 10_000;
 
 /** For a read that does not follow changes. */
 export const ONCE = { everyMs: 86_400_000 };
 
-/** Reads are local, so that pages work without a quorum. The session's pulse tells whether the node is current. */
+/**
+ * The options for the client's calls in a read. Reads are local, so that pages work without a quorum, and the session's
+ * status poll tells whether the node is current. A stale page overwrites nothing, because each write has conditions.
+ */
 export interface ReadOptions {
   readonly signal: AbortSignal;
   readonly consistency: 'local';
@@ -21,24 +27,29 @@ export interface Read<T> {
   /** Undefined while it is loading, or after a refusal. It stays while the node is unavailable. */
   readonly value?: T | undefined;
   readonly error?: unknown;
-  /** Whether the value still belongs to an earlier key. */
+  /**
+   * Whether no result for the present key has arrived yet. With `keepsLast`, `value` then belongs to an earlier key.
+   */
   readonly isOutdated: boolean;
 }
 
-interface Habits {
+interface ReadPolicy {
   /** Reads at this interval, instead of after each change of the state. */
   readonly everyMs?: number;
   /** Shows the last value until that of a new key arrives, so that a list does not flicker. */
   readonly keepsLast?: boolean;
-  /** Rests after each read, in proportion to its duration. */
+  /** Pauses after each read, in proportion to its duration, to limit the load on the node. */
   readonly isCostly?: boolean;
 }
 
-/** Keeps the result of a read current. `key` must name everything that `read` depends on. One read runs at a time. */
+/**
+ * The hook by which pages read from the node. It runs `read`, and runs it again after each change of the state, or at
+ * an interval. `key` must name everything that `read` depends on. One read runs at a time.
+ */
 export function useRead<T>(
   key: string,
   read: (options: ReadOptions) => Promise<T>,
-  { everyMs, keepsLast = false, isCostly = false }: Habits = {},
+  { everyMs, keepsLast = false, isCostly = false }: ReadPolicy = {},
 ): Read<T> {
   const { session } = useSession();
   const [result, setResult] = useState<{ key: string; value?: T | undefined; error?: unknown } | null>(null);
@@ -66,7 +77,7 @@ export function useRead<T>(
       }
       const factor = everyMs === undefined ? REST_FACTOR : POLL_REST_FACTOR;
       if (isCostly) await pause(Math.min((performance.now() - startMs) * factor, MAX_REST_MS));
-      return everyMs === undefined ? changed : whileHidden(everyMs, signal);
+      return everyMs === undefined ? changed : waitInterval(everyMs, signal);
     };
     void (async () => {
       while (!signal.aborted) await readOnce();
@@ -78,7 +89,7 @@ export function useRead<T>(
 }
 
 /** Waits for one interval, and for more while nobody looks at the page. */
-async function whileHidden(ms: number, signal: AbortSignal): Promise<void> {
+async function waitInterval(ms: number, signal: AbortSignal): Promise<void> {
   do await pause(ms);
   while (document.hidden && !signal.aborted);
 }

@@ -8,15 +8,19 @@ export interface Write {
   readonly isBusy: boolean;
   /** The failure of the last attempt, or null. */
   readonly error: unknown;
+  /** Forgets the error. */
   readonly clear: () => void;
-  /** Resolves to the result, or to null after a failure. `done` is the message for a success. */
+  /** Resolves to the result, or to null after a failure. `done` starts the toast after a success, such as `Saved`. */
   readonly send: (
     done: string,
     write: (options: WriteOptions) => Promise<WriteResult>,
   ) => Promise<WriteResult | null>;
 }
 
-/** Sends a write. `request` must describe it fully: after a lost answer, the same request is repeated with the same key. */
+/**
+ * The hook by which forms write. `request` must describe the write fully. If the user repeats an equal request after a
+ * lost answer, it gets the same idempotency key, so the cluster applies it only once.
+ */
 export function useWrite(request: unknown): Write {
   const { session } = useSession();
   const [state, setState] = useState<{ isBusy: boolean; error: unknown }>({ isBusy: false, error: null });
@@ -48,7 +52,10 @@ export function useWrite(request: unknown): Write {
   return { ...state, send, clear: () => setState((last) => ({ ...last, error: null })) };
 }
 
-/** After a failure, the live page may show that an attempt was applied. Then the form closes as usual. Each edit must `clear` the write. */
+/**
+ * Closes a form whose write seemed to fail, once the live page shows that it was applied (`isApplied`). The form must
+ * `clear` the write on each edit. Otherwise an edit back to the present state would count as that success.
+ */
 export function useLateSuccess({ error }: Write, isApplied: boolean, close: () => void): void {
   const isSettled = isApplied && error !== null;
   useEffect(() => {

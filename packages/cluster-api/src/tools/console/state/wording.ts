@@ -4,6 +4,7 @@ import { detailsOf, textOf, type Wordings, warningTexts } from '../../shared/pro
 
 // The console's own words for what the API says.
 
+/** Replaces the API's advice, which names HTTP parameters, by advice in terms of the console. */
 const REMEDIES: Wordings = {
   takeOver: 'release it first, or take it over',
   overwrite: 'choose below whether to overwrite that',
@@ -13,7 +14,10 @@ const REMEDIES: Wordings = {
   sessionOff: 'turn its session tokens off',
 };
 
-/** The user has typed these into a field, and has never seen their names. */
+/**
+ * Messages leave out the names of these parameters: the user has typed their values into a field, and never saw the
+ * names.
+ */
 const TYPED_PARAMETERS = new Set(['ip', 'search', 'prefix', 'text']);
 
 /** The members of records that the console's pages call by another name than the API. */
@@ -37,6 +41,7 @@ export function warningsIn(result: Warned | null | undefined): string[] {
   return warningTexts(result ?? {}, REMEDIES);
 }
 
+/** Returns the label of a difference, with the console's name for a record's member. */
 export function labelOf({ place, member }: Difference): string {
   return member === undefined ? place : `${MEMBERS.get(member.name) ?? member.name} of ${member.record}`;
 }

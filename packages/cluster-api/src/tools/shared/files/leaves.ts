@@ -6,7 +6,10 @@ import { addBranchesAbove, type Parsed, type Tree } from './tree.ts';
 const MAX_PATH_CHARACTERS = 16 * 1024;
 const MAX_CHARACTERS = 1024 ** 3;
 
-/** The values that files give to paths. Each of them can be read back after a write: none hides or overwrites another. */
+/**
+ * Flattens parsed documents into values by path. It refuses two values for one path, and a value above another. So
+ * after a write, each value can be read back: none hides or overwrites another.
+ */
 export class Leaves {
   readonly values = new Map<string, string>();
   /** The paths that have values below them. */

@@ -14,12 +14,16 @@ import { FileError, lineAt } from '../../../common/files/file-error.ts';
 import { isMembers, newMembers, type Parsed, type Tree } from './tree.ts';
 import { eventsOf, indentClosers, MAX_DEPTH } from './yaml-events.ts';
 
-// JSON is read as YAML, which includes it. That keeps the digits of numbers, and finds repeated keys.
+// Parses the YAML and JSON that users write, with errors that name the line and say how to repair it. JSON is read as
+// YAML, which includes it. That keeps the digits of numbers, and finds repeated keys.
 
-/** The parser's memory grows with these marks, so they are counted first. */
+/**
+ * Line breaks, and the punctuation that starts a key or an item. The parser's memory grows with their number, so they
+ * are counted before parsing.
+ */
 const MARK = /[\n,[{]|[-?:]\s|":/g;
 const MAX_MARKS = 2_000_000;
-/** With all aliases expanded. */
+/** This limit and the next count with all aliases expanded. */
 const MAX_VALUES = 500_000;
 const MAX_CHARACTERS = 64 * 1024 * 1024;
 
@@ -56,7 +60,10 @@ interface Source {
 /** The offset of each member of each object and list. */
 type Offsets = Map<Tree, Map<string, number>>;
 
-/** The first call parses the text again, because offsets would double the memory of every file. */
+/**
+ * Returns the function that finds the line of a part. Its first call parses the text again, because keeping the offsets
+ * from the start would double the memory of every file.
+ */
 function locatorOf(source: Source): Parsed['where'] {
   const offsets: Offsets = new Map();
   let root: Tree | undefined;
@@ -72,12 +79,15 @@ function locatorOf(source: Source): Parsed['where'] {
   };
 }
 
-/** YAML would take the comment and the document after it for one text. */
+/**
+ * Whether the text is JSON after a `//` or `/*` comment. YAML would take the comment and the document for one scalar.
+ */
 function startsWithJsonComment(text: string): boolean {
   const head = text.slice(0, 4096).trimStart();
   return head.startsWith('/') && JSON_START.test(head.replace(/\/\/.*|\/\*[\s\S]*?\*\//g, ''));
 }
 
+/** The part that a YAML anchor names, with its size. Each alias adds that size to the totals again. */
 interface Anchor {
   readonly tree: Tree;
   readonly values: number;
@@ -85,6 +95,10 @@ interface Anchor {
   readonly height: number;
 }
 
+/**
+ * Builds a tree from the parser's events, and enforces the limits. With `offsets`, it also records where each member
+ * starts.
+ */
 class TreeBuilder {
   #source: Source;
   readonly #offsets: Offsets | null;
@@ -236,7 +250,7 @@ class TreeBuilder {
     return members;
   }
 
-  /** `colour: #f00` has no value. */
+  /** Refuses `colour: #f00`, which YAML would read as an empty value and a comment. */
   #expectNoHash({ valueEnd }: ScalarEvent): void {
     if (/^["']?: +#[^\s#]/.test(this.#source.text.slice(valueEnd, valueEnd + 80)))
       this.#fail(`YAML reads a leading "#" as a comment; ${QUOTE}, else write a space after "#"`);

@@ -3,6 +3,7 @@ import { joinPath, parentOf, ROOT } from '@metad/kv-store/internal/path';
 /** The content of a JSON or YAML file. Every scalar is text, exactly as it was written: `1.10` stays `1.10`. */
 export type Tree = string | readonly Tree[] | Members;
 
+/** An object in a file. */
 export interface Members {
   readonly [key: string]: Tree;
 }
@@ -14,7 +15,7 @@ export interface Parsed {
   readonly where: (keys: readonly PropertyKey[]) => string;
 }
 
-/** For a tree that has no lines. `name` is for messages. */
+/** Wraps a tree that comes from no file, and so has no lines. Messages show `name` instead. */
 export function asParsed(tree: Tree, name: string): Parsed {
   return { tree, where: () => name };
 }

@@ -6,19 +6,25 @@ import { EVENT_ID, type Event, parseEvents, YAMLException } from 'js-yaml';
 
 export const MAX_DEPTH = 100;
 
-/** Such as the escapes in a coloured message of the day. */
+/** Characters that js-yaml refuses, such as the escapes in a coloured message of the day. */
 const UNPRINTABLE = /(?![\0\t\n\r])[\p{Cc}\ufffe\uffff]/gu;
-/** Not those of the indentation. */
+/** Tabs after the first text of a line, and so not those of the indentation. */
 const INNER_TABS = /(?<=\S) *\t[ \t]*/g;
 const BEFORE_CLOSER = /^(?= *[\]}])/gm;
 
-/** Throws a YAMLException. The events have only offsets, so values taken from `text` keep their control characters. */
+/**
+ * Parses YAML into events, or throws a YAMLException. The parser gets a copy without control characters and inner tabs.
+ * The events have only offsets, so values taken from `text` keep those characters.
+ */
 export function eventsOf(text: string): Event[] {
   const plain = text.replace(UNPRINTABLE, '_').replace(INNER_TABS, (gap) => ' '.repeat(gap.length));
   return parseEvents(plain, { maxDepth: MAX_DEPTH });
 }
 
-/** People close `key: [` with a bracket right below the key, but YAML wants one more space. Values and lines stay the same. */
+/**
+ * Indents by one space each line that starts with a closing bracket, except within a scalar. People close `key: [` with
+ * a bracket right below the key, but YAML wants one more space. Values and line numbers stay the same.
+ */
 export function indentClosers(text: string): string {
   const indented = text.replace(BEFORE_CLOSER, ' ');
   let events: Event[];

@@ -15,7 +15,10 @@ import type { BatchPlan } from '../previews.ts';
 import { targetOf } from '../values.ts';
 import { type Client, differs, firstGrant, type Host, waitingNetworks } from './host.ts';
 
-/** The parts of a host that all its addresses share. An omitted one stays. */
+// Plans the change of a host, for metadctl and the console alike. The caller reads the host and says which addresses
+// and grants it shall have. The plan is one conditional batch, with the differences to show before it is sent.
+
+/** The settings of a host, which all its addresses share. An omitted setting stays unchanged. */
 export type Settings = Pick<HostPatch, 'instanceId' | 'tenant' | 'session' | 'networks' | 'identity'>;
 
 /** New boot files, and the changes of the data that go with them. */
@@ -28,11 +31,14 @@ export interface BootChange {
 
 export interface HostChange {
   readonly before: Host;
-  /** All addresses after the change. */
+  /** All addresses after the change, each with its new grant. */
   readonly clients: readonly Client[];
-  /** The change of the whole host. It also reaches the addresses to come. Absent if single addresses change. */
+  /**
+   * The change of the grant, if it is meant for the whole host. It then also applies to the grants that the host keeps
+   * for future addresses. Absent if only single addresses change.
+   */
   readonly edit?: ((grant: Grant) => Grant) | undefined;
-  /** The grant of a new host, before that change. */
+  /** The grant of a new host, before `edit` is applied. */
   readonly start?: Grant | undefined;
   /** The present owner of each new address. An address with an owner is taken over. */
   readonly owners?: ReadonlyMap<string, Host>;
@@ -43,8 +49,9 @@ export interface HostChange {
 /** Plans one write, which fails if the host or the owner of a new address has changed since it was read. */
 export function planChange(change: HostChange): BatchPlan {
   const { before, owners = new Map<string, Host>(), boot } = change;
-  const { name, isEarlier } = before;
-  const operations = name === null || isEarlier ? clientOperations(change) : hostOperations(name, change);
+  const { name, isEarlier: isLegacyCluster } = before;
+  const operations =
+    name === null || isLegacyCluster ? clientOperations(change) : hostOperations(name, change);
   return {
     differences: [
       ...clientDifferences(change),
@@ -60,7 +67,7 @@ export function planChange(change: HostChange): BatchPlan {
   };
 }
 
-/** Plans to end a host. */
+/** Plans to remove a host. The write fails if the host has changed since it was read. */
 export function planRemoval(host: Host): BatchPlan {
   const { record, conditions } = host;
   if (record === null) return planChange({ before: host, clients: [] });
@@ -79,6 +86,7 @@ export function planRemoval(host: Host): BatchPlan {
   };
 }
 
+/** Returns the write of the host's record, followed by writes for the addresses whose grants that does not set. */
 function hostOperations(name: string, change: HostChange): (BatchOperation | BatchPatch)[] {
   const { before, clients, owners, settings, boot } = change;
   const addresses = clients.map(({ address }) => address);
@@ -114,13 +122,14 @@ function hostOperations(name: string, change: HostChange): (BatchOperation | Bat
   ];
 }
 
-/** The grant to write for the whole host; null if its addresses are written one by one, or not at all. */
+/** Returns the grant to write for the whole host. Null if its addresses are written one by one, or not at all. */
 function wholeGrant(change: HostChange): Grant | null {
   const { before, clients, edit } = change;
   const edited = editedGrant(change);
   const isEdited = before.record === null || !isSame(edited, firstGrant(before));
   const isWaiting = clients.length === 0 || waitingNetworks(before, clients).length > 0;
-  // What one address gets must not reach those that are released in other networks.
+  // A grant for the whole host would also apply to its future addresses. The change of a single address must not reach
+  // those.
   if (edit === undefined && isWaiting) return null;
   const next = editedNext(change);
   if (differs([...(clients.length === 0 ? [edited] : clients), ...next.values()]))
@@ -134,7 +143,10 @@ function editedGrant({ before, start = firstGrant(before), edit }: HostChange): 
   return edit?.(start) ?? start;
 }
 
-/** A new address uses up what waits in its network. */
+/**
+ * Returns the grants of the released addresses after the change, by network. A new address uses up the grant of its
+ * network.
+ */
 function editedNext({ before, clients, edit }: HostChange): Map<string, Grant> {
   const next = nextOf(before.record);
   for (const { address } of clients)
@@ -142,6 +154,7 @@ function editedNext({ before, clients, edit }: HostChange): Map<string, Grant> {
   return new Map([...next].map(([network, grant]) => [network, edit?.(grant) ?? grant]));
 }
 
+/** Returns the differences in the grants of the released addresses. */
 function nextDifferences(change: HostChange): Difference[] {
   const { name, record } = change.before;
   return [...editedNext(change)].flatMap(([network, grant]) =>
@@ -149,7 +162,10 @@ function nextDifferences(change: HostChange): Difference[] {
   );
 }
 
-/** For addresses without a host, and for all below feature level 3. */
+/**
+ * Writes the mapping and rules of each address directly. This is for addresses without a host, and for all addresses
+ * below feature level 3.
+ */
 function clientOperations({ before, clients }: HostChange): BatchOperation[] {
   const gone = before.clients.filter(({ address }) => !clients.some((one) => one.address === address));
   return [...gone.map(({ address }) => ({ address, ...NO_GRANT })), ...clients].flatMap((client) =>
@@ -161,7 +177,7 @@ function presentGrant(address: string, { clients }: Host): Grant | undefined {
   return clients.find((client) => client.address === address);
 }
 
-/** Writes only the parts that change. Without `present`, it writes both. */
+/** Writes the mapping and the rules of an address, each only if it changes. Without `present`, it writes both. */
 function grantOperations(client: Client, present: Grant | undefined): BatchOperation[] {
   const { address } = client;
   const { mapping, rules } = grantDocument(client);
@@ -204,7 +220,7 @@ function clientDifferences(change: HostChange): Difference[] {
   });
 }
 
-/** The parts of an identity as lists, for people. */
+/** Returns the audiences and JWT claims of a host's identity as lists of texts, for display. */
 export function identityMembers(identity: Settings['identity']): {
   audiences?: readonly string[];
   claims?: readonly string[];

@@ -7,16 +7,22 @@ export interface Client extends Grant {
   readonly address: string;
 }
 
-/** A machine as it was read. It may be missing: then it has no record, and no client with a mapping or rules. */
+/**
+ * A host, or an address without one, as it was read before a change. It may be missing: then it has no record, and no
+ * client with a mapping or rules.
+ */
 export interface Host {
   /** Null for an address that belongs to no host. */
   readonly name: string | null;
   readonly clients: readonly Client[];
-  /** Null without a name, and below feature level 3. */
+  /** The host as the API returns it. Null if it is missing or has no name, and below feature level 3. */
   readonly record: ManagedHost | null;
-  /** Whether the cluster is below feature level 3. The key `node` of a mapping then gives a client its name. */
+  /**
+   * Whether the cluster is below feature level 3, and so has no records of hosts. The key `node` of a mapping then
+   * gives a client its name.
+   */
   readonly isEarlier: boolean;
-  /** These hold while the host is unchanged. Below feature level 3, they don't cover its rules. */
+  /** Batch conditions that hold while the host is unchanged. Below feature level 3, they don't cover its rules. */
   readonly conditions: readonly BatchCondition[];
 }
 
@@ -40,22 +46,29 @@ export function exists({ record, clients }: Host): boolean {
   return record !== null || !clients.every(isEmpty);
 }
 
+/** Whether these grants are not all equal. */
 export function differs(clients: readonly Grant[]): boolean {
   return clients.some((client) => !isSame(client, clients[0] ?? client));
 }
 
-/** The grant of the first address, or the one that waits for an address. */
+/** Returns the grant of the host's first address, or its parked grant if it has no address. */
 export function firstGrant({ clients, record }: Host): Grant {
   return clients[0] ?? (record === null ? NO_GRANT : grantOf(record));
 }
 
-/** The networks of a host in which none of these addresses is. */
+/**
+ * Returns the networks of a host in which it has none of these addresses. It waits for an address there, as from a DHCP
+ * hook.
+ */
 export function waitingNetworks({ record }: Host, clients: readonly Client[]): string[] {
   const used = new Set(clients.map(({ address }) => networkNameOf(address)));
   return record?.networks.filter((network) => !used.has(network)) ?? [];
 }
 
-/** The networks besides those of the addresses. Undefined: the cluster decides. */
+/**
+ * Returns the networks that a host keeps, besides those of its addresses, when it gets `address`. Undefined leaves that
+ * to the cluster.
+ */
 export function networksAfterMove(host: Host, address: string): readonly string[] | undefined {
   const waiting = waitingNetworks(host, host.clients);
   if (host.clients.length > 0) return waiting.length > 0 ? waiting : undefined;
@@ -63,10 +76,10 @@ export function networksAfterMove(host: Host, address: string): readonly string[
   return waiting.length === 1 && waiting[0] !== networkNameOf(address) ? [] : undefined;
 }
 
-/** Reads an address as if no host had it. */
+/** Reads the mapping and rules of one address, as if it belonged to no host. */
 export async function readAlone(
   address: string,
-  { isEarlier }: Pick<Host, 'isEarlier'>,
+  { isEarlier: isLegacyCluster }: Pick<Host, 'isEarlier'>,
   { client, signal }: { readonly client: MetadManageClient; readonly signal: AbortSignal },
 ): Promise<Host> {
   const path = `/${address}`;
@@ -77,13 +90,13 @@ export async function readAlone(
   const conditions: BatchCondition[] = [
     { tree: 'mapping', path, ...(mapped.found ? { version: mapped.version } : { absent: true }) },
   ];
-  if (!isEarlier)
+  if (!isLegacyCluster)
     conditions.push({ tree: 'rule', path, ...(grant.rules ? { version: ruled.version } : { absent: true }) });
-  const name = isEarlier ? nameIn(grant.mapping) : null;
-  return { name, clients: [{ address, ...grant }], record: null, isEarlier, conditions };
+  const name = isLegacyCluster ? nameIn(grant.mapping) : null;
+  return { name, clients: [{ address, ...grant }], record: null, isEarlier: isLegacyCluster, conditions };
 }
 
-/** `web-1` if the key `node` leads to `/nodes/web-1`. */
+/** Returns the host name that a mapping implies: `web-1` if the key `node` leads to `/nodes/web-1`. */
 export function nameIn(mapping: Grant['mapping']): string | null {
   const target = mapping.get('/node');
   return typeof target === 'string' ? hostNamedBy(target) : null;

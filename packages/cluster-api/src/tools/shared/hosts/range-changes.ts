@@ -9,7 +9,10 @@ export interface Range {
   readonly version: number;
 }
 
-/** Null removes the range. */
+/**
+ * Plans to give a range the grant `after`; null removes the range. The write fails if the range has changed since it
+ * was read.
+ */
 export function planRange({ range, grant, version }: Range, after: Grant | null): BatchPlan {
   const path = `/${range}`;
   const target = targetOf('/v1/ranges', path);
