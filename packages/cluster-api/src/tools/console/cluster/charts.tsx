@@ -3,7 +3,7 @@ import uPlot from 'uplot';
 import { type Session, useSession } from '../state/session.ts';
 import { onThemeChange } from '../state/theme.ts';
 import { useRead } from '../state/use-read.ts';
-import { MAX_SAMPLES, ratesOf, SAMPLE_MS, type Sample, sampleOf, withGaps } from './samples.ts';
+import { MAX_SAMPLES, ratesOf, SAMPLE_MS, type Sample, sampleOf, withGaps } from './metric-samples.ts';
 
 const HEIGHT = 104;
 const SHORT = new Intl.NumberFormat('en', { notation: 'compact' });
@@ -12,6 +12,7 @@ const MIN_SPAN_SECONDS = 30;
 /** A node keeps no past metrics. The console collects them, and keeps them while another page is open. */
 const collected = new WeakMap<Session, readonly Sample[]>();
 
+/** Charts of reads, writes and waiting requests. `node` is the id of the node that serves the console. */
 export function Charts({ node }: { readonly node: number }) {
   const { client, session } = useSession();
   const { value: samples = [] } = useRead(
@@ -36,7 +37,9 @@ export function Charts({ node }: { readonly node: number }) {
 
 interface Series {
   readonly title: string;
+  /** Whose numbers these are: one node or the cluster. */
   readonly scope: string;
+  /** In seconds, one for each value. */
   readonly times: number[];
   readonly values: (number | null)[];
 }
