@@ -1,14 +1,9 @@
-import type { Replica, SurveyOutcome } from '../../replica.ts';
 import type { Claims, Manner, RequestKind } from '../request-log/client-record.ts';
 import type { Untracked } from '../request-log/former-records.ts';
 import { ANY_GROUP } from '../request-log/request-log.ts';
-import {
-  MAX_SURVEYED_CLIENTS,
-  type Question,
-  readAnswer,
-  type SurveyAnswer,
-  type SurveyedClaims,
-} from './request-query.ts';
+import { MALFORMED_ANSWER, type Members, memberIds, type PagedQuery, queryPages } from './paging.ts';
+import { MAX_SURVEYED_CLIENTS, type RequestQuery } from './peer-query.ts';
+import { readAnswer, type SurveyAnswer, type SurveyedClaims } from './request-query.ts';
 
 /** The latest request of one client for one path, at one node. See `PathEntry`. */
 export interface SeenRequest {
@@ -58,19 +53,8 @@ export interface SurveyedNode {
   overflows: ReadonlyMap<string, number>;
 }
 
-export interface Members {
-  readonly replica: Pick<Replica, 'status' | 'survey'>;
-  /** Answers a survey of this node. */
-  readonly answer: (question: string) => Promise<string>;
-}
-
 /** Bounds what a lying learner can make this node hold: about 100 MiB of text. A log with ordinary paths has fewer pages. */
 const MAX_PAGES = 400;
-/** For all pages of one question. */
-const PATIENCE_MS = 10_000;
-
-/** The id of a node whose replica has none. */
-const ALONE = 0;
 
 const NOT_ASKED: Omit<SurveyedNode, 'id'> = {
   silence: null,
@@ -110,18 +94,18 @@ export class Gathering {
       const partOf = (names: readonly string[], at: number) =>
         at < 0 ? [] : names.slice(at * size, (at + 1) * size);
       const parts = { clients: partOf(clients, page), machines: partOf(machines, page - first) };
-      await this.#askAll({ type: 'clients', ...parts, from: 0 }, seen);
+      await this.#askAll({ kind: 'clients', ...parts, from: 0 }, seen);
     }
     return seen;
   }
 
   /** Each node lists its own addresses. Asking for them by name would tell a learner what other nodes have seen. */
   ofUnregistered(): Promise<Map<string, SeenClient>> {
-    return this.#askAll({ type: 'unregistered', from: 0 }, new Map());
+    return this.#askAll({ kind: 'unregistered', from: 0 }, new Map());
   }
 
   latest(options: { readonly limit: number; readonly ofNobody: boolean }): Promise<Map<string, SeenClient>> {
-    return this.#askAll({ type: 'latest', ...options }, new Map());
+    return this.#askAll({ kind: 'latest', ...options }, new Map());
   }
 
   /** A node at which an address of this range found no room, at `since` or later. */
@@ -131,61 +115,35 @@ export class Gathering {
     );
   }
 
-  async #askAll(question: Question, seen: Map<string, SeenClient>): Promise<Map<string, SeenClient>> {
+  /** Puts a query to all members that have not failed yet, and adds their records to `seen`. */
+  async #askAll(query: RequestQuery, seen: Map<string, SeenClient>): Promise<Map<string, SeenClient>> {
     const answering = this.nodes.filter(({ silence }) => silence === null);
     await Promise.all(
       answering.map(async (node) => {
-        node.silence = await this.#askPages(node, question, seen);
+        const failure = await queryPages(this.#members, node.id, this.#pagesOf(query, node, seen));
+        node.silence = failure?.reason ?? null;
+        if (failure?.awayMs !== undefined) node.awaySince = Date.now() - failure.awayMs;
       }),
     );
     return seen;
   }
 
-  /** Returns why the node has not answered, or null. */
-  async #askPages(
-    node: SurveyedNode,
-    first: Question,
-    seen: Map<string, SeenClient>,
-  ): Promise<string | null> {
-    const deadline = performance.now() + PATIENCE_MS;
-    for (let question = first, pages = 0; pages < MAX_PAGES && performance.now() < deadline; pages += 1) {
-      const askedAt = Date.now();
-      const outcome = await askMember(
-        this.#members,
-        node.id,
-        JSON.stringify({ ...question, detailed: true }),
-      );
-      if (outcome.type === 'silent') {
-        node.awaySince = outcome.awayMs === undefined ? null : Date.now() - outcome.awayMs;
-        return outcome.reason;
-      }
-      const answer = readAnswer(outcome.text);
-      if (answer === null) return 'its answer is malformed';
-      take(answer, node, { seen, askedAt });
-      if (answer.next === null) return null;
-      if (question.type === 'latest') {
-        this.hasMore = true;
-        return null;
-      }
-      question = { ...question, from: answer.next };
-    }
-    return 'its answer is too long';
+  #pagesOf(query: RequestQuery, node: SurveyedNode, seen: Map<string, SeenClient>): PagedQuery {
+    return {
+      maxPages: MAX_PAGES,
+      now: () => Date.now(),
+      queryAt: (from) => ({ ...query, ...(query.kind !== 'latest' && { from }), detailed: true }),
+      takePage: (text, askedAt) => {
+        const answer = readAnswer(text);
+        if (answer === null) return MALFORMED_ANSWER;
+        take(answer, node, { seen, askedAt });
+        if (query.kind !== 'latest') return { next: answer.next };
+        // The latest requests are a single page.
+        this.hasMore ||= answer.next !== null;
+        return { next: null };
+      },
+    };
   }
-}
-
-/** This node and all other members, in order. */
-export function memberIds({ replica }: Members): number[] {
-  const { id = ALONE, members = [] } = replica.status();
-  return [...new Set([id, ...members])].sort((a, b) => a - b);
-}
-
-export async function askMember(
-  { replica, answer }: Members,
-  node: number,
-  question: string,
-): Promise<SurveyOutcome> {
-  if (node === (replica.status().id ?? ALONE)) return { type: 'answered', text: await answer(question) };
-  return (await replica.survey?.(node, question)) ?? { type: 'silent', reason: "it can't be asked" };
 }
 
 function take(

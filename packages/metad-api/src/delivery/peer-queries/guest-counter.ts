@@ -1,11 +1,20 @@
 import { networkNameOf } from '@metad/kv-store/internal';
 import type { GuestCounts, NetworkGuests, RefusalCause } from '../../client/delivery-guests.ts';
 import { NETWORK_NAME } from '../../http/client-name.ts';
-import { nextTurn, StepMeter, type Steps, stepwise } from '../../steps.ts';
+import { StepMeter, type Steps, stepwise } from '../../steps.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { RECENT_MS } from '../request-log/refusal.ts';
-import { askMember, type Members, memberIds } from './cluster-requests.ts';
-import { readGuestPage, type SurveyedGuest, writeGuestQuestion } from './guest-query.ts';
+import { readGuestPage, type SurveyedGuest } from './guest-query.ts';
+import {
+  ANSWER_TOO_LONG,
+  MALFORMED_ANSWER,
+  type Members,
+  memberIds,
+  type PagedQuery,
+  type PageResult,
+  type QueryFailure,
+  queryPages,
+} from './paging.ts';
 import { readAnswer } from './request-query.ts';
 
 /** A network is locked out if this many of its guests are refused, and they are this share of all or `MANY`. */
@@ -17,8 +26,9 @@ const MANY = 100;
 const MAX_PAGES = 250;
 const MAX_GUESTS = 500_000;
 const MAX_COUNTED_NETWORKS = 20_000;
-const PATIENCE_MS = 10_000;
 const MAX_LISTED_NETWORKS = 1000;
+
+const RELEASE_TOO_OLD: QueryFailure = { reason: 'its release does not count guests' };
 
 /** What all members know of one address. Times are those of this node's clock. */
 export interface Guest {
@@ -74,29 +84,29 @@ export class Census {
   async #take(): Promise<Guests> {
     const guests = new Map<string, Guest>();
     const ids = memberIds(this.#members);
-    const reasons = await Promise.all(ids.map((node) => this.#askPages(node, guests)));
-    return { guests, silent: ids.flatMap((node, at) => (reasons[at] ? { node, reason: reasons[at] } : [])) };
+    const paged: PagedQuery = {
+      maxPages: MAX_PAGES,
+      now: () => this.#clock.now(),
+      queryAt: (guestsFrom) => ({ kind: 'guests', guestsFrom }),
+      takePage: (text, askedAt) => takePage(text, guests, { askedAt, answeredAt: this.#clock.now() }),
+    };
+    const failures = await Promise.all(ids.map((node) => queryPages(this.#members, node, paged)));
+    const unresponsive = ids.flatMap((node, at) => {
+      const reason = failures[at]?.reason;
+      return reason ? { node, reason } : [];
+    });
+    return { guests, silent: unresponsive };
   }
+}
 
-  /** Returns why the node has not answered, or null. */
-  async #askPages(node: number, guests: Map<string, Guest>): Promise<string | null> {
-    const deadline = performance.now() + PATIENCE_MS;
-    for (let from = 0, pages = 0; pages < MAX_PAGES && performance.now() < deadline; pages += 1) {
-      const askedAt = this.#clock.now();
-      const outcome = await askMember(this.#members, node, writeGuestQuestion(from));
-      const interval = { askedAt, answeredAt: this.#clock.now() };
-      if (outcome.type === 'silent') return outcome.reason;
-      const page = readGuestPage(outcome.text);
-      if (page === null)
-        return readAnswer(outcome.text) ? 'its release does not count guests' : 'its answer is malformed';
-      if (guests.size >= MAX_GUESTS) break;
-      for (const guest of page.guests) merge(guests, guest, interval);
-      if (page.next === null) return null;
-      from = page.next;
-      await nextTurn();
-    }
-    return 'its answer is too long';
-  }
+/** Checks one page of a member, and merges it into `guests`. */
+function takePage(text: string, guests: Map<string, Guest>, interval: Interval): PageResult {
+  const page = readGuestPage(text);
+  // Release 0.4.0 answers with an empty page of requests: see `fieldsForOlderReleases` in peer-query.ts.
+  if (page === null) return readAnswer(text) ? RELEASE_TOO_OLD : MALFORMED_ANSWER;
+  if (guests.size >= MAX_GUESTS) return ANSWER_TOO_LONG;
+  for (const guest of page.guests) merge(guests, guest, interval);
+  return { next: page.next };
 }
 
 /** In doubt a guest was served after its refusal: it may go to the next node within a millisecond. */

@@ -5,6 +5,7 @@ import type { Standings } from '../request-log/guest-status.ts';
 import { NEVER, type Standing } from '../request-log/refusal.ts';
 import type { RequestLog } from '../request-log/request-log.ts';
 import { parsed } from './parsed.ts';
+import { COUNT, NAME } from './peer-query.ts';
 
 // This survey asks a node when it has last served and refused each registered address.
 
@@ -17,12 +18,8 @@ const GUEST_LEAVES = 1;
 const PLACING_LEAVES = 16;
 const SKIPPED_LEAVES = 0.02;
 
-const COUNT = z.int().min(0);
-
-const QUESTION = z.object({ guestsFrom: COUNT });
-
 const GUEST = z.tuple([
-  z.string().max(128), // client
+  NAME, // client
   COUNT.nullable(), // ms since it was served
   z.tuple([z.enum(REFUSAL_CAUSES), COUNT]).nullable(), // a lasting refusal after that, with its age in ms
   z.literal(true).optional(), // its last claim for some path is a failure
@@ -31,17 +28,6 @@ export type SurveyedGuest = z.output<typeof GUEST>;
 
 const ANSWER = z.object({ guests: z.array(GUEST).max(PAGE_GUESTS), next: COUNT.nullable() });
 export type GuestPage = z.output<typeof ANSWER>;
-
-/** Release 0.4.0 takes it for a question about no clients. It would not answer one of a new type, and look like a node that is down. */
-export function writeGuestQuestion(from: number): string {
-  return JSON.stringify({ type: 'clients', clients: [], from: 0, guestsFrom: from });
-}
-
-/** Returns the cursor, or null for another question. */
-export function readGuestQuestion(text: string): number | null {
-  // Other questions can be long, and are parsed elsewhere.
-  return text.length > 100 ? null : (parsed(QUESTION, text)?.guestsFrom ?? null);
-}
 
 export function readGuestPage(text: string): GuestPage | null {
   return parsed(ANSWER, text);

@@ -1,3 +1,4 @@
+import { unreachable } from '@metad/raft-core';
 import type { GuestCounts } from '../../client/delivery-guests.ts';
 import type { Callers } from '../../hosts/callers.ts';
 import type { Replica } from '../../replica.ts';
@@ -9,10 +10,12 @@ import { Standings } from '../request-log/guest-status.ts';
 import type { RequestLimits } from '../request-log/quota.ts';
 import { type AccessEntry, Recorder } from '../request-log/recorder.ts';
 import { RequestLog } from '../request-log/request-log.ts';
-import { Gathering, type Members } from './cluster-requests.ts';
+import { Gathering } from './cluster-requests.ts';
 import { Census, type Guests } from './guest-counter.ts';
-import { listGuests, readGuestQuestion } from './guest-query.ts';
-import { answerSurvey } from './request-query.ts';
+import { listGuests } from './guest-query.ts';
+import type { Members } from './paging.ts';
+import { readQuery } from './peer-query.ts';
+import { writeRequestPage } from './request-query.ts';
 
 export interface ObservationOptions {
   /** Called for each response of the metadata port, and when a stream opens. Must not throw. */
@@ -65,12 +68,20 @@ export class Observations {
     this.#members = members;
   }
 
-  /** Answers the survey of a member. */
-  async answer(question: string): Promise<string> {
-    const ofGuests = readGuestQuestion(question);
-    if (ofGuests !== null)
-      return JSON.stringify(await stepwise(listGuests(ofGuests, this.#log, this.#standings)));
-    return (await stepwise(answerSurvey(question, this.#log, this.#feed.version))).text;
+  /** Answers a peer query. The answer to a malformed query, or to one of an unknown kind, is empty. */
+  async answer(text: string): Promise<string> {
+    const query = readQuery(text);
+    if (query === null) return '';
+    switch (query.kind) {
+      case 'guests':
+        return JSON.stringify(await stepwise(listGuests(query.guestsFrom, this.#log, this.#standings)));
+      case 'clients':
+      case 'unregistered':
+      case 'latest':
+        return await stepwise(writeRequestPage(query, this.#log, this.#feed.version));
+      default:
+        return unreachable(query);
+    }
   }
 
   gathering(): Gathering {

@@ -13,37 +13,12 @@ import { REQUEST_LIMITS } from '../request-log/quota.ts';
 import { MAX_TEXT_CHARACTERS } from '../request-log/recorder.ts';
 import type { RequestLog } from '../request-log/request-log.ts';
 import { parsed } from './parsed.ts';
+import { COUNT, MACHINE, MAX_LATEST, NAME, type RequestQuery } from './peer-query.ts';
 
-// A survey asks a node about its request log. Questions and answers are JSON. Times are ages, so clocks need not agree.
-
-export const MAX_SURVEYED_CLIENTS = 1000;
-export const MAX_LATEST = 500;
 /** An answer ends before the record that exceeds this. Any one record is smaller, and a learner may send twice as much. */
 const MAX_ANSWER_BYTES = 128 * 1024;
 
-const COUNT = z.int().min(0);
-const NAME = z.string().max(128);
-const MACHINE = z.string().max(512);
 const TEXT = z.string().max(MAX_TEXT_CHARACTERS);
-
-/** Release 0.4.0 neither asks for the `DETAILS` of requests, nor can it read them. */
-const ASKING = z.object({ detailed: z.boolean().optional() });
-
-const QUESTION = z.discriminatedUnion('type', [
-  /** The records of these clients, from the index `from` on. */
-  ASKING.extend({
-    type: z.literal('clients'),
-    clients: z.array(NAME).max(MAX_SURVEYED_CLIENTS),
-    from: COUNT,
-    /** Then the `FormerRecord`s of these machines. In this order, a record that loses its address meanwhile is not missed. */
-    machines: z.array(MACHINE).max(MAX_SURVEYED_CLIENTS).optional(),
-  }),
-  /** The records of addresses without a host, a mapping or rules, from the serial `from` on. */
-  ASKING.extend({ type: z.literal('unregistered'), from: COUNT }),
-  /** The newest requests. With `ofNobody`, the last one of each address that is not in a range either. */
-  ASKING.extend({ type: z.literal('latest'), limit: COUNT.max(MAX_LATEST), ofNobody: z.boolean() }),
-]);
-export type Question = z.output<typeof QUESTION>;
 
 const VERSIONS = z.array(COUNT).max(MAX_EARLIER_VERSIONS);
 
@@ -99,29 +74,23 @@ const ANSWER = z.object({
   overflows: z.array(z.object({ group: NAME, ageMs: COUNT })),
   /** Absent from a node that keeps no former records. */
   untracked: z.object({ after: COUNT, version: COUNT }).nullable().optional(),
-  /** The `from` of the next question; null if the answer is complete. */
+  /** The `from` of the next query; null if the answer is complete. */
   next: COUNT.nullable(),
   records: z.array(RECORD),
 });
 export type SurveyAnswer = z.output<typeof ANSWER>;
 
-/** A rollout checks an item for each host and member, in both directions. */
-const COMPILED = { question: z.compile(QUESTION), answer: z.compile(ANSWER) };
+/** A rollout checks an item for each host and member. */
+const COMPILED_ANSWER = z.compile(ANSWER);
 
 export function readAnswer(text: string): SurveyAnswer | null {
-  return parsed(COMPILED.answer, text);
+  return parsed(COMPILED_ANSWER, text);
 }
 
-/** Answers a survey from this node's log, whose state has `version`. The answer to an unknown question is empty. */
-export function* answerSurvey(
-  text: string,
-  log: RequestLog,
-  version: number,
-): Steps<{ readonly text: string }> {
-  const question = parsed(COMPILED.question, text);
-  if (question === null) return { text: '' };
-  const page = new Page(log, question.detailed === true);
-  const next = yield* fill(page, question, log);
+/** Answers a query from this node's log, whose state has `version`. */
+export function* writeRequestPage(query: RequestQuery, log: RequestLog, version: number): Steps<string> {
+  const page = new Page(log, query.detailed === true);
+  const next = yield* fill(page, query, log);
   const { loss } = log;
   const head: Omit<SurveyAnswer, 'records'> = {
     version,
@@ -130,26 +99,26 @@ export function* answerSurvey(
     untracked: log.former.untracked,
     next,
   };
-  return { text: `${JSON.stringify(head).slice(0, -1)},"records":[${page.texts.join()}]}` };
+  return `${JSON.stringify(head).slice(0, -1)},"records":[${page.texts.join()}]}`;
 }
 
 /** The work of writing one record, in leaves. */
 const RECORD_LEAVES = 4;
 
-function* fill(page: Page, question: Question, log: RequestLog): Steps<number | null> {
-  if (question.type === 'latest') return yield* fillLatest(page, question, log);
+function* fill(page: Page, query: RequestQuery, log: RequestLog): Steps<number | null> {
+  if (query.kind === 'latest') return yield* fillLatest(page, query, log);
   const meter = new StepMeter();
-  const { from } = question;
-  if (question.type === 'clients') {
-    for (const [at, client] of question.clients.entries()) {
+  const { from } = query;
+  if (query.kind === 'clients') {
+    for (const [at, client] of query.clients.entries()) {
       const record = at < from ? null : log.find(client);
       // A client whose proxy is refused has a record without requests.
       const hasAsked = record !== null && (record.size > 0 || record.forgotten !== null);
       if (hasAsked && !page.maybeAdd(record)) return at;
       if (meter.isFullWith(RECORD_LEAVES, 0)) yield;
     }
-    for (const [i, machine] of question.machines?.entries() ?? []) {
-      const at = question.clients.length + i;
+    for (const [i, machine] of query.machines?.entries() ?? []) {
+      const at = query.clients.length + i;
       // A page may end between them. Then the next one repeats some, which does no harm.
       for (const record of at < from ? [] : log.former.of(machine)) {
         if (!page.maybeAdd(record, { machine })) return at;
@@ -168,7 +137,7 @@ function* fill(page: Page, question: Question, log: RequestLog): Steps<number | 
 
 function* fillLatest(
   page: Page,
-  { limit, ofNobody }: Extract<Question, { type: 'latest' }>,
+  { limit, ofNobody }: Extract<RequestQuery, { kind: 'latest' }>,
   log: RequestLog,
 ): Steps<number | null> {
   const meter = new StepMeter();

@@ -2,7 +2,7 @@ import { canonicalClient } from '../../http/client-name.ts';
 import { quote } from '../../render/quote.ts';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
 import type { Gathering, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
-import { MAX_SURVEYED_CLIENTS } from '../peer-queries/request-query.ts';
+import { MAX_SURVEYED_CLIENTS } from '../peer-queries/peer-query.ts';
 import { awaited, PROFILE_LEAVES, type Scan, type Work } from '../scan/scans.ts';
 import type { Sides } from './access-state.ts';
 import type { Reached } from './reached.ts';

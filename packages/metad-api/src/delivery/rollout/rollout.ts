@@ -4,7 +4,7 @@ import type { AppliedState, RolloutHost } from '../../client/delivery.ts';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
 import { findRange } from '../../view/ranges.ts';
 import type { Gathering, SeenClient } from '../peer-queries/cluster-requests.ts';
-import { MAX_SURVEYED_CLIENTS } from '../peer-queries/request-query.ts';
+import { MAX_SURVEYED_CLIENTS } from '../peer-queries/peer-query.ts';
 import { Candidates, soughtAt } from '../readers/candidates.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';
 import { UNIDENTIFIED } from '../request-log/client-record.ts';

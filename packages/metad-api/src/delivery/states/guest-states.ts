@@ -7,7 +7,7 @@ import type { Clock } from '../../wait/deadlines.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
 import type { Guests } from '../peer-queries/guest-counter.ts';
 import type { Observations } from '../peer-queries/observations.ts';
-import { MAX_SURVEYED_CLIENTS } from '../peer-queries/request-query.ts';
+import { MAX_SURVEYED_CLIENTS } from '../peer-queries/peer-query.ts';
 import { RECENT_MS } from '../request-log/refusal.ts';
 
 type Failure = NonNullable<HostStanding['failure']>;

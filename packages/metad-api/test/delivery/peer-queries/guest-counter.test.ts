@@ -240,7 +240,8 @@ test('members that are down, old or dishonest are named, and the others count', 
   const node = await Fleet.served(inRed);
   const old = node.start(4).apps.observations;
   const answer = old.answer.bind(old);
-  old.answer = (question) => answer(JSON.stringify({ ...JSON.parse(question), guestsFrom: undefined }));
+  old.answer = (question) =>
+    answer(JSON.stringify({ ...JSON.parse(question), kind: undefined, guestsFrom: undefined }));
   node.start(5).apps.observations.answer = async () => '{"guests":[["10.0.0.1@\\u001b",0,null]],"next":0}';
   node.silent.add(3);
   expect(await node.get('/v1/guests')).toEqual({

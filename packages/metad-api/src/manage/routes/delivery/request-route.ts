@@ -3,7 +3,7 @@ import type { StateView } from '@metad/kv-store';
 import { z } from 'zod';
 import type { GuestRequest, GuestRequests } from '../../../client/delivery.ts';
 import type { Gathering, SeenClient, SeenRequest } from '../../../delivery/peer-queries/cluster-requests.ts';
-import { MAX_LATEST } from '../../../delivery/peer-queries/request-query.ts';
+import { MAX_LATEST } from '../../../delivery/peer-queries/peer-query.ts';
 import { REQUEST_KINDS, UNIDENTIFIED } from '../../../delivery/request-log/client-record.ts';
 import { isRegistered } from '../../../delivery/request-log/request-log.ts';
 import { canonicalClient } from '../../../http/client-name.ts';
