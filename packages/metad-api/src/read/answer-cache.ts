@@ -1,12 +1,12 @@
 import { randomInt } from 'node:crypto';
 import type { Version } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
-import type { Bookmark } from '../delivery/request-log/client-record.ts';
 import type { Answer, Body } from '../http/answer.ts';
 import { RecentSeeds } from '../view/boot-files.ts';
 import { type ClientProfile, followsRanges } from '../view/client-profiles.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Asked } from './answer-keys.ts';
+import type { Bookmark } from './cache-notes.ts';
 import { type ChangeStamps, hashOf, type Slots, slotOf, slotsOfPaths } from './change-stamps.ts';
 import { type Cached, SecondChanceCache } from './second-chance-cache.ts';
 

@@ -1,5 +1,4 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store';
-import type { CacheNotes } from '../delivery/request-log/client-record.ts';
 import type { Form } from '../http/negotiate.ts';
 import { nameOf } from '../render/render.ts';
 import { compareUtf8 } from '../sort.ts';
@@ -8,6 +7,7 @@ import type { ClientProfile } from '../view/client-profiles.ts';
 import { bootAt } from '../view/cloud-init.ts';
 import { belowSelf, findMapped, type MappedKey, type MappedSource, SELF } from '../view/mapping.ts';
 import { onlySourceOf } from '../view/scope.ts';
+import type { CacheNotes } from './cache-notes.ts';
 
 /** A read of the metadata API. */
 export interface Question {

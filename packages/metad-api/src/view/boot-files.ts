@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { type HostRecord, networkNameOf, type RegistryView } from '@metad/kv-store/internal';
+import { dataPathOf, type HostRecord, networkNameOf, type RegistryView } from '@metad/kv-store/internal';
 import { readMetaData, VALUE_WEIGHT, weigh } from '../boot/files/meta-data.ts';
 import { type Members, NO_MEMBERS } from '../boot/files/value.ts';
 import { findInSeed } from '../boot/views/find.ts';
@@ -83,4 +83,9 @@ function membersIn(metaData: Buffer | undefined): Members {
 /** A file where only JSON fits: in an event or an explanation. */
 export function fileDocument(bytes: Buffer): Document {
   return isUtf8(bytes) ? bytes.toString() : record({ base64: bytes.toString('base64') });
+}
+
+/** For scopes, a host's boot files and its instance id count as data at this path. */
+export function bootPathOf(host: string): string {
+  return `${dataPathOf(host)}/cloud-init`;
 }

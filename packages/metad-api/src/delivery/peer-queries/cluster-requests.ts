@@ -1,3 +1,4 @@
+import type { SilentNode } from '../../client/delivery.ts';
 import type { Claims, Manner, RequestKind } from '../request-log/client-record.ts';
 import type { Untracked } from '../request-log/former-records.ts';
 import { ANY_GROUP } from '../request-log/request-log.ts';
@@ -106,6 +107,14 @@ export class Gathering {
 
   latest(options: { readonly limit: number; readonly ofNobody: boolean }): Promise<Map<string, SeenClient>> {
     return this.#askAll({ kind: 'latest', ...options }, new Map());
+  }
+
+  /** The members that have not answered, as the manage API lists them. */
+  unresponsiveNodes(): SilentNode[] {
+    return this.nodes.flatMap(({ id, silence, awaySince }) => {
+      const away = awaySince === null ? {} : { awaySince: new Date(awaySince).toISOString() };
+      return silence === null ? [] : { node: id, reason: silence, ...away };
+    });
   }
 
   /** A node at which an address of this range found no room, at `since` or later. */

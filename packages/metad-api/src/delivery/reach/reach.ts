@@ -1,9 +1,7 @@
 import type { Operations } from '@metad/kv-store';
-import type { Preview } from '@metad/kv-store/internal';
+import { HOSTS_LEVEL, type Preview } from '@metad/kv-store/internal';
 import type { Reach } from '../../client/delivery.ts';
-import { type Checked, detailed, ok } from '../../http/problem.ts';
-import type { Warning } from '../../manage/base/warning-list.ts';
-import { findLevelProblem } from '../../manage/hosts/level.ts';
+import { type Checked, detailed, ok, type Worded } from '../../http/problem.ts';
 import { quote } from '../../render/quote.ts';
 import type { RequestVariables } from '../../routing/context.ts';
 import type { Gathering } from '../peer-queries/cluster-requests.ts';
@@ -20,7 +18,7 @@ import { findShownChanges } from './shown-changes.ts';
 export interface Forecast extends Effects {
   readonly reach: Reach;
   readonly emptyTargets: readonly string[];
-  readonly warnings: readonly Warning[];
+  readonly warnings: readonly (string | Worded)[];
 }
 
 /** Null unless the preview has `reach=true`. Below feature level 3 there is no list of the clients. */
@@ -31,7 +29,7 @@ export async function forecastIfAsked(
 ): Promise<Checked<Forecast | null>> {
   if (search?.get('reach') !== 'true') return ok(null);
   return await scans.run(http, function* (scan) {
-    if (findLevelProblem(scan.view) !== null) return ok(null);
+    if (scan.view.featureLevel() < HOSTS_LEVEL) return ok(null);
     return ok(yield* forecast(scan, write.preview, write.operations, observations.gathering()));
   });
 }
@@ -67,7 +65,7 @@ function* forecast(
   };
 }
 
-function describeEmpty(path: string): Warning {
+function describeEmpty(path: string): Worded {
   return detailed(
     { message: `the mapping target ${quote(path)} has no data` },
     { path, remedy: 'fillTarget' },

@@ -1,9 +1,8 @@
 import { isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store';
 import type { RegistryView } from '@metad/kv-store/internal';
 import type { Reader } from '../../client/delivery.ts';
-import { bootPathOf } from '../../manage/hosts/host-permissions.ts';
 import { LOOK_LEAVES, MAX_STEP_LEAVES, type Steps } from '../../steps.ts';
-import { bootOf } from '../../view/boot-files.ts';
+import { bootOf, bootPathOf } from '../../view/boot-files.ts';
 import { type ClientProfile, NO_PROFILE } from '../../view/client-profiles.ts';
 import { Layers } from '../../view/layers.ts';
 import { LeafReader, METADATA_LIMITS } from '../../view/leaf-reader.ts';

@@ -109,21 +109,6 @@ export class PathEntry implements Manner {
   }
 }
 
-/**
- * Leads from a client's cached answer to the entry of its reads. In a large fleet, the way through the log has about seven cache
- * misses, which is a seventh of a cached read.
- */
-export interface Bookmark {
-  entry: PathEntry | null;
-}
-
-/** What the cache of answers tells the log about a request. Null: its answer is not cached. */
-export interface CacheNotes {
-  bookmark: Bookmark | null;
-  /** The answer was the same at all versions from this one on. */
-  sameSince: number | null;
-}
-
 /** The last read that a client's record has lost. */
 export interface Forgotten {
   readonly version: number;

@@ -6,17 +6,17 @@ import type { ApiRequest } from '../../http/api-request.ts';
 import { readEtags } from '../../http/etag.ts';
 import { STATUS_OF } from '../../http/problem.ts';
 import { splitTarget } from '../../http/target.ts';
+import type { CacheNotes } from '../../read/cache-notes.ts';
 import { hasToken } from '../../sessions/sessions.ts';
 import { type ClientProfiles, profileAt } from '../../view/client-profiles.ts';
 import { FAVICON } from '../../view/mapping.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import { noteClaim } from './claims.ts';
 import {
-  type CacheNotes,
   type ClientRecord,
   NEUTRON,
   type OpenRequest,
-  type PathEntry,
+  PathEntry,
   type RequestKind,
   UNIDENTIFIED,
 } from './client-record.ts';
@@ -96,15 +96,16 @@ export class Recorder {
     const isPlain = status === 200 && request.method === 'GET' && visit.entry === undefined && !isWithdrawn;
     if (!isPlain || bookmark === null || version === null || visit.claim !== null)
       this.#note(visit, answer, isWithdrawn);
-    else if (bookmark.entry?.mayRepeat) {
+    else if (bookmark.entry instanceof PathEntry && bookmark.entry.mayRepeat) {
       bookmark.entry.repeat(version, this.#log.now(), visit.sameSince);
       if (noteManner(bookmark.entry, visit)) this.#parts.standings.noteProxy(visit);
       if (this.#parts.onAccess !== undefined)
         this.#tell(visit, { kind: 'read', status, version, reason: null });
     } else {
-      bookmark.entry = this.#note(visit, answer, isWithdrawn);
+      const entry = this.#note(visit, answer, isWithdrawn);
+      bookmark.entry = entry;
       // A repeat counts as served, which the empty answer to a client without access is not.
-      if (bookmark.entry !== null) bookmark.entry.mayRepeat = bookmark.entry.denial === null;
+      if (entry !== null) entry.mayRepeat = entry.denial === null;
     }
   }
 

@@ -1,7 +1,6 @@
 import { claimedVersion } from '../../client/claim.ts';
 import type { SilentNode } from '../../client/delivery.ts';
 import type { HostStanding, StateFilter } from '../../client/delivery-states.ts';
-import { silentNodes } from '../../manage/base/delivery-answer.ts';
 import { nextTurn, StepMeter, type Steps, stepwise } from '../../steps.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
@@ -50,7 +49,7 @@ export class GuestStates {
       }
     }
     states.silent = [
-      ...new Map([...silent, ...silentNodes(gathering)].map((one) => [one.node, one])).values(),
+      ...new Map([...silent, ...gathering.unresponsiveNodes()].map((one) => [one.node, one])).values(),
     ];
     return states;
   }

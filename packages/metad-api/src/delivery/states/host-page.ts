@@ -2,10 +2,6 @@ import type { StateView } from '@metad/kv-store';
 import type { HostRecord } from '@metad/kv-store/internal';
 import type { RosterOptions } from '../../client/delivery-states.ts';
 import { canonicalClient } from '../../http/client-name.ts';
-import { type Checked, ok } from '../../http/problem.ts';
-import { cursorOf } from '../../manage/base/common.ts';
-import { HostReader } from '../../manage/hosts/host-documents.ts';
-import { type Document, documentOf, record } from '../../render/document.ts';
 import { compareUtf8 } from '../../sort.ts';
 import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import type { GuestStates } from './guest-states.ts';
@@ -31,31 +27,12 @@ export function needsStates({ state, sort }: RosterQuery): boolean {
   return state !== undefined || sort === 'state' || sort === 'asked';
 }
 
-export function* readRosterPage(
+/** The rows of the page, and one more if there is one. */
+export function* findRows(
   view: StateView,
   query: RosterQuery,
   states: GuestStates | null,
-): Steps<Checked<Document>> {
-  const rows = yield* findRows(view, query, states);
-  const reader = new HostReader(view);
-  const hosts: Document[] = [];
-  for (const { place, host: stored } of rows) {
-    if (hosts.length === query.limit || reader.isPageFull) break;
-    const host = yield* reader.host(place[1]);
-    if (host.type === 'problem') return host;
-    const standing = states?.standingOf(states.judge(addressesIn(stored, query.network))) ?? null;
-    hosts.push(
-      new Map([...(host.value as ReadonlyMap<string, Document>), ['standing', documentOf(standing)]]),
-    );
-  }
-  const cursor = hosts.length < rows.length ? cursorOf(JSON.stringify(rows[hosts.length - 1]?.place)) : null;
-  return ok(
-    record({ hosts, cursor, surveyed: states?.surveyed ?? null, silent: documentOf(states?.silent ?? []) }),
-  );
-}
-
-/** The rows of the page, and one more if there is one. */
-function* findRows(view: StateView, query: RosterQuery, states: GuestStates | null): Steps<readonly Row[]> {
+): Steps<readonly Row[]> {
   const { after, limit, sort = 'name', descending, network, tenant, state } = query;
   const order = orderOf(query);
   const search = searchOf(view, query.search);

@@ -2,7 +2,6 @@ import type { Version } from '@metad/kv-store';
 import { z } from 'zod';
 import { CLAIM_STEPS, type Claim } from '../../client/claim.ts';
 import type { SilentNode } from '../../client/delivery.ts';
-import type { Gathering } from '../../delivery/peer-queries/cluster-requests.ts';
 import type { Checked } from '../../http/problem.ts';
 import { documentOf } from '../../render/document.ts';
 import type { PortContext } from '../../routing/context.ts';
@@ -26,13 +25,6 @@ export const CLAIM = z.union([
   z.object({ applied: z.int() }),
   z.object({ failed: z.int(), step: z.enum(CLAIM_STEPS) }),
 ]) satisfies SchemaOf<Claim>;
-
-export function silentNodes({ nodes }: Gathering): SilentNode[] {
-  return nodes.flatMap(({ id, silence, awaySince }) => {
-    const away = awaySince === null ? {} : { awaySince: new Date(awaySince).toISOString() };
-    return silence === null ? [] : { node: id, reason: silence, ...away };
-  });
-}
 
 /** A document, and the version of the state from which it was made. */
 export interface Made {

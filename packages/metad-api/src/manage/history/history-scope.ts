@@ -3,10 +3,10 @@ import { allows, type Identity } from '../../credentials/credential.ts';
 import { readRange } from '../../hosts/range.ts';
 import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
+import { bootPathOf } from '../../view/boot-files.ts';
 import { findReadLack } from '../base/permissions.ts';
 import { notAClient } from '../commands/named-network.ts';
 import type { TreeKinds } from '../commands/tree-commands.ts';
-import { bootPathOf } from '../hosts/host-permissions.ts';
 import type { HistoryScope } from './changes.ts';
 
 export const HISTORY_TREES = ['data', 'mapping', 'rule', 'host', 'range', 'network'] as const;

@@ -1,6 +1,5 @@
 import { type ContentCommand, ROOT, type StateView } from '@metad/kv-store';
 import {
-  dataPathOf,
   type HostRecord,
   networkNameOf,
   type PutHost,
@@ -9,17 +8,13 @@ import {
 } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
 import type { Need } from '../../credentials/permission.ts';
+import { bootPathOf } from '../../view/boot-files.ts';
 
 // Each part of a host needs the scope that the same change needs outside of /v1/hosts. A host with an identity needs
 // `admin` as well, which the state machine checks.
 
 const RULES: Need = { scopes: ['rules'], path: ROOT };
 const ADMIN: Need = { scopes: ['admin'], path: ROOT };
-
-/** For scopes, a host's boot files and its instance id count as data at this path. */
-export function bootPathOf(host: string): string {
-  return `${dataPathOf(host)}/cloud-init`;
-}
 
 const bootNeed = (host: string): Need => ({ scopes: ['write'], path: bootPathOf(host) });
 const addressNeed = (address: string): Need => ({

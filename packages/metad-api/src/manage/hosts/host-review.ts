@@ -9,7 +9,7 @@ import { readMetaData } from '../../boot/files/meta-data.ts';
 import { findSessionProblem } from '../../hosts/networks.ts';
 import { type Checked, detailed, ok, type Problem, refuse } from '../../http/problem.ts';
 import { keyCommands, NO_POLICY } from '../../sessions/policy.ts';
-import { bootPathOf } from './host-permissions.ts';
+import { bootPathOf } from '../../view/boot-files.ts';
 
 interface Reviewed {
   readonly operations: readonly ContentCommand[];

@@ -19,6 +19,7 @@ import { respond } from '../../routing/respond.ts';
 import { needs, queryOf, response } from '../../routing/schemas.ts';
 import { compareUtf8 } from '../../sort.ts';
 import type { Steps } from '../../steps.ts';
+import { bootPathOf } from '../../view/boot-files.ts';
 import {
   answerDocument,
   cursorOf,
@@ -34,7 +35,6 @@ import {
 } from '../base/common.ts';
 import { findEarlierFile } from '../history/earlier-files.ts';
 import { CLIENT, HOST, HostReader } from '../hosts/host-documents.ts';
-import { bootPathOf } from '../hosts/host-permissions.ts';
 import { findUnchanged } from '../read/conditional-read.ts';
 
 export const MAX_SEARCH_CHARACTERS = 1024;

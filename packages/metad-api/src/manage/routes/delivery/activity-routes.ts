@@ -21,7 +21,7 @@ import {
   type ManageParts,
   READ_QUERY,
 } from '../../base/common.ts';
-import { respondWith, SILENT, silentNodes } from '../../base/delivery-answer.ts';
+import { respondWith, SILENT } from '../../base/delivery-answer.ts';
 
 const MAX_IDS = 100;
 /** SQLite counts this many names in the time that one leaf takes to read. */
@@ -106,7 +106,7 @@ export function fleetRoutes(app: PortApp, parts: ManageParts): void {
     const complete = gathering.nodes.every(
       ({ silence, loss, overflows }) => silence === null && loss === null && overflows.size === 0,
     );
-    const body = { hosts, complete, silent: silentNodes(gathering) };
+    const body = { hosts, complete, silent: gathering.unresponsiveNodes() };
     return respondWith(c, ok({ body, version: feed.version }));
   });
 }

@@ -16,7 +16,7 @@ import { sorted } from '../../../sort.ts';
 import { inTurns, StepMeter, type Steps } from '../../../steps.ts';
 import { findRange } from '../../../view/ranges.ts';
 import { documentContent, LIMIT, type ManageParts, READ_QUERY } from '../../base/common.ts';
-import { CLAIM, respondWith, SILENT, silentNodes } from '../../base/delivery-answer.ts';
+import { CLAIM, respondWith, SILENT } from '../../base/delivery-answer.ts';
 
 const STANDARD_LIMIT = 100;
 
@@ -98,7 +98,7 @@ export function requestRoute(app: PortApp, parts: ManageParts): void {
     const seen = await (clients.value ? gathering.ofClients(clients.value) : gathering.latest(options));
     const { requests, hasMore } = await inTurns(listRequests(seen, options, feed));
     const truncated = hasMore || gathering.hasMore;
-    const body = { requests, truncated, silent: silentNodes(gathering), gaps: gapsOf(gathering) };
+    const body = { requests, truncated, silent: gathering.unresponsiveNodes(), gaps: gapsOf(gathering) };
     return respondWith(c, ok({ body, version: feed.version }));
   });
 }

@@ -19,7 +19,7 @@ import {
   READ_QUERY,
   VERSION,
 } from '../../base/common.ts';
-import { CLAIM, respondWith, SILENT, silentNodes } from '../../base/delivery-answer.ts';
+import { CLAIM, respondWith, SILENT } from '../../base/delivery-answer.ts';
 
 const MAX_ACTIVE_SECONDS = 365 * 86_400;
 
@@ -134,7 +134,7 @@ export function rolloutRoute(app: PortApp, parts: ManageParts): void {
       const complete = lacking.every((state) => counts[state] === 0);
       const { applied: _, failed: __, ...ofSends } = counts;
       const truncated = [...new Set(states)].reduce((sum, state) => sum + counts[state], 0) > hosts.length;
-      const silent = silentNodes(gathering);
+      const silent = gathering.unresponsiveNodes();
       const { unkept } = change.past.timeline;
       const body = {
         version,

@@ -1,22 +1,26 @@
 import { createRoute } from '@hono/zod-openapi';
+import type { StateView } from '@metad/kv-store';
 import { z } from 'zod';
 import { CLAIM_STEPS } from '../../../client/claim.ts';
 import { REFUSAL_CAUSES } from '../../../client/delivery-guests.ts';
 import { HOST_STATES, ROSTER_SORTS, STATE_FILTERS } from '../../../client/delivery-states.ts';
 import { parsed } from '../../../delivery/peer-queries/parsed.ts';
 import { GuestStates } from '../../../delivery/states/guest-states.ts';
-import { needsStates, type RosterQuery, readRosterPage } from '../../../delivery/states/host-page.ts';
+import { findRows, needsStates, type RosterQuery } from '../../../delivery/states/host-page.ts';
+import { addressesIn } from '../../../delivery/states/host-scan.ts';
 import { Recent } from '../../../delivery/states/recent.ts';
 import { countStates, MAX_TENANTS } from '../../../delivery/states/state-counts.ts';
 import { MAX_NETWORKS } from '../../../hosts/networks.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../http/client-name.ts';
-import { ok } from '../../../http/problem.ts';
+import { type Checked, ok } from '../../../http/problem.ts';
+import { type Document, documentOf, record } from '../../../render/document.ts';
 import { addRoute } from '../../../routing/add-route.ts';
 import type { PortApp } from '../../../routing/context.ts';
 import { respond } from '../../../routing/respond.ts';
 import { needs, queryOf, response } from '../../../routing/schemas.ts';
-import { stepwise } from '../../../steps.ts';
+import { type Steps, stepwise } from '../../../steps.ts';
 import {
+  cursorOf,
   documentAnswer,
   documentContent,
   ensureReadable,
@@ -27,7 +31,7 @@ import {
   READ_QUERY,
 } from '../../base/common.ts';
 import { respondWith, SILENT } from '../../base/delivery-answer.ts';
-import { HOST } from '../../hosts/host-documents.ts';
+import { HOST, HostReader } from '../../hosts/host-documents.ts';
 import { MAX_SEARCH_CHARACTERS } from '../host-read-routes.ts';
 
 const SURVEYED = z.iso.datetime().describe('When the members were asked');
@@ -163,4 +167,27 @@ export function rosterRoutes(app: PortApp, parts: ManageParts): void {
     });
     return respond(c, c.var.findWithdrawal() ?? (page.type === 'ok' ? page.value : page.problem));
   });
+}
+
+function* readRosterPage(
+  view: StateView,
+  query: RosterQuery,
+  states: GuestStates | null,
+): Steps<Checked<Document>> {
+  const rows = yield* findRows(view, query, states);
+  const reader = new HostReader(view);
+  const hosts: Document[] = [];
+  for (const { place, host: stored } of rows) {
+    if (hosts.length === query.limit || reader.isPageFull) break;
+    const host = yield* reader.host(place[1]);
+    if (host.type === 'problem') return host;
+    const standing = states?.standingOf(states.judge(addressesIn(stored, query.network))) ?? null;
+    hosts.push(
+      new Map([...(host.value as ReadonlyMap<string, Document>), ['standing', documentOf(standing)]]),
+    );
+  }
+  const cursor = hosts.length < rows.length ? cursorOf(JSON.stringify(rows[hosts.length - 1]?.place)) : null;
+  return ok(
+    record({ hosts, cursor, surveyed: states?.surveyed ?? null, silent: documentOf(states?.silent ?? []) }),
+  );
 }
