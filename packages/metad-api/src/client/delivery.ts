@@ -22,6 +22,13 @@ export interface Reader {
   readonly bootFiles: readonly string[];
 }
 
+/** The response of `/v1/readers`. */
+export interface ReaderPage {
+  readonly readers: readonly Reader[];
+  /** Null on the last page. */
+  readonly cursor: string | null;
+}
+
 /** Who can read a value that a write changes, or gets another mapping, other rules, other boot files or other settings. */
 export interface Reach {
   readonly hosts: number;
@@ -242,7 +249,7 @@ export class Audience {
   }
 }
 
-function isReaderPage(page: unknown): page is { readers: readonly Reader[]; cursor: string | null } {
+function isReaderPage(page: unknown): page is ReaderPage {
   const isReader = (one: unknown): one is Reader =>
     isRecord(one) && isList(one.keys, isString) && isList(one.bootFiles, isString);
   return isRecord(page) && isList(page.readers, isReader) && (page.cursor === null || isString(page.cursor));

@@ -2,6 +2,7 @@ import type { Version } from '@metad/kv-store';
 import { z } from 'zod';
 import { CLAIM_STEPS, type Claim } from '../../client/claim.ts';
 import type { SilentNode } from '../../client/delivery.ts';
+import { type NetworkGuests, REFUSAL_CAUSES } from '../../client/delivery-guests.ts';
 import type { Checked } from '../../http/problem.ts';
 import { documentOf } from '../../render/document.ts';
 import type { PortContext } from '../../routing/context.ts';
@@ -25,6 +26,14 @@ export const CLAIM = z.union([
   z.object({ applied: z.int() }),
   z.object({ failed: z.int(), step: z.enum(CLAIM_STEPS) }),
 ]) satisfies SchemaOf<Claim>;
+
+export const CAUSES = z
+  .array(
+    z.object({ cause: z.enum(REFUSAL_CAUSES), count: z.int() } satisfies ShapeOf<
+      NetworkGuests['causes'][number]
+    >),
+  )
+  .describe('The commonest first');
 
 /** A document, and the version of the state from which it was made. */
 export interface Made {

@@ -2,7 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import type { HostActivity } from '../../../client/delivery-activity.ts';
+import type { FleetActivity, FleetCounts, HostActivity } from '../../../client/delivery-activity.ts';
 import type { SeenClient } from '../../../delivery/peer-queries/cluster-requests.ts';
 import { MAX_NETWORKS, readNetwork } from '../../../hosts/networks.ts';
 import { type Checked, ok } from '../../../http/problem.ts';
@@ -11,7 +11,7 @@ import { documentOf } from '../../../render/document.ts';
 import { addRoute } from '../../../routing/add-route.ts';
 import type { PortApp } from '../../../routing/context.ts';
 import { respond } from '../../../routing/respond.ts';
-import { needs, queryOf, response } from '../../../routing/schemas.ts';
+import { needs, queryOf, response, type ShapeOf } from '../../../routing/schemas.ts';
 import { compareUtf8, sorted } from '../../../sort.ts';
 import { inTurns, LOOK_LEAVES, StepMeter, type Steps } from '../../../steps.ts';
 import {
@@ -44,9 +44,13 @@ const COUNTS = createRoute({
           .object({
             hosts: z.int(),
             ranges: z.int(),
-            networks: z.array(z.object({ name: z.string(), hosts: z.int(), ranges: z.int() })),
+            networks: z.array(
+              z.object({ name: z.string(), hosts: z.int(), ranges: z.int() } satisfies ShapeOf<
+                FleetCounts['networks'][number]
+              >),
+            ),
             truncated: z.boolean().describe(`Whether there are more than ${MAX_NETWORKS} networks`),
-          })
+          } satisfies ShapeOf<FleetCounts>)
           .meta({ id: 'FleetCounts' }),
       ),
     ),
@@ -61,7 +65,7 @@ const HOST_ACTIVITY = z.object({
   waiting: z.boolean().describe('Whether it has an open long poll or stream'),
   reported: z.iso.datetime().nullable().describe('When its guest reported its boot'),
   mayReport: z.boolean().describe('Whether one of its networks allows reports'),
-});
+} satisfies ShapeOf<HostActivity>);
 const IDS = z
   .string()
   .refine((ids) => ids.split(',').length <= MAX_IDS, `expected at most ${MAX_IDS} ids`)
@@ -81,7 +85,7 @@ const ACTIVITY = createRoute({
             hosts: z.array(HOST_ACTIVITY),
             complete: z.boolean().describe('False: a member is silent, or has lost requests'),
             silent: SILENT,
-          })
+          } satisfies ShapeOf<FleetActivity>)
           .meta({ id: 'FleetActivity' }),
       ),
     ),

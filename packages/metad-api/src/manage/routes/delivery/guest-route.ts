@@ -1,12 +1,12 @@
 import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
-import { REFUSAL_CAUSES } from '../../../client/delivery-guests.ts';
+import type { GuestCounts, NetworkGuests } from '../../../client/delivery-guests.ts';
 import { ok } from '../../../http/problem.ts';
 import { addRoute } from '../../../routing/add-route.ts';
 import type { PortApp } from '../../../routing/context.ts';
-import { needs, queryOf, response } from '../../../routing/schemas.ts';
+import { needs, queryOf, response, type ShapeOf } from '../../../routing/schemas.ts';
 import { documentContent, FORMAT_QUERY, type ManageParts } from '../../base/common.ts';
-import { respondWith, SILENT } from '../../base/delivery-answer.ts';
+import { CAUSES, respondWith, SILENT } from '../../base/delivery-answer.ts';
 
 const GUESTS = z
   .object({
@@ -15,15 +15,13 @@ const GUESTS = z
         network: z.string(),
         served: z.int().describe('Registered addresses that were served in the last 10 minutes'),
         refused: z.int().describe('Those that were served earlier, and are refused now'),
-        causes: z
-          .array(z.object({ cause: z.enum(REFUSAL_CAUSES), count: z.int() }))
-          .describe('The commonest first'),
+        causes: CAUSES,
         lockedOut: z.boolean().describe('Whether so many are refused that `metadctl check health` warns'),
-      }),
+      } satisfies ShapeOf<NetworkGuests>),
     ),
     truncated: z.boolean().describe('Whether there are more than 1000 networks'),
     silent: SILENT,
-  })
+  } satisfies ShapeOf<GuestCounts>)
   .meta({ id: 'GuestCounts' });
 
 /** `/v1/guests`. It needs no quorum, and shows no more than `/metrics` does. */

@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
-import type { Reader } from '../../../client/delivery.ts';
+import type { Reader, ReaderPage } from '../../../client/delivery.ts';
 import { findReaders, READER_KINDS, type ReaderCursor } from '../../../delivery/readers/readers.ts';
 import { ok } from '../../../http/problem.ts';
 import { addRoute } from '../../../routing/add-route.ts';
@@ -43,7 +43,7 @@ const READER = z
   } satisfies ShapeOf<Reader>)
   .meta({ id: 'Reader' });
 const READER_PAGE = z
-  .object({ readers: z.array(READER), cursor: z.string().nullable() })
+  .object({ readers: z.array(READER), cursor: z.string().nullable() } satisfies ShapeOf<ReaderPage>)
   .meta({ id: 'ReaderPage' });
 
 /** `/v1/readers`: who can see a path of the data. */

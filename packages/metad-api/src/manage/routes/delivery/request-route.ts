@@ -56,6 +56,9 @@ const REQUEST = z
     claim: CLAIM.optional().describe('The last one that the guest has made for this path'),
   } satisfies ShapeOf<GuestRequest>)
   .meta({ id: 'GuestRequest' });
+
+type Gap = GuestRequests['gaps'][number];
+
 const REQUESTS = z
   .object({
     requests: z.array(REQUEST),
@@ -63,7 +66,11 @@ const REQUESTS = z
     silent: SILENT,
     gaps: z
       .array(
-        z.object({ node: z.int(), cause: z.enum(['restart', 'removal', 'limit']), time: z.iso.datetime() }),
+        z.object({
+          node: z.int(),
+          cause: z.enum(['restart', 'removal', 'limit']),
+          time: z.iso.datetime(),
+        } satisfies ShapeOf<Gap>),
       )
       .describe('Requests before these times may be missing'),
   } satisfies ShapeOf<GuestRequests>)

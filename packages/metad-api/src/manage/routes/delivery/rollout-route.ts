@@ -92,7 +92,7 @@ const ROLLOUT = z
       unknown: z.int(),
       applied: z.int().optional().describe('This and the next one only with `applied`'),
       failed: z.int().optional(),
-    }),
+    } satisfies ShapeOf<ShownRollout['counts']>),
     hosts: z.array(HOST),
     truncated: z.boolean(),
     silent: SILENT,

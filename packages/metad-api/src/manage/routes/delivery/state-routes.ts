@@ -3,7 +3,17 @@ import type { StateView } from '@metad/kv-store';
 import { z } from 'zod';
 import { CLAIM_STEPS } from '../../../client/claim.ts';
 import { REFUSAL_CAUSES } from '../../../client/delivery-guests.ts';
-import { HOST_STATES, ROSTER_SORTS, STATE_FILTERS } from '../../../client/delivery-states.ts';
+import {
+  type FleetStates,
+  HOST_STATES,
+  type HostStanding,
+  ROSTER_SORTS,
+  type RosterHost,
+  type RosterPage,
+  STATE_FILTERS,
+  type StateCounts,
+} from '../../../client/delivery-states.ts';
+import type { ManagedHost } from '../../../client/managed-hosts.ts';
 import { parsed } from '../../../delivery/peer-queries/parsed.ts';
 import { GuestStates } from '../../../delivery/states/guest-states.ts';
 import { findRows, needsStates, type RosterQuery } from '../../../delivery/states/host-page.ts';
@@ -17,7 +27,7 @@ import { type Document, documentOf, record } from '../../../render/document.ts';
 import { addRoute } from '../../../routing/add-route.ts';
 import type { PortApp } from '../../../routing/context.ts';
 import { respond } from '../../../routing/respond.ts';
-import { needs, queryOf, response } from '../../../routing/schemas.ts';
+import { needs, queryOf, response, type ShapeOf } from '../../../routing/schemas.ts';
 import { type Steps, stepwise } from '../../../steps.ts';
 import {
   cursorOf,
@@ -30,7 +40,7 @@ import {
   pageSize,
   READ_QUERY,
 } from '../../base/common.ts';
-import { respondWith, SILENT } from '../../base/delivery-answer.ts';
+import { CAUSES, respondWith, SILENT } from '../../base/delivery-answer.ts';
 import { HOST, HostReader } from '../../hosts/host-documents.ts';
 import { MAX_SEARCH_CHARACTERS } from '../host-read-routes.ts';
 
@@ -41,10 +51,10 @@ const COUNTS = z.object({
   refused: z.int(),
   silent: z.int(),
   failed: z.int().describe('Those, in any state, that say that they could not apply a change'),
-  causes: z
-    .array(z.object({ cause: z.enum(REFUSAL_CAUSES), count: z.int() }))
-    .describe('The commonest first'),
-});
+  causes: CAUSES,
+} satisfies ShapeOf<StateCounts>);
+
+type NetworkCounts = FleetStates['networks'][number];
 
 const STATES = createRoute({
   method: 'get',
@@ -61,15 +71,21 @@ const STATES = createRoute({
         z
           .object({
             total: COUNTS,
-            networks: z.array(COUNTS.extend({ name: z.string() })),
+            networks: z.array(
+              COUNTS.extend({ name: z.string() } satisfies ShapeOf<Omit<NetworkCounts, keyof StateCounts>>),
+            ),
             withoutHost: z
-              .array(z.object({ network: z.string(), refused: z.int() }))
+              .array(
+                z.object({ network: z.string(), refused: z.int() } satisfies ShapeOf<
+                  FleetStates['withoutHost'][number]
+                >),
+              )
               .describe('Addresses without a host that were served and are now refused, the most first'),
             tenants: z.array(z.string()).describe(`Up to ${MAX_TENANTS}`),
             truncated: z.boolean().describe(`Whether there are more than ${MAX_NETWORKS} networks`),
             surveyed: SURVEYED,
             silent: SILENT,
-          })
+          } satisfies ShapeOf<FleetStates>)
           .meta({ id: 'FleetStates' }),
       ),
     ),
@@ -80,8 +96,17 @@ const STANDING = z.object({
   state: z.enum(HOST_STATES),
   cause: z.enum(REFUSAL_CAUSES).nullable().describe('Why it is refused'),
   asked: z.iso.datetime().nullable().describe('When it was last served or refused'),
-  failure: z.object({ version: z.int(), step: z.enum(CLAIM_STEPS), path: z.string() }).nullable(),
-});
+  failure: z
+    .object({ version: z.int(), step: z.enum(CLAIM_STEPS), path: z.string() } satisfies ShapeOf<
+      NonNullable<HostStanding['failure']>
+    >)
+    .nullable(),
+} satisfies ShapeOf<HostStanding>);
+
+/** The members that the host list adds to a host. The others are those of `HOST`, which is declared with `/v1/hosts`. */
+type AddedToHost = Omit<RosterHost, keyof ManagedHost>;
+type PageOfAdded = Omit<RosterPage, 'hosts'> & { readonly hosts: readonly AddedToHost[] };
+
 const PLACE = z.tuple([z.string(), z.string()]);
 const TEXT = z.string().max(MAX_SEARCH_CHARACTERS, `expected at most ${MAX_SEARCH_CHARACTERS} characters`);
 const oneOf = <const Words extends readonly string[]>(words: Words) =>
@@ -121,12 +146,12 @@ const ROSTER = createRoute({
             hosts: z.array(
               HOST.extend({
                 standing: STANDING.nullable().describe('Null until the first survey has ended'),
-              }),
+              } satisfies ShapeOf<AddedToHost>),
             ),
             cursor: z.string().nullable(),
             surveyed: SURVEYED.nullable(),
             silent: SILENT,
-          })
+          } satisfies ShapeOf<PageOfAdded>)
           .meta({ id: 'RosterPage' }),
       ),
     ),
