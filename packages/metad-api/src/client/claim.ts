@@ -2,14 +2,17 @@
 export const CLAIM_STEPS = ['render', 'check', 'install', 'reload'] as const;
 export type ClaimStep = (typeof CLAIM_STEPS)[number];
 
-/** A guest's word on the answer that it got for one path. The number is the version of that answer. */
+/**
+ * A guest's statement that it has applied the answer that it got for one path, or has failed to at some step. The
+ * number is the version of that answer.
+ */
 export type Claim = { readonly applied: number } | { readonly failed: number; readonly step: ClaimStep };
 
 export function claimedVersion(claim: Claim): number {
   return 'applied' in claim ? claim.applied : claim.failed;
 }
 
-/** The same claim as parameters of a query, for a version with the same answer. */
+/** Returns the query parameters that send a claim. `version` may be another version at which the answer was the same. */
 export function claimQuery(claim: Claim, version = claimedVersion(claim)): Claim {
   return 'applied' in claim ? { applied: version } : { failed: version, step: claim.step };
 }

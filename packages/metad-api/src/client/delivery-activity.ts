@@ -8,10 +8,11 @@ import { expectDocument, type ManageCalls, type ManageReadOptions } from './mana
 import { isHost } from './managed-hosts.ts';
 import { MetadError } from './metad-error.ts';
 
+/** The number of hosts and ranges, in all and by network. */
 export interface FleetCounts {
   readonly hosts: number;
   readonly ranges: number;
-  /** Those that have hosts, ranges or settings, by name. A host counts in each of its networks. */
+  /** The networks that have hosts, ranges or settings, sorted by name. A host counts in each of its networks. */
   readonly networks: readonly { readonly name: string; readonly hosts: number; readonly ranges: number }[];
   /** Whether there are more than 10,000 networks. */
   readonly truncated: boolean;
@@ -20,7 +21,7 @@ export interface FleetCounts {
 export interface HostActivity {
   readonly id: string;
   readonly name: string;
-  /** ISO 8601: its last request that a node remembers. */
+  /** ISO 8601: the time of the host's last request that some node remembers. */
   readonly asked: string | null;
   /** The status of that request. Null before its first response. */
   readonly status: number | null;
@@ -32,17 +33,22 @@ export interface HostActivity {
   readonly mayReport: boolean;
 }
 
+/** When some hosts last asked any node. */
 export interface FleetActivity {
   readonly hosts: readonly HostActivity[];
-  /** False: a member is silent or has lost requests, so a host may have asked later. */
+  /** False if a member has not answered or has lost requests. Then a host may have asked later than is shown. */
   readonly complete: boolean;
+  /** The members that have not answered. */
   readonly silent: readonly SilentNode[];
 }
 
 /** Longer than a node waits for the other members. */
 const GUESTS_ATTEMPT_MS = 12_000;
 
-/** Many hosts at a glance: `manage.fleet`. A node of release 0.3.0 or older gives `notFound`. */
+/**
+ * Counts and lists many hosts, with the activity and the state of their guests: `manage.fleet`. A node of release 0.3.0
+ * or older gives `notFound`.
+ */
 export class Fleet {
   readonly #calls: ManageCalls;
 
@@ -50,17 +56,24 @@ export class Fleet {
     this.#calls = calls;
   }
 
+  /** Counts the hosts and ranges, in all and by network. */
   async counts(options: ManageReadOptions = {}): Promise<FleetCounts> {
     return expectDocument(await this.#read('fleet', {}, options), isCounts, 'the counts of a fleet');
   }
 
-  /** Takes the ids of 1 to 100 hosts, and leaves unknown ones out. The node asks all members. */
+  /**
+   * Tells when hosts last asked. Takes the ids of 1 to 100 hosts, and leaves unknown ones out. The node asks all
+   * members.
+   */
   async activity(ids: readonly string[], options: ManageReadOptions = {}): Promise<FleetActivity> {
     const document = await this.#read('activity', { ids: nameList(ids) }, options);
     return expectDocument(document, isActivity, 'the activity of hosts');
   }
 
-  /** Counts the served and the refused guests of each network. The node asks all members. Up to release 0.4.0 it gives `notFound`. */
+  /**
+   * Counts the served and the refused guests of each network. The node asks all members. Up to release 0.4.0 it gives
+   * `notFound`.
+   */
   async guests(options: CallOptions = {}): Promise<GuestCounts> {
     const document = await this.#calls.ask(
       { method: 'GET', target: '/v1/guests' },
@@ -69,12 +82,18 @@ export class Fleet {
     return expectDocument(document, isGuestCounts, 'the counts of guests');
   }
 
-  /** Counts the hosts of each network by their state. The counts may be some seconds old. Up to release 0.4.0 it gives `notFound`. */
+  /**
+   * Counts the hosts of each network by their state. The counts may be some seconds old. Up to release 0.4.0 it gives
+   * `notFound`.
+   */
   async states(options: ManageReadOptions = {}): Promise<FleetStates> {
     return expectDocument(await this.#read('states', {}, options), isStates, 'the states of a fleet');
   }
 
-  /** A page of hosts with their standings, filtered and sorted. Up to release 0.4.0 it gives `notFound`. */
+  /**
+   * Returns a page of the host list: hosts with their status, filtered and sorted. Up to release 0.4.0 it gives
+   * `notFound`.
+   */
   async roster({
     search,
     network,

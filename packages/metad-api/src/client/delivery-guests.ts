@@ -2,10 +2,13 @@ import type { SilentNode } from './delivery.ts';
 import { isList, isRecord } from './documents.ts';
 
 /**
+ * The causes for which the metadata port refuses a guest.
  * - `tokenMissing`, `tokenInvalid`: a session token is required.
  * - `proxy`, `neutron`: the proxy through which the guest was served is no longer accepted.
- * - `noAccess`: its mapping and rules allow nothing that it reads. `unregistered`: it has lost both, and has no host.
- * - `unavailable`: 503, as from a node that exceeds `maxLag`. `overloaded`: 429.
+ * - `noAccess`: the guest's mapping and rules allow nothing that it reads.
+ * - `unregistered`: the guest has lost its mapping and rules, and has no host.
+ * - `unavailable`: status 503, as from a node that exceeds `maxLag`.
+ * - `overloaded`: status 429.
  */
 export const REFUSAL_CAUSES = [
   'tokenMissing',
@@ -19,24 +22,30 @@ export const REFUSAL_CAUSES = [
 ] as const;
 export type RefusalCause = (typeof REFUSAL_CAUSES)[number];
 
-/** The registered addresses of one network that have asked lately. Each counts once, whichever nodes it asks. */
+/**
+ * Counts the addresses of one network that have asked lately, and have a host, a mapping or rules. Each counts once,
+ * whichever nodes it asks.
+ */
 export interface NetworkGuests {
   readonly network: string;
   readonly served: number;
-  /** Those that were served earlier, and are refused now. */
+  /** The number of addresses that were served earlier, and are refused now. */
   readonly refused: number;
-  /** The commonest first. */
+  /** The refused addresses by cause, the commonest first. */
   readonly causes: readonly { readonly cause: RefusalCause; readonly count: number }[];
   /** Whether so many are refused that `metadctl check health` warns. */
   readonly lockedOut: boolean;
 }
 
 export interface GuestCounts {
-  /** Those that are locked out first, then by the number of refused and of served guests. */
+  /**
+   * The locked-out networks come first. The rest of the order is by the number of refused guests, and then of served
+   * ones.
+   */
   readonly networks: readonly NetworkGuests[];
   /** Whether there are more than 1000 networks. */
   readonly truncated: boolean;
-  /** The guests of these members are missing. */
+  /** The members that have not answered. Their guests are missing from the counts. */
   readonly silent: readonly SilentNode[];
 }
 

@@ -4,41 +4,56 @@ import type { RefusalCause } from './delivery-guests.ts';
 import type { ManagedHost } from './managed-hosts.ts';
 import type { PageOptions } from './managed-records.ts';
 
+// The types of the host list (`/v1/roster`) and of the counts by state (`/v1/states`). In the public names, "roster"
+// means the host list, "standing" the status of a host, and "surveyed" the time at which all members were asked.
+// "Silent" has two meanings: the state of a host that has not asked lately, and the list of the members that have not
+// answered.
+
 /**
- * - `served`: its last read, in the last 10 minutes or still open, was answered.
+ * The state of a host, by the reads of its guest on all nodes.
+ * - `served`: its last read was answered, and is still open or less than 10 minutes old.
  * - `refused`: the last read of one of its addresses was refused.
- * - `silent`: neither.
+ * - `silent`: neither; the host has not asked lately.
  */
 export const HOST_STATES = ['served', 'refused', 'silent'] as const;
 export type HostState = (typeof HOST_STATES)[number];
 
-/** A host that has `failed` to apply a change also has one of the states. */
+/**
+ * The values by which hosts can be filtered and counted. `failed` is not a state of its own: a host whose guest says
+ * that it could not apply a change is also served, refused or silent.
+ */
 export const STATE_FILTERS = [...HOST_STATES, 'failed'] as const;
 export type StateFilter = (typeof STATE_FILTERS)[number];
 
+/** The columns by which the host list can be sorted. `asked` is the time of the host's last read. */
 export const ROSTER_SORTS = ['name', 'state', 'asked', 'address', 'tenant'] as const;
 export type RosterSort = (typeof ROSTER_SORTS)[number];
 
-/** How the guest of one host fares, on all nodes. */
+/** The status of one host: whether its guest is served or refused, by the request logs of all nodes. */
 export interface HostStanding {
   readonly state: HostState;
-  /** Why it is refused. */
+  /** Why the guest is refused. Null in the other states. */
   readonly cause: RefusalCause | null;
-  /** ISO 8601: when it was last served or refused. */
+  /** ISO 8601: when the guest was last served or refused. Null if no node remembers a read. */
   readonly asked: string | null;
-  /** What it says that it could not apply. */
+  /**
+   * The version that the guest says it could not apply, with the step that failed and the path that it had read.
+   * Otherwise null.
+   */
   readonly failure: { readonly version: number; readonly step: ClaimStep; readonly path: string } | null;
 }
 
+/** A host in the host list. */
 export interface RosterHost extends ManagedHost {
-  /** Null while the node is still asking the members. */
+  /** The status of the host. Null while the node is still waiting for the first answers of the members. */
   readonly standing: HostStanding | null;
 }
 
+/** The filters and the order of the host list. */
 export interface RosterOptions extends PageOptions {
   /** Any part of the name, of an address or of the instance id, in any case. */
   readonly search?: string | undefined;
-  /** Then only the addresses in this network decide the standing. */
+  /** Lists only the hosts of this network. Only their addresses in this network then decide their status. */
   readonly network?: string | undefined;
   readonly tenant?: string | undefined;
   readonly state?: StateFilter | undefined;
@@ -47,29 +62,37 @@ export interface RosterOptions extends PageOptions {
   readonly descending?: boolean | undefined;
 }
 
+/** One page of the host list. */
 export interface RosterPage {
   readonly hosts: readonly RosterHost[];
   readonly cursor: string | null;
-  /** ISO 8601: when the members were asked. Null with the standings. */
+  /** ISO 8601: when the members were asked. Null if the hosts of this page have no status yet. */
   readonly surveyed: string | null;
-  /** The guests of these members may look silent. */
+  /**
+   * The members that have not answered. A host whose guest asks only these members may wrongly have the state `silent`.
+   */
   readonly silent: readonly SilentNode[];
 }
 
+/** The number of hosts in all, and in each state. Here `silent` counts the hosts that have not asked lately. */
 export interface StateCounts extends Readonly<Record<StateFilter, number>> {
   readonly hosts: number;
-  /** Of the refused hosts, the commonest first. */
+  /** The refused hosts by cause, the commonest first. */
   readonly causes: readonly { readonly cause: RefusalCause; readonly count: number }[];
 }
 
+/** The hosts counted by their state, in all and by network. */
 export interface FleetStates {
   /** Each host counts once. */
   readonly total: StateCounts;
-  /** By name. A host counts in each of its networks, by its addresses there. */
+  /** Sorted by name. A host counts in each of its networks, with the state of its addresses there. */
   readonly networks: readonly (StateCounts & { readonly name: string })[];
-  /** The addresses without a host that were served and are now refused, the most first. Guests of ranges are not counted. */
+  /**
+   * Counts by network the addresses without a host that were served and are now refused, the highest count first.
+   * Guests of ranges are not counted.
+   */
   readonly withoutHost: readonly { readonly network: string; readonly refused: number }[];
-  /** Up to 1000. */
+  /** The names of up to 1000 tenants that have hosts. */
   readonly tenants: readonly string[];
   /** Whether there are more than 10,000 networks. */
   readonly truncated: boolean;

@@ -6,19 +6,32 @@ import { expectDocument, type ManageCalls, type ManageReadOptions } from './mana
 import type { Page, PageOptions } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
 
+// Delivery is about what guests can read and what they have got. Each node keeps a log of the latest requests to its
+// metadata ports, and the node that is asked collects the logs of all members. This file has the client's side of
+// readers, requests and rollouts.
+
 /** An address or a range that can see something at or below a path. */
 export interface Reader {
   readonly host: string | null;
   /** Null for a range, and for a host that will see this when it gets an address. */
   readonly address: string | null;
   readonly range: string | null;
-  /** The path of one value that it sees. Null if it sees only boot files. */
+  /** The path of one value that the reader sees. Null if it sees only boot files. */
   readonly value: string | null;
-  /** Up to 16 keys of its mapping that show such values below `/self`. Without one, it reads them by their own paths. */
+  /**
+   * Up to 16 keys of the reader's mapping that show such values below `/self`. Without a key, it reads the values by
+   * their own paths.
+   */
   readonly keys: readonly string[];
-  /** The path of the rule that allows `value`. Null if it has no rules, and so may read the targets of its mapping. */
+  /**
+   * The path of the rule that allows `value`. Null if the reader has no rules, and so may read the targets of its
+   * mapping.
+   */
   readonly rule: string | null;
-  /** The names of its boot files that count as `/nodes/HOST/cloud-init/NAME`, if they are at or below the path. */
+  /**
+   * The names of the reader's boot files that are at or below the path. A boot file counts as
+   * `/nodes/HOST/cloud-init/NAME`.
+   */
   readonly bootFiles: readonly string[];
 }
 
@@ -29,24 +42,34 @@ export interface ReaderPage {
   readonly cursor: string | null;
 }
 
-/** Who can read a value that a write changes, or gets another mapping, other rules, other boot files or other settings. */
+/**
+ * The number of hosts, addresses and ranges that a write affects. They can read a value that it changes, or they get
+ * another mapping, other rules, other boot files or other settings.
+ */
 export interface Reach {
   readonly hosts: number;
-  /** Those without a host. */
+  /** The addresses that have no host. */
   readonly addresses: number;
   readonly ranges: number;
   /** False: the write has more changes than a preview lists, and the numbers are estimates. */
   readonly exact: boolean;
-  /** The guests that asked in the last 24 hours, and would be refused. A node of release 0.4.0 does not count them. */
+  /**
+   * The number of guests that asked in the last 24 hours, and that the write would refuse. Absent from a node of
+   * release 0.4.0.
+   */
   readonly refused?: number;
   /** False: requests may be missing, so `refused` may be too low. A warning of the preview says why. */
   readonly refusedExact?: boolean;
 }
 
+/**
+ * An unresponsive member of the cluster: it has not answered the node that was asked, so its requests are missing from
+ * the result. This has nothing to do with the host state `silent`.
+ */
 export interface SilentNode {
   readonly node: number;
   readonly reason: string;
-  /** ISO 8601: since when it has had no link with the node that was asked, if that is known. */
+  /** ISO 8601: since when the member has had no link with the node that was asked, if that is known. */
   readonly awaySince?: string;
 }
 
@@ -58,7 +81,7 @@ export interface GuestRequest {
   readonly address: string;
   /** False: the request names no client, and `address` is that of its proxy. */
   readonly identified: boolean;
-  /** The host that has the address, if it had it then. */
+  /** The host that has the address now, if it already had it at the time of the request. */
   readonly host: string | null;
   readonly method: string;
   /** Any text that the guest chose. A long one is cut, and ends with `…`. */
@@ -69,10 +92,11 @@ export interface GuestRequest {
   readonly version: number;
   /** Whether a long poll or a stream is open. */
   readonly waiting: boolean;
+  /** How often the address has made this request at this node. */
   readonly count: number;
-  /** Why it was refused. The guest was not told. */
+  /** Why the request was refused. The guest was not told. */
   readonly reason: string | null;
-  /** The last one that the guest has made for this path, if any. */
+  /** The last claim that the guest has made for this path, if any. */
   readonly claim?: Claim;
 }
 
@@ -93,17 +117,18 @@ export interface GuestRequests {
 export interface RequestOptions extends ManageReadOptions {
   readonly host?: string | undefined;
   readonly address?: string | undefined;
-  /** The last request of each address that belongs to nobody. */
+  /** Lists the last request of each address that has no host, mapping, rules or range. */
   readonly unknown?: boolean | undefined;
   /** At most 500, default 100. */
   readonly limit?: number | undefined;
 }
 
 /**
- * - `delivered`: it was sent the changed values that it asks for.
+ * The state of a host in the rollout of a version.
+ * - `delivered`: the host was sent the changed values that it asks for.
  * - `behind`: it asks for a changed value, and was not sent it. A later value does not count.
- * - `idle`: it has never asked for one.
- * - `unknown`: a restart, a limit or a silent node hides what it asks for.
+ * - `idle`: it has never asked for a changed value.
+ * - `unknown`: a restart, a limit or an unresponsive node hides what it asks for.
  */
 export type RolloutState = 'delivered' | 'behind' | 'idle' | 'unknown';
 
@@ -121,32 +146,39 @@ export interface RolloutHost<State extends AppliedState = RolloutState> {
   readonly host: string | null;
   readonly address: string | null;
   readonly range: string | null;
-  /** This and the next four describe the request that decides. */
+  /** This member and the next four describe the request that decides the state. */
   readonly node: number | null;
   readonly path: string | null;
-  /** The last one that was sent for this path. */
+  /** The last version that was sent for this path. */
   readonly version: number | null;
   readonly time: string | null;
   readonly waiting: boolean;
-  /** Why it is unknown, or why its last request was refused. */
+  /** Why the state is unknown, or why the host's last request was refused. */
   readonly reason: string | null;
-  /** The later version that has replaced a change that it lacks. Absent from a node of release 0.4.0. */
+  /** The later version that has replaced a change that the host lacks. Absent from a node of release 0.4.0. */
   readonly supersededBy?: number | null;
-  /** Only with `applied: true`: the last one for this path. That of a failed host has the step. */
+  /** Only with `applied: true`: the guest's last claim for this path. The claim of a failed host names the step. */
   readonly claim?: Claim | null;
 }
 
+/** How far the changes of one version have reached the hosts that they concern. */
 export interface Rollout<State extends AppliedState = RolloutState> {
   readonly version: number;
   /** Whether no host is behind or unknown; with `applied: true`, nor failed or only delivered. */
   readonly complete: boolean;
-  /** False: the changes of the version are not known, so it concerns every host; or those of a later one are not. */
+  /**
+   * False if the changes of this version are not known, so that it concerns every host, or if those of a later version
+   * are not.
+   */
   readonly exact: boolean;
-  /** That version. Absent from release 0.4.0. */
+  /** The version whose changes are not known, if `exact` is false. Absent from release 0.4.0. */
   readonly unkept?: number | null;
-  /** A later version that has replaced a change before a host got it. Then waiting can't help. Absent from release 0.4.0. */
+  /**
+   * A later version that has replaced a change before a host got it. Then waiting can't help. Absent from release
+   * 0.4.0.
+   */
   readonly supersededBy?: number | null;
-  /** It has `applied` and `failed` only with `applied: true`. */
+  /** The number of hosts in each state. `applied` and `failed` are present only with `applied: true`. */
   readonly counts: Readonly<Record<RolloutState, number> & { applied?: number; failed?: number }>;
   readonly hosts: readonly RolloutHost<State>[];
   readonly truncated: boolean;
@@ -172,7 +204,8 @@ export interface AppliedOptions extends Omit<RolloutOptions, 'states'> {
 const MAX_PAGE_READERS = 1000;
 
 /**
- * Who can see a path, who has asked, and who has a version: `manage.audience`. A node of release 0.3.0 or older gives `notFound`.
+ * Answers the questions about delivery, as `manage.audience`: who can see a path, who has asked, and who has a version.
+ * The name has nothing to do with the audience of an identity token. A node of release 0.3.0 or older gives `notFound`.
  *
  * @example
  * const { version } = await manage.data.merge('/roles/web', { release: '42' });

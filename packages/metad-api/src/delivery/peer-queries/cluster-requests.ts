@@ -1,10 +1,10 @@
 import type { SilentNode } from '../../client/delivery.ts';
-import type { Claims, Manner, RequestKind } from '../request-log/client-record.ts';
+import type { Claims, RequestKind, TokenAndProxy } from '../request-log/client-record.ts';
 import type { Untracked } from '../request-log/former-records.ts';
 import { ANY_GROUP } from '../request-log/request-log.ts';
 import { MALFORMED_ANSWER, type Members, memberIds, type PagedQuery, queryPages } from './paging.ts';
-import { MAX_SURVEYED_CLIENTS, type RequestQuery } from './peer-query.ts';
-import { readAnswer, type SurveyAnswer, type SurveyedClaims } from './request-query.ts';
+import { MAX_CLIENTS_PER_QUERY, type RequestQuery } from './peer-query.ts';
+import { type RequestPage, readRequestPage, type WireClaims } from './request-query.ts';
 
 /** The latest request of one client for one path, at one node. See `PathEntry`. */
 export interface SeenRequest {
@@ -17,60 +17,71 @@ export interface SeenRequest {
   readonly version: number;
   readonly sentVersion: number;
   readonly reason: string | null;
-  /** In ms since 1970, by the clock of the node that gathers. */
+  /** In ms since 1970, by the clock of the node that sent the peer query. */
   readonly time: number;
-  /** The true time may be earlier by this much, which is how long the survey took. */
-  readonly doubtMs: number;
+  /** The true time may be earlier by this much, which is how long the peer query took. */
+  readonly uncertaintyMs: number;
   readonly count: number;
   readonly open: number;
   readonly wasRegistered: boolean;
-  /** See `ClientRecord`. */
+  /** The version at which a registered host last lost the address. Older requests are those of that host. */
   readonly since: number;
   /** This and the next two are null if the node runs release 0.4.0. */
-  readonly manner: Manner | null;
+  readonly tokenAndProxy: TokenAndProxy | null;
   readonly sameSince: number | null;
   readonly earlierVersions: readonly number[] | null;
-  /** Null without a claim, and from such a node. Their time is like `time`. */
+  /** Null without a claim, and from a node of release 0.4.0. The time of the claims is measured like `time`. */
   readonly claims: Claims | null;
 }
 
 /** What all nodes know of one client. */
 export interface SeenClient {
   readonly requests: SeenRequest[];
-  /** See `Forgotten`. */
+  /** One item for each node that has dropped reads of this client: see `Forgotten`. */
   readonly forgotten: { node: number; version: number; time: number; isOnlyBoot: boolean }[];
 }
 
-/** What one member has said about itself. Times are like those of `SeenRequest`. */
-export interface SurveyedNode {
+/** What one member has said about its request log as a whole. Times are measured like `SeenRequest.time`. */
+export interface QueriedNode {
   readonly id: number;
-  /** Why it has not answered; null if it has. */
-  silence: string | null;
-  /** A silent node has had no link with this one since this time. Null if it has one, or if that is not known. */
+  /** Why the member has not answered; null if it has. */
+  failureReason: string | null;
+  /**
+   * Since when an unresponsive member has had no link with this node. Null if it has a link, or if the time is not
+   * known.
+   */
   awaySince: number | null;
   untracked: Untracked | null;
   version: number;
   loss: { readonly cause: string; readonly version: number; readonly time: number } | null;
+  /** By range: when the member's quota last turned away an address. See `RequestLog.overflows`. */
   overflows: ReadonlyMap<string, number>;
 }
 
-/** Bounds what a lying learner can make this node hold: about 100 MiB of text. A log with ordinary paths has fewer pages. */
+/**
+ * Bounds what a lying learner can make this node hold: about 100 MiB of text. A log with ordinary paths has fewer
+ * pages.
+ */
 const MAX_PAGES = 400;
 
-const NOT_ASKED: Omit<SurveyedNode, 'id'> = {
-  silence: null,
+const NOT_ASKED: Omit<QueriedNode, 'id'> = {
+  failureReason: null,
   awaySince: null,
   untracked: null,
   version: 0,
   loss: null,
   overflows: new Map(),
 };
+/** For a member whose release keeps no former records: all versions are untracked. */
 const NEVER_TRACKED: Untracked = { after: 0, version: Number.MAX_SAFE_INTEGER };
 
-/** Asks all members about their request logs, for one request of an operator. A member that fails is not asked again. */
-export class Gathering {
-  readonly nodes: readonly SurveyedNode[];
-  /** Whether a node had more of the latest requests than it has sent. */
+/**
+ * Collects requests from the logs of all members by peer queries, for one request of an operator. A member that fails
+ * to answer is not asked again. Afterwards, `nodes` tells which requests may be missing.
+ */
+export class ClusterRequests {
+  readonly nodes: readonly QueriedNode[];
+  /** Whether some member had more requests for `latest` than it has sent. */
   hasMore = false;
   readonly #members: Members;
 
@@ -80,16 +91,17 @@ export class Gathering {
   }
 
   /**
-   * A client without requests is missing from the result. The reads from addresses that `machines` have lost are under the names
-   * of those: see `FormerRecord`.
+   * Returns the requests of these clients, by address. A client without requests is missing from the result. The reads
+   * that `machines` made from addresses that they have lost are listed under the machine: see `FormerRecord`.
    */
   async ofClients(
     clients: readonly string[],
     machines: readonly string[] = [],
   ): Promise<Map<string, SeenClient>> {
     const seen = new Map<string, SeenClient>();
-    const [count, size] = [Math.ceil(clients.length / MAX_SURVEYED_CLIENTS), MAX_SURVEYED_CLIENTS];
-    // The machines go with the last clients, and after them.
+    const [count, size] = [Math.ceil(clients.length / MAX_CLIENTS_PER_QUERY), MAX_CLIENTS_PER_QUERY];
+    // The first machines share a query with the last clients, and further queries have the rest. So no machine is asked
+    // for before a client.
     const first = Math.max(0, count - 1);
     for (let page = 0; page <= first || (page - first) * size < machines.length; page += 1) {
       const partOf = (names: readonly string[], at: number) =>
@@ -100,25 +112,29 @@ export class Gathering {
     return seen;
   }
 
-  /** Each node lists its own addresses. Asking for them by name would tell a learner what other nodes have seen. */
+  /**
+   * Returns the requests of all addresses without a host, a mapping or rules. Each member lists its own addresses:
+   * asking for them by name would tell a learner what other nodes have seen.
+   */
   ofUnregistered(): Promise<Map<string, SeenClient>> {
     return this.#askAll({ kind: 'unregistered', from: 0 }, new Map());
   }
 
+  /** Returns the newest requests of each member. With `ofNobody`: only the last request of each unknown client. */
   latest(options: { readonly limit: number; readonly ofNobody: boolean }): Promise<Map<string, SeenClient>> {
     return this.#askAll({ kind: 'latest', ...options }, new Map());
   }
 
   /** The members that have not answered, as the manage API lists them. */
   unresponsiveNodes(): SilentNode[] {
-    return this.nodes.flatMap(({ id, silence, awaySince }) => {
+    return this.nodes.flatMap(({ id, failureReason, awaySince }) => {
       const away = awaySince === null ? {} : { awaySince: new Date(awaySince).toISOString() };
-      return silence === null ? [] : { node: id, reason: silence, ...away };
+      return failureReason === null ? [] : { node: id, reason: failureReason, ...away };
     });
   }
 
-  /** A node at which an address of this range found no room, at `since` or later. */
-  findOverflow(range: string, since: number): SurveyedNode | undefined {
+  /** Finds a member whose quota has turned away an address of this range, at the time `since` or later. */
+  findOverflow(range: string, since: number): QueriedNode | undefined {
     return this.nodes.find(({ overflows }) =>
       [range, ANY_GROUP].some((group) => (overflows.get(group) ?? -1) >= since),
     );
@@ -126,26 +142,26 @@ export class Gathering {
 
   /** Puts a query to all members that have not failed yet, and adds their records to `seen`. */
   async #askAll(query: RequestQuery, seen: Map<string, SeenClient>): Promise<Map<string, SeenClient>> {
-    const answering = this.nodes.filter(({ silence }) => silence === null);
+    const answering = this.nodes.filter(({ failureReason }) => failureReason === null);
     await Promise.all(
       answering.map(async (node) => {
         const failure = await queryPages(this.#members, node.id, this.#pagesOf(query, node, seen));
-        node.silence = failure?.reason ?? null;
+        node.failureReason = failure?.reason ?? null;
         if (failure?.awayMs !== undefined) node.awaySince = Date.now() - failure.awayMs;
       }),
     );
     return seen;
   }
 
-  #pagesOf(query: RequestQuery, node: SurveyedNode, seen: Map<string, SeenClient>): PagedQuery {
+  #pagesOf(query: RequestQuery, node: QueriedNode, seen: Map<string, SeenClient>): PagedQuery {
     return {
       maxPages: MAX_PAGES,
       now: () => Date.now(),
       queryAt: (from) => ({ ...query, ...(query.kind !== 'latest' && { from }), detailed: true }),
       takePage: (text, askedAt) => {
-        const answer = readAnswer(text);
+        const answer = readRequestPage(text);
         if (answer === null) return MALFORMED_ANSWER;
-        take(answer, node, { seen, askedAt });
+        addPage(answer, node, { seen, askedAt });
         if (query.kind !== 'latest') return { next: answer.next };
         // The latest requests are a single page.
         this.hasMore ||= answer.next !== null;
@@ -155,9 +171,10 @@ export class Gathering {
   }
 }
 
-function take(
-  answer: SurveyAnswer,
-  from: SurveyedNode,
+/** Adds the records of one page to `seen`, and updates what is known about the member. Ages become times of this node. */
+function addPage(
+  answer: RequestPage,
+  from: QueriedNode,
   { seen, askedAt }: { readonly seen: Map<string, SeenClient>; readonly askedAt: number },
 ): void {
   const [now, node, { loss, untracked = NEVER_TRACKED }] = [Date.now(), from.id, answer];
@@ -185,12 +202,12 @@ function take(
         sentVersion,
         reason,
         time: timeOf(ageMs),
-        doubtMs: now - askedAt,
+        uncertaintyMs: now - askedAt,
         count,
         open,
         wasRegistered,
         since,
-        manner: details ? { hasToken: details[0], proxy: details[1] } : null,
+        tokenAndProxy: details ? { hasToken: details[0], proxy: details[1] } : null,
         sameSince: details?.[2] ?? null,
         earlierVersions: details?.[3] ?? null,
         claims: details?.[4] ? claimsOf(details[4], timeOf) : null,
@@ -199,7 +216,7 @@ function take(
   }
 }
 
-function claimsOf(claims: SurveyedClaims, timeOf: (ageMs: number) => number): Claims {
+function claimsOf(claims: WireClaims, timeOf: (ageMs: number) => number): Claims {
   const [version, step, ageMs, sentVersion, sameSince, earlierVersions] = claims;
   const latest = step === null ? { applied: version } : { failed: version, step };
   return { latest, time: timeOf(ageMs), sentVersion, sameSince, earlierVersions };

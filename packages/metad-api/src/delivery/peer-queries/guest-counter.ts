@@ -4,7 +4,7 @@ import { NETWORK_NAME } from '../../http/client-name.ts';
 import { StepMeter, type Steps, stepwise } from '../../steps.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { RECENT_MS } from '../request-log/refusal.ts';
-import { readGuestPage, type SurveyedGuest } from './guest-query.ts';
+import { type GuestRow, readGuestPage } from './guest-query.ts';
 import {
   ANSWER_TOO_LONG,
   MALFORMED_ANSWER,
@@ -15,9 +15,12 @@ import {
   type QueryFailure,
   queryPages,
 } from './paging.ts';
-import { readAnswer } from './request-query.ts';
+import { readRequestPage } from './request-query.ts';
 
-/** A network is locked out if this many of its guests are refused, and they are this share of all or `MANY`. */
+/**
+ * A network is locked out if at least `FEW` of its guests are refused, and these are at least `SHARE` of all, or
+ * `MANY`.
+ */
 const FEW = 3;
 const SHARE = 0.1;
 const MANY = 100;
@@ -31,19 +34,22 @@ const MAX_LISTED_NETWORKS = 1000;
 const RELEASE_TOO_OLD: QueryFailure = { reason: 'its release does not count guests' };
 
 /** What all members know of one address. Times are those of this node's clock. */
-export interface Guest {
+export interface GuestTimes {
   servedAt: number;
   refusedAt: number;
   cause: RefusalCause | null;
-  /** Whether some member has a failure as its last claim for a path. Another may have a later claim. */
+  /** Whether the guest's last claim for some path at some member is a failure. Another member may have a later claim. */
   mayHaveFailed: boolean;
 }
 
-export interface Guests extends Pick<GuestCounts, 'silent'> {
-  readonly guests: ReadonlyMap<string, Readonly<Guest>>;
+/** The guests of all members, by address. */
+export interface ClusterGuests {
+  /** The members that have not answered. */
+  readonly unresponsive: GuestCounts['silent'];
+  readonly guests: ReadonlyMap<string, Readonly<GuestTimes>>;
 }
 
-/** The ages in an answer count from some moment between these. */
+/** The ages in an answer count from some moment between these two times. */
 interface Interval {
   readonly askedAt: number;
   readonly answeredAt: number;
@@ -53,10 +59,10 @@ interface Interval {
  * Counts the served and the refused guests of the cluster. The members are compared address by address: a guest that one node
  * refuses may be served by the next, and the node that refuses it may never have served it.
  */
-export class Census {
+export class GuestCounter {
   readonly #members: Members;
   readonly #clock: Clock;
-  #running: Promise<Guests> | null = null;
+  #running: Promise<ClusterGuests> | null = null;
 
   constructor(members: Members, clock: Clock) {
     this.#members = members;
@@ -64,25 +70,25 @@ export class Census {
   }
 
   async count(): Promise<GuestCounts> {
-    const { guests, silent } = await this.take();
+    const { guests, unresponsive } = await this.query();
     const networks = await stepwise(countByNetwork(guests, this.#clock.now()));
     return {
       networks: networks.slice(0, MAX_LISTED_NETWORKS),
       truncated: networks.length > MAX_LISTED_NETWORKS,
-      silent,
+      silent: unresponsive,
     };
   }
 
-  /** Calls that overlap share one survey. */
-  take(): Promise<Guests> {
-    this.#running ??= this.#take().finally(() => {
+  /** Asks all members for their guests. Calls that overlap share one round of peer queries. */
+  query(): Promise<ClusterGuests> {
+    this.#running ??= this.#queryAll().finally(() => {
       this.#running = null;
     });
     return this.#running;
   }
 
-  async #take(): Promise<Guests> {
-    const guests = new Map<string, Guest>();
+  async #queryAll(): Promise<ClusterGuests> {
+    const guests = new Map<string, GuestTimes>();
     const ids = memberIds(this.#members);
     const paged: PagedQuery = {
       maxPages: MAX_PAGES,
@@ -95,24 +101,27 @@ export class Census {
       const reason = failures[at]?.reason;
       return reason ? { node, reason } : [];
     });
-    return { guests, silent: unresponsive };
+    return { guests, unresponsive };
   }
 }
 
 /** Checks one page of a member, and merges it into `guests`. */
-function takePage(text: string, guests: Map<string, Guest>, interval: Interval): PageResult {
+function takePage(text: string, guests: Map<string, GuestTimes>, interval: Interval): PageResult {
   const page = readGuestPage(text);
   // Release 0.4.0 answers with an empty page of requests: see `fieldsForOlderReleases` in peer-query.ts.
-  if (page === null) return readAnswer(text) ? RELEASE_TOO_OLD : MALFORMED_ANSWER;
+  if (page === null) return readRequestPage(text) ? RELEASE_TOO_OLD : MALFORMED_ANSWER;
   if (guests.size >= MAX_GUESTS) return ANSWER_TOO_LONG;
   for (const guest of page.guests) merge(guests, guest, interval);
   return { next: page.next };
 }
 
-/** In doubt a guest was served after its refusal: it may go to the next node within a millisecond. */
+/**
+ * Merges one member's row into all that is known of the guest. If the order of two events on different members is
+ * uncertain, the guest counts as served after its refusal: it may go on to the next node within a millisecond.
+ */
 function merge(
-  guests: Map<string, Guest>,
-  [client, servedAge, refusal, hasFailed]: SurveyedGuest,
+  guests: Map<string, GuestTimes>,
+  [client, servedAge, refusal, hasFailed]: GuestRow,
   at: Interval,
 ): void {
   const guest = guests.get(client) ?? {
@@ -125,7 +134,7 @@ function merge(
   if (hasFailed) guest.mayHaveFailed = true;
   // Ages are rounded.
   const refusedAt = refusal === null ? Infinity : at.askedAt - refusal[1] - 1;
-  // On one node the order is certain.
+  // On one node the order is certain: a listed refusal came after the guest was last served there.
   if (servedAge !== null)
     guest.servedAt = Math.max(guest.servedAt, Math.min(at.answeredAt - servedAge + 1, refusedAt - 1));
   if (refusal === null || refusedAt < guest.refusedAt) return;
@@ -133,7 +142,8 @@ function merge(
   guest.cause = refusal[0];
 }
 
-function* countByNetwork(guests: ReadonlyMap<string, Guest>, now: number): Steps<NetworkGuests[]> {
+/** Counts the guests of each network. A guest counts as refused only if it was served before. */
+function* countByNetwork(guests: ReadonlyMap<string, GuestTimes>, now: number): Steps<NetworkGuests[]> {
   const meter = new StepMeter();
   const tallies = new Map<string, Map<RefusalCause | 'served', number>>();
   for (const [client, { servedAt, refusedAt, cause }] of guests) {

@@ -6,12 +6,12 @@ import { stepwise } from '../../steps.ts';
 import type { ClientProfiles } from '../../view/client-profiles.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
-import { Standings } from '../request-log/guest-status.ts';
+import { GuestStatusTracker } from '../request-log/guest-status.ts';
 import type { RequestLimits } from '../request-log/quota.ts';
 import { type AccessEntry, Recorder } from '../request-log/recorder.ts';
 import { RequestLog } from '../request-log/request-log.ts';
-import { Gathering } from './cluster-requests.ts';
-import { Census, type Guests } from './guest-counter.ts';
+import { ClusterRequests } from './cluster-requests.ts';
+import { type ClusterGuests, GuestCounter } from './guest-counter.ts';
 import { listGuests } from './guest-query.ts';
 import type { Members } from './paging.ts';
 import { readQuery } from './peer-query.ts';
@@ -34,16 +34,27 @@ interface ObservationParts extends ObservationOptions {
   readonly clock: Clock;
 }
 
-/** What this node knows of the requests to the metadata ports, and its way to ask the other members. */
+/**
+ * The delivery feature of one node: it tracks which guests have asked for what, and what they were sent. It owns the
+ * node's `RequestLog` and the `Recorder` that writes it.
+ *
+ * Each node knows only the requests that it has served. So a question about the whole cluster becomes a *peer query* to
+ * every member. This class answers the peer queries of all members, and starts those of this node: `ClusterRequests`
+ * for the requests themselves, and `GuestCounter` for who is served and refused.
+ */
 export class Observations {
   readonly recorder: Recorder;
   readonly #log: RequestLog;
-  readonly #standings: Standings;
-  readonly #census: Census;
+  readonly #statuses: GuestStatusTracker;
+  readonly #guestCounter: GuestCounter;
   readonly #replica: Replica;
   readonly #feed: ChangeFeed;
   #members: readonly number[];
-  /** After a power failure the state may be older than the one that the earlier process has served. */
+  /**
+   * True after a restart, until the node has caught up. Meanwhile the loss of the earlier log is noted again at each
+   * change of the status: after a power failure, the state may be older than the one that the earlier process has
+   * served.
+   */
   #isRecovering: boolean;
 
   constructor(parts: ObservationParts) {
@@ -51,9 +62,9 @@ export class Observations {
     this.#replica = replica;
     this.#feed = feed;
     this.#log = new RequestLog({ feed, profiles: parts.profiles, clock, limits: parts.requestLimits });
-    this.#standings = new Standings({ ...parts, log: this.#log });
-    this.#census = new Census(this.#cluster(), clock);
-    this.recorder = new Recorder({ ...parts, log: this.#log, standings: this.#standings, onAccess });
+    this.#statuses = new GuestStatusTracker({ ...parts, log: this.#log });
+    this.#guestCounter = new GuestCounter(this.#cluster(), clock);
+    this.recorder = new Recorder({ ...parts, log: this.#log, statuses: this.#statuses, onAccess });
     this.#members = replica.status().members ?? [];
     this.#isRecovering = isRestart;
     this.followStatus();
@@ -74,7 +85,7 @@ export class Observations {
     if (query === null) return '';
     switch (query.kind) {
       case 'guests':
-        return JSON.stringify(await stepwise(listGuests(query.guestsFrom, this.#log, this.#standings)));
+        return JSON.stringify(await stepwise(listGuests(query.guestsFrom, this.#log, this.#statuses)));
       case 'clients':
       case 'unregistered':
       case 'latest':
@@ -84,18 +95,19 @@ export class Observations {
     }
   }
 
-  gathering(): Gathering {
-    return new Gathering(this.#cluster());
+  /** Returns a new object for the peer queries of one request of an operator. */
+  clusterRequests(): ClusterRequests {
+    return new ClusterRequests(this.#cluster());
   }
 
-  /** Asks all members. */
+  /** Asks all members, and counts the served and the refused guests of each network. */
   countGuests(): Promise<GuestCounts> {
-    return this.#census.count();
+    return this.#guestCounter.count();
   }
 
   /** Asks all members when they last served and refused each address. */
-  surveyGuests(): Promise<Guests> {
-    return this.#census.take();
+  queryGuests(): Promise<ClusterGuests> {
+    return this.#guestCounter.query();
   }
 
   #cluster(): Members {

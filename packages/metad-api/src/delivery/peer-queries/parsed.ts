@@ -1,7 +1,10 @@
 import type { z } from 'zod';
 
-/** Reads JSON that another member has sent. Null if it is malformed. */
-export function parsed<T>(schema: z.ZodType<T>, text: string): T | null {
+/**
+ * Parses untrusted JSON, such as a peer query or its answer. Returns null if it is malformed or does not match the
+ * schema.
+ */
+export function parseJson<T>(schema: z.ZodType<T>, text: string): T | null {
   try {
     return schema.safeParse(JSON.parse(text)).data ?? null;
   } catch {

@@ -1,12 +1,12 @@
 import { z } from 'zod';
-import { parsed } from './parsed.ts';
+import { parseJson } from './parsed.ts';
 
 // A peer query asks another member of the cluster about its request log, which only that member has. This file has the
 // queries as they travel between nodes. Each is a JSON object with a `kind`. Its answer is one page, also JSON: see
 // request-page.ts and guest-page.ts. Answers give times as ages, so the clocks of the members need not agree.
 
 /** The maximum number of clients in one query, and likewise of machines. */
-export const MAX_SURVEYED_CLIENTS = 1000;
+export const MAX_CLIENTS_PER_QUERY = 1000;
 /** The maximum `limit` of a query for the latest requests. */
 export const MAX_LATEST = 500;
 
@@ -14,20 +14,22 @@ export const COUNT = z.int().min(0);
 export const NAME = z.string().max(128);
 export const MACHINE = z.string().max(512);
 
-/** `detailed` asks for the token, proxy and claims of each request. Release 0.4.0 can't read those, and omits the flag. */
+/**
+ * `detailed` asks for the token, proxy and claims of each request. Release 0.4.0 can't read those, and omits the flag.
+ */
 const REQUEST_QUERY = z.object({ detailed: z.boolean().optional() });
 
 const QUERY = z.discriminatedUnion('kind', [
   /** Asks for the records of these clients, from the index `from` on. */
   REQUEST_QUERY.extend({
     kind: z.literal('clients'),
-    clients: z.array(NAME).max(MAX_SURVEYED_CLIENTS),
+    clients: z.array(NAME).max(MAX_CLIENTS_PER_QUERY),
     from: COUNT,
     /**
      * Also asks for the `FormerRecord`s of these machines. They come after the clients, so that a record is not missed if
      * its machine loses the address between two pages.
      */
-    machines: z.array(MACHINE).max(MAX_SURVEYED_CLIENTS).optional(),
+    machines: z.array(MACHINE).max(MAX_CLIENTS_PER_QUERY).optional(),
   }),
   /** Asks for the records of addresses without a host, a mapping or rules, from the serial number `from` on. */
   REQUEST_QUERY.extend({ kind: z.literal('unregistered'), from: COUNT }),
@@ -52,7 +54,7 @@ export function writeQuery(query: PeerQuery): string {
 
 /** Parses a query of this release or an older one. Returns null if it is malformed, or of an unknown kind. */
 export function readQuery(text: string): PeerQuery | null {
-  return parsed(RECEIVED_QUERY, text);
+  return parseJson(RECEIVED_QUERY, text);
 }
 
 /**

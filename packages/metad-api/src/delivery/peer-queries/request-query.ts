@@ -12,17 +12,23 @@ import {
 import { REQUEST_LIMITS } from '../request-log/quota.ts';
 import { MAX_TEXT_CHARACTERS } from '../request-log/recorder.ts';
 import type { RequestLog } from '../request-log/request-log.ts';
-import { parsed } from './parsed.ts';
+import { parseJson } from './parsed.ts';
 import { COUNT, MACHINE, MAX_LATEST, NAME, type RequestQuery } from './peer-query.ts';
 
-/** An answer ends before the record that exceeds this. Any one record is smaller, and a learner may send twice as much. */
+// The answer to a peer query about requests (the kinds `clients`, `unregistered` and `latest`): one page of records
+// from the request log. This file has its format, and the code that writes and checks it.
+
+/**
+ * A page ends before the record that would exceed this size. Any one record is smaller, and a learner may send twice as
+ * much.
+ */
 const MAX_ANSWER_BYTES = 128 * 1024;
 
 const TEXT = z.string().max(MAX_TEXT_CHARACTERS);
 
 const VERSIONS = z.array(COUNT).max(MAX_EARLIER_VERSIONS);
 
-/** `Claims`. */
+/** The `Claims` of an entry, as they are sent. */
 const CLAIMS = z.tuple([
   COUNT, // version of the latest one
   z.enum(CLAIM_STEPS).nullable(), // its step, if it is a failure
@@ -31,8 +37,9 @@ const CLAIMS = z.tuple([
   COUNT, // same since
   VERSIONS,
 ]);
-export type SurveyedClaims = z.output<typeof CLAIMS>;
+export type WireClaims = z.output<typeof CLAIMS>;
 
+/** The part of a request that is sent only if the query is `detailed`. */
 const DETAILS = z.tuple([
   z.boolean(), // has a token
   NAME.nullable(), // proxy
@@ -41,7 +48,7 @@ const DETAILS = z.tuple([
   CLAIMS.optional(),
 ]);
 
-/** A `PathEntry`. It is a tuple because a rollout reads one for each host, from each node. */
+/** A `PathEntry`, as it is sent. It is a tuple to keep it short: a rollout reads one for each host, from each node. */
 const REQUEST = z.tuple([
   z.string().max(32), // method
   TEXT, // path
@@ -65,7 +72,7 @@ const RECORD = z.object({
   requests: z.array(REQUEST).max(REQUEST_LIMITS.maxPaths),
   forgotten: z.object({ version: COUNT, ageMs: COUNT, isOnlyBoot: z.boolean() }).optional(),
 });
-export type SurveyedRecord = z.output<typeof RECORD>;
+export type WireRecord = z.output<typeof RECORD>;
 
 /** An invited learner is not trusted, so every answer is checked. */
 const ANSWER = z.object({
@@ -78,21 +85,22 @@ const ANSWER = z.object({
   next: COUNT.nullable(),
   records: z.array(RECORD),
 });
-export type SurveyAnswer = z.output<typeof ANSWER>;
+export type RequestPage = z.output<typeof ANSWER>;
 
-/** A rollout checks an item for each host and member. */
+/** Compiled, because a rollout checks an item for each host and member. */
 const COMPILED_ANSWER = z.compile(ANSWER);
 
-export function readAnswer(text: string): SurveyAnswer | null {
-  return parsed(COMPILED_ANSWER, text);
+/** Returns null if the text is no valid page of requests. */
+export function readRequestPage(text: string): RequestPage | null {
+  return parseJson(COMPILED_ANSWER, text);
 }
 
-/** Answers a query from this node's log, whose state has `version`. */
+/** Returns the text of the page that answers a query. `version` is that of this node's state. */
 export function* writeRequestPage(query: RequestQuery, log: RequestLog, version: number): Steps<string> {
   const page = new Page(log, query.detailed === true);
   const next = yield* fill(page, query, log);
   const { loss } = log;
-  const head: Omit<SurveyAnswer, 'records'> = {
+  const head: Omit<RequestPage, 'records'> = {
     version,
     loss: loss && { cause: loss.cause, version: loss.version, ageMs: log.now() - loss.time },
     overflows: log.overflows().map(([group, time]) => ({ group, ageMs: log.now() - time })),
@@ -105,6 +113,7 @@ export function* writeRequestPage(query: RequestQuery, log: RequestLog, version:
 /** The work of writing one record, in leaves. */
 const RECORD_LEAVES = 4;
 
+/** Adds the records that a query asks for. Returns the cursor of the next page, or null if all have fitted. */
 function* fill(page: Page, query: RequestQuery, log: RequestLog): Steps<number | null> {
   if (query.kind === 'latest') return yield* fillLatest(page, query, log);
   const meter = new StepMeter();
@@ -119,7 +128,7 @@ function* fill(page: Page, query: RequestQuery, log: RequestLog): Steps<number |
     }
     for (const [i, machine] of query.machines?.entries() ?? []) {
       const at = query.clients.length + i;
-      // A page may end between them. Then the next one repeats some, which does no harm.
+      // A page may end between the records of one machine. The next page then repeats some, which does no harm.
       for (const record of at < from ? [] : log.former.of(machine)) {
         if (!page.maybeAdd(record, { machine })) return at;
         if (meter.isFullWith(RECORD_LEAVES, 0)) yield;
@@ -129,12 +138,13 @@ function* fill(page: Page, query: RequestQuery, log: RequestLog): Steps<number |
   }
   for (const { client, serial } of log.records()) {
     const record = serial < from ? null : log.find(client);
-    if (record !== null && record.place.type !== 'registered' && !page.maybeAdd(record)) return serial;
+    if (record !== null && record.category.type !== 'registered' && !page.maybeAdd(record)) return serial;
     if (meter.isFullWith(record === null ? 0.1 : RECORD_LEAVES, 0)) yield;
   }
   return null;
 }
 
+/** Adds the newest requests of all clients. Returns null unless there are more than were added. */
 function* fillLatest(
   page: Page,
   { limit, ofNobody }: Extract<RequestQuery, { kind: 'latest' }>,
@@ -151,7 +161,7 @@ function* fillLatest(
   for (const { client } of log.records()) {
     if (meter.isFullWith(1, 0)) yield;
     const record = log.find(client);
-    if (record === null || (ofNobody && record.place.type !== 'nobody')) continue;
+    if (record === null || (ofNobody && record.category.type !== 'nobody')) continue;
     for (const entry of record.entries().slice(0, ofNobody ? 1 : undefined))
       if (entry.time > oldest) found.push({ record, entry, time: entry.time });
     if (found.length > 2 * MAX_LATEST) trim();
@@ -175,13 +185,13 @@ class Page {
     this.#isDetailed = isDetailed;
   }
 
-  /** Returns whether it had room. */
+  /** Adds a record, or only some of its entries. Returns false if the page is full. */
   maybeAdd(
     from: ClientRecord,
     { entries = from.entries(), machine }: { readonly entries?: PathEntry[]; readonly machine?: string } = {},
   ): boolean {
     const now = this.#log.now();
-    const record: SurveyedRecord = {
+    const record: WireRecord = {
       client: from.client,
       requests: entries.map((one) =>
         requestOf(one, this.#log, { since: from.since, isDetailed: this.#isDetailed }),
@@ -201,6 +211,7 @@ class Page {
   }
 }
 
+/** Converts an entry for sending, including all that its open requests have been sent so far. */
 function requestOf(
   entry: PathEntry,
   log: RequestLog,
@@ -209,7 +220,7 @@ function requestOf(
   const { method, path, kind, status, version, reason, time, count, wasRegistered } = entry;
   const open = [...itemsOf(entry.open)];
   let { sentVersion: sent, sameSince, earlierVersions: earlier } = entry;
-  // Read first: a request that is current afterwards is so at this version too.
+  // Read this version before `isCurrent`: a request that is current afterwards is current at this version too.
   const settled = open.length === 0 ? 0 : log.settledVersion;
   for (const one of open) {
     const current = Math.max(one.sentVersion, one.isCurrent ? settled : 0);
@@ -245,7 +256,7 @@ function requestOf(
 function claimsOf(
   { latest, time, sentVersion, sameSince, earlierVersions }: Claims,
   log: RequestLog,
-): SurveyedClaims {
+): WireClaims {
   const step = 'step' in latest ? latest.step : null;
   return [claimedVersion(latest), step, log.now() - time, sentVersion, sameSince, [...earlierVersions]];
 }

@@ -9,29 +9,35 @@ import { findRange } from '../../view/ranges.ts';
 import { Admission } from '../scan/admission.ts';
 import type { Scan } from '../scan/scans.ts';
 
-/** The mapping and the rules that apply to a client, and the range that gives them. */
-export interface Source {
+/**
+ * The grant (mapping and rules) that applies to a client. If the client gets it from a range, `range` names that range.
+ */
+export interface GrantSource {
   readonly grant: Grant;
   readonly range?: string;
 }
 
-/** The two sides of a write. */
-export interface Sides {
+/** The state of access before a previewed write, and after it. */
+export interface BeforeAndAfter {
   readonly before: AccessState;
   readonly after: AccessState;
 }
 
-/** Everything but the data that decides what guests get: the present state, or that state with the changes of a preview. */
+/**
+ * Everything that decides what guests get, except the data: hosts, grants, ranges, boot files, and the settings of
+ * sessions and networks. It is either the present state, or the present state overlaid with the changes of a preview.
+ */
 export class AccessState {
   readonly policy: SessionPolicy;
   readonly admission: Admission;
   /** The addresses whose host, mapping or rules the preview sets. */
   readonly changedClients = new Map<string, { readonly host: string | null; readonly grant: Grant }>();
-  /** The hosts whose records it changes, by their new instance ids. */
+  /** The names of the hosts whose records the preview changes, by their new instance ids. */
   readonly changedInstances = new Map<string, string>();
   readonly #view: StateView;
-  /** By kind and name. Null: the row is removed. */
+  /** The rows that the preview changes, by kind and name. Null: the row is removed. */
   readonly #records = new Map<string, string | null>();
+  /** The hosts for which the preview writes a boot file. */
   readonly #newFiles = new Set<string>();
   #hasNewRanges = false;
 
@@ -41,7 +47,7 @@ export class AccessState {
     this.admission = new Admission(this);
   }
 
-  static *around({ view, meter }: Scan, preview: Preview): Steps<Sides> {
+  static *beforeAndAfter({ view, meter }: Scan, preview: Preview): Steps<BeforeAndAfter> {
     const before = new AccessState(view, readPolicy(view));
     yield;
     const { sessionSettings } = preview;
@@ -52,7 +58,8 @@ export class AccessState {
       if (kind === 'host' && text !== null) after.changedInstances.set(JSON.parse(text).instanceId, path);
       if (meter.isFullWith(kind === 'host' ? LOOK_LEAVES : 1, 0)) yield;
     }
-    // An address may leave one host and join another, in any order of the changes.
+    // An address may leave one host and join another, and the changes come in any order. So first release all
+    // addresses.
     for (const change of preview.access) {
       for (const [client] of change.type === 'host' ? (change.before?.addresses ?? []) : [])
         after.changedClients.set(client, { host: null, grant: NO_GRANT });
@@ -91,6 +98,7 @@ export class AccessState {
     }
   }
 
+  /** Returns the stored text of a row of the registry, or null if there is none. */
   record(kind: 'host' | 'session' | 'range' | 'network', name: string): string | null {
     const changed = this.#records.get(`${kind} ${name}`);
     return changed === undefined ? (this.#view.registry().row(kind, name)?.value ?? null) : changed;
@@ -112,15 +120,18 @@ export class AccessState {
     return this.#newFiles.has(host) || this.#view.registry().files(host).some(isKept);
   }
 
-  /** Null for a stranger. */
-  sourceOf(client: string): Source | null {
+  /** Returns the grant that applies to a client: its own, or that of its range. Null for an unknown client. */
+  grantSourceOf(client: string): GrantSource | null {
     const grant = this.changedClients.get(client)?.grant ?? this.#view.effects().grant(client);
     const isOwn = grant.mapping.length > 0 || grant.rules !== null || this.hostOf(client) !== null;
     return isOwn ? { grant } : this.#rangeAround(client, Number.POSITIVE_INFINITY);
   }
 
-  /** The source of the addresses of a range: that range, or if it is missing the next one around it. */
-  sourceOfRange(range: string): Source | null {
+  /**
+   * Returns the grant that applies to the addresses of a range: its own, or that of the enclosing range if it does not
+   * exist here.
+   */
+  grantSourceOfRange(range: string): GrantSource | null {
     const [prefix, network] = [addressOf(range), range.split('@')[1]];
     const first = prefix.slice(0, prefix.indexOf('/'));
     return this.#rangeAround(
@@ -129,11 +140,13 @@ export class AccessState {
     );
   }
 
-  #rangeAround(client: string, maxLength: number): Source | null {
+  /** Finds the smallest range that contains a client, among those whose prefix length is at most `maxLength`. */
+  #rangeAround(client: string, maxLength: number): GrantSource | null {
     const registry = this.#view.registry();
     const found = findRange(
       {
-        // These names only let the search skip lengths.
+        // `findRange` uses the names only to skip prefix lengths. The stored names lack new ranges, so then it must
+        // skip none.
         names: (kind, page) => (this.#hasNewRanges ? [''] : registry.names(kind, page)),
         row: (_, name) => {
           const value = this.record('range', name);

@@ -7,10 +7,10 @@ import { Access } from '../../view/access.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
 import { profileOfGrant } from '../readers/candidates.ts';
 import { PROFILE_LEAVES, type Scan } from '../scan/scans.ts';
-import type { Sides } from './access-state.ts';
-import { differ } from './reached.ts';
+import type { BeforeAndAfter } from './access-state.ts';
+import { grantsDiffer } from './reached.ts';
 
-/** The number of changed grants that are compared. */
+/** The maximum number of changed grants that are compared. */
 const MAX_COMPARED = 20;
 const MAX_LISTED_PATHS = 50;
 /** The search for the gains of one grant ends after this many values, and so does that for its losses. */
@@ -18,6 +18,7 @@ const MAX_CHECKED_VALUES = 10_000;
 
 const NO_ACCESS = Access.ofRules([]);
 
+/** The grant of one host, address or range, before and after the write. */
 interface Comparison extends Pick<AccessEffect, 'host' | 'address' | 'range'> {
   readonly before: Grant;
   readonly after: Grant;
@@ -29,19 +30,25 @@ export interface Effects {
   readonly effectsTruncated: boolean;
 }
 
-/** The present values that each changed host, address and range could newly read, or read no more. */
-export function* findEffects(scan: Scan, sides: Sides, { access }: Preview): Steps<Effects> {
+/**
+ * Lists, for each host, address and range whose grant changes, the present values to which it would gain and lose
+ * access.
+ */
+export function* findEffects(scan: Scan, states: BeforeAndAfter, { access }: Preview): Steps<Effects> {
   const effects: AccessEffect[] = [];
   let compared = 0;
-  // A range serves most guests, so it must not be left out.
+  // Ranges come first, so that the limit does not leave them out: a range usually serves the most guests.
   for (const isRange of [true, false]) {
     for (const change of access) {
       if ((change.type === 'range') !== isRange) continue;
-      for (const { before, after, ...who } of comparisonsOf(change, sides)) {
-        if (!differ(before, after)) continue;
+      for (const { before, after, ...who } of comparisonsOf(change, states)) {
+        if (!grantsDiffer(before, after)) continue;
         if (++compared > MAX_COMPARED) return { effects, effectsTruncated: true };
         const [old, next] = [accessOf(before), accessOf(after)];
-        const [gains, losses] = [yield* findOnly(scan, next, old), yield* findOnly(scan, old, next)];
+        const [gains, losses] = [
+          yield* findAllowedOnlyBy(scan, next, old),
+          yield* findAllowedOnlyBy(scan, old, next),
+        ];
         if ([gains, losses].some(({ count, exact }) => count > 0 || !exact))
           effects.push({ ...who, gains, losses });
       }
@@ -51,7 +58,7 @@ export function* findEffects(scan: Scan, sides: Sides, { access }: Preview): Ste
   return { effects, effectsTruncated: false };
 }
 
-function comparisonsOf(change: AccessChange, { before, after }: Sides): Comparison[] {
+function comparisonsOf(change: AccessChange, { before, after }: BeforeAndAfter): Comparison[] {
   // A removed host loses everything, which needs no list.
   if (change.type === 'host') return change.after === null ? [] : comparisonsOfHost(change);
   if (change.type !== 'range' && change.type !== 'client') return [];
@@ -60,7 +67,7 @@ function comparisonsOf(change: AccessChange, { before, after }: Sides): Comparis
   // The former address of a host is compared with that host.
   if (!isRange && before.hostOf(name) !== null && after.hostOf(name) === null) return [];
   const [old = NO_GRANT, next = NO_GRANT] = [before, after].map(
-    (side) => (isRange ? side.sourceOfRange(name) : side.sourceOf(name))?.grant,
+    (state) => (isRange ? state.grantSourceOfRange(name) : state.grantSourceOf(name))?.grant,
   );
   const who = isRange
     ? { host: null, address: null, range: name }
@@ -68,7 +75,10 @@ function comparisonsOf(change: AccessChange, { before, after }: Sides): Comparis
   return [{ ...who, before: old, after: next }];
 }
 
-/** Addresses that change alike are one comparison. A new address is compared with what the host had. */
+/**
+ * If all addresses of a host change alike, they make one comparison. A new address is compared with the host's earlier
+ * grant.
+ */
 function comparisonsOfHost({ name, before, after }: Extract<AccessChange, { type: 'host' }>): Comparison[] {
   const firstOf = (host: HostAccess | null): Grant => host?.addresses[0]?.[1] ?? host?.parked ?? NO_GRANT;
   const old = new Map(before?.addresses);
@@ -80,7 +90,9 @@ function comparisonsOfHost({ name, before, after }: Extract<AccessChange, { type
     after: grant,
   }));
   const [first = { before: firstOf(before), after: firstOf(after) }] = all;
-  const isAlike = all.every((one) => !differ(one.before, first.before) && !differ(one.after, first.after));
+  const isAlike = all.every(
+    (one) => !grantsDiffer(one.before, first.before) && !grantsDiffer(one.after, first.after),
+  );
   return isAlike ? [{ ...first, ...who }] : all;
 }
 
@@ -88,8 +100,8 @@ function accessOf(grant: Grant): Access {
   return profileOfGrant(grant).access ?? NO_ACCESS;
 }
 
-/** The values that `one` allows and `other` does not. */
-function* findOnly({ view }: Scan, one: Access, other: Access): Steps<ValueList> {
+/** Lists the values that `one` allows and `other` does not. */
+function* findAllowedOnlyBy({ view }: Scan, one: Access, other: Access): Steps<ValueList> {
   const reader = new LeafReader(view, { maxLeaves: 0, maxBytes: 0 });
   const paths: string[] = [];
   let [count, checked] = [0, 0];

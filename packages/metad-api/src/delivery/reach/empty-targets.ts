@@ -8,7 +8,7 @@ import type { Scan } from '../scan/scans.ts';
 
 const MAX_TARGETS = 20;
 
-/** The new targets and layers of mappings that have no data after the write. They are often typing errors. */
+/** Returns the new targets and layers of mappings that have no data after the write. They are often typing errors. */
 export function* findEmptyTargets(scan: Scan, { access, changes, isTruncated }: Preview): Steps<string[]> {
   // The write may fill a target with values that the preview does not list.
   if (isTruncated) return [];
@@ -38,7 +38,8 @@ function newTargets(change: AccessChange): string[] {
   const [before, after] = grantsOf(change);
   const known = new Set(before.flatMap(({ mapping }) => mappedPaths(mapping)));
   return after.flatMap((grant) => {
-    // Many hosts have no data of their own. A layer there is a place for later exceptions.
+    // A target below the host's own path is not reported. Many hosts have no data there, and keep the layer for later
+    // exceptions.
     const host = change.type === 'host' ? change.name : hostClaimedBy(grant);
     const isOwn = (path: string): boolean => host !== null && isAtOrBelow(path, dataPathOf(host));
     return mappedPaths(grant.mapping).filter((path) => !known.has(path) && !isOwn(path));

@@ -4,24 +4,36 @@ import type { Reach } from '../../client/delivery.ts';
 import { type Checked, detailed, ok, type Worded } from '../../http/problem.ts';
 import { quote } from '../../render/quote.ts';
 import type { RequestVariables } from '../../routing/context.ts';
-import type { Gathering } from '../peer-queries/cluster-requests.ts';
+import type { ClusterRequests } from '../peer-queries/cluster-requests.ts';
 import type { Observations } from '../peer-queries/observations.ts';
 import type { Scan, Scans, Work } from '../scan/scans.ts';
 import { AccessState } from './access-state.ts';
 import { type Effects, findEffects } from './effects.ts';
 import { findEmptyTargets } from './empty-targets.ts';
-import { Reached } from './reached.ts';
+import { ReachedClients } from './reached.ts';
 import { RefusedGuests } from './refused-guests.ts';
 import { findShownChanges } from './shown-changes.ts';
 
-/** What a previewed write would mean for guests. It takes a scan and perhaps a survey, so no real write has one. */
+// The reach of a write is whom it would affect: the hosts, addresses and ranges that would see other data or get other
+// access, and the guests that it would lock out. A preview (a dry run) with `reach=true` reports it. It takes a scan
+// and perhaps peer queries, so no real write computes it or waits for it.
+//
+// `AccessState` models access before and after the write. `ReachedClients` collects the affected clients,
+// `RefusedGuests` checks their latest requests under both states, and `findEffects` lists the values that they gain and
+// lose. A grant is a mapping together with its rules. `reach.model.test.ts` compares the results with real reads.
+
+/** What a previewed write would mean for guests. All members but `warnings` become members of the preview's response. */
 export interface Forecast extends Effects {
   readonly reach: Reach;
+  /** The new targets of mappings that would have no data. */
   readonly emptyTargets: readonly string[];
   readonly warnings: readonly (string | Worded)[];
 }
 
-/** Null unless the preview has `reach=true`. Below feature level 3 there is no list of the clients. */
+/**
+ * Computes the reach of a previewed write. The result is null unless the request has `reach=true`. It is also null
+ * below feature level 3, where the state has no list of the clients.
+ */
 export async function forecastIfAsked(
   { http, search }: Pick<RequestVariables, 'http' | 'search'>,
   write: { readonly preview: Preview; readonly operations: Operations },
@@ -30,22 +42,22 @@ export async function forecastIfAsked(
   if (search?.get('reach') !== 'true') return ok(null);
   return await scans.run(http, function* (scan) {
     if (scan.view.featureLevel() < HOSTS_LEVEL) return ok(null);
-    return ok(yield* forecast(scan, write.preview, write.operations, observations.gathering()));
+    return ok(yield* findReach(scan, write.preview, write.operations, observations.clusterRequests()));
   });
 }
 
-function* forecast(
+function* findReach(
   scan: Scan,
   preview: Preview,
   operations: Operations,
-  gathering: Gathering,
+  clusterRequests: ClusterRequests,
 ): Work<Forecast> {
-  const sides = yield* AccessState.around(scan, preview);
-  const reached = new Reached(scan, sides);
+  const states = yield* AccessState.beforeAndAfter(scan, preview);
+  const reached = new ReachedClients(scan, states);
   yield* reached.addChanged(preview);
-  yield* reached.addSettled(preview);
-  // Before the readers are added: a change of the data refuses nobody.
-  const refused = new RefusedGuests(scan, sides, gathering);
+  yield* reached.addChangedSettings(preview);
+  // This comes before the readers are added, because a change of the data refuses nobody.
+  const refused = new RefusedGuests(scan, states, clusterRequests);
   yield* refused.find(reached);
   yield* reached.addReaders(yield* findShownChanges(scan, preview, operations));
   const emptyTargets = yield* findEmptyTargets(scan, preview);
@@ -59,7 +71,7 @@ function* forecast(
       refused: refused.count,
       refusedExact: refused.isExact && isKnown,
     },
-    ...(yield* findEffects(scan, sides, preview)),
+    ...(yield* findEffects(scan, states, preview)),
     emptyTargets,
     warnings: [...refused.warnings(), ...emptyTargets.map(describeEmpty)],
   };

@@ -11,42 +11,42 @@ import { Candidates } from '../readers/candidates.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';
 import type { Guest } from '../scan/admission.ts';
 import type { Scan } from '../scan/scans.ts';
-import type { Sides } from './access-state.ts';
+import type { BeforeAndAfter } from './access-state.ts';
 
 const PAGE_NAMES = 128;
 
 /** The hosts, addresses and ranges for which a write changes something. */
-export class Reached {
+export class ReachedClients {
   readonly hosts = new Set<string>();
-  /** Those without a host. */
+  /** The addresses that have no host. */
   readonly addresses = new Set<string>();
   readonly ranges = new Set<string>();
   readonly #scan: Scan;
-  readonly #sides: Sides;
+  readonly #states: BeforeAndAfter;
 
-  constructor(scan: Scan, sides: Sides) {
+  constructor(scan: Scan, states: BeforeAndAfter) {
     this.#scan = scan;
-    this.#sides = sides;
+    this.#states = states;
   }
 
-  /** Adds those whose own record, mapping, rules or boot files change. */
+  /** Adds the hosts, addresses and ranges whose own record, mapping, rules or boot files change. */
   *addChanged({ access, changes }: Preview): Steps<void> {
     for (const change of access) {
       if (change.type === 'host' && this.#isNoticed(change)) this.hosts.add(change.name);
-      if (change.type === 'client' && differ(change.before, change.after)) this.#addClient(change.name);
-      if (change.type === 'range' && differ(change.before, change.after)) this.ranges.add(change.name);
+      if (change.type === 'client' && grantsDiffer(change.before, change.after)) this.#addClient(change.name);
+      if (change.type === 'range' && grantsDiffer(change.before, change.after)) this.ranges.add(change.name);
       if (this.#scan.meter.isFullWith(4 * LOOK_LEAVES, 0)) yield;
     }
     for (const { kind, path } of changes)
       if (kind === 'file') this.hosts.add(path.slice(0, path.indexOf('/')));
   }
 
-  /** Adds those that get another session mode, or whose network gets other settings. */
-  *addSettled({ access }: Preview): Steps<void> {
-    const { before, after } = this.#sides;
+  /** Adds the hosts, addresses and ranges that get another session mode, or whose network gets other settings. */
+  *addChangedSettings({ access }: Preview): Steps<void> {
+    const { before, after } = this.#states;
     const registry = this.#scan.view.registry();
     const networks = access.flatMap((change) => (change.type === 'network' ? change.name : []));
-    const addHost = (host: string): void => this.#addIfResettled(host);
+    const addHost = (host: string): void => this.#addIfSettingsChange(host);
     if (before.policy !== after.policy) yield* this.#each((page) => registry.names('host', page), addHost);
     else if (networks.length === 0) return;
     else
@@ -55,25 +55,25 @@ export class Reached {
     yield* this.#each(
       (page) => registry.names('unnamed', page),
       (client) => {
-        if (this.#isResettled({ client, host: null })) this.addresses.add(client);
+        if (this.#hasOtherSettings({ client, host: null })) this.addresses.add(client);
       },
     );
     yield* this.#each(
       (page) => registry.names('range', page),
       (range) => {
-        if (this.#isResettled({ client: range, host: null })) this.ranges.add(range);
+        if (this.#hasOtherSettings({ client: range, host: null })) this.ranges.add(range);
       },
     );
-    // An address in a range can have a mode of its own.
+    // An address in a range can have a session mode of its own.
     for (const client of new Set([...before.policy.clients.keys(), ...after.policy.clients.keys()])) {
       const isFree = before.hostOf(client) === null && after.hostOf(client) === null;
-      const isResettled = isFree && this.#isResettled({ client, host: null });
-      if (isResettled && before.sourceOf(client) !== null) this.addresses.add(client);
+      const hasOtherSettings = isFree && this.#hasOtherSettings({ client, host: null });
+      if (hasOtherSettings && before.grantSourceOf(client) !== null) this.addresses.add(client);
       if (this.#scan.meter.isFullWith(8 * LOOK_LEAVES, 0)) yield;
     }
   }
 
-  /** Adds those that may read one of these values. */
+  /** Adds the hosts, addresses and ranges whose rules allow one of the values at these paths. */
   *addReaders(paths: readonly string[]): Steps<void> {
     const leaves = yield* ChangedLeaves.of(paths, this.#scan.meter);
     if (leaves.isEmpty) return;
@@ -97,38 +97,39 @@ export class Reached {
     return true;
   }
 
-  /** The address of a new, changed or removed host is counted with that host. */
+  /** Adds the host that has this address before or after the write. Without such a host, adds the address. */
   #addClient(client: string): void {
-    const host = this.#sides.before.hostOf(client) ?? this.#sides.after.hostOf(client);
+    const host = this.#states.before.hostOf(client) ?? this.#states.after.hostOf(client);
     if (host === null) this.addresses.add(client);
     else this.hosts.add(host);
   }
 
-  /** Whether a machine can notice the change, now or at its next address. */
+  /** Whether the guest of a changed host can notice the change, now or when it gets its next address. */
   #isNoticed({ name, before, after }: Extract<AccessChange, { type: 'host' }>): boolean {
     if (before === null || after === null) return true;
     const [old, next] = [before, after].map(
       ({ addresses, parked, next: others }) =>
         new Map([...addresses, ...others, ...(parked === null ? [] : [['', parked] as const])]),
     );
-    const [facts, newFacts] = [this.#sides.before, this.#sides.after].map((side) => {
-      const { id, instanceId, tenant, identity } = side.host(name) ?? {};
-      return JSON.stringify([id, instanceId, tenant, identity, side.record('session', name)]);
+    const [facts, newFacts] = [this.#states.before, this.#states.after].map((state) => {
+      const { id, instanceId, tenant, identity } = state.host(name) ?? {};
+      return JSON.stringify([id, instanceId, tenant, identity, state.record('session', name)]);
     });
     const keys = [...(old?.keys() ?? []), ...(next?.keys() ?? [])];
-    return facts !== newFacts || keys.some((key) => differ(old?.get(key), next?.get(key)));
+    return facts !== newFacts || keys.some((key) => grantsDiffer(old?.get(key), next?.get(key)));
   }
 
-  #addIfResettled(host: string): void {
-    const { addresses = [], networks = [] } = this.#sides.before.host(host) ?? {};
+  #addIfSettingsChange(host: string): void {
+    const { addresses = [], networks = [] } = this.#states.before.host(host) ?? {};
     // The host may get an address in each of its networks.
     const waiting = networks.filter((name) => !addresses.some((one) => networkNameOf(one) === name));
     const clients = [...addresses, ...waiting.map((name) => `@${name}`)];
-    if (clients.some((client) => this.#isResettled({ client, host }))) this.hosts.add(host);
+    if (clients.some((client) => this.#hasOtherSettings({ client, host }))) this.hosts.add(host);
   }
 
-  #isResettled(guest: Guest): boolean {
-    const { before, after } = this.#sides;
+  /** Whether the write changes a setting of sessions or of the network that matters for this guest. */
+  #hasOtherSettings(guest: Guest): boolean {
+    const { before, after } = this.#states;
     const mode = after.admission.modeOf(guest);
     if (mode !== before.admission.modeOf(guest)) return true;
     if (mode === 'required' && this.#hasNewKey()) return true;
@@ -140,11 +141,13 @@ export class Reached {
     return guest.host !== null && (old.neutron !== next.neutron || old.reports !== next.reports);
   }
 
+  /** Whether the write replaces the key of the session tokens, which makes all present tokens invalid. */
   #hasNewKey(): boolean {
-    const [old, next] = [this.#sides.before.policy.key, this.#sides.after.policy.key];
+    const [old, next] = [this.#states.before.policy.key, this.#states.after.policy.key];
     return old !== null && next !== null && !old.equals(next);
   }
 
+  /** Calls `visit` for each name of a list that is read in pages. */
   *#each(read: (page: RecordPage) => string[], visit: (name: string) => void): Steps<void> {
     const { meter } = this.#scan;
     for (let after: string | undefined = ''; after !== undefined; ) {
@@ -158,6 +161,7 @@ export class Reached {
   }
 }
 
-export function differ(one: Grant | null | undefined, other: Grant | null | undefined): boolean {
+/** Whether two grants differ. A missing grant equals only another missing one. */
+export function grantsDiffer(one: Grant | null | undefined, other: Grant | null | undefined): boolean {
   return one == null || other == null ? (one ?? null) !== (other ?? null) : !isSameGrant(one, other);
 }

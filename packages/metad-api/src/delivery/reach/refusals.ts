@@ -8,33 +8,40 @@ import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { profileOfGrant } from '../readers/candidates.ts';
 import { NEUTRON } from '../request-log/client-record.ts';
 import type { Guest } from '../scan/admission.ts';
-import type { AccessState, Sides, Source } from './access-state.ts';
+import type { AccessState, BeforeAndAfter, GrantSource } from './access-state.ts';
 
-// Whether a write makes the metadata port refuse a request outright, whatever the data are. The reasons name no host and no path,
-// so that guests can be counted by reason.
+// Decides whether a previewed write would make the metadata port refuse a request that it admits today, whatever the
+// data are. The `mayRefuse…` functions are cheap filters that need no requests. `findNewRefusal` then checks one
+// recorded request. The reasons name no host and no path, so that guests can be counted by reason.
 
-/** False only if the write refuses no request of this client. Then no member need be asked about it. */
-export function mayRefuseClient(sides: Sides, client: string): boolean {
-  const { before, after } = sides;
+/**
+ * Whether the write may refuse some request of this client. If not, no member needs to be asked for the client's
+ * requests.
+ */
+export function mayRefuseClient(states: BeforeAndAfter, client: string): boolean {
+  const { before, after } = states;
   const host = before.hostOf(client);
-  if (mayRefuseManner(sides, { client, host })) return true;
+  if (mayRefuseByTokenOrProxy(states, { client, host })) return true;
   if (!after.changedClients.has(client)) return false;
   const hasLostFiles = before.hasBootFiles(host) && !after.hasBootFiles(after.hostOf(client));
-  return hasLostFiles || isNarrowed(before.sourceOf(client), after.sourceOf(client));
+  return hasLostFiles || isNarrowed(before.grantSourceOf(client), after.grantSourceOf(client));
 }
 
-/** The same for the addresses of a range. */
-export function mayRefuseRange(sides: Sides, range: string): boolean {
-  const source = sides.before.sourceOfRange(range);
+/** Whether the write may refuse some request of an address in this range. */
+export function mayRefuseRange(states: BeforeAndAfter, range: string): boolean {
+  const source = states.before.grantSourceOfRange(range);
   if (source === null) return false;
   return (
-    mayRefuseManner(sides, { client: range, host: null }) ||
-    isNarrowed(source, sides.after.sourceOfRange(range))
+    mayRefuseByTokenOrProxy(states, { client: range, host: null }) ||
+    isNarrowed(source, states.after.grantSourceOfRange(range))
   );
 }
 
-/** Whether it depends on a guest's token or proxy if the write refuses it. */
-export function mayRefuseManner({ before, after }: Sides, guest: Guest): boolean {
+/**
+ * Whether the write may refuse a guest because of how it asks. That is so if the write requires a session token,
+ * removes a proxy of the guest's network, or changes whether or how Neutron's proxy finds the host.
+ */
+export function mayRefuseByTokenOrProxy({ before, after }: BeforeAndAfter, guest: Guest): boolean {
   const { client, host } = guest;
   const mode = after.admission.modeOf({ client, host: after.hostOf(client) });
   if (mode === 'required' && before.admission.modeOf(guest) !== mode) return true;
@@ -47,49 +54,65 @@ export function mayRefuseManner({ before, after }: Sides, guest: Guest): boolean
   return !next.neutron || !isSame || after.hostOf(client) !== host;
 }
 
-function isNarrowed(before: Source | null, after: Source | null): boolean {
+/** Whether a client may lose access to something when its grant changes from `before` to `after`. */
+function isNarrowed(before: GrantSource | null, after: GrantSource | null): boolean {
   if (before === null) return false;
-  // A range serves no seed.
+  // A client that falls back to a range loses something in any case: a range serves no cloud-init seed.
   if (after === null || (before.range === undefined && after.range !== undefined)) return true;
   return !isSameGrant(narrowest([before.grant, after.grant]), before.grant);
 }
 
-/** Why the write would refuse a request that the present state admits; null if it would not. */
-export function findNewRefusal({ before, after }: Sides, request: SeenRequest): string | null {
-  const { client, manner, status } = request;
+/** Returns the reason why the write would refuse a request that the present state admits, or null if it would not. */
+export function findNewRefusal({ before, after }: BeforeAndAfter, request: SeenRequest): string | null {
+  const { client, tokenAndProxy, status } = request;
   const guest = { client, host: before.hostOf(client) };
   if (findRefusal(before, guest, request) !== null) return null;
   const next =
-    manner?.proxy === NEUTRON
-      ? findInstance({ before, after }, guest)
+    tokenAndProxy?.proxy === NEUTRON
+      ? resolveNeutronInstance({ before, after }, guest)
       : { client, host: after.hostOf(client) };
   if (typeof next === 'string') return next;
-  const isServed = isRead(request) && status !== 404 && findClosure(before, guest, request.path) === null;
-  // A guest that polls for a missing value loses nothing with a key or a rule. It does with its token, its proxy or its host.
-  return findRefusal(after, next, request) ?? (isServed ? findClosure(after, next, request.path) : null);
+  const isServed =
+    isRead(request) && status !== 404 && explainHiddenPath(before, guest, request.path) === null;
+  // A guest that gets 404 today loses nothing if a mapping key or a rule goes away, so a hidden path counts only for a
+  // guest that is served. A refusal because of its token, its proxy or its host always counts.
+  return (
+    findRefusal(after, next, request) ?? (isServed ? explainHiddenPath(after, next, request.path) : null)
+  );
 }
 
 function isRead({ method }: SeenRequest): boolean {
   return method === 'GET' || method === 'HEAD';
 }
 
+/**
+ * Returns the reason why a state refuses a request for any path: its token, its proxy, or an unknown address. Otherwise
+ * null.
+ */
 function findRefusal(state: AccessState, guest: Guest, request: SeenRequest): string | null {
-  const { manner } = request;
-  // The request for a token has none, and neither has a report.
+  const { tokenAndProxy } = request;
+  // Only reads need a token. The request that obtains a token has none, and neither has a guest's report.
   const refusal =
-    manner && state.admission.refusal(guest, { ...manner, hasToken: manner.hasToken || !isRead(request) });
-  if (refusal !== null || state.sourceOf(guest.client) !== null) return refusal;
+    tokenAndProxy &&
+    state.admission.refusal(guest, {
+      ...tokenAndProxy,
+      hasToken: tokenAndProxy.hasToken || !isRead(request),
+    });
+  if (refusal !== null || state.grantSourceOf(guest.client) !== null) return refusal;
   return 'no host has the address, and no range contains it';
 }
 
-/** Why the mapping and the rules let nothing show at a path; null if they may. */
-function findClosure(state: AccessState, { client, host }: Guest, path: string): string | null {
+/**
+ * Returns the reason why the client's mapping and rules hide everything at this path, or null if some data may be
+ * visible.
+ */
+function explainHiddenPath(state: AccessState, { client, host }: Guest, path: string): string | null {
   if (isSourcePath(path) && state.hasBootFiles(host)) return null;
-  const { grant, ...origin } = state.sourceOf(client) ?? { grant: NO_GRANT };
+  const { grant, ...origin } = state.grantSourceOf(client) ?? { grant: NO_GRANT };
   const profile = profileOfGrant(grant, origin);
   const { access, mapping } = profile;
   if (access === null) return 'the host has neither a mapping nor rules';
-  // These are answered even if they are empty.
+  // The root and the groups of mapping keys below `/self` are answered even if they are empty.
   if (
     path === ROOT ||
     (`${path}/`.startsWith('/self/') && findMapped(mapping, belowSelf(path)).type === 'group')
@@ -104,8 +127,11 @@ function findClosure(state: AccessState, { client, host }: Guest, path: string):
   return profile.hasRules ? 'no rule allows the path' : 'no target of the mapping contains the path';
 }
 
-/** Neutron's proxy names an instance, not an address. Returns the client that it is after the write, or why it is none. */
-function findInstance({ before, after }: Sides, guest: Guest): Guest | string {
+/**
+ * Neutron's proxy names an instance, not an address. Returns the guest that the same instance id leads to after the
+ * write, or the reason why it leads to none.
+ */
+function resolveNeutronInstance({ before, after }: BeforeAndAfter, guest: Guest): Guest | string {
   const old = before.host(guest.host ?? '');
   if (old === null) return guest;
   const host = after.changedInstances.get(old.instanceId) ?? guest.host ?? '';

@@ -1,33 +1,39 @@
 import { canonicalClient } from '../../http/client-name.ts';
 import { quote } from '../../render/quote.ts';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
-import type { Gathering, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
-import { MAX_SURVEYED_CLIENTS } from '../peer-queries/peer-query.ts';
+import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
+import { MAX_CLIENTS_PER_QUERY } from '../peer-queries/peer-query.ts';
 import { awaited, PROFILE_LEAVES, type Scan, type Work } from '../scan/scans.ts';
-import type { Sides } from './access-state.ts';
-import type { Reached } from './reached.ts';
-import { findNewRefusal, mayRefuseClient, mayRefuseManner, mayRefuseRange } from './refusals.ts';
+import type { BeforeAndAfter } from './access-state.ts';
+import type { ReachedClients } from './reached.ts';
+import { findNewRefusal, mayRefuseByTokenOrProxy, mayRefuseClient, mayRefuseRange } from './refusals.ts';
 
-/** A node keeps the requests of an address in a range for as long. */
+/**
+ * Only requests from this many last hours count. A node keeps the requests of an address in a range no longer than
+ * that.
+ */
 const LATELY_HOURS = 24;
 const MAX_REASONS = 5;
 
-/** Counts the guests that asked lately, at any member, and that a write would refuse. A guest is a host, or an address without one. */
+/**
+ * Counts the guests that asked lately, at any member, and that a write would refuse. A guest is a host, or an address
+ * without one.
+ */
 export class RefusedGuests {
   readonly #scan: Scan;
-  readonly #sides: Sides;
-  readonly #gathering: Gathering;
+  readonly #states: BeforeAndAfter;
+  readonly #clusterRequests: ClusterRequests;
   readonly #since = Date.now() - LATELY_HOURS * 3_600_000;
   readonly #guests = new Set<string>();
-  /** Each guest counts for one reason. */
+  /** The number of refused guests by reason. Each guest counts for only one reason. */
   readonly #reasons = new Map<string, { count: number; readonly example: string }>();
   /** Why requests may be missing. */
   readonly #gaps = new Set<string>();
 
-  constructor(scan: Scan, sides: Sides, gathering: Gathering) {
+  constructor(scan: Scan, states: BeforeAndAfter, clusterRequests: ClusterRequests) {
     this.#scan = scan;
-    this.#sides = sides;
-    this.#gathering = gathering;
+    this.#states = states;
+    this.#clusterRequests = clusterRequests;
   }
 
   get count(): number {
@@ -38,23 +44,24 @@ export class RefusedGuests {
     return this.#gaps.size === 0;
   }
 
-  /** Asks no member if the write can refuse nobody. */
-  *find(reached: Reached): Work<void> {
+  /** Finds the refused guests among the clients that the write reaches. Asks no member if the write can refuse nobody. */
+  *find(reached: ReachedClients): Work<void> {
     const clients = yield* this.#clientsAtRisk(reached);
-    for (let at = 0; at < clients.length; at += MAX_SURVEYED_CLIENTS) {
-      const asked = clients.slice(at, at + MAX_SURVEYED_CLIENTS);
-      const seen = yield* awaited(this.#gathering.ofClients(asked));
-      for (const client of asked) yield* this.#judge(client, seen.get(client));
+    for (let at = 0; at < clients.length; at += MAX_CLIENTS_PER_QUERY) {
+      const asked = clients.slice(at, at + MAX_CLIENTS_PER_QUERY);
+      const seen = yield* awaited(this.#clusterRequests.ofClients(asked));
+      for (const client of asked) yield* this.#checkClient(client, seen.get(client));
     }
     const ranges = new Set<string>();
     for (const range of reached.ranges) {
-      if (mayRefuseRange(this.#sides, range)) ranges.add(range);
+      if (mayRefuseRange(this.#states, range)) ranges.add(range);
       if (this.#scan.meter.isFullWith(4 * PROFILE_LEAVES, 0)) yield;
     }
-    if (ranges.size > 0) yield* this.#judgeRanges(ranges);
+    if (ranges.size > 0) yield* this.#checkRanges(ranges);
     if (clients.length + ranges.size > 0) this.#noteLosses(ranges);
   }
 
+  /** Returns the warnings for the preview: the commonest reasons, and why the count may be too low. */
   warnings(): string[] {
     const reasons = [...this.#reasons].sort(([, a], [, b]) => b.count - a.count);
     const others = reasons.slice(MAX_REASONS).reduce((sum, [, { count }]) => sum + count, 0);
@@ -70,9 +77,10 @@ export class RefusedGuests {
     ];
   }
 
-  *#clientsAtRisk({ hosts, addresses }: Reached): Steps<string[]> {
+  /** Returns the addresses for which the write may refuse some request. */
+  *#clientsAtRisk({ hosts, addresses }: ReachedClients): Steps<string[]> {
     const { meter } = this.#scan;
-    const { before, after } = this.#sides;
+    const { before, after } = this.#states;
     const clients = new Set([...after.changedClients.keys(), ...addresses]);
     for (const host of hosts) {
       for (const client of before.host(host)?.addresses ?? []) clients.add(client);
@@ -80,25 +88,29 @@ export class RefusedGuests {
     }
     const atRisk: string[] = [];
     for (const client of clients) {
-      if (mayRefuseClient(this.#sides, client)) atRisk.push(client);
+      if (mayRefuseClient(this.#states, client)) atRisk.push(client);
       if (meter.isFullWith(PROFILE_LEAVES, 0)) yield;
     }
     return atRisk;
   }
 
-  /** The addresses in a range are known only by their requests. */
-  *#judgeRanges(ranges: ReadonlySet<string>): Work<void> {
-    const { before, after } = this.#sides;
-    for (const [client, known] of yield* awaited(this.#gathering.ofUnregistered())) {
+  /**
+   * Checks the guests of these ranges. The state does not list the addresses in a range, so they are taken from the
+   * request logs.
+   */
+  *#checkRanges(ranges: ReadonlySet<string>): Work<void> {
+    const { before, after } = this.#states;
+    for (const [client, known] of yield* awaited(this.#clusterRequests.ofUnregistered())) {
       // An invited learner may send any name.
       const isClient = canonicalClient(client) === client;
-      if (isClient && [before, after].some((side) => ranges.has(side.sourceOf(client)?.range ?? '')))
-        yield* this.#judge(client, known);
+      if (isClient && [before, after].some((state) => ranges.has(state.grantSourceOf(client)?.range ?? '')))
+        yield* this.#checkClient(client, known);
       if (this.#scan.meter.isFullWith(4 * PROFILE_LEAVES, 0)) yield;
     }
   }
 
-  *#judge(client: string, known: SeenClient | undefined): Steps<void> {
+  /** Counts a client's guest if the write would refuse one of its recent requests. */
+  *#checkClient(client: string, known: SeenClient | undefined): Steps<void> {
     if (known === undefined) return;
     const { view, meter } = this.#scan;
     if (meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
@@ -107,16 +119,20 @@ export class RefusedGuests {
     if (this.#guests.has(guest)) return;
     for (const request of this.#admitted(known, since)) {
       if (meter.isFullWith(4 * PROFILE_LEAVES, 0)) yield;
-      const reason = findNewRefusal(this.#sides, request);
+      const reason = findNewRefusal(this.#states, request);
       if (reason !== null) return this.#add(guest, reason, request);
-      if (request.manner === null && mayRefuseManner(this.#sides, { client, host }))
+      if (request.tokenAndProxy === null && mayRefuseByTokenOrProxy(this.#states, { client, host }))
         this.#gaps.add(`node ${request.node} runs a release that does not record tokens and proxies`);
     }
     const lost = known.forgotten.find(({ time, isOnlyBoot }) => time >= this.#since && !isOnlyBoot);
     if (lost !== undefined) this.#gaps.add(`a guest has asked for more paths than node ${lost.node} keeps`);
   }
 
-  /** The latest request for each path, if it was admitted. A guest that has begun to send tokens has older requests at other nodes. */
+  /**
+   * Returns the latest request for each path, if it was admitted. Older ones don't count: a guest that has begun to
+   * send tokens may still have requests without a token in the logs of other nodes. Nor do the requests of an earlier
+   * owner, from before the version `boundAt`.
+   */
   #admitted({ requests }: SeenClient, boundAt: number): SeenRequest[] {
     const isLate = ({ open, time }: SeenRequest) => open > 0 || time >= this.#since;
     const isOwn = ({ open, version, wasRegistered }: SeenRequest) =>
@@ -138,9 +154,10 @@ export class RefusedGuests {
     this.#reasons.set(reason, group);
   }
 
+  /** Notes each member whose log may lack recent requests. */
   #noteLosses(ranges: ReadonlySet<string>): void {
-    for (const { id, silence, loss } of this.#gathering.nodes) {
-      if (silence !== null) this.#gaps.add(`node ${id} has not answered`);
+    for (const { id, failureReason, loss } of this.#clusterRequests.nodes) {
+      if (failureReason !== null) this.#gaps.add(`node ${id} has not answered`);
       else if (loss === null || loss.time < this.#since) continue;
       else if (loss.cause === 'removal') this.#gaps.add('a node was removed from the cluster');
       else
@@ -149,7 +166,7 @@ export class RefusedGuests {
         );
     }
     for (const range of ranges) {
-      const full = this.#gathering.findOverflow(range, this.#since);
+      const full = this.#clusterRequests.findOverflow(range, this.#since);
       if (full !== undefined) this.#gaps.add(`node ${full.id} has no room for more addresses`);
     }
   }

@@ -6,8 +6,9 @@ import { MAX_CHANGED_NAMES } from '../readers/changed-leaves.ts';
 import type { Scan } from '../scan/scans.ts';
 
 /**
- * The paths at which guests would find another value. A value is hidden while there are values below it. So a write can hide or
- * uncover a value above its paths, and a change of a hidden value shows nowhere.
+ * Returns the paths at which guests would find another value after a previewed write. A value is hidden while there are
+ * values below it. So a write can hide or uncover a value above its paths, and a change of a hidden value shows
+ * nowhere.
  */
 export function* findShownChanges(scan: Scan, preview: Preview, operations: Operations): Steps<string[]> {
   const { view, meter } = scan;
@@ -41,6 +42,7 @@ export function* findShownChanges(scan: Scan, preview: Preview, operations: Oper
   return paths;
 }
 
+/** Returns all ancestors of these paths, except the root. */
 function* branchesAbove({ meter }: Scan, paths: Iterable<string>): Steps<Set<string>> {
   const branches = new Set<string>();
   for (const path of paths) {
@@ -51,7 +53,7 @@ function* branchesAbove({ meter }: Scan, paths: Iterable<string>): Steps<Set<str
   return branches;
 }
 
-/** Hidden values count, too. */
+/** Whether the present data have a row below `path` for which `counts` returns true. Hidden values are rows too. */
 function* hasRowBelow({ view, meter }: Scan, path: string, counts: (row: string) => boolean): Steps<boolean> {
   for (let after = `${path}/`; ; ) {
     const [row = '', value = ''] = view.values('data', { after, limit: 1 })[0] ?? [];
@@ -62,7 +64,10 @@ function* hasRowBelow({ view, meter }: Scan, path: string, counts: (row: string)
   }
 }
 
-/** For a write with more changes than a preview lists: the values that it sets, and those in the branches that it clears. */
+/**
+ * Returns the paths that a write sets, and those of the values in the branches that it clears. They stand in for its
+ * changes if it has more than a preview lists.
+ */
 function* namedLeaves({ view }: Scan, operations: Operations): Steps<string[]> {
   const paths: string[] = [];
   const until = (path: string): boolean => paths.push(path) >= MAX_CHANGED_NAMES;

@@ -7,33 +7,36 @@ import { type ClientProfile, compileProfile } from '../../view/client-profiles.t
 import { readMapping } from '../../view/mapping.ts';
 import type { Scan } from '../scan/scans.ts';
 
-/** The data whose readers are sought. */
-export interface Sought {
-  /** False only if nothing of it is at or below `branch`. */
+/** The part of the data whose readers are wanted: one branch, or the values that a write changes. */
+export interface DataSelection {
+  /** Returns false only if none of the selected data are at or below `branch`. */
   mayBeIn(branch: string): boolean;
-  /** False only if the rules allow nothing of it. */
-  mayBeAllowed(access: Access): Decision;
+  /** Returns false only if the rules allow none of the selected data. */
+  mayBeAllowed(access: Access): BooleanOrSteps;
 }
 
-/** Most are quick, and a generator for each client would double the time of a scan. */
-type Decision = Steps<boolean> | boolean;
+/**
+ * A boolean, or the steps that compute one. Most are known at once, and a generator for each client would double the
+ * time of a scan.
+ */
+type BooleanOrSteps = Steps<boolean> | boolean;
 
-export function* decided(decision: Decision): Steps<boolean> {
+export function* resolveBoolean(decision: BooleanOrSteps): Steps<boolean> {
   return typeof decision === 'boolean' ? decision : yield* decision;
 }
 
-/** Everything at and below a path. */
-export function soughtAt(path: string): Sought {
+/** Selects everything at and below a path. */
+export function selectionAt(path: string): DataSelection {
   return {
     mayBeIn: (branch) => overlaps(branch, path),
     mayBeAllowed: (access) => access.searchPaths(path).length > 0,
   };
 }
 
-/** Rules, or without rules the values of a mapping. */
-type Items = readonly (string | readonly [path: string, mode: AccessMode])[];
+/** The rules of a client. For a client without rules, the values of its mapping. */
+type GrantItems = readonly (string | readonly [path: string, mode: AccessMode])[];
 
-/** Fills about one step. */
+/** A page of this size fills about one step. */
 const PAGE_CLIENTS = 128;
 const PAGE_HOSTS = 1024;
 /** The work of reading a client's text, and of compiling one path, in leaves. */
@@ -42,24 +45,26 @@ const PATH_LEAVES = 2;
 const MAX_KNOWN_CHARACTERS = 256 * 1024;
 
 /**
- * Finds the clients that may be allowed to read something. There is no index, which every write would have to keep. Most
- * clients are ruled out by the texts of their paths, and the others by their compiled rules.
+ * Finds the candidates for reading some data: the clients whose rules may allow that. It goes through all clients,
+ * because an index would cost time in every write. Most clients are ruled out by the texts of their paths, and only the
+ * rules of the others are compiled.
  */
 export class Candidates {
   readonly #scan: Scan;
-  readonly #sought: Sought;
+  readonly #selection: DataSelection;
+  /** The results of `#isAllowed`, which clients with equal rules share. */
   readonly #known = new BoundedCache<boolean>({ maxWeight: MAX_KNOWN_CHARACTERS });
 
-  constructor(scan: Scan, sought: Sought) {
+  constructor(scan: Scan, selection: DataSelection) {
     this.#scan = scan;
-    this.#sought = sought;
+    this.#selection = selection;
   }
 
   /** Calls `visit` for each client after `after`, in byte order, until it returns false. */
   *eachClient(
     kind: ClientKind,
     after: string,
-    visit: (client: string, isCandidate: boolean) => Decision,
+    visit: (client: string, isCandidate: boolean) => BooleanOrSteps,
   ): Steps<void> {
     const { view, meter } = this.#scan;
     for (let last: string | undefined = after; last !== undefined; ) {
@@ -70,7 +75,7 @@ export class Candidates {
           items.some((item) => this.#mayOpen(item)) &&
           (items.every(isPlainGrant) || (yield* this.#isAllowed(items)));
         const goesOn = visit(client, isCandidate);
-        if (goesOn !== true && !(yield* decided(goesOn))) return;
+        if (goesOn !== true && !(yield* resolveBoolean(goesOn))) return;
         if (meter.isFullWith(TEXT_LEAVES + items.length / 2, 0)) yield;
       }
       last = page[PAGE_CLIENTS - 1]?.[0];
@@ -78,12 +83,12 @@ export class Candidates {
   }
 
   /**
-   * Calls `visit` for each host after `after` that has no address in some network, until it returns false. `profiles` are
-   * those of its next addresses there, as far as they are candidates.
+   * Calls `visit` for each host after `after` that has no address in some network, until it returns false. `profiles`
+   * are those that the host's next addresses would get, but only the candidates among them.
    */
   *eachUnbound(
     after: string,
-    visit: (host: string, profiles: readonly ClientProfile[]) => Decision,
+    visit: (host: string, profiles: readonly ClientProfile[]) => BooleanOrSteps,
   ): Steps<void> {
     const { view, meter } = this.#scan;
     for (let last: string | null = after; last !== null; ) {
@@ -92,10 +97,10 @@ export class Candidates {
         const profiles: ClientProfile[] = [];
         for (const grant of unboundGrants(view.registry().host(name))) {
           const profile = profileOfGrant(grant);
-          if (profile.access && (yield* decided(this.#sought.mayBeAllowed(profile.access))))
+          if (profile.access && (yield* resolveBoolean(this.#selection.mayBeAllowed(profile.access))))
             profiles.push(profile);
         }
-        if (!(yield* decided(visit(name, profiles)))) return;
+        if (!(yield* resolveBoolean(visit(name, profiles)))) return;
         if (meter.isFullWith(8 * LOOK_LEAVES, 0)) yield;
       }
       last = page.last;
@@ -104,29 +109,32 @@ export class Candidates {
   }
 
   /** Calls `visit` for each range after `after` that is a candidate, until it returns false. */
-  *eachRange(after: string, visit: (range: string, profile: ClientProfile) => Decision): Steps<void> {
+  *eachRange(after: string, visit: (range: string, profile: ClientProfile) => BooleanOrSteps): Steps<void> {
     const { view, meter } = this.#scan;
     for (let last: string | undefined = after; last !== undefined; ) {
       const page = view.registry().names('range', { after: last, limit: PAGE_CLIENTS });
       for (const range of page) {
         const profile = profileOfGrant(view.registry().range(range) ?? null, { range });
         if (meter.isFullWith(4 * LOOK_LEAVES, 0)) yield;
-        if (profile.access === null || !(yield* decided(this.#sought.mayBeAllowed(profile.access)))) continue;
-        if (!(yield* decided(visit(range, profile)))) return;
+        if (profile.access === null || !(yield* resolveBoolean(this.#selection.mayBeAllowed(profile.access))))
+          continue;
+        if (!(yield* resolveBoolean(visit(range, profile)))) return;
       }
       last = page[PAGE_CLIENTS - 1];
     }
   }
 
-  #mayOpen(item: Items[number]): boolean {
+  /** Whether the text of one rule or mapping value may give access to the selected data. */
+  #mayOpen(item: GrantItems[number]): boolean {
     if (typeof item === 'string')
-      return targetsOf(item).some((one) => this.#sought.mayBeIn(canonicalPath(one)));
+      return targetsOf(item).some((one) => this.#selection.mayBeIn(canonicalPath(one)));
     const [path, mode] = item;
     const wildcard = path.indexOf('/*');
-    return mode === 1 && this.#sought.mayBeIn(wildcard < 0 ? path : path.slice(0, wildcard) || ROOT);
+    return mode === 1 && this.#selection.mayBeIn(wildcard < 0 ? path : path.slice(0, wildcard) || ROOT);
   }
 
-  *#isAllowed(items: Items): Steps<boolean> {
+  /** Compiles the items, and returns whether they may allow some of the selected data. */
+  *#isAllowed(items: GrantItems): Steps<boolean> {
     const text = JSON.stringify(items);
     const known = this.#known.get(text);
     if (known !== undefined) return known;
@@ -136,32 +144,36 @@ export class Candidates {
     );
     if (this.#scan.meter.isFullWith(PATH_LEAVES * items.length, 0)) yield;
     const access = rules.length > 0 ? Access.ofRules(rules) : Access.ofTargets(targets);
-    const isAllowed = yield* decided(this.#sought.mayBeAllowed(access));
+    const isAllowed = yield* resolveBoolean(this.#selection.mayBeAllowed(access));
     this.#known.set(text, isAllowed, text.length);
     return isAllowed;
   }
 }
 
-/** Such an item allows all below its path, so compiling it would tell no more than its text. */
-function isPlainGrant(item: Items[number]): boolean {
+/** Whether an item allows everything below its path. Compiling only such items would tell no more than their texts. */
+function isPlainGrant(item: GrantItems[number]): boolean {
   return typeof item === 'string' || (item[1] === 1 && !item[0].includes('/*'));
 }
 
-function itemsOf({ mapping, rules }: Grant): Items {
+function itemsOf({ mapping, rules }: Grant): GrantItems {
   return rules?.map(({ path, mode }) => [path, mode] as const) ?? mapping.map(([, value]) => value);
 }
 
-/** The grants that wait for an address of this host. */
+/** Returns the grants that a host keeps for its next addresses. */
 function unboundGrants(host: HostRecord | null | undefined): Grant[] {
   const next = host?.next?.map(([, grant]) => grant) ?? [];
   return host?.parked ? [host.parked, ...next] : next;
 }
 
+/** Whether one of two paths is at or below the other. */
 export function overlaps(one: string, other: string): boolean {
   return isAtOrBelow(one, other) || isAtOrBelow(other, one);
 }
 
-/** The profile of a range, or of a client as it was. Its id is not its own. */
+/**
+ * Compiles a profile from a grant, such as that of a range, or the one that a client had earlier. All such profiles
+ * have the id -1, so the id does not tell them apart.
+ */
 export function profileOfGrant(
   grant: Grant | null,
   more: Pick<ClientProfile, 'range' | 'boot'> = {},

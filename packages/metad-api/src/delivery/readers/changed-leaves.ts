@@ -2,13 +2,13 @@ import { ROOT } from '@metad/kv-store';
 import { sorted } from '../../sort.ts';
 import { LOOK_LEAVES, type StepMeter, type Steps } from '../../steps.ts';
 import type { Access } from '../../view/access.ts';
-import type { Sought } from './candidates.ts';
+import type { DataSelection } from './candidates.ts';
 
-/** A change with more names than this counts as a change of everything. */
+/** A version that changes more rows than this counts as a change of everything. */
 export const MAX_CHANGED_NAMES = 200_000;
 
 /** The paths of the values that a write has set or removed. */
-export class ChangedLeaves implements Sought {
+export class ChangedLeaves implements DataSelection {
   /** Sorted, each with a slash at its end. So a branch is one interval, which includes its own path. */
   readonly #keys: readonly string[];
   readonly #meter: StepMeter;
@@ -31,14 +31,14 @@ export class ChangedLeaves implements Sought {
     return this.#keys[this.#firstFrom(`${leaf}/`)] === `${leaf}/`;
   }
 
-  /** Those at or below `branch`. */
+  /** Yields the changed paths at or below `branch`. */
   *within(branch: string): Generator<string> {
     const start = startOf(branch);
     for (let at = this.#firstFrom(start); this.#keys[at]?.startsWith(start); at += 1)
       yield this.#keys[at]?.slice(0, -1) ?? ROOT;
   }
 
-  /** The children of `branch` that have some, each with a slash before its name. */
+  /** Yields the names of the children of `branch` that contain a changed path, each with a slash before it. */
   *namesIn(branch: string): Generator<string> {
     const start = startOf(branch);
     for (let at = this.#firstFrom(`${start}\0`); this.#keys[at]?.startsWith(start); ) {
@@ -59,18 +59,19 @@ export class ChangedLeaves implements Sought {
     return this.some(access, ROOT);
   }
 
-  /** Whether the rules allow a leaf at or below `branch` for which `judge` returns true. */
-  *some(access: Access, branch: string, judge?: (leaf: string) => boolean): Steps<boolean> {
+  /** Whether the rules allow a changed path at or below `branch` for which `matches` returns true. */
+  *some(access: Access, branch: string, matches?: (leaf: string) => boolean): Steps<boolean> {
     if (!this.mayBeIn(branch)) return false;
     for (const searched of access.searchPaths(branch)) {
       for (const leaf of this.within(searched)) {
-        if (access.allows(leaf) && (judge?.(leaf) ?? true)) return true;
-        if (this.#meter.isFullWith(judge === undefined ? 1 : 2 * LOOK_LEAVES, 0)) yield;
+        if (access.allows(leaf) && (matches?.(leaf) ?? true)) return true;
+        if (this.#meter.isFullWith(matches === undefined ? 1 : 2 * LOOK_LEAVES, 0)) yield;
       }
     }
     return false;
   }
 
+  /** Returns the index of the first key that is not less than `key`. */
   #firstFrom(key: string): number {
     let [from, to] = [0, this.#keys.length];
     while (from < to) {

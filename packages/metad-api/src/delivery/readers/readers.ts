@@ -9,9 +9,19 @@ import { LeafReader, METADATA_LIMITS } from '../../view/leaf-reader.ts';
 import { type MappedKey, relativeTo, SELF } from '../../view/mapping.ts';
 import { readableLeaves } from '../../view/readable-leaves.ts';
 import { PROFILE_LEAVES, type Scan } from '../scan/scans.ts';
-import { Candidates, overlaps, soughtAt } from './candidates.ts';
+import { Candidates, overlaps, selectionAt } from './candidates.ts';
 
-/** The order of a list of readers. */
+// A reader of a path is an address, a host or a range that can see a value at or below that path. `/v1/readers` lists
+// them. `Candidates` first rules out most clients by the texts of their rules. For the others, this file searches the
+// data with the client's real profile. `readers.model.test.ts` compares the result with real reads.
+
+/**
+ * The kinds of readers, in the order in which they are listed.
+ * - `address`: an address of a host.
+ * - `unbound`: a host that lacks an address in one of its networks, and will be a reader when it gets one.
+ * - `unnamed`: an address that has a mapping or rules, but no host.
+ * - `range`: a range.
+ */
 export const READER_KINDS = ['address', 'unbound', 'unnamed', 'range'] as const;
 
 export interface ReaderCursor {
@@ -30,7 +40,7 @@ const LAYER_LIMITS = { ...METADATA_LIMITS, maxLeaves: 1000 };
 /** A reader lists this many of its keys. */
 const MAX_KEYS = 16;
 
-/** The clients and ranges that can see a value at or below a path of the data, or a boot file that counts as one. */
+/** Returns a page of the readers of a path. A host's boot files count as values below `bootPathOf(host)`. */
 export function* findReaders(
   scan: Scan,
   {
@@ -40,14 +50,15 @@ export function* findReaders(
   }: { readonly path: string; readonly after: ReaderCursor | null; readonly limit: number },
 ): Steps<ReaderPage> {
   const registry = scan.view.registry();
-  const candidates = new Candidates(scan, soughtAt(path));
+  const candidates = new Candidates(scan, selectionAt(path));
   const mayHaveFiles = fileFilter(scan, path);
   const readers: Reader[] = [];
   let last: ReaderCursor | null = null;
   function* add(at: ReaderCursor, profiles: readonly ClientProfile[]): Steps<boolean> {
-    let sight: Sight | null = null;
-    for (const profile of profiles) sight ??= yield* findSight(scan, profile, path);
-    if (sight !== null && readers.push({ ...whoIs(at, registry), ...sight }) === limit) last = at;
+    let visibility: Visibility | null = null;
+    for (const profile of profiles) visibility ??= yield* findVisibility(scan, profile, path);
+    if (visibility !== null && readers.push({ ...identifyReader(at, registry), ...visibility }) === limit)
+      last = at;
     return last === null;
   }
   for (const kind of READER_KINDS.slice(after === null ? 0 : READER_KINDS.indexOf(after.kind))) {
@@ -67,7 +78,10 @@ export function* findReaders(
   return { readers, last };
 }
 
-function whoIs({ kind, name }: ReaderCursor, registry: RegistryView): Omit<Reader, keyof Sight> {
+function identifyReader(
+  { kind, name }: ReaderCursor,
+  registry: RegistryView,
+): Omit<Reader, keyof Visibility> {
   if (kind === 'range') return { host: null, address: null, range: name };
   if (kind === 'unbound') return { host: name, address: null, range: null };
   return { host: registry.binding(name)?.host ?? null, address: name, range: null };
@@ -83,7 +97,7 @@ function withFiles(
   return boot === null ? profiles : [...profiles, NO_PROFILE].map((profile) => ({ ...profile, boot }));
 }
 
-/** Whether a client may have boot files at or below a path. No rule applies to those. */
+/** Returns a test for whether a client may have boot files at or below a path. No rule applies to boot files. */
 function fileFilter({ view }: Scan, path: string): (client: string) => boolean {
   const [, name] = segmentsOf(path);
   if (!overlaps(path, bootPathOf(name ?? 'any'))) return () => false;
@@ -92,15 +106,16 @@ function fileFilter({ view }: Scan, path: string): (client: string) => boolean {
   return (client) => addresses.has(client);
 }
 
-type Sight = Omit<Reader, 'host' | 'address' | 'range'>;
+type Visibility = Omit<Reader, 'host' | 'address' | 'range'>;
 
-/** How a client sees the path; null if it sees nothing there. */
-function* findSight(scan: Scan, profile: ClientProfile, path: string): Steps<Sight | null> {
+/** Returns how a client sees the path: by which value, keys, rule and boot files. Null if it sees nothing there. */
+function* findVisibility(scan: Scan, profile: ClientProfile, path: string): Steps<Visibility | null> {
   const { access, mapping, boot, hasRules } = profile;
   if (scan.meter.isFullWith(PROFILE_LEAVES, 0)) yield;
   const files = (boot?.files ?? []).map(({ name }) => name);
   const bootFiles = files.filter((name) => isAtOrBelow(`${bootPathOf(boot?.host ?? '')}/${name}`, path));
-  // Every client can read the root. Only its own mapping hides data there.
+  // Data can also be read by their own paths. Only the data at `/self` can't, if the client has a mapping that takes
+  // that path.
   let value = yield* firstLeaf(scan, profile, { path, ...(mapping !== null && { except: SELF }) });
   const keys: string[] = [];
   for (const key of mapping ?? []) {
@@ -113,6 +128,7 @@ function* findSight(scan: Scan, profile: ClientProfile, path: string): Steps<Sig
   return { value, keys, rule: ruling?.path ?? null, bootFiles };
 }
 
+/** Returns the path of the first value at or below `source.path` that the client may read, or null. */
 function* firstLeaf(
   { view, meter }: Scan,
   { access }: ClientProfile,
@@ -129,7 +145,7 @@ function* firstLeaf(
   return found;
 }
 
-/** A leaf at or below `path` that the client sees below this key of its mapping. */
+/** Returns the path of a value at or below `path` that the client sees under this key of its mapping, or null. */
 function* firstShownBy(
   scan: Scan,
   profile: ClientProfile,

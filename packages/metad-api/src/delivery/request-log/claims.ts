@@ -2,11 +2,17 @@ import { VERSION_STEP } from '@metad/kv-store/internal';
 import { CLAIM_STEPS, type Claim, claimedVersion } from '../../client/claim.ts';
 import { badOption, type Checked, ok, refuse } from '../../http/problem.ts';
 import { readVersion } from '../../http/query-options.ts';
-import { type Answers, MAX_EARLIER_VERSIONS, NO_ANSWERS, type PathEntry } from './client-record.ts';
+import { type AnswerVersions, MAX_EARLIER_VERSIONS, NO_ANSWERS, type PathEntry } from './client-record.ts';
+
+// A claim is a guest's statement that it has applied the answer of some version, or has failed to. The guest sends it
+// as query parameters of its next read, and the request log keeps it with the entry of that path.
 
 const NO_CLAIM = ok(null);
 
-/** Reads `applied=N`, or `failed=N&step=WORD`. An empty parameter is absent, so a script needs no case for its first request. */
+/**
+ * Reads `applied=N`, or `failed=N&step=WORD`. An empty parameter is absent, so a script needs no case for its first
+ * request.
+ */
 export function readClaim(query: URLSearchParams | null): Checked<Claim | null> {
   const [applied, failed] = [query?.get('applied'), query?.get('failed')];
   if (!applied && !failed) return NO_CLAIM;
@@ -25,10 +31,10 @@ export function readClaim(query: URLSearchParams | null): Checked<Claim | null> 
 }
 
 /**
- * Notes the claim of a request that was served at `version`. Call it before the entry learns of the response.
+ * Notes the claim of a request that was served at `version`. Call it before `PathEntry.noteSent` for the same response.
  *
- * A claim for a version that this node lacks is dropped, not lowered: the guest may never have seen the lower one. So is one from
- * before a restore, whose version may belong to the history that was lost.
+ * A claim for a version that this node lacks is dropped, not lowered: the guest may never have seen the lower version.
+ * A claim from before a restore is dropped too, because its version may belong to the history that was lost.
  */
 export function noteClaim(
   entry: PathEntry,
@@ -39,7 +45,8 @@ export function noteClaim(
   if (claimed === 0 || claimed > version || claimed < version - (version % VERSION_STEP)) return;
   let { sentVersion, sameSince, earlierVersions } = appliedAfter(entry.claims ?? NO_ANSWERS, latest);
   if ('applied' in latest && claimed > sentVersion) {
-    // Each time-out of a long poll moves the claim up. That must not push the earlier answers out.
+    // After each time-out of a long poll, the guest claims a higher version for the same answer. That must not push the
+    // earlier answers out of the list.
     const isSame = sentVersion > 0 && sentVersion >= entry.sameSince && claimed <= entry.sentVersion;
     if (!isSame) {
       if (sentVersion > 0)
@@ -51,8 +58,11 @@ export function noteClaim(
   entry.claims = { latest, time, sentVersion, sameSince, earlierVersions };
 }
 
-/** The applied answers that a later claim leaves standing. A guest may go back to an older answer, or fail with one after all. */
-export function appliedAfter(applied: Answers, claim: Claim): Answers {
+/**
+ * Returns the applied answers that still count after a later claim. A guest may go back to an older answer, or may
+ * report a failure for an answer that it has claimed to have applied.
+ */
+export function appliedAfter(applied: AnswerVersions, claim: Claim): AnswerVersions {
   const last = 'applied' in claim ? claim.applied : claim.failed - 1;
   const { sentVersion, sameSince, earlierVersions } = applied;
   if (sentVersion <= last) return applied;

@@ -1,67 +1,82 @@
 import type { Claim } from '../../client/claim.ts';
 import { type Few, itemsOf } from '../../few.ts';
 import { isSourcePath } from '../../view/cloud-init.ts';
-import { NEVER, type Refusal, type Standing } from './refusal.ts';
+import { type GuestStatus, NEVER, type Refusal } from './refusal.ts';
 
-/** Begins the name of a sender whose request names no client. So its requests never count for the host with its address. */
+/**
+ * The prefix of the record name for a request that names no client, such as a proxy's without `X-Forwarded-For`. The
+ * prefix keeps such requests from counting for a host that has the sender's address.
+ */
 export const UNIDENTIFIED = '?';
 
 export const REQUEST_KINDS = ['read', 'wait', 'stream'] as const;
 export type RequestKind = (typeof REQUEST_KINDS)[number];
 
+/** What a client's mapping and rules keep it from reading: all paths, the requested path, or (null) neither. */
 export type Denial = 'everything' | 'path' | null;
 
 /** A long poll or a stream that is open. */
 export interface OpenRequest {
   /** The client has been sent every change up to this version, as far as its path shows them. 0: unknown. */
   readonly sentVersion: number;
-  /** Whether none of the delivered changes since then shows at its path. */
+  /** Whether none of the changes that were published after `sentVersion` shows at the requested path. */
   readonly isCurrent: boolean;
 }
 
-/** The `proxy` of a request that came through Neutron's. */
+/** The value of `TokenAndProxy.proxy` for a request that came through the metadata proxy of OpenStack Neutron. */
 export const NEUTRON = 'neutron';
 
-/** How a guest asks. The settings of sessions and networks decide by this whether it is served. */
-export interface Manner {
+/** The properties of a request by which the settings of sessions and networks decide whether it is served. */
+export interface TokenAndProxy {
   /** Whether the request has a session token, valid or not. */
   readonly hasToken: boolean;
   /** The peer address of a network's proxy, or `NEUTRON`. Null for a direct request, and for `trusted_proxies`. */
   readonly proxy: string | null;
 }
 
-/** With this many earlier versions, an entry may have lost older ones. */
+/** The maximum length of `PathEntry.earlierVersions`. A list of this length may have lost older versions. */
 export const MAX_EARLIER_VERSIONS = 8;
 const NO_VERSIONS: readonly number[] = [];
 
-/** The versions of the last answers to one request. See the fields of `PathEntry`. */
-export type Answers = Readonly<Pick<PathEntry, 'sentVersion' | 'sameSince' | 'earlierVersions'>>;
+/** The versions at which the last few answers to one request were sent or applied. See the fields of `PathEntry`. */
+export type AnswerVersions = Readonly<Pick<PathEntry, 'sentVersion' | 'sameSince' | 'earlierVersions'>>;
 
-export const NO_ANSWERS: Answers = { sentVersion: 0, sameSince: 0, earlierVersions: NO_VERSIONS };
+export const NO_ANSWERS: AnswerVersions = { sentVersion: 0, sameSince: 0, earlierVersions: NO_VERSIONS };
 
-/** The answers that a guest says it has applied, and its last claim with the time of that. Copies of an entry share it. */
-export interface Claims extends Answers {
+/**
+ * The versions of the answers that a guest says it has applied, with its last claim and the time of that claim. It is
+ * immutable, so copies of an entry can share it.
+ */
+export interface Claims extends AnswerVersions {
   readonly latest: Claim;
   readonly time: number;
 }
 
 /** The latest request of one client for one path. It is updated in place, so a repeated request allocates nothing. */
-export class PathEntry implements Manner {
-  // A repeat uses only the first seven fields, which lie side by side.
-  /** Whether it is in the log, and its last request was a successful plain read. Then `repeat` can note the next one. */
+export class PathEntry implements TokenAndProxy {
+  // The fast path (`repeat`) uses only the first seven fields. They are declared together so that they are adjacent in
+  // memory.
+  /**
+   * Whether the next read may take the fast path, `repeat`, which reaches this entry through the `Bookmark` of a cached
+   * answer. True if the entry is in the log and its last request was a successful plain read. Any other code that
+   * changes or drops the entry must clear this flag.
+   */
   mayRepeat = false;
-  /** Of the last response, or of this node if that had none. */
+  /** The version of the last response. If that response had none, the version of this node at that time. */
   version = 0;
-  /** See `OpenRequest`. */
+  /** The client has been sent every change up to this version, as far as this path shows them. 0: unknown. */
   sentVersion = 0;
-  /** In milliseconds of the clock. */
+  /** When the last request was answered, or an open one began. In milliseconds of the node's `Clock`. */
   time = 0;
   count = 0;
   hasToken = false;
   proxy: string | null = null;
   /** The answer was the same from this version up to `sentVersion`. */
   sameSince = 0;
-  /** The first version of each of the last answers before that one, oldest first. */
+  /**
+   * The first version of each of the last few different answers before the present one, oldest first. A client that
+   * polls an unchanged answer adds nothing, so it pushes nothing out.
+   */
   earlierVersions = NO_VERSIONS;
   readonly method: string;
   readonly path: string;
@@ -69,19 +84,22 @@ export class PathEntry implements Manner {
   /** 0 before the first response. */
   status = 0;
   reason: string | null = null;
-  /** `ClientRecord.placings` when the reason of a 404 was found; 0 for any other reason. */
-  explainedAt = 0;
-  /** See `findDenial`. It holds while `ClientRecord.placings` is `judgedAt`. */
+  /**
+   * The `ClientRecord.revision` at which the reason for a 404 was found; 0 for any other reason. The reason depends on
+   * the client's profile alone, so it is computed once for each revision.
+   */
+  reasonRevision = 0;
+  /** The result of `findDenial`. It is valid while `ClientRecord.revision` equals `denialRevision`. */
   denial: Denial = null;
-  judgedAt = 0;
+  denialRevision = 0;
   /** Whether the client has ever been allowed to read this path. */
   wasServed = false;
-  /** Whether the address had a host, a mapping or rules of its own at that time. */
+  /** Whether the address had a host, a mapping or rules of its own at the time of the last request. */
   wasRegistered = false;
   open: Few<OpenRequest> = null;
-  /** A request without a claim leaves these as they are. */
+  /** The guest's claims for this path. A request without a claim leaves them unchanged. */
   claims: Claims | null = null;
-  /** The next older entry. A list takes less memory than an array, and most clients repeat their last request. */
+  /** The next older entry. A linked list takes less memory than an array, and most clients repeat their last request. */
   next: PathEntry | null = null;
 
   constructor(method: string, path: string) {
@@ -89,6 +107,7 @@ export class PathEntry implements Manner {
     this.path = path;
   }
 
+  /** Notes another successful read. This is the fast path: see `mayRepeat`. */
   repeat(version: number, time: number, sameSince: number | null): void {
     this.version = version;
     this.noteSent(version, sameSince);
@@ -96,20 +115,26 @@ export class PathEntry implements Manner {
     this.count += 1;
   }
 
-  /** See `CacheNotes.sameSince`. */
+  /**
+   * Notes that the state at `version` was sent. The answer is unchanged since `sameSince`, which is null if that is not
+   * known.
+   */
   noteSent(version: number, sameSince: number | null): void {
     const { sentVersion } = this;
     if (version <= sentVersion) return;
     this.sentVersion = version;
     if (sameSince !== null && sameSince <= sentVersion) return;
-    // Unlike a spread, this leaves no spare room in the list.
+    // Unlike a spread, `concat` allocates no spare capacity.
     if (sentVersion > 0)
       this.earlierVersions = this.earlierVersions.slice(1 - MAX_EARLIER_VERSIONS).concat(this.sameSince);
     this.sameSince = version;
   }
 }
 
-/** The last read that a client's record has lost. */
+/**
+ * Says that a client's record has dropped reads because of its quota of paths. Has the newest version and time of those
+ * reads.
+ */
 export interface Forgotten {
   readonly version: number;
   readonly time: number;
@@ -117,38 +142,47 @@ export interface Forgotten {
   readonly isOnlyBoot: boolean;
 }
 
-/** Where a client's record counts against the limits. */
-export interface Place {
+/**
+ * The quota against which a client's record counts.
+ * - `registered`: the address has a host, a mapping or rules of its own.
+ * - `range`: it has none of these, but a range contains it.
+ * - `nobody`: it is an unknown client.
+ */
+export interface ClientCategory {
   readonly type: 'registered' | 'range' | 'nobody';
-  /** The range, or the network of nobody. Empty for a registered address. */
+  /** The name of the range, or the network of an unknown client. Empty for a registered address. */
   readonly group: string;
 }
 
 /** The latest requests of one client. */
-export class ClientRecord implements Standing {
+export class ClientRecord implements GuestStatus {
   readonly client: string;
   /** Grows with each record, so it can be the cursor of a page. */
   readonly serial: number;
-  place: Place;
-  /** `RequestLog`'s epoch when the place was found; -1 after a change of this client. */
+  category: ClientCategory;
+  /** The epoch of the `RequestLog` when the client was last classified; -1 after a change of this client. */
   epoch: number;
-  /** Counts how often the place was found, so it grows after each change of the client's profile. */
-  placings = 1;
+  /** Counts how often the client was classified, so it grows after each change of the client's profile. */
+  revision = 1;
+  /** The head of the linked list of entries. */
   newest: PathEntry | null = null;
   size = 0;
   forgotten: Forgotten | null = null;
   /** The version at which a registered host last lost the address. Older entries are those of that host. */
   since = 0;
-  /** Whether its reads were copied to a `FormerRecord`, and it has not found its place since. */
+  /** Whether the reads were copied to a `FormerRecord`, and the client has not been classified since. */
   isCopied = false;
-  /** Repeats and open requests may be later: see `lastServed`. */
+  /** When the client was last served, not counting the fast path and open requests. `lastServed` includes those. */
   servedAt = NEVER;
   refusal: Refusal | null = null;
 
-  constructor(client: string, { serial, place, epoch }: Pick<ClientRecord, 'serial' | 'place' | 'epoch'>) {
+  constructor(
+    client: string,
+    { serial, category, epoch }: Pick<ClientRecord, 'serial' | 'category' | 'epoch'>,
+  ) {
     this.client = client;
     this.serial = serial;
-    this.place = place;
+    this.category = category;
     this.epoch = epoch;
   }
 
@@ -173,14 +207,14 @@ export class ClientRecord implements Standing {
     this.size += 1;
   }
 
-  /** Newest first. */
+  /** Returns the entries, newest first. */
   entries(): PathEntry[] {
     const entries: PathEntry[] = [];
     for (let entry = this.newest; entry !== null; entry = entry.next) entries.push(entry);
     return entries.sort((a, b) => b.time - a.time);
   }
 
-  /** Drops the oldest entry without an open request, unless it is from `before` or later. */
+  /** Drops the oldest entry that has no open request, if it is older than `before`. Returns whether it dropped one. */
   maybeDropOldest(before = Number.POSITIVE_INFINITY): boolean {
     const oldest = this.entries().findLast(({ open }) => open === null);
     if (oldest === undefined || oldest.time >= before) return false;
@@ -188,13 +222,13 @@ export class ClientRecord implements Standing {
     this.newest = oldest.next;
     this.size -= 1;
     this.forget(oldest);
-    // A bookmark may keep it in memory.
+    // The bookmark of a cached answer may still refer to the entry.
     this.endRepeat(oldest);
     oldest.next = null;
     return true;
   }
 
-  /** Makes the next request for each path take the way through the log. */
+  /** Turns off the fast path for all entries, so that the next request for each path is recorded in full. */
   endRepeats(): void {
     for (let entry = this.newest; entry !== null; entry = entry.next) this.endRepeat(entry);
   }
@@ -204,7 +238,10 @@ export class ClientRecord implements Standing {
     entry.mayRepeat = false;
   }
 
-  /** A client with an open request is being served, unless a refusal shows that the request will get no data. */
+  /**
+   * Returns when the client was last served, or `NEVER`. A client with an open request is being served now, unless a
+   * refusal shows that the request will get no data.
+   */
   lastServed(now: number): number {
     const { refusal } = this;
     const isCutOff = refusal !== null && (refusal.open > 0 || refusal.cause === 'noAccess');
@@ -216,7 +253,7 @@ export class ClientRecord implements Standing {
     return last;
   }
 
-  /** Whether its last claim for some path is a failure. */
+  /** Whether the guest's last claim for some path is a failure. */
   get hasFailed(): boolean {
     for (let entry = this.newest; entry !== null; entry = entry.next)
       if (entry.claims !== null && 'failed' in entry.claims.latest) return true;
@@ -237,7 +274,10 @@ export class ClientRecord implements Standing {
     };
   }
 
-  /** The reads of the present owner, none of them open. Those of cloud-init are the first to be left out. */
+  /**
+   * Returns a copy with up to `maxPaths` reads of the address's present owner. Open requests count as ended in the
+   * copy. The reads of cloud-init's data sources are the first to be left out.
+   */
   copyOfReads(maxPaths: number): ClientRecord {
     const copy = new ClientRecord(this.client, this);
     copy.since = this.since;
@@ -254,13 +294,17 @@ export class ClientRecord implements Standing {
     return copy;
   }
 
-  /** Notes the loss of an older record of the same machine, as far as neither this one nor the `others` have its paths. */
+  /**
+   * Notes that an older record of the same machine is dropped. Its reads count as forgotten, except for the paths that
+   * this record or one of the `others` has too.
+   */
   inherit(lost: ClientRecord, others: readonly ClientRecord[]): void {
     const paths = new Set([this, ...others].flatMap((one) => one.entries().map(({ path }) => path)));
     for (const entry of lost.entries()) if (!paths.has(entry.path)) this.forget(entry);
     if (lost.forgotten !== null) this.#noteForgotten(lost.forgotten);
   }
 
+  /** Whether the client has no open request, and has made none at `time` or later. */
   isSilentSince(time: number): boolean {
     return this.entries().every((entry) => entry.open === null && entry.time < time);
   }

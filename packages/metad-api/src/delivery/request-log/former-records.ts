@@ -10,7 +10,10 @@ interface FormerRecord {
   readonly record: ClientRecord;
 }
 
-/** After the version `after` and up to `version`, addresses may have changed hands without leaving a `FormerRecord`. */
+/**
+ * A span of versions, after `after` and up to `version`, in which addresses may have changed their owner without
+ * leaving a `FormerRecord`. A rollout calls a host unknown if its record has changed in this span.
+ */
 export interface Untracked {
   readonly after: number;
   readonly version: number;
@@ -20,13 +23,19 @@ export const MAX_FORMER_PATHS = 8;
 const MAX_PER_MACHINE = 4;
 const HOST_ID = 'h-';
 
-/** The name under which the former reads of a host are kept. Those of an address without a host have its name. */
+/**
+ * Returns the key under which the former reads of a host are kept. For an address without a host, the key is the
+ * address.
+ */
 export function machineOf(name: string, host: Pick<HostRecord, 'id' | 'isRegistered'>): string {
   // A host that exists only by its mappings gets a new id each time.
   return host.isRegistered ? host.id : dataPathOf(name);
 }
 
-/** The machine that had each address before a version, if the version has changed that host. Null if the history lacks that. */
+/**
+ * Returns, by address, the machine that had the address before `version`. It covers only the hosts that this version
+ * has changed. Returns null if the history does not list the changes of the version.
+ */
 export function machinesBefore(
   view: StateView,
   version: Version,
@@ -45,7 +54,10 @@ export function machinesBefore(
   return machines;
 }
 
-/** A machine keeps the answers that it got when it loses its address. So a rollout still needs its reads. */
+/**
+ * The reads that machines made from addresses that they have lost, by machine. A machine keeps the answers that it got
+ * when it loses its address, so a rollout still needs those reads.
+ */
 export class FormerRecords {
   untracked: Untracked | null = null;
   readonly #maxRecords: number;
@@ -61,7 +73,7 @@ export class FormerRecords {
     return this.#byMachine.get(machine)?.map(({ record }) => record) ?? [];
   }
 
-  /** Copies the reads of the record's present owner. Returns false if there is no room. */
+  /** Copies the reads of the present owner of an address. Returns false if the quota of former records is used up. */
   maybeAdd(machine: string, from: ClientRecord): boolean {
     const record = from.copyOfReads(MAX_FORMER_PATHS);
     if (record.size === 0 && record.forgotten === null) return true;
@@ -84,7 +96,10 @@ export class FormerRecords {
     this.untracked = { after: Math.min(after, this.untracked?.after ?? after), version };
   }
 
-  /** Looks at two records, and drops those from before `time` whose host does not exist. An undo may bring a host back. */
+  /**
+   * Checks two records, and drops those from before `time` whose machine no longer exists. Newer ones stay, because an
+   * undo may bring a host back.
+   */
   tidy(view: StateView, time: number): void {
     for (let count = 0; count < 2; count += 1) {
       const { done, value: former } = this.#sweep.next();

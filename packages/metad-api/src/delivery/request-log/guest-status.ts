@@ -11,16 +11,19 @@ import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { ClientRecord, Denial, PathEntry } from './client-record.ts';
 import { KnownProxies } from './known-proxies.ts';
 import { findDenial } from './reasons.ts';
-import { NEVER, Refusal, type Standing } from './refusal.ts';
+import { type GuestStatus, NEVER, Refusal } from './refusal.ts';
 import type { RequestLog } from './request-log.ts';
 
-/** An address that has lost its mapping and rules is a stranger after this time. */
+/**
+ * An address that has lost its mapping and rules can count as a refused guest for this long. Then it is just an unknown
+ * client.
+ */
 const UNREGISTERED_MS = 3_600_000;
 const MAX_UNREGISTERED = 100_000;
-/** A guest that has lost a path is not refused while it has read another one within this time. */
+/** A guest that may no longer read one path does not count as refused if it has read another path within this time. */
 const OTHER_PATH_MS = 60_000;
 
-/** The status of a wait or a stream that has just opened. */
+/** Stands for the HTTP status of a wait or a stream that has just opened. */
 export const HELD = 0;
 
 interface Read {
@@ -35,20 +38,25 @@ interface Outcome {
 }
 
 /** An address without a host that has lost its mapping and rules. */
-export interface Unregistered extends Standing {
+export interface Unregistered extends GuestStatus {
   readonly client: string;
   readonly serial: number;
   readonly until: number;
 }
 
-/** Judges each read of a registered guest: was the guest served, or refused? Some reads say neither. */
-export class Standings {
+/**
+ * Notes when this node last served and refused each registered address. It classifies each read as served, refused, or
+ * neither (such as a malformed request), and updates the `GuestStatus` in the client's record. `GuestCounter` combines
+ * the statuses of all members.
+ */
+export class GuestStatusTracker {
   readonly #log: RequestLog;
   readonly #feed: ChangeFeed;
   readonly #profiles: ClientProfiles;
   readonly #proxies: KnownProxies;
-  /** The oldest first. */
+  /** By address, the oldest first. */
   readonly #unregistered = new Map<string, Unregistered>();
+  /** The open requests that will get no data, each with the refusal that counts it. */
   readonly #held = new Map<Read, Refusal>();
   #serial = 0;
 
@@ -64,28 +72,35 @@ export class Standings {
     parts.log.onUnregistered = (record) => this.#keep(record);
   }
 
+  /** Classifies a request, and updates the status of the guest that it concerns. */
   note(read: Read, outcome: Outcome): void {
     const { request, caller } = read;
     const { record, status } = outcome;
     if (caller === null || (request.method !== 'GET' && request.method !== 'HEAD')) return;
-    const claim = this.#proxies.findClaim(request, caller);
-    if (claim !== null) {
-      const claimed = this.#log.recordFor(claim.client);
-      if (claimed?.place.type === 'registered')
-        this.#refuseRecord(claimed, claim.cause, status === HELD && read);
-    } else if (record?.place.type === 'registered') {
-      const verdict = this.#judge(request, record, outcome);
-      if (verdict === 'served') this.#serve(read, record, outcome.entry);
-      else if (verdict !== null) this.#refuseRecord(record, verdict, status === HELD && read);
+    const asserted = this.#proxies.findAssertedClient(request, caller);
+    if (asserted !== null) {
+      const assertedRecord = this.#log.recordFor(asserted.client);
+      if (assertedRecord?.category.type === 'registered')
+        this.#refuseRecord(assertedRecord, asserted.cause, status === HELD && read);
+    } else if (record?.category.type === 'registered') {
+      const result = this.#classify(request, record, outcome);
+      if (result === 'served') this.#serve(read, record, outcome.entry);
+      else if (result !== null) this.#refuseRecord(record, result, status === HELD && read);
     } else if (caller.client !== null) this.#noteUnregistered(read, caller.client, outcome);
   }
 
-  /** For a repeated read that has come through another proxy. */
+  /**
+   * Remembers the proxy of a served read. The fast path of the `Recorder` calls this when a read comes through another
+   * proxy.
+   */
   noteProxy({ request, caller }: Read): void {
     if (caller !== null) this.#proxies.noteServed(request, caller);
   }
 
-  /** Called before each event of a stream, which stays open when its client loses or regains access. */
+  /**
+   * Classifies a stream again. Called before each of its events, because it stays open when its client loses or regains
+   * access.
+   */
   review(read: Read, entry: PathEntry): void {
     const client = read.caller?.client;
     if (!client || (this.#log.peek(client)?.epoch !== -1 && !this.#held.has(read))) return;
@@ -102,12 +117,13 @@ export class Standings {
     refusal.repeat(this.#log.now());
   }
 
-  /** In the order of their serials. */
+  /** Returns the addresses that have lately lost their mapping and rules, in the order of their serial numbers. */
   unregistered(): Iterable<Unregistered> {
     return this.#unregistered.values();
   }
 
-  #judge(
+  /** Returns `served`, the cause of a refusal, or null if the response shows neither. */
+  #classify(
     request: ApiRequest,
     record: ClientRecord,
     { entry, status }: Outcome,
@@ -115,17 +131,21 @@ export class Standings {
     // These two paths have an empty answer instead of a 404.
     const mayBeEmpty = status < STATUS_OF.badRequest && (entry?.path === ROOT || entry?.path === SELF);
     if (status === STATUS_OF.notFound || status === HELD || mayBeEmpty)
-      return entry && this.#judgeAccess(record, entry);
+      return entry && this.#classifyAccess(record, entry);
     if (status < STATUS_OF.badRequest) return 'served';
     if (status === STATUS_OF.unauthorized) return hasToken(request) ? 'tokenInvalid' : 'tokenMissing';
     if (status === STATUS_OF.tooManyRequests) return 'overloaded';
     return status >= STATUS_OF.internal ? 'unavailable' : null;
   }
 
-  /** Missing data are an answer like any other. Guests also probe for paths that they were never allowed to read. */
-  #judgeAccess(record: ClientRecord, entry: PathEntry): 'noAccess' | 'served' | null {
-    if (entry.judgedAt !== record.placings) entry.denial = this.#findDenial(record, entry);
-    entry.judgedAt = record.placings;
+  /**
+   * Classifies a read that may have got no data. If the data are just missing, the guest was served. A forbidden path
+   * is a refusal only if the guest was once allowed to read it, because guests also probe for paths that they never
+   * could read.
+   */
+  #classifyAccess(record: ClientRecord, entry: PathEntry): 'noAccess' | 'served' | null {
+    if (entry.denialRevision !== record.revision) entry.denial = this.#findDenial(record, entry);
+    entry.denialRevision = record.revision;
     if (entry.denial === null) return 'served';
     if (entry.denial === 'everything') return 'noAccess';
     if (!entry.wasServed) return null;
@@ -159,15 +179,15 @@ export class Standings {
   }
 
   #refuseRecord(record: ClientRecord, cause: RefusalCause, held: Read | false): void {
-    // A repeated read would not end the refusal.
+    // A read on the fast path would not clear the refusal, so the next read must be recorded in full.
     if (record.refusal === null) record.endRepeats();
     this.#refuse(record, cause, held);
   }
 
-  #refuse(standing: Standing, cause: RefusalCause, held: Read | false): void {
+  #refuse(guestStatus: GuestStatus, cause: RefusalCause, held: Read | false): void {
     const now = this.#log.now();
-    standing.refusal ??= new Refusal(cause, now);
-    const { refusal } = standing;
+    guestStatus.refusal ??= new Refusal(cause, now);
+    const { refusal } = guestStatus;
     refusal.cause = cause;
     refusal.repeat(now);
     if (!held) return;
@@ -175,6 +195,7 @@ export class Standings {
     this.#held.set(held, refusal);
   }
 
+  /** Keeps the status of an address that has just lost its mapping and rules, because its record may be deleted. */
   #keep(record: ClientRecord): void {
     const { client } = record;
     const now = this.#log.now();
@@ -191,10 +212,10 @@ export class Standings {
   }
 
   #noteUnregistered(read: Read, client: string, { record, status }: Outcome): void {
-    const standing = this.#unregistered.size === 0 ? undefined : this.#unregistered.get(client);
-    if (standing === undefined) return;
-    const isInRange = record?.place.type === 'range';
+    const guestStatus = this.#unregistered.size === 0 ? undefined : this.#unregistered.get(client);
+    if (guestStatus === undefined) return;
+    const isInRange = record?.category.type === 'range';
     if (isInRange && status < STATUS_OF.badRequest) this.#unregistered.delete(client);
-    else this.#refuse(standing, 'unregistered', status === HELD && read);
+    else this.#refuse(guestStatus, 'unregistered', status === HELD && read);
   }
 }

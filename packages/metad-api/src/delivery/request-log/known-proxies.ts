@@ -6,22 +6,23 @@ import type { Sender } from '../../http/api-request.ts';
 import { addressOf, inNetwork } from '../../http/client-name.ts';
 import { readAddress } from '../../http/ip-address.ts';
 
-/** Pairs of a proxy and a network. Beyond this number, the list starts again. */
+/** The maximum number of remembered pairs of a proxy and a network. Beyond it, all are forgotten. */
 const MAX_PAIRS = 100_000;
 
-/** The guest for which a proxy has asked in vain. */
-export interface Claim {
+/** The guest that the headers of a proxy name, in a request for which the proxy was not accepted. */
+export interface AssertedClient {
   readonly client: string;
   readonly cause: 'proxy' | 'neutron';
 }
 
 /**
- * The proxies through which this node has served registered guests. A request through one that is no longer accepted names no
- * client, but its headers still say who is refused. Those of any other sender may be forged.
+ * The proxies through which this node has served registered guests. If such a proxy is no longer accepted, its requests
+ * have no identified client, but their headers still tell which guest is refused. The headers of any other sender don't
+ * count, because anybody can forge them.
  */
 export class KnownProxies {
   readonly #feed: Feed;
-  /** The networks of each, by its peer address. */
+  /** By the peer address of each proxy: the networks in which it has had guests served. */
   readonly #networks = { proxy: new Map<string, Set<string>>(), neutron: new Map<string, Set<string>>() };
   #pairs = 0;
 
@@ -44,8 +45,11 @@ export class KnownProxies {
     );
   }
 
-  /** Null unless the request came through a known proxy, and was not taken for that of its guest. */
-  findClaim(request: Sender, { client, via }: Caller): Claim | null {
+  /**
+   * Returns the guest that a request names, if it came through a known proxy and was not accepted as that guest's.
+   * Otherwise null.
+   */
+  findAssertedClient(request: Sender, { client, via }: Caller): AssertedClient | null {
     // A former proxy of the default network is taken for a client itself.
     if (this.#pairs === 0 || request.network !== undefined || (client !== null && via !== 'connection'))
       return null;
@@ -58,8 +62,8 @@ export class KnownProxies {
     const named =
       cause === 'neutron' ? this.#addressesOfInstance(request) : address ? [inNetwork(address, network)] : [];
     const served = named.filter((one) => networks.has(networkNameOf(one)));
-    const claimed = served.find((one) => addressOf(one) === address) ?? served[0];
-    return claimed === undefined ? null : { client: claimed, cause };
+    const asserted = served.find((one) => addressOf(one) === address) ?? served[0];
+    return asserted === undefined ? null : { client: asserted, cause };
   }
 
   #addressesOfInstance(request: Sender): readonly string[] {

@@ -9,19 +9,24 @@ import { bootAt, seedPath } from '../../view/cloud-init.ts';
 import { sourcesOf } from '../../view/scope.ts';
 import type { Denial } from './client-record.ts';
 
-// The reasons for refusals, as operators get them. None has any part of a query or a token.
+// The reasons for error responses, which operators read in the request log and the access log. A guest that gets 404 is
+// not told the reason. No reason contains any part of a query string or a token.
 
+/** The reason for the 404 that ends an open request whose address has passed to another machine. */
 export const HANDOVER = 'the address or the name of the sender changed during the request';
 
-/** For an address without a host, a mapping, rules or a range. */
-export function explainStranger(request: Sender, { via }: Caller): string {
+/** Returns the reason for a 404 to an address without a host, a mapping, rules or a range. */
+export function explainUnknownClient(request: Sender, { via }: Caller): string {
   const isIgnored = via === 'connection' && request.header('x-forwarded-for') !== undefined;
   return isIgnored
     ? 'no host has this address, and its X-Forwarded-For is ignored because it is not a trusted proxy'
     : 'no host has this address, and no range contains it';
 }
 
-/** Why a client got 404. It reads no data, so its duration shows nothing of them. */
+/**
+ * Returns the reason for a 404 to a known client. It reads only the profile, so its duration reveals nothing about the
+ * data.
+ */
 export function explainMissing(profile: ClientProfile, path: string): string {
   const { access, hasRules } = profile;
   if (bootAt(profile, path) !== null) return 'the boot files of the host have nothing at this path';
@@ -46,7 +51,10 @@ export function explainMissing(profile: ClientProfile, path: string): string {
   return closed === undefined ? absence : `${hiding ?? `no rule allows ${closed}`}, and ${absence}`;
 }
 
-/** What keeps a client from reading a path. Null: nothing, so a 404 means that the data are missing. */
+/**
+ * Returns what the mapping and the rules keep a client from reading. If that is null, a 404 means that the data are
+ * missing.
+ */
 export function findDenial(profile: ClientProfile, path: string): Denial {
   const { access } = profile;
   if (bootAt(profile, path) !== null) return null;
@@ -57,7 +65,7 @@ export function findDenial(profile: ClientProfile, path: string): Denial {
   return isOpen ? null : 'path';
 }
 
-/** For any error but a 404. */
+/** Returns the reason for any error but a 404. */
 export function explainError(request: Sender, { status, body, summary }: Answer): string {
   if (status === STATUS_OF.unauthorized)
     return hasToken(request)

@@ -20,23 +20,25 @@ import {
   type RequestKind,
   UNIDENTIFIED,
 } from './client-record.ts';
-import { HELD, type Standings } from './guest-status.ts';
-import { explainError, explainMissing, explainStranger, HANDOVER } from './reasons.ts';
+import { type GuestStatusTracker, HELD } from './guest-status.ts';
+import { explainError, explainMissing, explainUnknownClient, HANDOVER } from './reasons.ts';
 import type { RequestLog } from './request-log.ts';
 
 /** A longer path or reason is cut, and ends with `CUT`. */
 export const MAX_TEXT_CHARACTERS = 160;
 export const CUT = '…';
 
-/** A request to the metadata port, as far as it is known. */
+/**
+ * A request to the metadata port, with all that is known about it so far. The metadata API passes it to the `Recorder`.
+ */
 export interface Visit extends OpenRequest, Readonly<CacheNotes> {
   readonly request: ApiRequest;
   readonly requestId: string;
   readonly caller: Caller | null;
-  /** Canonical. Null if the target is invalid, or was not parsed. */
+  /** The canonical path. Null if the target is invalid, or was not parsed. */
   readonly path: string | null;
   readonly claim: Claim | null;
-  /** Set by the recorder if the request stays open. Null: there was no room for it. */
+  /** The entry of a request that stays open, set by `Recorder.hold`. Null if the log had no quota for it. */
   entry: PathEntry | null | undefined;
 }
 
@@ -60,7 +62,7 @@ export interface AccessEntry {
 /** A request that the HTTP server has refused before the API got it. */
 export interface MalformedRequest extends Pick<ApiRequest, 'peerAddress' | 'network'> {
   readonly status: number;
-  /** Has nothing of the client's bytes. */
+  /** Contains none of the bytes that the client sent. */
   readonly reason: string;
 }
 
@@ -69,7 +71,7 @@ export const UNREAD = '-';
 
 interface RecorderParts {
   readonly log: RequestLog;
-  readonly standings: Standings;
+  readonly statuses: GuestStatusTracker;
   readonly feed: ChangeFeed;
   readonly profiles: ClientProfiles;
   readonly callers: Callers;
@@ -87,8 +89,11 @@ export class Recorder {
   }
 
   /**
-   * Notes a response after it was sent. `isWithdrawn`: it ends a request whose pass has ended, and shows no state. This is in
-   * the path of every read.
+   * Notes a response after it was sent. `isWithdrawn` means that the response ends a request whose permit has ended, so
+   * it shows no state.
+   *
+   * This is in the path of every read. A repeated read of a cached answer takes the fast path: the `Bookmark` leads
+   * straight to its entry, without a search of the log.
    */
   noteAnswer(visit: Visit, answer: Answer, isWithdrawn: boolean): void {
     const { bookmark, request } = visit;
@@ -98,32 +103,33 @@ export class Recorder {
       this.#note(visit, answer, isWithdrawn);
     else if (bookmark.entry instanceof PathEntry && bookmark.entry.mayRepeat) {
       bookmark.entry.repeat(version, this.#log.now(), visit.sameSince);
-      if (noteManner(bookmark.entry, visit)) this.#parts.standings.noteProxy(visit);
+      if (noteTokenAndProxy(bookmark.entry, visit)) this.#parts.statuses.noteProxy(visit);
       if (this.#parts.onAccess !== undefined)
-        this.#tell(visit, { kind: 'read', status, version, reason: null });
+        this.#logAccess(visit, { kind: 'read', status, version, reason: null });
     } else {
       const entry = this.#note(visit, answer, isWithdrawn);
       bookmark.entry = entry;
-      // A repeat counts as served, which the empty answer to a client without access is not.
+      // The fast path counts a read as served. That would be wrong for the empty answer to a client without access.
       if (entry !== null) entry.mayRepeat = entry.denial === null;
     }
   }
 
+  /** Records a response in full, and returns its entry. */
   #note(visit: Visit, answer: Answer, isWithdrawn: boolean): PathEntry | null {
     const { status } = answer;
     const path = pathOf(visit);
-    // Proxies use it for their health checks.
+    // Proxies request this path for their health checks.
     if (path === FAVICON) return null;
     const version = answer.version ?? this.#parts.feed.version;
-    // After these the state may be unreadable.
+    // After an internal error or a reset connection, the state may be unreadable.
     const isFault = status === STATUS_OF.internal || answer === CONNECTION_RESET;
     const name = this.#nameOf(visit);
     const record = isFault ? (this.#log.peek(name) ?? null) : this.#log.recordFor(name);
     const kind = visit.entry === undefined ? 'read' : 'wait';
     const entry = kind === 'read' ? this.#enter(record, visit, path) : this.release(visit);
-    // The 404 of a handover says nothing about the next request.
+    // A 404 that ends a request because its address has a new owner says nothing about the next request.
     if (!isFault && !(isWithdrawn && status === STATUS_OF.notFound))
-      this.#parts.standings.note(visit, { record, entry, status });
+      this.#parts.statuses.note(visit, { record, entry, status });
     const reason =
       status < STATUS_OF.badRequest ? null : this.#explain(visit, { answer, isWithdrawn, record, entry });
     if (entry !== null) {
@@ -131,18 +137,21 @@ export class Recorder {
       entry.status = status;
       entry.version = version;
       entry.reason = reason;
-      if (status !== STATUS_OF.notFound) entry.explainedAt = 0;
+      if (status !== STATUS_OF.notFound) entry.reasonRevision = 0;
       if (!isWithdrawn && showsState(visit, answer)) {
         // A long poll has made its claim when it began, and the guest may have made a newer one since.
         if (kind === 'read') this.#noteClaim(visit, entry, version);
         entry.noteSent(version, visit.sameSince);
       }
     }
-    if (this.#parts.onAccess !== undefined) this.#tell(visit, { kind, status, version, reason });
+    if (this.#parts.onAccess !== undefined) this.#logAccess(visit, { kind, status, version, reason });
     return entry;
   }
 
-  /** Without its headers, the request of a proxy names no client. */
+  /**
+   * Notes a request that could not be parsed. If it came from a proxy, its client is not known, because its headers are
+   * not.
+   */
   noteMalformed({ peerAddress, network, status, reason }: MalformedRequest, requestId: string): void {
     const { callers, feed, onAccess } = this.#parts;
     const peer = callers.peer(peerAddress, network);
@@ -151,7 +160,7 @@ export class Recorder {
     const record = this.#log.recordFor(client ?? UNIDENTIFIED + (peer ?? ''));
     const entry = record && this.#log.entryFor(record, UNREAD, UNREAD);
     if (entry !== null) {
-      const wasRegistered = record?.place.type === 'registered';
+      const wasRegistered = record?.category.type === 'registered';
       Object.assign(entry, outcome, { count: entry.count + 1, time: this.#log.now(), wasRegistered });
     }
     onAccess?.({ client, peer, method: UNREAD, path: UNREAD, ...outcome, requestId });
@@ -163,8 +172,8 @@ export class Recorder {
     const record = this.#log.recordFor(this.#nameOf(visit));
     const entry = this.#enter(record, visit, pathOf(visit));
     visit.entry = entry;
-    this.#parts.standings.note(visit, { record, entry, status: HELD });
-    if (kind === 'stream') this.#tell(visit, { kind, status: 200, version, reason: null });
+    this.#parts.statuses.note(visit, { record, entry, status: HELD });
+    if (kind === 'stream') this.#logAccess(visit, { kind, status: 200, version, reason: null });
     if (entry === null) return;
     this.#noteClaim(visit, entry, version);
     entry.open = withItem<OpenRequest>(entry.open, visit);
@@ -173,7 +182,7 @@ export class Recorder {
     entry.version = version;
     entry.status = kind === 'stream' ? 200 : 0;
     entry.reason = null;
-    entry.explainedAt = 0;
+    entry.reasonRevision = 0;
   }
 
   /** Notes what a stream has sent so far, before its next event. */
@@ -181,13 +190,13 @@ export class Recorder {
     const { entry, sentVersion } = visit;
     if (entry == null) return;
     entry.noteSent(sentVersion, null);
-    this.#parts.standings.review(visit, entry);
+    this.#parts.statuses.review(visit, entry);
   }
 
-  /** Ends what `hold` has begun. */
+  /** Notes the end of a request that `hold` has noted. Returns its entry. */
   release(visit: Visit): PathEntry | null {
     const { entry } = visit;
-    this.#parts.standings.release(visit);
+    this.#parts.statuses.release(visit);
     if (entry == null) return null;
     entry.mayRepeat = false;
     entry.noteSent(visit.sentVersion, null);
@@ -210,30 +219,32 @@ export class Recorder {
     return this.#parts.callers.peer(peerAddress, network);
   }
 
+  /** Finds or creates the entry of a request, and counts the request in it. */
   #enter(record: ClientRecord | null, visit: Visit, path: string): PathEntry | null {
     const entry = record && this.#log.entryFor(record, visit.request.method, path);
     if (record === null || entry === null) return null;
-    noteManner(entry, visit);
+    noteTokenAndProxy(entry, visit);
     record.endRepeat(entry);
     entry.count += 1;
     entry.time = this.#log.now();
-    entry.wasRegistered = record.place.type === 'registered';
+    entry.wasRegistered = record.category.type === 'registered';
     return entry;
   }
 
-  #explain(visit: Visit, refusal: Refusal): string {
-    const { answer, isWithdrawn, record, entry } = refusal;
+  /** Returns the reason for an error. The reason for a 404 is reused until the client's profile changes. */
+  #explain(visit: Visit, error: ErrorResponse): string {
+    const { answer, isWithdrawn, record, entry } = error;
     const isOfProfile =
       answer.status === STATUS_OF.notFound &&
       !isWithdrawn &&
       record !== null &&
-      record.place.type !== 'nobody';
-    const isKnown = isOfProfile && entry?.explainedAt === record.placings;
-    if (entry !== null) entry.explainedAt = isOfProfile ? record.placings : 0;
-    return (isKnown ? entry.reason : null) ?? this.#log.share(shortened(this.#findReason(visit, refusal)));
+      record.category.type !== 'nobody';
+    const isKnown = isOfProfile && entry?.reasonRevision === record.revision;
+    if (entry !== null) entry.reasonRevision = isOfProfile ? record.revision : 0;
+    return (isKnown ? entry.reason : null) ?? this.#log.intern(shortened(this.#findReason(visit, error)));
   }
 
-  #findReason({ caller, request, path }: Visit, { answer, isWithdrawn, record }: Refusal): string {
+  #findReason({ caller, request, path }: Visit, { answer, isWithdrawn, record }: ErrorResponse): string {
     if (caller?.fault !== undefined && answer.status < STATUS_OF.clientGone) return caller.fault;
     if (answer.status !== STATUS_OF.notFound || caller === null) return explainError(request, answer);
     if (isWithdrawn) return HANDOVER;
@@ -241,17 +252,17 @@ export class Recorder {
     if (client === null) return 'X-Forwarded-For has no valid address';
     if (path === null || (request.method !== 'GET' && request.method !== 'HEAD'))
       return 'there is no such service for this client';
-    if (record?.place.type === 'nobody') return explainStranger(request, caller);
+    if (record?.category.type === 'nobody') return explainUnknownClient(request, caller);
     const { feed, profiles } = this.#parts;
     const changesKnownTo = feed.deliveredVersion;
     const profile = feed.read((view, version) =>
       profileAt(profiles, client, { view, version, changesKnownTo }),
     );
-    const isStranger = record === null && profile.access === null && profile.boot === undefined;
-    return isStranger ? explainStranger(request, caller) : explainMissing(profile, path);
+    const isUnknownClient = record === null && profile.access === null && profile.boot === undefined;
+    return isUnknownClient ? explainUnknownClient(request, caller) : explainMissing(profile, path);
   }
 
-  #tell(
+  #logAccess(
     visit: Visit,
     { reason, ...outcome }: Pick<AccessEntry, 'kind' | 'status' | 'version' | 'reason'>,
   ): void {
@@ -268,18 +279,19 @@ export class Recorder {
   }
 }
 
-interface Refusal {
+interface ErrorResponse {
   readonly answer: Answer;
   readonly isWithdrawn: boolean;
   readonly record: ClientRecord | null;
   readonly entry: PathEntry | null;
 }
 
-/** Returns whether the proxy is another one. */
-function noteManner(entry: PathEntry, { request, caller }: Visit): boolean {
+/** Copies the token flag and the proxy of a request into its entry. Returns whether the proxy has changed. */
+function noteTokenAndProxy(entry: PathEntry, { request, caller }: Visit): boolean {
   const via = caller?.via;
   const proxy = via === 'proxy' ? (request.peerAddress ?? null) : via === 'neutron' ? NEUTRON : null;
-  // Each connection has its own copy of the address. Keeping the old one makes no garbage in the old generation.
+  // Each connection has its own copy of the address string. Keeping the entry's equal string avoids garbage in V8's old
+  // generation.
   const isOther = entry.proxy !== proxy;
   if (isOther) entry.proxy = proxy;
   entry.hasToken = hasToken(request);
@@ -307,7 +319,10 @@ function shortened(text: string): string {
     : text;
 }
 
-/** JSON leaves some characters as they are that a terminal obeys. */
+/**
+ * Percent-encodes control characters and line separators. JSON leaves some of them unescaped, and a terminal would obey
+ * them.
+ */
 function asText(text: string): string {
   return text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, encodeURIComponent);
 }

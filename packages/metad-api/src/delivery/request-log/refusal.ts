@@ -4,28 +4,34 @@ import type { RefusalCause } from '../../client/delivery-guests.ts';
 export const RECENT_MS = 10 * 60_000;
 /** A refusal counts once the guest has had this long to get a token, or to ask another node. */
 const GRACE_MS = 5000;
-/** A guest may renew its token only for its next read, and a machine that was removed may still be shutting down. */
-const PASSING: ReadonlySet<RefusalCause> = new Set(['tokenInvalid', 'unregistered']);
-const PASSING_RECENT_MS = 60_000;
+/**
+ * These causes count only if the guest keeps asking, and only for `TRANSIENT_RECENT_MS` after its last request. A guest
+ * may not renew an expired token until its next read, and a machine that was removed may still be shutting down.
+ */
+const TRANSIENT: ReadonlySet<RefusalCause> = new Set(['tokenInvalid', 'unregistered']);
+const TRANSIENT_RECENT_MS = 60_000;
 
 /** The time of something that has not happened. */
 export const NEVER = -1;
 
-/** How one node has treated one registered address. Times are in milliseconds of the clock. */
-export interface Standing {
+/**
+ * When one node last served a registered address, and whether it has refused it since. Times are those of the node's
+ * `Clock`.
+ */
+export interface GuestStatus {
   servedAt: number;
-  /** Null if it was served last. */
+  /** Null if the address has not been refused since it was last served. */
   refusal: Refusal | null;
 }
 
 /** The refusals of one address since this node last served it. */
 export class Refusal {
-  /** That of the last one. */
+  /** The cause of the last refusal. */
   cause: RefusalCause;
-  /** The waits and streams that are open, but will get no data. */
+  /** The number of waits and streams that are open, but will get no data. */
   open = 0;
   #last: number;
-  /** Two of the refusals that are at least `GRACE_MS` apart. They move on as more arrive. */
+  /** The times of two refusals that are at least `GRACE_MS` apart. Both advance as more refusals arrive. */
   #earlier = NEVER;
   #later: number;
 
@@ -40,10 +46,13 @@ export class Refusal {
     if (now - this.#later >= GRACE_MS) [this.#earlier, this.#later] = [this.#later, now];
   }
 
-  /** The time of the latest refusal that has proved lasting, or `NEVER`. It counts unless any node has served the guest since. */
+  /**
+   * Returns the time of the latest lasting refusal, or `NEVER`. A refusal is lasting once it is `GRACE_MS` old. It
+   * counts unless some node has served the guest after that time.
+   */
   lastingAt(now: number): number {
     if (this.open > 0) return now - this.#later >= GRACE_MS ? now - GRACE_MS : this.#earlier;
-    if (PASSING.has(this.cause)) return now - this.#last < PASSING_RECENT_MS ? this.#earlier : NEVER;
+    if (TRANSIENT.has(this.cause)) return now - this.#last < TRANSIENT_RECENT_MS ? this.#earlier : NEVER;
     if (now - this.#last >= RECENT_MS) return NEVER;
     return [this.#last, this.#later].find((time) => now - time >= GRACE_MS) ?? this.#earlier;
   }

@@ -4,12 +4,15 @@ import { type ClientProfiles, followsRanges } from '../../view/client-profiles.t
 import { findRange } from '../../view/ranges.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
-import { ClientRecord, PathEntry, type Place, UNIDENTIFIED } from './client-record.ts';
+import { type ClientCategory, ClientRecord, PathEntry, UNIDENTIFIED } from './client-record.ts';
 import { FormerRecords, machinesBefore } from './former-records.ts';
-import { REQUEST_LIMITS, type RequestLimits, Room } from './quota.ts';
+import { Quota, REQUEST_LIMITS, type RequestLimits } from './quota.ts';
 import { NEVER } from './refusal.ts';
 
-/** Requests up to this version and this time may be missing from a log. */
+/**
+ * An event by which a node has lost requests: those up to this version and this time may be missing from its log.
+ * `removal`: a member has left the cluster with its log. `limit`: the quota of registered addresses was used up.
+ */
 export interface Loss {
   readonly cause: 'restart' | 'removal' | 'limit';
   readonly version: number;
@@ -19,16 +22,29 @@ export interface Loss {
 /** An address that is not registered is forgotten this long after its last request. */
 const KEPT_MS = 24 * 3_600_000;
 
-/** The group of an overflow that concerns no range. */
-const STRANGERS = '';
+/** The group under which overflows of unknown clients are noted. Other groups are the names of ranges. */
+const UNKNOWN_CLIENTS = '';
 /** Stands for all ranges, once too many have overflowed. */
 export const ANY_GROUP = '*';
 const MAX_OVERFLOWS = 100;
+/** The maximum number of interned texts: see `RequestLog.intern`. */
 const MAX_SHARED_TEXTS = 4096;
 
-const REGISTERED: Place = { type: 'registered', group: '' };
+const REGISTERED: ClientCategory = { type: 'registered', group: '' };
 
-/** The latest requests that this node has got on its metadata ports. They are in memory only. */
+/**
+ * The latest request of each client for each path, on the metadata ports of this node. It is in memory only. `Recorder`
+ * writes it, and peer queries read it for all of delivery: the list of requests, host states, rollouts and reach.
+ *
+ * - A *record* (`ClientRecord`) belongs to one address, and has an *entry* (`PathEntry`) for each method and path.
+ * - An address is *registered* if it has a host, a mapping or rules of its own. Otherwise it is in a range, or it is an
+ *   unknown client. Each of these *categories* has its own `Quota`.
+ * - An entry names no host. It belongs to the host that has the address if its version is not older than that binding.
+ *
+ * No client ever evicts another one. So whatever is missing is known to be missing, which lets a rollout say "unknown"
+ * instead of a wrong "complete". There are three such marks: a `Loss` for the whole node, an *overflow* for a range
+ * whose addresses did not fit, and `ClientRecord.forgotten` for one client.
+ */
 export class RequestLog {
   /** The last loss, if there was one. */
   loss: Loss | null = null;
@@ -39,15 +55,19 @@ export class RequestLog {
   readonly #profiles: ClientProfiles;
   readonly #clock: Clock;
   readonly #limits: RequestLimits;
-  readonly #room: Room;
+  readonly #quota: Quota;
   readonly #records = new Map<string, ClientRecord>();
-  /** When an address of a range, or a stranger, last found no room. */
+  /** By group: when an address of that range, or an unknown client, was last turned away by the quota. */
   readonly #overflows = new Map<string, number>();
   readonly #texts = new Map<string, string>();
+  /** The position of `#tidy` in the records. */
   #sweep = this.#records.values();
+  /** The number of entries that all records have beyond their `ownPaths`. */
   #sharedPaths = 0;
   #serial = 0;
-  /** Grows with each change that can move any client to another place. */
+  /**
+   * Grows with each change that can move any client to another category. A record of another epoch is classified again.
+   */
   #epoch = 0;
 
   constructor(parts: {
@@ -60,7 +80,7 @@ export class RequestLog {
     this.#profiles = parts.profiles;
     this.#clock = parts.clock;
     this.#limits = parts.limits ?? REQUEST_LIMITS;
-    this.#room = new Room(this.#limits);
+    this.#quota = new Quota(this.#limits);
     this.former = new FormerRecords(this.#limits.maxFormer);
     let after: number = parts.feed.deliveredVersion;
     parts.feed.listenFirst((changes) => {
@@ -74,7 +94,7 @@ export class RequestLog {
   }
 
   now(): number {
-    // Whole numbers are stored without a box of their own.
+    // V8 stores small integers in the field itself, but allocates an object for each fraction.
     return Math.floor(this.#clock.now());
   }
 
@@ -87,50 +107,55 @@ export class RequestLog {
     this.loss = { cause, version: this.#feed.version, time: this.now() };
   }
 
-  /** The groups whose addresses have found no room, with the last time. */
+  /** Returns the groups whose addresses were turned away by the quota, each with the last time that this happened. */
   overflows(): [group: string, time: number][] {
     return [...this.#overflows];
   }
 
-  /** The record as it is. It may belong to an earlier place. */
+  /** Returns a client's record without reading the state, so its category may be out of date. */
   peek(client: string): ClientRecord | undefined {
     return this.#records.get(client);
   }
 
-  /** The record for a new request; null if there is no room. */
+  /** Finds or creates the record for a new request. Returns null if the quota is used up. */
   recordFor(client: string): ClientRecord | null {
     const known = this.#records.get(client);
     if (known !== undefined && (known.epoch === this.#epoch || this.#maybeKeep(known))) return known;
     this.#tidy();
-    const place = this.#placeOf(client);
-    if (!this.#maybeAdmit(client, place)) return null;
+    const category = this.#categoryOf(client);
+    if (!this.#maybeAdmit(client, category)) return null;
     this.#serial += 1;
-    const record = new ClientRecord(copyOf(client), { serial: this.#serial, place, epoch: this.#epoch });
+    const record = new ClientRecord(copyOf(client), { serial: this.#serial, category, epoch: this.#epoch });
     this.#records.set(record.client, record);
     return record;
   }
 
-  /** The entry for a new request. A new path takes free room, or replaces one of the same client. Null if all are open. */
+  /**
+   * Finds or creates the entry for a new request. A new path takes free quota, or else replaces the oldest entry of the
+   * same client. Returns null if it can't, because all entries of the client have open requests.
+   */
   entryFor(record: ClientRecord, method: string, path: string): PathEntry | null {
     const known = record.touch(method, path);
     if (known !== null) return known;
     const { ownPaths, maxPaths, sharedPaths } = this.#limits;
     if (record.size >= ownPaths) {
       const mayGrow =
-        record.place.type === 'registered' && record.size < maxPaths && this.#sharedPaths < sharedPaths;
+        record.category.type === 'registered' && record.size < maxPaths && this.#sharedPaths < sharedPaths;
       if (mayGrow) this.#sharedPaths += 1;
       else if (!record.maybeDropOldest()) {
         record.forget({ method, path, version: this.#feed.version, time: this.now() });
         return null;
       }
     }
-    const entry = new PathEntry(this.share(method), this.share(path));
+    const entry = new PathEntry(this.intern(method), this.intern(path));
     record.add(entry);
     return entry;
   }
 
-  /** Returns a text to keep. Most hosts ask for the same paths, and get the same reasons. */
-  share(text: string): string {
+  /**
+   * Returns a shared copy of a text. Most hosts ask for the same paths and get the same reasons, so this saves memory.
+   */
+  intern(text: string): string {
     const known = this.#texts.get(text);
     if (known !== undefined) return known;
     if (this.#texts.size === MAX_SHARED_TEXTS) this.#texts.clear();
@@ -139,36 +164,41 @@ export class RequestLog {
     return copy;
   }
 
-  /** The record in its present place, unless it has expired. May open a read transaction. */
+  /**
+   * Returns a client's record with its present category, or null if it has none or that has expired. May open a read
+   * transaction.
+   */
   find(client: string): ClientRecord | null {
     const record = this.#records.get(client);
     return record !== undefined && this.#maybeRenew(record) ? record : null;
   }
 
-  /** In the order of their serials. Pass a record's name to `find` before you rely on its place. */
+  /** Returns all records in the order of their serial numbers. Call `find` before you rely on a record's category. */
   records(): Iterable<ClientRecord> {
     return this.#records.values();
   }
 
+  /** The time before which the requests of unregistered addresses have expired. */
   get #oldest(): number {
     return this.now() - KEPT_MS;
   }
 
-  /** Returns false if the record has ended or expired, and deletes it then. */
+  /** Brings a record's category up to date. If the record has ended or expired, deletes it and returns false. */
   #maybeRenew(record: ClientRecord): boolean {
     if (record.epoch !== this.#epoch && !this.#maybeKeep(record)) return false;
-    if (record.place.type === 'registered' || !record.isSilentSince(this.#oldest)) return true;
+    if (record.category.type === 'registered' || !record.isSilentSince(this.#oldest)) return true;
     this.#delete(record);
     return false;
   }
 
+  /** Marks the records that a published change may have moved to another category. */
   #follow(change: Change): void {
     if (change.type === 'reset' || change.type === 'network') this.#epoch += 1;
     else if (change.type !== 'data') {
       const records = change.hosts.flatMap((client) => this.#records.get(client) ?? []);
       for (const record of records) {
         record.epoch = -1;
-        // Its next request must find its new place.
+        // The client's next request must not take the fast path, so that it is classified again.
         record.endRepeats();
       }
       if (change.type === 'owner' && records.length > 0)
@@ -176,7 +206,10 @@ export class RequestLog {
     }
   }
 
-  /** Keeps the reads of the machines that have lost these addresses. */
+  /**
+   * Keeps the reads of the machines that have lost these addresses. The earlier owner is looked up in the history here,
+   * when the change is published, so that no guest's read pays for it.
+   */
   #followOwners(view: StateView, records: readonly ClientRecord[], version: Version): void {
     const moved = records.filter(
       ({ client }) => (view.registry().binding(client)?.since ?? version) >= version,
@@ -188,10 +221,11 @@ export class RequestLog {
       const before = machines?.get(record.client);
       if (before === undefined) continue;
       this.#keepFormer(view, before.machine, record);
-      // Under the Metad API an address is the same machine, whatever its key `node`.
+      // A host that exists only by a mapping is known by its address. A new target of the key `node` does not make that
+      // address another machine.
       if (!before.isRegistered) continue;
       record.since = version;
-      // The next machine was never served, and without one the address is a stranger.
+      // The next owner of the address has not been served yet. Without a next owner, the address is an unknown client.
       record.servedAt = NEVER;
       record.refusal = null;
     }
@@ -204,47 +238,52 @@ export class RequestLog {
       this.former.noteUntracked({ after: 0, version: view.version() });
   }
 
-  #placeOf(client: string): Place {
-    if (client.startsWith(UNIDENTIFIED)) return { type: 'nobody', group: this.share(networkNameOf(client)) };
+  #categoryOf(client: string): ClientCategory {
+    if (client.startsWith(UNIDENTIFIED)) return { type: 'nobody', group: this.intern(networkNameOf(client)) };
     const { version, deliveredVersion: changesKnownTo } = this.#feed;
     const profile = this.#profiles.knownForSelf(client, { version, changesKnownTo });
     if (profile !== null && !followsRanges(profile)) return REGISTERED;
     return this.#feed.read((view) => {
       if (isRegistered(view, client)) return REGISTERED;
       const range = findRange(view.registry(), client)?.name;
-      return { type: range ? 'range' : 'nobody', group: this.share(range ?? networkNameOf(client)) };
+      return { type: range ? 'range' : 'nobody', group: this.intern(range ?? networkNameOf(client)) };
     });
   }
 
-  /** Moves a record to its present place, or deletes it. The requests of a host end with its address, unless one is open. */
+  /**
+   * Moves a record to its present category, or deletes it and returns false. When an address stops being registered,
+   * its record ends, unless it has an open request.
+   */
   #maybeKeep(record: ClientRecord): boolean {
-    const { client, place: before } = record;
-    const place = this.#placeOf(client);
-    const isSame = place.type === before.type && place.group === before.group;
+    const { client, category: before } = record;
+    const category = this.#categoryOf(client);
+    const isSame = category.type === before.type && category.group === before.group;
     const hasEnded =
       !isSame && before.type === 'registered' && record.isSilentSince(Number.POSITIVE_INFINITY);
-    // Only the delivered change tells whose reads these were.
+    // The state is ahead of the published changes. Keep the record, because only the change tells whose reads these
+    // were.
     if (hasEnded && this.#feed.settledVersion === null) return true;
     if (!isSame && before.type === 'registered') this.onUnregistered?.(record);
     if (hasEnded && !record.isCopied) this.#feed.read((view) => this.#keepFormer(view, client, record));
-    if (hasEnded || (!isSame && !this.#maybeAdmit(client, place))) {
+    if (hasEnded || (!isSame && !this.#maybeAdmit(client, category))) {
       this.#delete(record);
       return false;
     }
-    if (!isSame) this.#room.giveBack(client, before);
-    record.place = place;
+    if (!isSame) this.#quota.giveBack(client, before);
+    record.category = category;
     record.epoch = this.#epoch;
-    record.placings += 1;
+    record.revision += 1;
     record.isCopied = false;
     return true;
   }
 
-  #maybeAdmit(client: string, place: Place): boolean {
-    if (this.#room.maybeTake(client, place)) return true;
-    const group = place.type === 'range' ? place.group : STRANGERS;
+  /** Takes quota for a client. If there is none, notes the loss or the overflow and returns false. */
+  #maybeAdmit(client: string, category: ClientCategory): boolean {
+    if (this.#quota.maybeTake(client, category)) return true;
+    const group = category.type === 'range' ? category.group : UNKNOWN_CLIENTS;
     const isListed =
-      this.#overflows.has(group) || this.#overflows.size < MAX_OVERFLOWS || group === STRANGERS;
-    if (place.type === 'registered') this.noteLoss('limit');
+      this.#overflows.has(group) || this.#overflows.size < MAX_OVERFLOWS || group === UNKNOWN_CLIENTS;
+    if (category.type === 'registered') this.noteLoss('limit');
     else this.#overflows.set(isListed ? group : ANY_GROUP, this.now());
     return false;
   }
@@ -252,18 +291,18 @@ export class RequestLog {
   #delete(record: ClientRecord): void {
     record.endRepeats();
     this.#records.delete(record.client);
-    this.#room.giveBack(record.client, record.place);
+    this.#quota.giveBack(record.client, record.category);
     this.#sharedPaths -= Math.max(0, record.size - this.#limits.ownPaths);
   }
 
-  /** Each new address pays for a look at two older ones. So expired records go without a timer. */
+  /** Checks two older records for each new address. So expired records are deleted without a timer. */
   #tidy(): void {
     const { ownPaths, sharedPaths } = this.#limits;
     for (let count = 0; count < 2; count += 1) {
       const { done, value: record } = this.#sweep.next();
       if (done) this.#sweep = this.#records.values();
       if (done || !this.#maybeRenew(record)) continue;
-      // Otherwise the paths of earlier boots would keep the shared room for good.
+      // Otherwise the paths of earlier boots would use up the shared quota forever.
       while (record.size > ownPaths && this.#sharedPaths > sharedPaths / 2) {
         if (!record.maybeDropOldest(this.#oldest)) break;
         this.#sharedPaths -= 1;
@@ -277,7 +316,10 @@ export function isRegistered(view: StateView, client: string): boolean {
   return view.grants().has(client) || view.registry().row('address', client) !== undefined;
 }
 
-/** V8 keeps the whole string from which a part was cut, and that may have a query or other headers. */
+/**
+ * Copies a string. A slice would keep alive the whole string from which it was cut, which may have a query or other
+ * headers.
+ */
 function copyOf(text: string): string {
   return Buffer.from(text).toString();
 }

@@ -2,29 +2,34 @@ import { type Claim, type ClaimStep, claimedVersion } from '../../client/claim.t
 import type { Steps } from '../../steps.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { appliedAfter } from '../request-log/claims.ts';
-import { type Answers, NO_ANSWERS } from '../request-log/client-record.ts';
-import { type Delivery, DeliveryCheck } from './delivery-check.ts';
+import { type AnswerVersions, NO_ANSWERS } from '../request-log/client-record.ts';
+import { DeliveryCheck, type DeliveryResult } from './delivery-check.ts';
 import { type Machine, successorOf } from './machine.ts';
 import type { VersionChange } from './version-change.ts';
 
 /** What the known reads and claims of a machine prove. */
-export type Application =
-  | Delivery
-  /** It was sent the change, and has not said that it has applied it. */
+export type AppliedResult =
+  | DeliveryResult
+  /** The machine was sent the change, and has not said that it has applied it. */
   | { readonly type: 'unapplied'; readonly read: SeenRequest; readonly reason: string }
   | { readonly type: 'failed'; readonly read: SeenRequest; readonly step: ClaimStep }
   | { readonly type: 'applied'; readonly read: SeenRequest };
 
-type Miss = Exclude<Delivery, { type: 'sent' | 'none' }>;
+type MissedChange = Exclude<DeliveryResult, { type: 'sent' | 'none' }>;
 type IsActive = (read: SeenRequest) => boolean;
 
-/** Judges one machine by its claims. A claim at a version is like a response at that version, so `DeliveryCheck` does the work. */
-export class ApplicationCheck {
+/**
+ * Checks whether one machine says that it has applied the changes of a version. A claim at a version is like a response
+ * at that version, so this class hands `DeliveryCheck` the claims in place of the responses. Undos, layers and moved
+ * addresses then need no second model.
+ */
+export class AppliedCheck {
   readonly #change: VersionChange;
   readonly #machine: Machine;
   readonly #reads: readonly SeenRequest[];
-  /** For each read that has a claim in place of its responses: the real one. */
+  /** Leads from each read that `#asIfSent` has made to the real read. */
   readonly #originals = new Map<SeenRequest, SeenRequest>();
+  /** The reads, with the applied versions in place of the sent ones. */
   readonly #applied: readonly SeenRequest[];
   readonly #ofAll: DeliveryCheck;
 
@@ -37,16 +42,19 @@ export class ApplicationCheck {
   }
 
   /**
-   * A path with claims must have its own: one template may fail with a value that another has taken. Any claim can answer for a
-   * path without one, such as that of a boot script.
+   * Checks the claims of the machine. A path that has claims is checked by those alone, because one template may fail
+   * with a value that another has applied. For a path without claims, such as that of a boot script, the claims of any
+   * path count.
    */
-  *judge(isActive: IsActive): Steps<Application> {
-    const paths = new Set(this.#reads.flatMap((read) => (read.claims || isBlind(read) ? read.path : [])));
+  *evaluate(isActive: IsActive): Steps<AppliedResult> {
+    const paths = new Set(
+      this.#reads.flatMap((read) => (read.claims || isFromOldNode(read) ? read.path : [])),
+    );
     const checks = [...paths].map((path) => this.#checkOf(this.#applied.filter((one) => one.path === path)));
     if (this.#reads.some(({ path }) => !paths.has(path))) checks.push(this.#ofAll);
-    let [miss, proof]: [Miss | null, SeenRequest | null] = [null, null];
+    let [miss, proof]: [MissedChange | null, SeenRequest | null] = [null, null];
     for (const check of checks) {
-      const found = yield* check.judge((read) => isActive(this.#originalOf(read)));
+      const found = yield* check.evaluate((read) => isActive(this.#originalOf(read)));
       if (found.type === 'none') continue;
       const read = this.#originalOf(found.read);
       if (found.type === 'sent') proof ??= read;
@@ -69,36 +77,43 @@ export class ApplicationCheck {
     return this.#ofAll.isConcerned();
   }
 
-  /** The last word on a path, if that is the failure of an answer with the version's changes. */
-  *#findFailure(path: string): Steps<Application | null> {
+  /**
+   * Returns a failure if the last claim for a path is one, and is for an answer that has the version's changes.
+   * Otherwise null.
+   */
+  *#findFailure(path: string): Steps<AppliedResult | null> {
     for (const read of this.#reads) {
       const claim = read.claims?.latest;
       if (read.path !== path || claim === undefined || 'applied' in claim) continue;
       const { failed, step } = claim;
       const isPast = (other: SeenRequest): boolean => versionAt(other) > failed || isLater(other, read);
-      if (this.#peersOf(read).some(isPast)) continue;
+      if (this.#sameReadsAs(read).some(isPast)) continue;
       const tried = this.#asIfSent(read, { ...NO_ANSWERS, sentVersion: failed, sameSince: failed });
-      const { type } = yield* this.#checkOf([tried]).judge(() => true);
+      const { type } = yield* this.#checkOf([tried]).evaluate(() => true);
       if (type === 'sent') return { type: 'failed', read, step };
     }
     return null;
   }
 
-  *#explain(miss: Miss, isActive: IsActive): Steps<Application> {
+  /**
+   * Decides the result for a change that no claim covers: it may not have been sent at all, or not have been applied
+   * yet.
+   */
+  *#explain(miss: MissedChange, isActive: IsActive): Steps<AppliedResult> {
     const { read } = miss;
-    const peers = this.#peersOf(read);
-    const blind = peers.find((one) => isBlind(one) && isActive(one));
-    if (blind !== undefined)
+    const sameReads = this.#sameReadsAs(read);
+    const ofOldNode = sameReads.find((one) => isFromOldNode(one) && isActive(one));
+    if (ofOldNode !== undefined)
       return {
         type: 'unknown',
-        read: blind,
-        reason: `node ${blind.node} records no claims; upgrade that node`,
+        read: ofOldNode,
+        reason: `node ${ofOldNode.node} records no claims; upgrade that node`,
       };
-    const newest = Math.max(...peers.map(versionAt));
+    const newest = Math.max(...sameReads.map(versionAt));
     // A guest that has been sent the version may still be applying it, although a later one has replaced it.
     const hasMovedOn = miss.type === 'superseded' && newest >= this.#change.past.timeline.version;
     if (miss.type === 'unknown' || hasMovedOn) return miss;
-    const delivery = yield* this.#checkOf(this.#reads).judge(isActive);
+    const delivery = yield* this.#checkOf(this.#reads).evaluate(isActive);
     if (delivery.type !== 'sent' && delivery.type !== 'none') return delivery;
     const reason =
       newest === 0
@@ -107,25 +122,31 @@ export class ApplicationCheck {
     return { type: 'unapplied', read, reason };
   }
 
-  /** Leaves out what the guest has since taken back at another node. */
-  #appliedBy(read: SeenRequest): Answers {
+  /**
+   * Returns the versions that the guest has applied for a read, without those that it has since taken back at another
+   * node.
+   */
+  #appliedBy(read: SeenRequest): AnswerVersions {
     if (read.claims === null) return NO_ANSWERS;
-    const later = this.#peersOf(read).flatMap((one): Claim | [] =>
+    const later = this.#sameReadsAs(read).flatMap((one): Claim | [] =>
       one.claims !== null && isLater(one, read) ? one.claims.latest : [],
     );
-    return later.reduce<Answers>(appliedAfter, read.claims);
+    return later.reduce<AnswerVersions>(appliedAfter, read.claims);
   }
 
-  /** The same request at all nodes, and from the addresses that the machine had before. */
-  #peersOf({ path, client }: SeenRequest): SeenRequest[] {
+  /** Returns the reads of the same path at all nodes, including those from addresses that this address has replaced. */
+  #sameReadsAs({ path, client }: SeenRequest): SeenRequest[] {
     const successor = successorOf(this.#machine, client);
     return this.#reads.filter(
       (one) => one.path === path && successorOf(this.#machine, one.client) === successor,
     );
   }
 
-  /** It has no status and is not open. Otherwise the time of a request without a claim would count as that of a claim. */
-  #asIfSent(read: SeenRequest, { sentVersion, sameSince, earlierVersions }: Answers): SeenRequest {
+  /**
+   * Returns a copy of a read that looks as if these versions had been sent. The copy has no status and is not open.
+   * Otherwise `DeliveryCheck` would take the time of a request without a claim for the time of a claim.
+   */
+  #asIfSent(read: SeenRequest, { sentVersion, sameSince, earlierVersions }: AnswerVersions): SeenRequest {
     const claimed = { ...read, sentVersion, sameSince, earlierVersions, status: 0, open: 0 };
     this.#originals.set(claimed, read);
     return claimed;
@@ -140,16 +161,17 @@ export class ApplicationCheck {
   }
 }
 
-/** A node of release 0.4.0 ignores claims. */
-function isBlind({ manner }: SeenRequest): boolean {
-  return manner === null;
+/** Whether the read comes from a node of release 0.4.0, which ignores claims. */
+function isFromOldNode({ tokenAndProxy }: SeenRequest): boolean {
+  return tokenAndProxy === null;
 }
 
+/** Returns the version of a read's last claim, or 0 if it has none. */
 function versionAt({ claims }: SeenRequest): number {
   return claims === null ? 0 : claimedVersion(claims.latest);
 }
 
 /** Whether the first read has certainly made its last claim after the second. */
-function isLater({ claims, doubtMs }: SeenRequest, other: SeenRequest): boolean {
-  return claims !== null && other.claims !== null && claims.time - doubtMs > other.claims.time + 1;
+function isLater({ claims, uncertaintyMs }: SeenRequest, other: SeenRequest): boolean {
+  return claims !== null && other.claims !== null && claims.time - uncertaintyMs > other.claims.time + 1;
 }

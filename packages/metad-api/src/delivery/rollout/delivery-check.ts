@@ -8,18 +8,18 @@ import { overlaps } from '../readers/candidates.ts';
 import { MAX_EARLIER_VERSIONS } from '../request-log/client-record.ts';
 import { PROFILE_LEAVES } from '../scan/scans.ts';
 import { clientsOf, type Machine, successorOf } from './machine.ts';
-import type { Look } from './parts.ts';
-import { isDocument, type Past, type Sight } from './past.ts';
+import type { ComparedRequest } from './parts.ts';
+import { isDocument, type Past, type PastRequest } from './past.ts';
 import { showsDifference } from './shown-difference.ts';
 import { at, findEnd, type Moment } from './timeline.ts';
 import type { Difference, Transition } from './transition.ts';
 import type { VersionChange } from './version-change.ts';
 
 /** What the known reads of a machine prove. */
-export type Delivery =
+export type DeliveryResult =
   /** The answer to this read has changed, and the change was not sent. */
   | { readonly type: 'behind'; readonly read: SeenRequest; readonly reason?: string }
-  /** The same, and a later version has replaced the change. Finding that one is costly. */
+  /** Like `behind`, and a later version has replaced the change. `findLater` finds that version, which is costly. */
   | { readonly type: 'superseded'; readonly read: SeenRequest; findLater(): Steps<number> }
   | {
       readonly type: 'unknown';
@@ -30,23 +30,26 @@ export type Delivery =
   | { readonly type: 'sent'; readonly read: SeenRequest }
   | { readonly type: 'none' };
 
-/** One response. */
-interface Send extends Sight {
+/** One response that a machine was sent for a read, with the version of the state that it showed. */
+interface SentResponse extends PastRequest {
   readonly read: SeenRequest;
   readonly version: number;
 }
 
-/** A request, with the transition by which it is judged. */
-interface Case {
+/** A request of one address, with the transition across which its answer is compared. */
+interface RequestCase {
   readonly client: string;
-  readonly look: Look;
+  readonly request: ComparedRequest;
   readonly transition: Transition;
 }
 
-/** A difference that was not sent. Null: the request is certainly behind, and nothing has replaced the change. */
-type Miss = Case & { readonly difference: Difference | null };
+/**
+ * A difference that was not sent. If `difference` is null, the request is certainly behind, and nothing has replaced
+ * the change.
+ */
+type MissedChange = RequestCase & { readonly difference: Difference | null };
 
-/** Together they have all that the boot files give to any data source. */
+/** The documents at these paths together contain all that the boot files give to any cloud-init data source. */
 const BOOT_PATHS = [
   '/nocloud/user-data',
   '/nocloud/vendor-data',
@@ -59,8 +62,12 @@ const BOOT_PATHS = [
 ];
 
 /**
- * Judges one machine. The code that ends long polls decides whether the version concerns a request. Each difference in its
- * answer must then be in some response: for any path, to any address of the machine, from any node.
+ * Checks whether one machine was sent the changes of a version. The code that ends long polls decides whether the
+ * version concerns a request. Each difference in the answer must then be in some response: for any path, to any address
+ * of the machine, from any node.
+ *
+ * Usually a later response for the same path settles this, and no value is read. Only otherwise are the old and the new
+ * answer compared.
  */
 export class DeliveryCheck {
   readonly #change: VersionChange;
@@ -68,8 +75,9 @@ export class DeliveryCheck {
   readonly #machine: Machine;
   /** Newest first. */
   readonly #reads: readonly SeenRequest[];
+  /** The profiles of the addresses whose profile is the same throughout the timeline. */
   readonly #steady = new Map<string, ClientProfile>();
-  #sends: readonly Send[] | null = null;
+  #responses: readonly SentResponse[] | null = null;
   /** A read that was sent a difference. */
   #proof: SeenRequest | null = null;
 
@@ -80,16 +88,16 @@ export class DeliveryCheck {
     this.#reads = reads.toSorted((a, b) => b.time - a.time);
   }
 
-  /** Only an active read can put the machine behind. */
-  *judge(isActive: (read: SeenRequest) => boolean): Steps<Delivery> {
-    const judged = new Set<string>();
+  /** Checks all reads of the machine. Only an active read can put the machine behind, but any read can prove delivery. */
+  *evaluate(isActive: (read: SeenRequest) => boolean): Steps<DeliveryResult> {
+    const checked = new Set<string>();
     for (const read of this.#reads) {
       const client = successorOf(this.#machine, read.client);
       const counts = isActive(read);
       const key = `${counts} ${client}${read.path}`;
-      if (judged.has(key)) continue;
-      judged.add(key);
-      const miss = yield* this.#findMiss(client, read.path, this.#sendsAfterLapse(read));
+      if (checked.has(key)) continue;
+      checked.add(key);
+      const miss = yield* this.#findMiss(client, read.path, this.#responsesThatCount(read));
       if (miss !== null && counts) return yield* this.#explain(miss, read);
     }
     return this.#proof === null ? { type: 'none' } : { type: 'sent', read: this.#proof };
@@ -97,14 +105,14 @@ export class DeliveryCheck {
 
   /** Whether the machine was sent every change that it can see. Then no lost request can put it behind. */
   *hasAll(): Steps<boolean> {
-    const { isOpaque } = this.#past.timeline;
+    const { hasUnknownChanges } = this.#past.timeline;
     for (const client of clientsOf(this.#machine)) {
       const cases = this.#casesOf(client, ROOT);
-      if (!isOpaque && (yield* this.#hasEveryLeaf(cases))) continue;
-      const hasBoot = cases.some(({ look }) => look.before.boot ?? look.after.boot);
-      // Of an unknown change, the usual request is all that one can ask for.
-      for (const path of isOpaque ? [SELF] : hasBoot ? [ROOT, ...BOOT_PATHS] : [ROOT])
-        if ((yield* this.#findMiss(client, path, this.#allSends())) !== null) return false;
+      if (!hasUnknownChanges && (yield* this.#hasEveryLeaf(cases))) continue;
+      const hasBoot = cases.some(({ request }) => request.before.boot ?? request.after.boot);
+      // If the changes are not known, all that can be required is a response for `/self`, the usual request.
+      for (const path of hasUnknownChanges ? [SELF] : hasBoot ? [ROOT, ...BOOT_PATHS] : [ROOT])
+        if ((yield* this.#findMiss(client, path, this.#allResponses())) !== null) return false;
     }
     return true;
   }
@@ -113,25 +121,34 @@ export class DeliveryCheck {
    * Proves `hasAll` for most hosts at a fraction of its cost. If the profile is the same and has no layers, the differences in
    * any answer are the changed leaves. False means only that this proof fails.
    */
-  *#hasEveryLeaf([only, other]: readonly Case[]): Steps<boolean> {
+  *#hasEveryLeaf([only, other]: readonly RequestCase[]): Steps<boolean> {
     if (only === undefined || other !== undefined) return false;
-    const { look, transition } = only;
-    const { access, mapping } = look.after;
+    const { request, transition } = only;
+    const { access, mapping } = request.after;
     const hasLayers = mapping?.some(({ targets }) => targets.length > 1);
-    if (look.before !== look.after || access === null || hasLayers || !transition.stands(look)) return false;
+    if (
+      request.before !== request.after ||
+      access === null ||
+      hasLayers ||
+      !transition.isUntouchedSince(request)
+    )
+      return false;
     if (this.#past.scan.meter.isFullWith(PROFILE_LEAVES, 0)) yield;
-    const scopes = this.#allSends()
-      .filter(({ profile, path }) => profile === look.after && !isDocument(profile, path))
+    const scopes = this.#allResponses()
+      .filter(({ profile, path }) => profile === request.after && !isDocument(profile, path))
       .map(({ profile, path }) => scopeOf(profile, path));
     return !(yield* transition.leaves.some(access, ROOT, (leaf) => !scopes.some((one) => one.shows(leaf))));
   }
 
-  /** Whether the machine can see a change. A value that its layers shadow concerns it only if it asks for that path. */
+  /**
+   * Whether the machine can see a change of the version. A value that its layers shadow does not count here: that
+   * concerns the machine only if it asks for the value's own path.
+   */
   *isConcerned(): Steps<boolean> {
     const cases = clientsOf(this.#machine).flatMap((client) => this.#casesOf(client, SELF));
-    for (const { look, transition } of cases) {
-      const { before, after } = look;
-      if (before !== after || (yield* transition.wakes(look))) return true;
+    for (const { request, transition } of cases) {
+      const { before, after } = request;
+      if (before !== after || (yield* transition.wouldEndWait(request))) return true;
       const scope = scopeOf(after, SELF);
       const isUnmapped = (leaf: string): boolean => !scope.merges(leaf);
       if (after.access && (yield* transition.leaves.some(after.access, ROOT, isUnmapped))) return true;
@@ -139,71 +156,92 @@ export class DeliveryCheck {
     return false;
   }
 
-  *#findMiss(client: string, path: string, sends: readonly Send[]): Steps<Miss | null> {
+  /** Finds a difference in the answer for `path` that none of the responses shows. Returns null if all were sent. */
+  *#findMiss(client: string, path: string, responses: readonly SentResponse[]): Steps<MissedChange | null> {
     if (this.#past.scan.meter.isFullWith(PROFILE_LEAVES, 0)) yield;
     for (const whole of this.#casesOf(client, path)) {
-      const { look, transition } = whole;
+      const { request, transition } = whole;
       // Most versions change only data, and most hosts repeat their request. Then nothing needs to be split.
-      const isSame = look.before === look.after;
-      if (isSame && !(yield* transition.wakes(look))) continue;
-      const isSent = isSame && this.#findIntact(whole, sendsOfWhole(look, sends)) !== undefined;
-      for (const part of isSent ? [look] : yield* transition.partsOf(look)) {
-        const miss = yield* this.#findMissIn({ client, look: part, transition }, sends);
+      const isSame = request.before === request.after;
+      if (isSame && !(yield* transition.wouldEndWait(request))) continue;
+      const isSent = isSame && this.#findIntact(whole, responsesCovering(request, responses)) !== undefined;
+      for (const part of isSent ? [request] : yield* transition.partsOf(request)) {
+        const miss = yield* this.#findMissIn({ client, request: part, transition }, responses);
         if (miss !== null) return miss;
       }
     }
     return null;
   }
 
-  *#findMissIn(part: Case, sends: readonly Send[]): Steps<Miss | null> {
-    const { client, look, transition } = part;
-    const whole = sendsOfWhole(look, sends);
+  /** Like `#findMiss`, for one part of a request. */
+  *#findMissIn(part: RequestCase, responses: readonly SentResponse[]): Steps<MissedChange | null> {
+    const { client, request, transition } = part;
+    const whole = responsesCovering(request, responses);
     const intact = this.#findIntact(part, whole);
-    // A long poll for a document ends with each change of the files from which it is made.
-    const isCertain = !isDocument(look.after, look.path) || this.#past.timeline.isOpaque;
+    // Whether ending a long poll means that the answer has changed. That is not so for a document: a long poll for it
+    // ends with each change of the files from which it is made.
+    const isCertain = !isDocument(request.after, request.path) || this.#past.timeline.hasUnknownChanges;
     if (isCertain) this.#proof ??= whole[0]?.read ?? null;
     if (isCertain && intact !== undefined) return null;
-    if (isCertain && sends.length === 0 && this.#steady.has(client) && transition.stands(look))
+    if (
+      isCertain &&
+      responses.length === 0 &&
+      this.#steady.has(client) &&
+      transition.isUntouchedSince(request)
+    )
       return { ...part, difference: null };
-    let miss: Miss | null = null;
+    let miss: MissedChange | null = null;
     const check = this;
-    yield* transition.someDifference(look, whole[0]?.moment, function* (difference) {
-      const send = intact ?? (yield* check.#findSend(difference, part, sends));
-      if (send === undefined) miss = { ...part, difference };
-      else check.#proof ??= send.read;
-      return send === undefined;
+    yield* transition.someDifference(request, whole[0]?.moment, function* (difference) {
+      const response = intact ?? (yield* check.#findResponse(difference, part, responses));
+      if (response === undefined) miss = { ...part, difference };
+      else check.#proof ??= response.read;
+      return response === undefined;
     });
     return miss;
   }
 
-  /** One of these responses that has the answer as the version has left it. */
-  #findIntact({ look, transition }: Case, whole: readonly Send[]): Send | undefined {
-    if (whole.length === 0 || transition.stands(look)) return whole[0];
-    const isOfVersion = ({ version }: Send): boolean => version === this.#past.timeline.version;
-    return transition === this.#change.atFirst ? whole.find(isOfVersion) : undefined;
+  /** Finds, among responses that cover the whole request, one that has the answer as the version left it. */
+  #findIntact(
+    { request, transition }: RequestCase,
+    whole: readonly SentResponse[],
+  ): SentResponse | undefined {
+    if (whole.length === 0 || transition.isUntouchedSince(request)) return whole[0];
+    const isOfVersion = ({ version }: SentResponse): boolean => version === this.#past.timeline.version;
+    return transition === this.#change.asWritten ? whole.find(isOfVersion) : undefined;
   }
 
-  *#findSend(difference: Difference, part: Case, sends: readonly Send[]): Steps<Send | undefined> {
-    for (const send of sends) if (yield* showsDifference(this.#past, send, difference, part)) return send;
+  *#findResponse(
+    difference: Difference,
+    part: RequestCase,
+    responses: readonly SentResponse[],
+  ): Steps<SentResponse | undefined> {
+    for (const response of responses)
+      if (yield* showsDifference(this.#past, response, difference, part)) return response;
     return undefined;
   }
 
-  *#explain(miss: Miss, read: SeenRequest): Steps<Delivery> {
-    const { client, look, difference } = miss;
+  /** Decides whether a missed change makes the machine behind, superseded or unknown. */
+  *#explain(miss: MissedChange, read: SeenRequest): Steps<DeliveryResult> {
+    const { client, request, difference } = miss;
     const { timeline, scan } = this.#past;
-    const related = this.#reads.filter(({ path }) => overlaps(path, look.path));
-    const unknown = (reason: string): Delivery => ({ type: 'unknown', read, reason });
-    if (related.some(({ sentVersion }) => sentVersion >= timeline.horizon))
-      return unknown(`the changes of the later version ${timeline.horizon} are not kept`);
-    if (difference?.type === 'unknown' && this.#allSends().some(({ path }) => isAtOrBelow(look.path, path)))
+    const related = this.#reads.filter(({ path }) => overlaps(path, request.path));
+    const unknown = (reason: string): DeliveryResult => ({ type: 'unknown', read, reason });
+    if (related.some(({ sentVersion }) => sentVersion >= timeline.laterUnknownVersion))
+      return unknown(`the changes of the later version ${timeline.laterUnknownVersion} are not kept`);
+    if (
+      difference?.type === 'unknown' &&
+      this.#allResponses().some(({ path }) => isAtOrBelow(request.path, path))
+    )
       return unknown("it was sent a later version, which can't be compared with this one");
     if (difference?.type !== 'value') return { type: 'behind', read };
-    // The data of a version are tried first: a host that came later has never had the profile of that time.
-    for (const profileAt of [() => look.after, (moment: Moment) => this.#profileAt(client, moment)]) {
+    // First try the data of each version with the request's own profile: a host that came later never had the profile
+    // of that time.
+    for (const profileAt of [() => request.after, (moment: Moment) => this.#profileAt(client, moment)]) {
       const showsAt = (version: number): Steps<boolean> =>
         showsDifference(
           this.#past,
-          { path: look.path, profile: profileAt(at(version)), moment: at(version) },
+          { path: request.path, profile: profileAt(at(version)), moment: at(version) },
           difference,
           miss,
         );
@@ -217,33 +255,37 @@ export class DeliveryCheck {
     return { type: 'behind', read };
   }
 
-  /** The version as it was made. If anything has changed since, also as it acts on the present state. */
-  #casesOf(client: string, path: string): Case[] {
-    const { atFirst, now, moments } = this.#change;
+  /**
+   * Returns the cases to check for a request: the version as it was written, and also its effect on the present state
+   * if the profile or the data have changed since.
+   */
+  #casesOf(client: string, path: string): RequestCase[] {
+    const { asWritten, asOfNow, moments } = this.#change;
     const { profiles, timeline } = this.#past;
-    const after = this.#profileAt(client, atFirst.after);
+    const after = this.#profileAt(client, asWritten.after);
     const isNew =
       !profiles.hasAddress(this.#machine, client, timeline.version - 1) &&
       profiles.hasAddress(this.#machine, client, timeline.version);
     const before = this.#profileAt(client, moments.before);
-    // At a new address, the machine may have been a stranger, or the guest of a range.
+    // Before the version gave it this address, the machine may have asked from it as an unknown client, or as the guest
+    // of a range.
     const earlier = isNew
       ? new Set([NO_PROFILE, profiles.ofRange(client, moments.before), before])
       : [before];
     const cases = [...earlier].map((one) => ({
       client,
-      transition: atFirst,
-      look: { path, before: one, after },
+      transition: asWritten,
+      request: { path, before: one, after },
     }));
-    if (timeline.isOpaque) return cases;
+    if (timeline.hasUnknownChanges) return cases;
     const present = this.#profileAt(client, moments.present);
     const touchesLater = (): boolean =>
       [present, before].some((profile) =>
         scopeOf(profile, path).interests.some((branch) => this.#past.data.later.mayBeIn(branch)),
       );
     if (present !== after || (!this.#past.data.later.isEmpty && touchesLater())) {
-      const look = { path, before: this.#profileAt(client, moments.reverted), after: present };
-      for (const transition of now) cases.push({ client, transition, look });
+      const request = { path, before: this.#profileAt(client, moments.reverted), after: present };
+      for (const transition of asOfNow) cases.push({ client, transition, request });
     }
     return cases;
   }
@@ -255,13 +297,14 @@ export class DeliveryCheck {
     return profile;
   }
 
-  /** The responses since the version, newest read first. */
-  #allSends(): readonly Send[] {
-    if (this.#sends !== null) return this.#sends;
+  /** Returns the responses that the machine was sent at the version or later, those of the newest read first. */
+  #allResponses(): readonly SentResponse[] {
+    if (this.#responses !== null) return this.#responses;
     const { timeline, profiles, scan } = this.#past;
-    // Beyond these, the changes are not known.
-    const last = Math.min(scan.version, timeline.horizon - 1);
-    const sends: Send[] = [];
+    // A response after this version proves nothing: it is newer than the scan, or follows a version whose changes are
+    // not known.
+    const last = Math.min(scan.version, timeline.laterUnknownVersion - 1);
+    const responses: SentResponse[] = [];
     for (const read of this.#reads) {
       const { client, path, sentVersion, earlierVersions } = read;
       const sameSince = read.sameSince ?? Math.min(sentVersion, scan.version);
@@ -271,31 +314,38 @@ export class DeliveryCheck {
         if (version < Math.max(timeline.version, read.since) || version > last) continue;
         if (!profiles.hasAddress(this.#machine, client, version)) continue;
         const moment = at(version);
-        sends.push({ read, version, path, moment, profile: this.#profileAt(client, moment) });
+        responses.push({ read, version, path, moment, profile: this.#profileAt(client, moment) });
       }
     }
-    this.#sends = sends;
-    return sends;
+    this.#responses = responses;
+    return responses;
   }
 
-  /** A node that lags may have answered the same request with an older state afterwards. */
-  #sendsAfterLapse(read: SeenRequest): readonly Send[] {
-    const { status, kind, open, sentVersion, time, doubtMs, client } = read;
+  /**
+   * Returns the responses that still count for a read. If a lagging node has answered the read with a state from before
+   * the version, the guest has gone back to that state. Then earlier responses to the same address don't count.
+   */
+  #responsesThatCount(read: SeenRequest): readonly SentResponse[] {
+    const { status, kind, open, sentVersion, time, uncertaintyMs, client } = read;
     // The time of a refusal, or of the end of a stream, is not that of the last state that was sent.
     const hasState = open > 0 || (kind !== 'stream' && (status === 200 || status === 404));
-    if (!hasState || sentVersion === 0 || sentVersion >= this.#past.timeline.version) return this.#allSends();
+    if (!hasState || sentVersion === 0 || sentVersion >= this.#past.timeline.version)
+      return this.#allResponses();
     const isLater = (other: SeenRequest): boolean =>
-      other.client !== client || other.open > 0 || other.time + 1 >= time - doubtMs;
-    return this.#allSends().filter((send) => isLater(send.read));
+      other.client !== client || other.open > 0 || other.time + 1 >= time - uncertaintyMs;
+    return this.#allResponses().filter((response) => isLater(response.read));
   }
 }
 
-/** The responses that include the whole answer to a request, under the same profile. */
-function sendsOfWhole({ path, after }: Look, sends: readonly Send[]): Send[] {
-  const covers = (send: Send): boolean =>
-    send.path === path ||
-    (isAtOrBelow(path, send.path) && !isDocument(after, path) && !isDocument(after, send.path));
-  return sends.filter((send) => send.profile === after && covers(send));
+/** Returns the responses that include the whole answer to a request, under the same profile. */
+function responsesCovering(
+  { path, after }: ComparedRequest,
+  responses: readonly SentResponse[],
+): SentResponse[] {
+  const covers = (response: SentResponse): boolean =>
+    response.path === path ||
+    (isAtOrBelow(path, response.path) && !isDocument(after, path) && !isDocument(after, response.path));
+  return responses.filter((response) => response.profile === after && covers(response));
 }
 
 /** Whether the node may have forgotten a response with this version, or a little later. */

@@ -4,8 +4,11 @@ import type { ClientProfile } from '../../view/client-profiles.ts';
 import { belowSelf, findMapped, type MappedKey, SELF } from '../../view/mapping.ts';
 import { isDocument } from './past.ts';
 
-/** A client requests `path`. It had the profile `before`, and has `after`, maybe the same one. */
-export interface Look {
+/**
+ * A request whose answer is compared across a transition. The client had the profile `before` and has the profile
+ * `after`. They are the same object if the profile has not changed.
+ */
+export interface ComparedRequest {
   readonly path: string;
   readonly before: ClientProfile;
   readonly after: ClientProfile;
@@ -13,44 +16,51 @@ export interface Look {
 
 const FORM = { format: 'text', pretty: false } as const;
 
-/** Equal keys mean equal answers for equal data. */
-export function keysOf({ path, before, after }: Look): string[] {
+/** Returns the cache keys of the answer under both profiles. Equal keys mean equal answers for equal data. */
+export function keysOf({ path, before, after }: ComparedRequest): string[] {
   return [before, after].map((profile) => answerKey(profile, { path, form: FORM }));
 }
 
 /**
- * Splits a request into smaller ones that together show the same, so that each can be read, and sent, by itself. A part on
- * which both profiles agree has the same one twice. With one profile, the root as a part stands for all but `/self`.
+ * Splits a request into parts: smaller requests that together show the same data. Each part can be compared by itself,
+ * and may have been sent by itself. A part on which both profiles agree has the same profile as `before` and `after`.
+ * If the profile is unchanged, the root as a part stands for everything but `/self`.
  */
-export function split(look: Look): Look[] {
-  const { path, before, after } = look;
+export function split(request: ComparedRequest): ComparedRequest[] {
+  const { path, before, after } = request;
   if (path === ROOT) {
-    const direct = before === after ? [look] : branchesOf(look);
-    return direct === null ? [look] : [...split({ ...look, path: SELF }), ...direct];
+    const direct = before === after ? [request] : branchesOf(request);
+    return direct === null ? [request] : [...split({ ...request, path: SELF }), ...direct];
   }
   const [was, is] = [before, after].map(({ mapping }) =>
     isAtOrBelow(path, SELF) ? findMapped(mapping, belowSelf(path)) : null,
   );
-  // A group shows even while it is empty.
+  // A group of mapping keys shows even while it is empty. So a request can be split by keys only if the groups are
+  // unchanged.
   if (was?.type !== 'group' || is?.type !== 'group' || groupsOf(was.keys) !== groupsOf(is.keys))
-    return [partAt(path, look)];
-  return [...new Set([...is.keys, ...was.keys].map(({ key }) => key))].map((key) => partAt(path + key, look));
+    return [partAt(path, request)];
+  return [...new Set([...is.keys, ...was.keys].map(({ key }) => key))].map((key) =>
+    partAt(path + key, request),
+  );
 }
 
-function partAt(path: string, { before, after }: Look): Look {
+function partAt(path: string, { before, after }: ComparedRequest): ComparedRequest {
   const isSame = before === after || new Set(keysOf({ path, before, after })).size === 1;
   return { path, before: isSame ? after : before, after };
 }
 
-/** Null if some of the data that the root shows have no request of their own. */
-function branchesOf(look: Look): Look[] | null {
-  const { before, after } = look;
+/**
+ * Splits a request for the root into the branches that the rules allow. Returns null if some of those data can't be
+ * requested by their own path.
+ */
+function branchesOf(request: ComparedRequest): ComparedRequest[] | null {
+  const { before, after } = request;
   if (before.access === null || after.access === null) return null;
   const branches = new Set([...before.access.searchPaths(ROOT), ...after.access.searchPaths(ROOT)]);
   const isOwn = (path: string): boolean =>
     path !== ROOT && !isAtOrBelow(path, SELF) && !isDocument(before, path) && !isDocument(after, path);
   const hasSelf = (before.mapping === null) === (after.mapping === null);
-  return hasSelf && [...branches].every(isOwn) ? [...branches].map((path) => partAt(path, look)) : null;
+  return hasSelf && [...branches].every(isOwn) ? [...branches].map((path) => partAt(path, request)) : null;
 }
 
 function groupsOf(keys: readonly MappedKey[]): string {

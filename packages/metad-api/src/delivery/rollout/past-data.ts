@@ -9,15 +9,20 @@ import type { Moment, Timeline } from './timeline.ts';
 
 const PAGE_ROWS = 64;
 
-/** The data at any moment of a timeline. The history has rows, so this works out which of them were hidden. */
+/**
+ * The data that guests could see at any moment of a timeline. A stored value is hidden while there are values below it.
+ * The history has only the stored rows, so this class works out which of them were hidden.
+ */
 export class PastData {
-  /** The paths whose shown value the version may have changed, and those whose value a later one may have. */
+  /** The paths whose visible value the version itself may have changed. */
   readonly own: readonly string[];
+  /** The paths whose visible value a later version may have changed. */
   readonly later: ChangedLeaves;
   readonly #scan: Scan;
   readonly #timeline: Timeline;
-  /** All of these, in byte order. */
+  /** The paths of `own` and `later`, in byte order. */
   readonly #paths: readonly string[];
+  /** By path: whether a row that no version of the timeline has changed lies below it. */
   readonly #hasSteadyBelow = new Map<string, boolean>();
 
   private constructor(
@@ -44,13 +49,16 @@ export class PastData {
     return withEarlierValues(this.#scan.view, this.#paths, (path) => this.valueAt(path, moment));
   }
 
-  /** Null if the path has no value, or a hidden one. */
+  /** Returns the value at a path and a moment. Null if there is none, or if it is hidden. */
   valueAt(path: string, moment: Moment): string | null {
     const value = this.#rowAt(path, moment);
     return value === null || this.#hasBelow(path, moment) ? null : value;
   }
 
-  /** Null if a path of `own` shows the same at both moments. Otherwise, whether it had a value at the first. */
+  /**
+   * Compares a path of `own` at two moments. Returns null if it shows the same at both, and otherwise whether it had a
+   * value before.
+   */
   compare(path: string, before: Moment, after: Moment): { readonly existed: boolean } | null {
     const [was, is] = [before, after].map((moment) => this.#timeline.nextChange('data', path, moment));
     // Most rows have nothing below them. Then their present values need not be read.
@@ -89,7 +97,10 @@ export class PastData {
   }
 }
 
-/** The changed rows, and the values above them, which they may have hidden or uncovered. */
+/**
+ * Returns the paths that the version itself or the later ones have changed, and those of the values above them, which
+ * the changes may have hidden or uncovered.
+ */
 function* affectedPaths({ view, meter }: Scan, timeline: Timeline, by: 'own' | 'later'): Steps<Set<string>> {
   const rows = timeline.rows('data');
   const [paths, looked] = [new Set<string>(), new Set<string>()];

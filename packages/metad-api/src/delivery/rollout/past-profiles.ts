@@ -20,13 +20,20 @@ import { isKnownByName, type Machine } from './machine.ts';
 import { at, type Moment, type Timeline } from './timeline.ts';
 
 const MAX_SHARED_CHARACTERS = 1024 * 1024;
-/** Most profiles are used once. If many were kept, they would reach the old heap, and cause full collections. */
+/**
+ * Limits the cache to 64 profiles. Most are used once. If many were kept, they would reach V8's old generation and
+ * cause full collections.
+ */
 const MIN_WEIGHT = MAX_SHARED_CHARACTERS / 64;
 
 /** The profiles of machines at any moment of a timeline. Equal profiles are usually one object. */
 export class PastProfiles {
-  /** Those whose rows have changed, each with whether the version itself has changed one. */
+  /**
+   * The addresses whose mapping or rules have changed in the timeline. The value is true if the version itself made a
+   * change.
+   */
   readonly clients = new Map<string, boolean>();
+  /** Likewise, the hosts whose record or boot files have changed. */
   readonly hosts = new Map<string, boolean>();
   readonly #scan: Scan;
   readonly #timeline: Timeline;
@@ -34,7 +41,7 @@ export class PastProfiles {
   readonly #keys = new Map<string, string[]>();
   readonly #files = new Map<string, string[]>();
   readonly #shared = new BoundedCache<ClientProfile>({ maxWeight: MAX_SHARED_CHARACTERS });
-  /** Negative, unlike those of the scan. */
+  /** The id of the last profile made here. These ids are negative, so they differ from those of the scan's profiles. */
   #lastId = 0;
 
   private constructor(scan: Scan, timeline: Timeline) {
@@ -57,12 +64,15 @@ export class PastProfiles {
     return profiles;
   }
 
-  /** `client` may be an address that the host did not have at that moment. It then sees what a new one would. */
+  /**
+   * Returns the profile of one of a machine's addresses at a moment. If the host did not have that address then, this
+   * is the profile that a new address would have got.
+   */
   profileAt(machine: Machine, client: string, moment: Moment): ClientProfile {
     const { name, host } = machine;
     const { view } = this.#scan;
     if (name !== null && host !== null && this.isSteady(machine, client)) {
-      // This is the way of nearly all hosts, so it reads nothing twice.
+      // Nearly all hosts take this branch, so it reuses the host record that was already read.
       const boot = bootOf({ files: () => view.registry().files(name), host: () => host }, name, client);
       return this.#share(view.effects().grant(client), boot === null ? {} : { boot });
     }
@@ -83,7 +93,7 @@ export class PastProfiles {
     return this.#share(grant, boot === null ? {} : { boot });
   }
 
-  /** Whether the client has had its present profile all the time. */
+  /** Whether the client has had its present profile throughout the timeline. */
   isSteady({ name, clients }: Machine, client: string): boolean {
     if (!clients.has(client) || this.clients.has(client)) return false;
     return name === null ? this.#timeline.rows('range').size === 0 : !this.hosts.has(name);
@@ -96,7 +106,10 @@ export class PastProfiles {
     return record?.id === machine.host?.id && record?.addresses.includes(client) === true;
   }
 
-  /** The document at a source path, as a text that is equal for equal bytes. Null if there is none. */
+  /**
+   * Returns the document that boot files give at a path of a cloud-init data source, as a text that is equal for equal
+   * bytes. Returns null if there is none.
+   */
   readDocument(boot: Boot, path: string): string | null {
     let isErased = false;
     const file = (host: string, name: string): Buffer | undefined => {
@@ -111,7 +124,7 @@ export class PastProfiles {
     return isErased ? UNKNOWN_VALUE + JSON.stringify(boot) : (bytes?.toString('latin1') ?? null);
   }
 
-  /** A record or a setting of the registry. */
+  /** Returns the stored text of a row of the registry at a moment, or null if there was none. */
   recordAt(kind: 'host' | 'session' | 'range' | 'network', name: string, moment: Moment): string | null {
     const change = this.#timeline.nextChange(kind, name, moment);
     return change === undefined ? (this.#scan.view.registry().row(kind, name)?.value ?? null) : change.before;
@@ -121,6 +134,7 @@ export class PastProfiles {
     return JSON.parse(this.recordAt('host', name, moment) ?? 'null');
   }
 
+  /** Returns a view of the mappings and rules that these clients had at a moment. */
   #earlier(clients: readonly string[], moment: Moment): EarlierAccess {
     const priors: AccessPrior[] = [];
     const add = (kind: 'mapping' | 'rules', name: string): void => {
@@ -134,7 +148,10 @@ export class PastProfiles {
     return this.#scan.view.effects().earlier(priors);
   }
 
-  /** A replaced file has the last version at which it was there. */
+  /**
+   * Returns a host's boot files at a moment. A file that was replaced since has the last version at which it still
+   * existed.
+   */
   #bootAt(host: string, client: string, moment: Moment): Boot | null {
     const files = new Map(
       this.#scan.view
@@ -155,7 +172,10 @@ export class PastProfiles {
     );
   }
 
-  /** The profile that the address had, or would have had, without a host, a mapping and rules. */
+  /**
+   * Returns the profile that an address gets from its range at a moment, as if it had no host, mapping or rules of its
+   * own.
+   */
   ofRange(client: string, moment: Moment): ClientProfile {
     const row = (_kind: string, name: string) => {
       const value = this.recordAt('range', name, moment);
@@ -165,6 +185,7 @@ export class PastProfiles {
     return found === null ? NO_PROFILE : this.#share(JSON.parse(found.grant), { range: found.name });
   }
 
+  /** Compiles a profile, or returns an equal one from the cache. The checks compare profiles by identity to save work. */
   #share({ mapping: keys, rules }: Grant, more: Pick<ClientProfile, 'range' | 'boot'>): ClientProfile {
     const mapping = keys.toSorted(([a], [b]) => (a < b ? -1 : 1));
     const content = JSON.stringify([mapping, rules, more]);

@@ -15,8 +15,8 @@ import { PastData } from './past-data.ts';
 import { PastProfiles } from './past-profiles.ts';
 import { type Moment, Timeline } from './timeline.ts';
 
-/** What a request for `path` shows with this profile and the data of this moment. */
-export interface Sight {
+/** A request for `path`, to be answered with this profile and the data of this moment. */
+export interface PastRequest {
   readonly path: string;
   readonly profile: ClientProfile;
   readonly moment: Moment;
@@ -25,12 +25,12 @@ export interface Sight {
 /** Larger answers are not compared. */
 const COMPARED_LIMITS = { maxLeaves: 20_000, maxBytes: 16 * 1024 * 1024 };
 
-/** Whether the answer is one of cloud-init's documents, which has no parts. */
+/** Whether the answer is one of cloud-init's documents. Unlike a tree of values, a document is compared as a whole. */
 export function isDocument(profile: ClientProfile, path: string): boolean {
   return bootAt(profile, path) !== null || seedPath(profile, path) !== path;
 }
 
-/** Answers requests of the metadata port as at any moment since a version. */
+/** Answers requests as the metadata port would have at any moment since a version. */
 export class Past {
   readonly scan: Scan;
   readonly timeline: Timeline;
@@ -51,46 +51,52 @@ export class Past {
     return new Past({ scan, timeline, data, profiles: yield* PastProfiles.read(scan, timeline) });
   }
 
-  /** Null if the answer is too large. Not for boot files. */
-  *read({ path, profile, moment }: Sight): Steps<Found | null> {
+  /** Reads the answer to a request. Returns null if it is too large to compare. Not for boot files: see `readWhole`. */
+  *read({ path, profile, moment }: PastRequest): Steps<Found | null> {
     const reader = new LeafReader(this.data.pagesAt(moment), COMPARED_LIMITS);
     const found = yield* readMetadata(reader, profile, path);
     if (this.scan.meter.isFullWith(PROFILE_LEAVES + reader.steps * MAX_STEP_LEAVES, 0)) yield;
     return reader.isOver ? null : found;
   }
 
-  /** A text that is equal for equal answers; null for a 404. */
-  *readWhole(sight: Sight): Steps<string | null> {
-    const boot = bootAt(sight.profile, sight.path);
-    if (boot === null) return this.#textOf(yield* this.read(sight), JSON.stringify);
-    const text = this.profiles.readDocument(boot, sight.path);
+  /** Reads any answer as a text that is equal for equal answers. Returns null for a 404. */
+  *readWhole(request: PastRequest): Steps<string | null> {
+    const boot = bootAt(request.profile, request.path);
+    if (boot === null) return this.#textOf(yield* this.read(request), JSON.stringify);
+    const text = this.profiles.readDocument(boot, request.path);
     if (this.scan.meter.isFullWith(4 * PROFILE_LEAVES, text?.length ?? 0)) yield;
     return text;
   }
 
-  /** The value that the answer has at `path`: null for none, and undefined if the answer does not reach there. */
-  *valueIn(sight: Sight, path: string): Steps<string | null | undefined> {
-    const { profile, moment } = sight;
-    if (isDocument(profile, sight.path))
-      return path === sight.path ? yield* this.readWhole(sight) : undefined;
-    if (!isAtOrBelow(path, sight.path)) return undefined;
-    if (isAtOrBelow(path, SELF) && (sight.path !== ROOT || profile.mapping !== null))
-      return this.#textOf(yield* this.read({ ...sight, path }), () => null);
+  /**
+   * Returns the value that the answer to a request has at `path`: null for none, and undefined if the answer does not
+   * cover `path`.
+   */
+  *valueIn(request: PastRequest, path: string): Steps<string | null | undefined> {
+    const { profile, moment } = request;
+    if (isDocument(profile, request.path))
+      return path === request.path ? yield* this.readWhole(request) : undefined;
+    if (!isAtOrBelow(path, request.path)) return undefined;
+    if (isAtOrBelow(path, SELF) && (request.path !== ROOT || profile.mapping !== null))
+      return this.#textOf(yield* this.read({ ...request, path }), () => null);
     if (this.scan.meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
     return profile.access?.allows(path) ? this.data.valueAt(path, moment) : null;
   }
 
-  /** Whether the answer shows a leaf of the data, or its absence, under any name. */
-  *showsLeaf({ path, profile, moment }: Sight, leaf: string): Steps<boolean> {
+  /**
+   * Whether the answer shows this leaf of the data, or its absence, under any name: its own path, or a key of the
+   * mapping.
+   */
+  *showsLeaf({ path, profile, moment }: PastRequest, leaf: string): Steps<boolean> {
     if (isDocument(profile, path)) return false;
     const scope = scopeOf(profile, path);
     if (this.scan.meter.isFullWith(LOOK_LEAVES, 0)) yield;
     if (scope.shows(leaf) || !scope.merges(leaf)) return scope.shows(leaf);
     for (const { targets, below } of scope.layered) {
       const layers = this.layersAt(moment, profile, targets);
-      for (const place of placesOf([leaf], targets)) {
+      for (const position of placesOf([leaf], targets)) {
         if (this.scan.meter.isFullWith(2 * PROFILE_LEAVES, 0)) yield;
-        if (isAtOrBelow(place.path, below) && !(yield* layers.shadows(place))) return true;
+        if (isAtOrBelow(position.path, below) && !(yield* layers.shadows(position))) return true;
       }
     }
     return false;
@@ -101,7 +107,7 @@ export class Past {
   }
 
   #textOf(found: Found | null, ofTree: (tree: Found) => string | null): string | null {
-    // Equal to no other text.
+    // An answer that is too large gets a text that equals no other.
     if (found === null) return `${UNKNOWN_VALUE} ${++this.#unreadable}`;
     return found.type === 'missing' ? null : found.type === 'leaf' ? found.value : ofTree(found);
   }

@@ -2,7 +2,7 @@ import type { Version } from '@metad/kv-store';
 import { type ChangeKind, ERASED } from '@metad/kv-store/internal';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
 import { UNKNOWN_VALUE } from '../../view/earlier-data.ts';
-import { decided } from '../readers/candidates.ts';
+import { resolveBoolean } from '../readers/candidates.ts';
 import { MAX_CHANGED_NAMES } from '../readers/changed-leaves.ts';
 import type { Scan } from '../scan/scans.ts';
 
@@ -16,26 +16,34 @@ const KINDS: readonly ChangeKind[] = [
   'range',
   'network',
 ];
-/** A boot file may be large. */
+/** The number of rows in one read of the history. A boot file may be large. */
 const PAGE_ROWS = { file: 4, others: 256 };
 const MAX_OLD_CHARACTERS = 64 * 1024 * 1024;
 
-/** One change of a row. `before` is null if there was no row, and begins with `UNKNOWN_VALUE` if its value is not kept. */
+/**
+ * One change of a row. `before` is null if there was no row, and begins with `UNKNOWN_VALUE` if its value is not kept.
+ */
 export interface RowChange {
   readonly version: number;
   readonly before: string | null;
 }
 
+/** A row that a version has changed, with its old value. */
 type Prior = readonly [kind: ChangeKind, name: string, before: string | null];
 
-/** A state to look at. For a row with these changes, it gives the version at which the row is taken. */
+/**
+ * A state of the past, given as a function: for a row with these changes, it returns the version at which to read the
+ * row. Most moments are one version (see `at`). Others mix versions, such as "the present without one version's
+ * changes".
+ */
 export type Moment = (changes: readonly RowChange[]) => number;
 
+/** Returns the moment at which all rows are as they were at `version`. */
 export function at(version: number): Moment {
   return () => version;
 }
 
-/** A version after `from`, up to `to`, at which `holds` stops being true. */
+/** Finds by bisection a version after `from`, up to `to`, at which `holds` stops being true. */
 export function* findEnd(
   from: number,
   to: number,
@@ -43,21 +51,31 @@ export function* findEnd(
 ): Steps<number> {
   while (to - from > 1) {
     const middle = Math.floor((from + to) / 2);
-    [from, to] = (yield* decided(holds(middle))) ? [middle, to] : [from, middle];
+    [from, to] = (yield* resolveBoolean(holds(middle))) ? [middle, to] : [from, middle];
   }
   return to;
 }
 
-/** The old values of one version and of all later ones. With the present rows, they give each state since that version. */
+/**
+ * The rows that one version and all later ones have changed, with their old values. Together with the present rows,
+ * they give each state since that version. In this folder, "the version" is this first one, and its changes are its
+ * *own*.
+ */
 export class Timeline {
   readonly version: Version;
-  /** Whether its changes are not known: they were too many, or a restore has made it. Then everything counts as changed. */
-  isOpaque = false;
-  /** The first later version of that kind. Infinite if there is none. */
-  horizon = Number.POSITIVE_INFINITY;
+  /**
+   * Whether the changes of the version are not known, because they were too many or a restore made it. Then everything
+   * counts as changed.
+   */
+  hasUnknownChanges = false;
+  /** The first later version whose changes are not known. Infinite if there is none. */
+  laterUnknownVersion = Number.POSITIVE_INFINITY;
   /** Whether the version has changed no row at all, but only settings, which have no history. */
-  isOfSettings = false;
-  /** For such a version: a later one of its kind, which may have replaced its settings. */
+  isSettingsOnly = false;
+  /**
+   * If `isSettingsOnly`: the first later version that also changed only settings, and so may have replaced those of
+   * this one.
+   */
   laterSettings: number | null = null;
   readonly #rows = new Map(KINDS.map((kind) => [kind, new Map<string, RowChange[]>()]));
 
@@ -67,17 +85,17 @@ export class Timeline {
 
   static *read(scan: Scan, version: Version): Steps<Timeline> {
     const timeline = new Timeline(version);
-    const room = { names: 2 * MAX_CHANGED_NAMES, characters: MAX_OLD_CHARACTERS };
+    const capacity = { names: 2 * MAX_CHANGED_NAMES, characters: MAX_OLD_CHARACTERS };
     for (let next: Version | null = version; next !== null; next = scan.view.effects().after(next)) {
-      const priors = yield* readPriors(scan, next, room);
+      const priors = yield* readPriors(scan, next, capacity);
       if (priors === null && next > version) {
-        // From here on, nothing proves anything.
-        timeline.horizon = next;
+        // The states from this version on can't be compared with earlier ones, so their responses prove nothing.
+        timeline.laterUnknownVersion = next;
         break;
       }
-      timeline.isOpaque ||= priors === null;
-      if (next === version) timeline.isOfSettings = priors?.length === 0;
-      else if (timeline.isOfSettings && priors?.length === 0) timeline.laterSettings ??= next;
+      timeline.hasUnknownChanges ||= priors === null;
+      if (next === version) timeline.isSettingsOnly = priors?.length === 0;
+      else if (timeline.isSettingsOnly && priors?.length === 0) timeline.laterSettings ??= next;
       for (const [kind, name, before] of priors ?? []) {
         const [rows, change] = [timeline.#rows.get(kind), { version: next, before }];
         if (rows?.get(name)?.push(change) === undefined) rows?.set(name, [change]);
@@ -89,8 +107,8 @@ export class Timeline {
 
   /** The first version whose changes matter here, and are not known. */
   get unkept(): number | null {
-    if (this.isOpaque) return this.version;
-    return Number.isFinite(this.horizon) ? this.horizon : this.laterSettings;
+    if (this.hasUnknownChanges) return this.version;
+    return Number.isFinite(this.laterUnknownVersion) ? this.laterUnknownVersion : this.laterSettings;
   }
 
   /** The changed rows of one kind, each with its changes from the oldest on. */
@@ -103,7 +121,10 @@ export class Timeline {
     return changes?.[0]?.version === this.version;
   }
 
-  /** The change that has replaced a row after a moment. Undefined if the row is still as it was. */
+  /**
+   * Returns the first change of a row after a moment. Its `before` is the row at that moment. Undefined if the row has
+   * not changed since.
+   */
   nextChange(kind: ChangeKind, name: string, moment: Moment): RowChange | undefined {
     const changes = this.#rows.get(kind)?.get(name);
     if (changes === undefined) return undefined;
@@ -118,11 +139,14 @@ export class Timeline {
   }
 }
 
-/** The rows that a version has changed, with their old values. Null if they are not known, or don't fit into `room`. */
+/**
+ * Reads the rows that a version has changed, with their old values. Returns null if they are not known, or exceed the
+ * remaining `capacity`, which this function reduces.
+ */
 function* readPriors(
   { view, meter }: Scan,
   version: Version,
-  room: { names: number; characters: number },
+  capacity: { names: number; characters: number },
 ): Steps<readonly Prior[] | null> {
   const effects = view.effects();
   const unknown = UNKNOWN_VALUE + version;
@@ -130,10 +154,10 @@ function* readPriors(
   function* take(page: readonly Prior[]): Steps<boolean> {
     const size = page.reduce((sum, [, , before]) => sum + (before?.length ?? 0), 0);
     for (const prior of page) priors.push(prior);
-    room.names -= page.length;
-    room.characters -= size;
+    capacity.names -= page.length;
+    capacity.characters -= size;
     if (meter.isFullWith(LOOK_LEAVES + page.length, size)) yield;
-    return priors.length <= MAX_CHANGED_NAMES && room.names >= 0 && room.characters >= 0;
+    return priors.length <= MAX_CHANGED_NAMES && capacity.names >= 0 && capacity.characters >= 0;
   }
   const listed = effects
     .listed(version)

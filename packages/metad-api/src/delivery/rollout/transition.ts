@@ -7,19 +7,19 @@ import { onlySourceOf, scopeOf, sourcesOf } from '../../view/scope.ts';
 import { type DataChanges, ProfileComparison } from '../../wait/profile-comparison.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';
 import { PROFILE_LEAVES } from '../scan/scans.ts';
-import { keysOf, type Look, split } from './parts.ts';
-import { isDocument, type Past, type Sight } from './past.ts';
+import { type ComparedRequest, keysOf, split } from './parts.ts';
+import { isDocument, type Past, type PastRequest } from './past.ts';
 import type { Moment } from './timeline.ts';
 
 /** A difference between the old and the new answer to a request. */
 export type Difference =
   | {
       readonly type: 'value';
-      /** The request that would show only this value. */
+      /** The path of the request that would show only this value. */
       readonly path: string;
       /** Null: the value has gone. */
       readonly value: string | null;
-      /** Where it is in the data, or was, if that is certain. */
+      /** The path at which the value is or was in the data. Null if that is not certain. */
       readonly leaf: string | null;
     }
   /** All values are the same, but an empty branch has come or gone. */
@@ -27,20 +27,25 @@ export type Difference =
   /** The answers are too large to compare, or the old one is not known. */
   | { readonly type: 'unknown'; readonly path: string };
 
-/** Returns whether the search ends here. */
+/** Called for each difference. Returns true to end the search. */
 type Visit = (difference: Difference) => Steps<boolean>;
 
 const MAX_KNOWN_DIFFERENCES = 50_000;
 
-/** What a version does to the data, as the step from one moment to another. */
+/**
+ * What a version does to the data, as the step from one moment to another. `ProfileComparison`, the code that ends long
+ * polls, decides whether the step concerns a request. So there is no second model of what a request shows.
+ */
 export class Transition implements DataChanges {
   readonly isAhead = false;
   readonly before: Moment;
   readonly after: Moment;
+  /** The paths whose visible value differs between the two moments. */
   readonly leaves: ChangedLeaves;
-  /** Those of the leaves that a later version may have changed again. */
+  /** The `leaves` that a later version may have changed again. */
   readonly overwritten: ChangedLeaves;
   readonly #past: Past;
+  /** The `leaves` that had no value before. */
   readonly #appeared: ReadonlySet<string>;
   readonly #known = new BoundedCache<readonly Difference[]>({ maxWeight: MAX_KNOWN_DIFFERENCES });
   #comparison: ProfileComparison;
@@ -83,41 +88,44 @@ export class Transition implements DataChanges {
     return false;
   }
 
-  /** Whether a long poll would end. It may do so without a difference, but never goes on with one. */
-  *wakes({ path, before, after }: Look): Steps<boolean> {
+  /**
+   * Whether this step would end a long poll for the request. It may do so without a difference, but a difference always
+   * ends it.
+   */
+  *wouldEndWait({ path, before, after }: ComparedRequest): Steps<boolean> {
     const { timeline } = this.#past;
-    if (timeline.isOpaque) return true;
-    const verdict = this.#comparison.judge({ path, before, after, since: timeline.version });
+    if (timeline.hasUnknownChanges) return true;
+    const result = this.#comparison.judge({ path, before, after, since: timeline.version });
     this.#comparison.count(2 * LOOK_LEAVES);
     if (this.#comparison.isStepFull) {
       this.#comparison = this.#newComparison();
       yield;
     }
-    return verdict !== 'same';
+    return result !== 'same';
   }
 
-  /** The parts of a request that would end a long poll. */
-  *partsOf(look: Look): Steps<readonly Look[]> {
-    const parts: Look[] = [];
-    for (const part of this.#past.timeline.isOpaque ? [look] : split(look))
-      if (yield* this.wakes(part)) parts.push(part);
+  /** Splits a request, and returns the parts for which this step would end a long poll. */
+  *partsOf(request: ComparedRequest): Steps<readonly ComparedRequest[]> {
+    const parts: ComparedRequest[] = [];
+    for (const part of this.#past.timeline.hasUnknownChanges ? [request] : split(request))
+      if (yield* this.wouldEndWait(part)) parts.push(part);
     return parts;
   }
 
   /**
-   * Visits the differences of one of `partsOf`. Returns whether a visit has ended the search. If the client was sent that
-   * whole part at the moment `sentAt`, those that no later version has touched may be left out.
+   * Visits the differences in one part from `partsOf`. Returns whether a visit has ended the search. If the client was
+   * sent that whole part at the moment `sentAt`, the differences that no later version has touched may be left out.
    */
-  *someDifference(part: Look, sentAt: Moment | undefined, visit: Visit): Steps<boolean> {
+  *someDifference(part: ComparedRequest, sentAt: Moment | undefined, visit: Visit): Steps<boolean> {
     const { path, before, after } = part;
     const { data, timeline, scan } = this.#past;
-    if (timeline.isOpaque) return yield* visit({ type: 'unknown', path });
+    if (timeline.hasUnknownChanges) return yield* visit({ type: 'unknown', path });
     const source = before === after ? onlySourceOf(after, path) : null;
     const [target, layer] = before === after && path === ROOT ? [ROOT] : (source?.targets ?? []);
     if (target === undefined || layer !== undefined) {
       const contested = source && sentAt && (yield* this.#findContested(part, source, sentAt));
-      for (const look of contested ?? [part])
-        for (const difference of yield* this.#compare(look)) if (yield* visit(difference)) return true;
+      for (const request of contested ?? [part])
+        for (const difference of yield* this.#compare(request)) if (yield* visit(difference)) return true;
       return false;
     }
     // Without layers each changed leaf is a difference, so the size of the answer does not matter.
@@ -133,12 +141,20 @@ export class Transition implements DataChanges {
     return false;
   }
 
-  /** The children of a request for layers that both this version and a later one have touched. Null: any may differ. */
-  *#findContested(part: Look, { targets, below }: MappedSource, sentAt: Moment): Steps<Look[] | null> {
+  /**
+   * For a request whose answer merges layers: returns its children that both this version and a later one have touched.
+   * Returns null if the children can't be compared separately.
+   */
+  *#findContested(
+    part: ComparedRequest,
+    { targets, below }: MappedSource,
+    sentAt: Moment,
+  ): Steps<ComparedRequest[] | null> {
     const { data, scan } = this.#past;
     const branches = targets.map((target) => joinPath(target, below));
     if (branches.some((branch) => this.leaves.has(branch) || data.later.has(branch))) return null;
-    // While the layers combine alike down to the request, its children don't depend on each other.
+    // The children are independent of each other only if the layers above the request combine alike at all three
+    // moments.
     const overlays = new Set<string>();
     for (const moment of [this.before, this.after, sentAt]) {
       const found = yield* this.#past.layersAt(moment, part.after, targets).overlaysTo(below);
@@ -156,12 +172,15 @@ export class Transition implements DataChanges {
     return [...names].map((name) => ({ ...part, path: part.path + name }));
   }
 
-  /** Whether no later version has touched what this one has done to an answer, as far as the data are concerned. */
-  stands({ path, after }: Look): boolean {
+  /**
+   * Whether no later version has touched the data that this version has changed in the answer. It does not look at
+   * profiles.
+   */
+  isUntouchedSince({ path, after }: ComparedRequest): boolean {
     const { data, timeline } = this.#past;
     if (data.later.isEmpty) return true;
     const { interests, layered } = scopeOf(after, path);
-    const isPlain = layered.length === 0 && !timeline.isOpaque && !isDocument(after, path);
+    const isPlain = layered.length === 0 && !timeline.hasUnknownChanges && !isDocument(after, path);
     return !interests.some((branch) => (isPlain ? this.overwritten : data.later).mayBeIn(branch));
   }
 
@@ -169,25 +188,25 @@ export class Transition implements DataChanges {
     return new ProfileComparison(this.#past.data.pagesAt(this.after), this);
   }
 
-  /** Reads the old and the new answer. */
-  *#compare(look: Look): Steps<readonly Difference[]> {
-    const key = keysOf(look).join() + look.path;
-    const differences = this.#known.get(key) ?? (yield* this.#findDifferences(look));
+  /** Reads the old and the new answer, and returns their differences. Clients with equal answers share the result. */
+  *#compare(request: ComparedRequest): Steps<readonly Difference[]> {
+    const key = keysOf(request).join() + request.path;
+    const differences = this.#known.get(key) ?? (yield* this.#findDifferences(request));
     this.#known.set(key, differences, 1 + differences.length + (key.length >> 6));
     return differences;
   }
 
-  *#findDifferences({ path, before, after }: Look): Steps<readonly Difference[]> {
+  *#findDifferences({ path, before, after }: ComparedRequest): Steps<readonly Difference[]> {
     const past = this.#past;
-    const sights = [
+    const pastRequests = [
       { path, profile: before, moment: this.before },
       { path, profile: after, moment: this.after },
     ] as const;
     if (isDocument(before, path) || isDocument(after, path)) {
-      const [was, value] = [yield* past.readWhole(sights[0]), yield* past.readWhole(sights[1])];
+      const [was, value] = [yield* past.readWhole(pastRequests[0]), yield* past.readWhole(pastRequests[1])];
       return was === value ? [] : [{ type: 'value', path, value, leaf: null }];
     }
-    const [was, is] = [yield* past.read(sights[0]), yield* past.read(sights[1])];
+    const [was, is] = [yield* past.read(pastRequests[0]), yield* past.read(pastRequests[1])];
     if (was === null || is === null) return [{ type: 'unknown', path }];
     const [old, present] = [valuesOf(was), valuesOf(is)];
     const differences: Difference[] = [];
@@ -195,7 +214,7 @@ export class Transition implements DataChanges {
       const [shownAt, value = null] = [joinPath(path, below), present.get(below)];
       if (value === (old.get(below) ?? null)) continue;
       const leaf = this.#findLeaf(
-        { ...sights[value === null ? 0 : 1], path: shownAt },
+        { ...pastRequests[value === null ? 0 : 1], path: shownAt },
         value ?? old.get(below),
       );
       differences.push({ type: 'value', path: shownAt, value, leaf });
@@ -204,7 +223,10 @@ export class Transition implements DataChanges {
     return differences.length > 0 || sameFound(was, is) ? differences : [{ type: 'frame', path }];
   }
 
-  #findLeaf({ path, profile, moment }: Sight, value: string | undefined): string | null {
+  /**
+   * Returns the path in the data from which a request gets this value, in the last layer that has it. Null if none has.
+   */
+  #findLeaf({ path, profile, moment }: PastRequest, value: string | undefined): string | null {
     const [{ targets = [], below = ROOT } = {}] = sourcesOf(profile, path);
     const has = (leaf: string): boolean =>
       profile.access?.allows(leaf) === true && this.#past.data.valueAt(leaf, moment) === value;

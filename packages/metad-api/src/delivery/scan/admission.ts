@@ -1,21 +1,27 @@
 import { networkNameOf, SESSION_MODES } from '@metad/kv-store/internal';
 import { isProxyOf, type Network, parseNetwork } from '../../hosts/networks.ts';
 import { findMode, type Mode, type RecordModes, type SessionPolicy } from '../../sessions/policy.ts';
-import { type Manner, NEUTRON } from '../request-log/client-record.ts';
+import { NEUTRON, type TokenAndProxy } from '../request-log/client-record.ts';
 
-/** The settings of one state, which need not be the present one. */
+/**
+ * The settings of sessions and networks in one state: the present one, an earlier one, or that after a previewed write.
+ */
 export interface AdmissionState {
   /** The stored text of a network's settings, or of a host's session mode; null if there is none. */
   record(kind: 'network' | 'session', name: string): string | null;
   readonly policy: SessionPolicy;
 }
 
+/** An address, with the name of the host that has it. */
 export interface Guest {
   readonly client: string;
   readonly host: string | null;
 }
 
-/** Judges requests as the metadata port would under some settings. It does not look at mappings and rules. */
+/**
+ * Decides whether the metadata port would admit a request under some settings, by its session token and its proxy. It
+ * does not look at mappings and rules. Reach and rollouts use it to compare the settings before and after a write.
+ */
 export class Admission {
   readonly #state: AdmissionState;
   readonly #networks = new Map<string, Network>();
@@ -31,8 +37,11 @@ export class Admission {
     this.#state = state;
   }
 
-  /** The reason why such a read is refused, or null. A token counts as valid. */
-  refusal(guest: Guest, { hasToken, proxy }: Manner): string | null {
+  /**
+   * Returns the reason why a read with this token and proxy is refused, or null if it is admitted. Any token counts as
+   * valid.
+   */
+  refusal(guest: Guest, { hasToken, proxy }: TokenAndProxy): string | null {
     const name = networkNameOf(guest.client);
     if (proxy === NEUTRON) {
       if (!this.network(name).neutron) return `the network ${name} does not accept Neutron's proxy`;
@@ -43,6 +52,7 @@ export class Admission {
       : 'a session token is required, and the request has none';
   }
 
+  /** Returns the session mode that applies to a guest. */
   modeOf({ client, host }: Guest): Mode {
     return findMode(this.#state.policy, this.#modes, client, host);
   }

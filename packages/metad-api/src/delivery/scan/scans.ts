@@ -5,21 +5,26 @@ import { nextTurn, StepMeter } from '../../steps.ts';
 import { type ClientProfile, ClientProfiles } from '../../view/client-profiles.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 
+// A scan goes through many or all clients for one request of an operator: readers, reach, a rollout, or the host list.
+// It is a generator that runs in one read transaction, and does one step in each turn of the event loop. Work is
+// measured in leaves: the time that it takes to read one value of the data (see `StepMeter`).
+
 /** Like `Steps`, and may also yield a promise to wait for. */
 export type Work<T> = Generator<undefined | Promise<void>, T, undefined>;
 
+/** Waits for a promise inside a scan: `yield* awaited(promise)`. */
 export function* awaited<T>(promise: Promise<T>): Work<T> {
   const results: T[] = [];
   yield promise.then((result) => void results.push(result));
   return results[0] as T;
 }
 
-/** Enough to share the profiles of equal hosts. */
+/** The size of a scan's cache of profiles. It is enough for hosts with equal mappings and rules to share one. */
 const MAX_PROFILES = 256;
 /** The work of loading a profile, in leaves. */
 export const PROFILE_LEAVES = 32;
 
-/** A look at many clients in one read transaction. */
+/** The context of one scan: its read transaction, the meter of its work, and its cache of profiles. */
 export class Scan {
   readonly view: StateView;
   readonly version: Version;
@@ -38,9 +43,12 @@ export class Scan {
   }
 }
 
-/** Each holds a read transaction, and adds a step to each turn of the event loop. */
+/**
+ * The maximum number of concurrent scans. Each holds a read transaction, and adds a step to each turn of the event
+ * loop.
+ */
 const MAX_AT_ONCE = 4;
-/** An open read transaction keeps the write-ahead log from being truncated. */
+/** A scan fails after this time, because an open read transaction keeps the write-ahead log from being truncated. */
 const MAX_DURATION_MS = 60_000;
 
 const BUSY = unavailable(
@@ -48,7 +56,7 @@ const BUSY = unavailable(
 );
 const LATE = unavailable('going through the hosts took too long; try again later');
 
-/** Runs scans beside the long answers, so that guests never queue behind an operator. */
+/** Runs the scans of a node. They don't use the queue of large answers, so guests never wait behind an operator. */
 export class Scans {
   readonly #state: StateSource;
   readonly #feed: ChangeFeed;
@@ -59,7 +67,7 @@ export class Scans {
     this.#feed = feed;
   }
 
-  /** Runs one step in each turn of the event loop, and gives up when the client has gone. */
+  /** Runs a scan, one step in each turn of the event loop. Gives up if the operator's request has gone. */
   async run<T>(asker: Pick<Asker, 'onGone'>, begin: (scan: Scan) => Work<Checked<T>>): Promise<Checked<T>> {
     if (this.#running === MAX_AT_ONCE) return refuse(BUSY);
     const cursor = this.#state.openCursor();

@@ -4,29 +4,39 @@ import type { HostStanding, StateFilter } from '../../client/delivery-states.ts'
 import { nextTurn, StepMeter, type Steps, stepwise } from '../../steps.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
-import type { Guests } from '../peer-queries/guest-counter.ts';
+import type { ClusterGuests } from '../peer-queries/guest-counter.ts';
 import type { Observations } from '../peer-queries/observations.ts';
-import { MAX_SURVEYED_CLIENTS } from '../peer-queries/peer-query.ts';
+import { MAX_CLIENTS_PER_QUERY } from '../peer-queries/peer-query.ts';
 import { RECENT_MS } from '../request-log/refusal.ts';
 
 type Failure = NonNullable<HostStanding['failure']>;
 
-/** A standing whose time is not yet a text, which most hosts of a scan never need. */
-export interface Verdict extends Omit<HostStanding, 'asked'> {
-  /** By the node's `Clock`. */
+/** The status of a host. Unlike in `HostStanding`, its time is a number: most hosts of a scan never need the text. */
+export interface HostStatus extends Omit<HostStanding, 'asked'> {
+  /** When the host was last served or refused, by the node's `Clock`. `-Infinity` if no member knows of a request. */
   readonly askedAt: number;
 }
 
-/** What all members knew of the guests at one moment. */
+/**
+ * What all members knew of the guests at one moment. It gives each host its *state*, for `/v1/states` and the host
+ * list:
+ * - `refused`: one of its addresses was refused after it was last served.
+ * - `served`: otherwise, if it has asked within `RECENT_MS`.
+ * - `silent`: it has not asked lately.
+ *
+ * In any state, a host can also have a *failure*: its guest claims that it could not apply a version. No index has the
+ * states, because each request would pay for keeping it.
+ */
 export class GuestStates {
-  /** ISO 8601. */
-  readonly surveyed = new Date().toISOString();
-  silent: readonly SilentNode[] = [];
-  #guests: Guests['guests'] = new Map();
+  /** ISO 8601: when the members were asked. */
+  readonly queriedAt = new Date().toISOString();
+  /** The members that have not answered. */
+  unresponsive: readonly SilentNode[] = [];
+  #guests: ClusterGuests['guests'] = new Map();
   readonly #refused: string[] = [];
   readonly #failures = new Map<string, Failure>();
   readonly #now: number;
-  /** Makes a time of the `Clock` one since 1970. */
+  /** Add this to a time of the `Clock` to get milliseconds since 1970. */
   readonly #offset: number;
 
   private constructor(clock: Clock) {
@@ -34,38 +44,44 @@ export class GuestStates {
     this.#offset = Date.now() - this.#now;
   }
 
-  static async survey(observations: Observations, clock: Clock): Promise<GuestStates> {
+  /** Asks all members for their guests, and then for the requests of the guests that may have failed. */
+  static async query(observations: Observations, clock: Clock): Promise<GuestStates> {
     const states = new GuestStates(clock);
-    const { guests, silent } = await observations.surveyGuests();
+    const { guests, unresponsive } = await observations.queryGuests();
     states.#guests = guests;
-    const suspects = await stepwise(states.#sift());
-    const gathering = observations.gathering();
-    for (let at = 0; at < suspects.length; at += MAX_SURVEYED_CLIENTS) {
-      const seen = await gathering.ofClients(suspects.slice(at, at + MAX_SURVEYED_CLIENTS));
+    const possiblyFailed = await stepwise(states.#findRefusedAndFailed());
+    const clusterRequests = observations.clusterRequests();
+    for (let at = 0; at < possiblyFailed.length; at += MAX_CLIENTS_PER_QUERY) {
+      const seen = await clusterRequests.ofClients(possiblyFailed.slice(at, at + MAX_CLIENTS_PER_QUERY));
       await nextTurn();
       for (const [client, { requests }] of seen) {
         const failure = findFailure(requests);
         if (failure !== null) states.#failures.set(client, failure);
       }
     }
-    states.silent = [
-      ...new Map([...silent, ...gathering.unresponsiveNodes()].map((one) => [one.node, one])).values(),
+    states.unresponsive = [
+      ...new Map(
+        [...unresponsive, ...clusterRequests.unresponsiveNodes()].map((one) => [one.node, one]),
+      ).values(),
     ];
     return states;
   }
 
-  /** Notes the refused addresses, and returns those whose claims need a closer look. */
-  *#sift(): Steps<string[]> {
-    const [meter, suspects] = [new StepMeter(), [] as string[]];
+  /** Notes the refused addresses. Returns the addresses for which some member has the claim of a failure. */
+  *#findRefusedAndFailed(): Steps<string[]> {
+    const [meter, possiblyFailed] = [new StepMeter(), [] as string[]];
     for (const [client, { servedAt, refusedAt, mayHaveFailed }] of this.#guests) {
       if (refusedAt > servedAt) this.#refused.push(client);
-      if (mayHaveFailed) suspects.push(client);
+      if (mayHaveFailed) possiblyFailed.push(client);
       if (meter.isFullWith(0.1, 0)) yield;
     }
-    return suspects;
+    return possiblyFailed;
   }
 
-  /** Every host in this state has one of these addresses. Null if they are not known, or more than `limit`. */
+  /**
+   * Returns addresses of which every host in this state has at least one. Null if there is no such list, or it exceeds
+   * `limit`.
+   */
   addressesOf(state: StateFilter | undefined, limit: number): readonly string[] | null {
     if (state === 'refused') return this.#refused.length > limit ? null : this.#refused;
     if (state === 'failed') return this.#failures.size > limit ? null : [...this.#failures.keys()];
@@ -77,9 +93,12 @@ export class GuestStates {
     for (const address of this.#refused) if (this.#guests.get(address)?.servedAt !== -Infinity) yield address;
   }
 
-  /** Unlike the count for `check health`, this calls a host refused that was never served: it is not silent. */
-  judge(addresses: readonly string[]): Verdict {
-    let [cause, failure, askedAt]: [Verdict['cause'], Failure | null, number] = [null, null, -Infinity];
+  /**
+   * Returns the status of the host with these addresses. A host that was refused and never served is `refused` here,
+   * because it is not silent. The counts of `GuestCounter`, for `metadctl check health`, leave such a host out.
+   */
+  statusOf(addresses: readonly string[]): HostStatus {
+    let [cause, failure, askedAt]: [HostStatus['cause'], Failure | null, number] = [null, null, -Infinity];
     for (const address of addresses) {
       const guest = this.#guests.get(address);
       if (guest === undefined) continue;
@@ -91,15 +110,17 @@ export class GuestStates {
     return { state, cause, failure, askedAt };
   }
 
-  standingOf({ askedAt, ...rest }: Verdict): HostStanding {
+  /** Converts a status to the form that the API returns. */
+  formatStatus({ askedAt, ...rest }: HostStatus): HostStanding {
     const asked = askedAt === -Infinity ? null : new Date(Math.max(0, askedAt + this.#offset)).toISOString();
     return { ...rest, asked };
   }
 }
 
 /**
- * A failure stands until a later claim for its path, at any node. It also ends when the guest has gone on with claims for other paths
- * only, as after the removal of a template.
+ * Finds a failure that still counts among the claims of one address. A failure ends with a later claim for its path, at
+ * any node. It also ends when the guest has gone on with claims for other paths only, as after the removal of a
+ * template.
  */
 function findFailure(requests: readonly SeenRequest[]): Failure | null {
   const claimed = requests

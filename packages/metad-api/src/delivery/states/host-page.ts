@@ -6,44 +6,55 @@ import { compareUtf8 } from '../../sort.ts';
 import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import type { GuestStates } from './guest-states.ts';
 import { addressesIn, type NamedHost, readStep } from './host-scan.ts';
-import { orderOf, type Place, placeOf } from './order.ts';
+import { orderOf, placeOf, type SortKey } from './order.ts';
 
-/** Up to this many hosts are read one by one if an index or the survey names them. Otherwise a scan soon fills a page. */
+// Finds the hosts of one page of the host list (`/v1/roster`). No index has the sort orders, because each write would
+// pay for it. In ascending order by name, the search ends when the page is full. Any other order reads all hosts and
+// keeps the best rows, unless a filter narrows them down to at most `MAX_NAMED`.
+
+/**
+ * Up to this many hosts are read one by one if an index or the guests' states name them. With more, a scan soon fills a
+ * page.
+ */
 const MAX_NAMED = 2000;
 
-export interface RosterQuery
+export interface HostListQuery
   extends Pick<RosterOptions, 'search' | 'network' | 'tenant' | 'state' | 'sort' | 'descending'> {
-  readonly after: Place | null;
+  /**
+   * The cursor: the sort key of the last row of the previous page. In an order by state or time, a host whose state
+   * changes between two pages can be missed or repeated.
+   */
+  readonly after: SortKey | null;
   readonly limit: number;
 }
 
 interface Row {
-  readonly place: Place;
+  readonly sortKey: SortKey;
   readonly host: HostRecord;
 }
 
-/** Whether the standings decide which hosts a page has. */
-export function needsStates({ state, sort }: RosterQuery): boolean {
+/** Whether the states of the guests decide which hosts a page has. */
+export function needsStates({ state, sort }: HostListQuery): boolean {
   return state !== undefined || sort === 'state' || sort === 'asked';
 }
 
-/** The rows of the page, and one more if there is one. */
+/** Returns the rows of the page in order, and the first row of the next page if there is one. */
 export function* findRows(
   view: StateView,
-  query: RosterQuery,
+  query: HostListQuery,
   states: GuestStates | null,
 ): Steps<readonly Row[]> {
   const { after, limit, sort = 'name', descending, network, tenant, state } = query;
   const order = orderOf(query);
   const search = searchOf(view, query.search);
   const isInOrder = sort === 'name' && !descending;
-  const usesStanding = sort === 'state' || sort === 'asked';
-  const judges = needsStates(query) ? states : null;
+  const sortsByStatus = sort === 'state' || sort === 'asked';
+  const neededStates = needsStates(query) ? states : null;
   let rows: Row[] = [];
-  let worst: Place | undefined;
+  let worst: SortKey | undefined;
   const trim = (): void => {
-    rows = rows.sort((a, b) => order(a.place, b.place)).slice(0, limit + 1);
-    worst = rows[limit]?.place;
+    rows = rows.sort((a, b) => order(a.sortKey, b.sortKey)).slice(0, limit + 1);
+    worst = rows[limit]?.sortKey;
   };
   const take = ([name, host]: NamedHost): void => {
     if (
@@ -52,12 +63,12 @@ export function* findRows(
     )
       return;
     if (!search.matches(name, host)) return;
-    const verdict = judges?.judge(addressesIn(host, network)) ?? null;
-    if (state !== undefined && !(state === 'failed' ? verdict?.failure : verdict?.state === state)) return;
-    const standing = usesStanding && states && verdict ? states.standingOf(verdict) : null;
-    const place = placeOf({ name, addresses: host.addresses, tenant: host.tenant, standing }, sort);
-    if ((after === null || order(place, after) > 0) && (worst === undefined || order(place, worst) < 0))
-      rows.push({ place, host });
+    const status = neededStates?.statusOf(addressesIn(host, network)) ?? null;
+    if (state !== undefined && !(state === 'failed' ? status?.failure : status?.state === state)) return;
+    const standing = sortsByStatus && states && status ? states.formatStatus(status) : null;
+    const sortKey = placeOf({ name, addresses: host.addresses, tenant: host.tenant, standing }, sort);
+    if ((after === null || order(sortKey, after) > 0) && (worst === undefined || order(sortKey, worst) < 0))
+      rows.push({ sortKey, host });
   };
   const named = yield* findNamed(view, query, states);
   const meter = new StepMeter();
@@ -80,10 +91,10 @@ export function* findRows(
   return rows;
 }
 
-/** A few names that include all hosts that match. Null if all hosts must be read. */
+/** Returns a short list of names that includes all matching hosts. Returns null if all hosts must be read. */
 function* findNamed(
   view: StateView,
-  { network, state }: RosterQuery,
+  { network, state }: HostListQuery,
   states: GuestStates | null,
 ): Steps<string[] | null> {
   const registry = view.registry();
@@ -102,6 +113,7 @@ function* findNamed(
   return names;
 }
 
+/** Prepares a search text. `byInstance` has the hosts that have exactly this text as their instance id. */
 function searchOf(view: StateView, typed = '') {
   const text = canonicalClient(typed) ?? lowerAscii(typed);
   const byInstance =

@@ -1,12 +1,15 @@
 import type { StateView } from '@metad/kv-store';
 import { type HostRecord, networkNameOf } from '@metad/kv-store/internal';
 
-/** Reading and judging these takes about a millisecond. */
+/** Reading and classifying this many hosts takes about a millisecond. */
 const HOSTS_PER_STEP = 256;
 
 export type NamedHost = readonly [name: string, host: HostRecord];
 
-/** The hosts of one step, in byte order of their names. Null at the end. `hints` may leave some out: see `hostRecords`. */
+/**
+ * Reads the next hosts after the name `after`, in byte order of their names. Returns null at the end. With `hints`,
+ * hosts that can't match may be left out: see `hostRecords` of the registry.
+ */
 export function readStep(
   view: StateView,
   after: string,
@@ -17,7 +20,7 @@ export function readStep(
   return last === null ? null : { hosts: registry.hostRecords({ after, last }, hints), last };
 }
 
-/** All addresses if there is no network. */
+/** Returns a host's addresses in one network, or all of them if `network` is undefined. */
 export function addressesIn({ addresses }: HostRecord, network: string | undefined): readonly string[] {
   return network === undefined ? addresses : addresses.filter((one) => networkNameOf(one) === network);
 }

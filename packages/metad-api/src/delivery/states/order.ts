@@ -1,15 +1,16 @@
 import type { HostStanding, RosterHost, RosterOptions, RosterSort } from '../../client/delivery-states.ts';
 import { compareUtf8 } from '../../sort.ts';
 
-// The order of `/v1/roster`. The console sorts an export in the same way.
+// The sort orders of the host list (`/v1/roster`). The console sorts an export in the same way.
 
 export { ROSTER_SORTS, STATE_FILTERS } from '../../client/delivery-states.ts';
 
-export type Place = readonly [key: string, name: string];
+/** The position of a host in the list: a text for the sorted column, and the name, which breaks ties. */
+export type SortKey = readonly [key: string, name: string];
 
 type Sorted = Pick<RosterHost, 'name' | 'addresses' | 'tenant' | 'standing'>;
 
-/** Each makes a text that compares in the wanted order. */
+/** For each order, a function that makes a text whose byte order is the wanted order. */
 const KEYS: Readonly<Record<RosterSort, (host: Sorted) => string>> = {
   name: () => '',
   state: ({ standing }) => String(urgencyOf(standing)),
@@ -18,13 +19,14 @@ const KEYS: Readonly<Record<RosterSort, (host: Sorted) => string>> = {
   tenant: ({ tenant = '' }) => tenant,
 };
 
+/** Refused hosts come first, then failed, silent and served ones. */
 function urgencyOf(standing: HostStanding | null): number {
   if (standing?.state === 'refused') return 0;
   if (standing?.failure) return 1;
   return standing?.state === 'served' ? 3 : 2;
 }
 
-/** By number, and IPv4 first. */
+/** Returns a text that sorts addresses by their numbers, IPv4 before IPv6. */
 function addressKey(client: string): string {
   const [address = ''] = client.split('@', 1);
   // Each byte is one character, and a dot sorts before a colon.
@@ -34,15 +36,18 @@ function addressKey(client: string): string {
   return `:${groups.map((group) => group.padStart(4, '0')).join('')}`;
 }
 
-export function placeOf(host: Sorted, sort: RosterSort = 'name'): Place {
+export function placeOf(host: Sorted, sort: RosterSort = 'name'): SortKey {
   return [KEYS[sort](host), host.name];
 }
 
-/** Places with equal keys are in the order of their names, also in a descending list. */
+/**
+ * Returns the comparison for an order. Hosts with equal keys are in ascending order of their names, also in a
+ * descending list.
+ */
 export function orderOf({
   sort = 'name',
   descending,
-}: Pick<RosterOptions, 'sort' | 'descending'>): (a: Place, b: Place) => number {
+}: Pick<RosterOptions, 'sort' | 'descending'>): (a: SortKey, b: SortKey) => number {
   const sign = descending ? -1 : 1;
   if (sort === 'name') return (a, b) => sign * compareUtf8(a[1], b[1]);
   return (a, b) => sign * compareUtf8(a[0], b[0]) || compareUtf8(a[1], b[1]);

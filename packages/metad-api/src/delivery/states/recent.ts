@@ -1,6 +1,9 @@
 import type { Clock } from '../../wait/deadlines.ts';
 
-/** A result is made again once it is this many times as old as it took to make. So that takes a tenth of the time at most. */
+/**
+ * A result stays fresh for this many times as long as it took to compute, up to `MAX_REST_MS`. So computing takes about
+ * a tenth of the time.
+ */
 const REST_FACTOR = 10;
 const MAX_REST_MS = 30_000;
 /** An older result is dropped, which also frees its memory. */
@@ -8,8 +11,8 @@ const MAX_AGE_MS = 60_000;
 /** A caller waits this long for a new result before it takes the last one. */
 const PATIENCE_MS = 50;
 
-/** A costly result that all callers share. It is made only while somebody asks for it. */
-export class Recent<T> {
+/** A costly result that all callers share for a while. It is computed only when a caller asks for it. */
+export class SharedResult<T> {
   readonly #make: () => Promise<T>;
   readonly #clock: Clock;
   #last: { readonly value: T; readonly freshUntil: number } | null = null;
@@ -21,7 +24,7 @@ export class Recent<T> {
     this.#clock = clock;
   }
 
-  /** Waits for a new result if the last one is due. */
+  /** Returns the last result if it is still fresh. Otherwise waits for a new one. */
   async fresh(): Promise<T> {
     if (this.#last !== null && this.#clock.now() < this.#last.freshUntil) return this.#last.value;
     this.#running ??= this.#renew().finally(() => {
@@ -30,7 +33,7 @@ export class Recent<T> {
     return this.#running;
   }
 
-  /** The best result that can be had at once. Null if there is none yet. */
+  /** Waits briefly for a fresh result, and then returns the last one. Returns null if there is none yet. */
   async atOnce(): Promise<T | null> {
     const late = Promise.withResolvers<null>();
     const timer = setTimeout(late.resolve, PATIENCE_MS, null);

@@ -6,16 +6,17 @@ import { NETWORK_NAME } from '../../http/client-name.ts';
 import { compareUtf8, sorted } from '../../sort.ts';
 import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
-import type { GuestStates, Verdict } from './guest-states.ts';
+import type { GuestStates, HostStatus } from './guest-states.ts';
 import { addressesIn, readStep } from './host-scan.ts';
 
 export const MAX_TENANTS = 1000;
 
+/** Counts hosts by their state, and the refused ones by cause. */
 class Tally {
   readonly #counts = { hosts: 0, served: 0, refused: 0, silent: 0, failed: 0 };
   readonly #causes = new Map<RefusalCause, number>();
 
-  add({ state, cause, failure }: Verdict): void {
+  add({ state, cause, failure }: HostStatus): void {
     this.#counts.hosts += 1;
     this.#counts[state] += 1;
     if (failure !== null) this.#counts.failed += 1;
@@ -31,7 +32,10 @@ class Tally {
   }
 }
 
-/** Each step reads the present state, so a long count holds no snapshot. */
+/**
+ * Counts the hosts by state, in all and by network, for `/v1/states`. Each step reads the present state of the node, so
+ * a long count keeps no read transaction open.
+ */
 export function* countStates(feed: Pick<ChangeFeed, 'read'>, states: GuestStates): Steps<FleetStates> {
   const [total, networks, tenants] = [new Tally(), new Map<string, Tally>(), new Set<string>()];
   let truncated = false;
@@ -40,11 +44,11 @@ export function* countStates(feed: Pick<ChangeFeed, 'read'>, states: GuestStates
     if (step === null) break;
     after = step.last;
     for (const [, host] of step.hosts) {
-      total.add(states.judge(host.addresses));
+      total.add(states.statusOf(host.addresses));
       if (host.tenant !== '' && tenants.size < MAX_TENANTS) tenants.add(host.tenant);
       for (const name of host.networks) {
         if (!networks.has(name) && networks.size < MAX_NETWORKS) networks.set(name, new Tally());
-        networks.get(name)?.add(states.judge(addressesIn(host, name)));
+        networks.get(name)?.add(states.statusOf(addressesIn(host, name)));
         truncated ||= !networks.has(name);
       }
     }
@@ -56,12 +60,12 @@ export function* countStates(feed: Pick<ChangeFeed, 'read'>, states: GuestStates
     withoutHost: yield* countWithoutHost(feed, states),
     tenants: [...tenants].sort(compareUtf8),
     truncated,
-    surveyed: states.surveyed,
-    silent: states.silent,
+    surveyed: states.queriedAt,
+    silent: states.unresponsive,
   };
 }
 
-/** Guests that have only a mapping can be locked out too. */
+/** Counts the refused addresses without a host, by network. Guests that have only a mapping can be locked out too. */
 function* countWithoutHost(
   feed: Pick<ChangeFeed, 'read'>,
   states: GuestStates,

@@ -10,9 +10,9 @@ import { respond } from '../../routing/respond.ts';
 import type { SchemaOf, ShapeOf } from '../../routing/schemas.ts';
 import { documentAnswer } from './common.ts';
 
-// What the answers about readers, requests and rollouts share.
+// The schemas and the code that the routes in routes/delivery/ share for their responses.
 
-export const SILENT = z
+export const UNRESPONSIVE_NODES = z
   .array(
     z.object({
       node: z.int(),
@@ -36,14 +36,18 @@ export const CAUSES = z
   .describe('The commonest first');
 
 /** A document, and the version of the state from which it was made. */
-export interface Made {
+export interface VersionedBody {
   readonly body: object;
   readonly version: Version;
 }
 
-export function respondWith(c: PortContext, made: Checked<Made>): Response {
-  if (made.type === 'problem') return respond(c, made.problem);
-  const { body, version } = made.value;
+/**
+ * Responds with a document that must not be cached, or with a problem. A sender that has lost its rights meanwhile is
+ * refused.
+ */
+export function respondWith(c: PortContext, result: Checked<VersionedBody>): Response {
+  if (result.type === 'problem') return respond(c, result.problem);
+  const { body, version } = result.value;
   const headers = { 'Cache-Control': 'no-store' };
   return respond(
     c,

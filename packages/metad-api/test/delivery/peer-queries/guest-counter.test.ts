@@ -170,7 +170,7 @@ describe('a network is locked out', () => {
 });
 
 describe('no network is locked out', () => {
-  test('by strangers, even if they name its hosts', async () => {
+  test('by unknown clients, even if they name its hosts', async () => {
     const node = await Fleet.served(inRed);
     node.second.setNeutronSecrets([NEUTRON_SECRET]);
     const ways: Way[] = [

@@ -57,7 +57,7 @@ test('a preview warns of the guests that asked lately and would be refused, and 
   const node = await shop();
   await readAs(node, '10.0.0.2@red');
   node.clock.advance(25 * 3_600_000);
-  // The last one is a stranger.
+  // The last one is an unknown client.
   for (const client of ['10.0.0.1@red', '10.0.8.1@red', '10.0.0.1', '10.9.9.9@red'])
     await readAs(node, client);
   expect(await preview(node, 'PUT /v1/networks-preview/red', STRICT)).toMatchObject({
@@ -84,7 +84,7 @@ test('the removal of boot files refuses a guest that has read them', async () =>
   });
 });
 
-test('the number may be too low while a member is silent or has restarted', async () => {
+test('the number may be too low while a member is unresponsive or has restarted', async () => {
   const node = await shop();
   node.start(3);
   node.start(3);

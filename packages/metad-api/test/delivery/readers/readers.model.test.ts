@@ -91,13 +91,13 @@ describe.for(WORLDS)('$name', (world) => {
       const readAll = () =>
         Promise.all(world.clients.map((client, i) => answerOf(node, client, paths[i] ?? '')));
       const ownerOf = (client: string) => node.replica.state.read((view) => view.registry().binding(client));
-      const placesOf = () =>
+      const ownersOf = () =>
         world.clients.map((client) =>
           JSON.stringify([ownerOf(client), node.replica.state.read((view) => view.grants().has(client))]),
         );
       let before = await readAll();
       for (const command of later) {
-        const [last, places] = [node.replica.version(), placesOf()];
+        const [last, owners] = [node.replica.version(), ownersOf()];
         const version = apply(node, command);
         if (version === last) continue;
         const { hosts } = await node.rollout(version);
@@ -105,7 +105,7 @@ describe.for(WORLDS)('$name', (world) => {
         const after = await readAll();
         for (const [i, client] of world.clients.entries()) {
           // An address with a new owner is another machine, which has not asked yet.
-          if (before[i] === after[i] || places[i] !== placesOf()[i]) continue;
+          if (before[i] === after[i] || owners[i] !== ownersOf()[i]) continue;
           // A value beside the path can change the answer too, by hiding one or by making a list.
           const isBeside = command.type !== 'setRange' && 'tree' in command && command.tree === 'data';
           const changed = node.replica.state.read(

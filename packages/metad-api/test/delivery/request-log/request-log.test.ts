@@ -225,7 +225,7 @@ test("a scan of paths replaces only the scanner's own, and never an open wait", 
   expect((await pathsOf(node, 'host=other')).sort()).toEqual(['/self', '/self/node']);
 });
 
-test('a scan of addresses pushes nobody out, and leaves room for other networks', async () => {
+test('a scan of addresses pushes nobody out, and leaves quota for other networks', async () => {
   const node = new ObservedNode({}, { requestLimits: SMALL });
   await node.write('PUT', '/v1/networks/red', { proxies: ['192.0.2.1'] });
   await node.addWeb('web', WEB);
@@ -243,7 +243,7 @@ test('a scan of addresses pushes nobody out, and leaves room for other networks'
   expect((await addressesOf(node, '')).sort()).toEqual([WEB, '10.7.0.3']);
 });
 
-test('one IPv6 subnet gets 256 places', async () => {
+test('one IPv6 subnet gets 256 records', async () => {
   const node = new ObservedNode();
   for (let n = 1; n <= 260; n += 1) await node.read(`fd00::${n}`, '/');
   await node.read('fd00:1::1', '/');

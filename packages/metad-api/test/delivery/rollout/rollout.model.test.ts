@@ -193,7 +193,7 @@ async function play(
         if (byClaims) await guests.claim(client, path, 1, false);
       }
     }
-    for (const version of versions().filter((one) => isStanding(node, guests, one))) {
+    for (const version of versions().filter((one) => isStillInEffect(node, guests, one))) {
       const { hosts } = await node.rollout(version, hasRestarted ? `${asked}&active=60` : asked);
       const lacking = hosts.filter(
         ({ state }) => state !== 'idle' && state !== (byClaims ? 'applied' : 'delivered'),
@@ -247,7 +247,7 @@ function addressesOf({ replica }: ObservedNode, name: string): readonly string[]
 }
 
 /** Whether all later versions have only changed other data, and have left the effect of this one. */
-function isStanding({ replica }: ObservedNode, guests: ModelGuests, version: number): boolean {
+function isStillInEffect({ replica }: ObservedNode, guests: ModelGuests, version: number): boolean {
   const limit = replica.version() - version + 1;
   const later = replica.state.read((view) => view.history({ before: null, limit }));
   const own = later.pop()?.changes ?? [];

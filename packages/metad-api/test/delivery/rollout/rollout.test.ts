@@ -20,7 +20,7 @@ async function shop(...args: ConstructorParameters<typeof ObservedNode>) {
 }
 
 /** Lets something happen after the next look has begun, and before the other member answers. */
-function beforeSurvey({ replica }: ObservedNode, happen: () => Promise<unknown>): void {
+function beforePeerQuery({ replica }: ObservedNode, happen: () => Promise<unknown>): void {
   const { survey } = replica as Replica;
   const delayed = async (id: number, question: string) => {
     Object.assign(replica, { survey });
@@ -101,7 +101,7 @@ test('a stream that does not read is behind, and a later write without effect ho
   expect((await node.states(version)).b).toBe('delivered');
 });
 
-test('a silent node is named, and leaves unknown whoever is not proven to have everything', async () => {
+test('an unresponsive node is named, and leaves unknown whoever is not proven to have everything', async () => {
   const { node, change } = await shop();
   const version = await change();
   await node.read(A, '/self');
@@ -250,7 +250,7 @@ test('the addresses of a range are those that have asked, and no member learns t
   expect(await node.states(removed)).toMatchObject({ '10.0.8.0/24': 'unknown' });
 });
 
-test('a range without room is unknown, and other ranges are not', async () => {
+test('a range without quota is unknown, and other ranges are not', async () => {
   const maxClients = { ...REQUEST_LIMITS.maxClients, range: 4 };
   const { node, change } = await shop({}, { requestLimits: { ...REQUEST_LIMITS, maxClients } });
   for (const range of ['10.0.8.0/24', '10.0.9.0/24'])
@@ -272,7 +272,7 @@ test('an undo is a version like any other, and a write of settings concerns nobo
   expect(await node.states(await node.write('PUT', '/v1/sessions', { default: 'reported' }))).toEqual({});
 });
 
-test('a write that is too large for the history is judged by its undo data, or else concerns everybody', async () => {
+test('a write that is too large for the history is checked by its undo data, or else concerns everybody', async () => {
   const { node } = await shop();
   const large = (text: string, undoBytes: number) => {
     const leaves = ['x', 'y'].map((name) => [`/nodes/a/${name}`, text.repeat(600_000)] as const);
@@ -380,7 +380,7 @@ test('a response with a version that is newer than the look proves nothing', asy
   const { node, change } = await shop();
   await node.read(A, '/self', { at: 2 });
   const version = await change();
-  beforeSurvey(node, () =>
+  beforePeerQuery(node, () =>
     node.write('POST', '/v1/undo', { version }).then(() => node.read(A, '/self', { at: 2 })),
   );
   expect((await node.states(version)).a).toBe('behind');
@@ -419,7 +419,7 @@ test('a lease during the look hides no request', async () => {
   const { node, change } = await shop();
   await node.read(A, '/self', { at: 2 });
   const version = await change();
-  beforeSurvey(node, () => node.write('DELETE', `/v1/hosts/a/addresses/${A}`));
+  beforePeerQuery(node, () => node.write('DELETE', `/v1/hosts/a/addresses/${A}`));
   expect((await node.states(version)).a).toBe('behind');
 });
 
@@ -480,7 +480,7 @@ test('a later address does not supersede boot files, and later files do', async 
   expect((await node.rollout(version)).supersededBy).toBe(later);
 });
 
-test('a lease changes no state, and a node without room for its requests leaves the host unknown', async () => {
+test('a lease changes no state, and a node without quota for its requests leaves the host unknown', async () => {
   const { node, change } = await shop({}, { requestLimits: { ...REQUEST_LIMITS, maxFormer: 2 } });
   for (const client of [B, C]) await node.read(client, '/self');
   const version = await change();

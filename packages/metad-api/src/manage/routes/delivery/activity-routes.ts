@@ -21,12 +21,13 @@ import {
   type ManageParts,
   READ_QUERY,
 } from '../../base/common.ts';
-import { respondWith, SILENT } from '../../base/delivery-answer.ts';
+import { respondWith, UNRESPONSIVE_NODES } from '../../base/delivery-answer.ts';
 
 const MAX_IDS = 100;
 /** SQLite counts this many names in the time that one leaf takes to read. */
 const NAMES_PER_LEAF = 8;
-const NAMES_PER_LOOK = { counted: 4096, read: 512 };
+/** The number of names that one database query counts or reads. */
+const NAMES_PER_QUERY = { counted: 4096, read: 512 };
 
 const COUNTS = createRoute({
   method: 'get',
@@ -84,7 +85,7 @@ const ACTIVITY = createRoute({
           .object({
             hosts: z.array(HOST_ACTIVITY),
             complete: z.boolean().describe('False: a member is silent, or has lost requests'),
-            silent: SILENT,
+            silent: UNRESPONSIVE_NODES,
           } satisfies ShapeOf<FleetActivity>)
           .meta({ id: 'FleetActivity' }),
       ),
@@ -92,30 +93,33 @@ const ACTIVITY = createRoute({
   },
 });
 
-/** `/v1/fleet` and `/v1/activity`: many hosts at a glance. */
+/**
+ * Adds `/v1/fleet`, which counts hosts and ranges, and `/v1/activity`, which tells when some hosts last asked any
+ * member.
+ */
 export function fleetRoutes(app: PortApp, parts: ManageParts): void {
   const { feed, observations, trees } = parts;
   addRoute(app, COUNTS, async (c) => {
     const problem = await ensureReadable(c.var, parts);
-    return problem === null ? answerDocument(c, trees, 'fleet', countFleet) : respond(c, problem);
+    return problem === null ? answerDocument(c, trees, 'fleet', countHostsAndRanges) : respond(c, problem);
   });
   addRoute(app, ACTIVITY, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
     const ids = [...new Set(c.req.valid('query').ids.split(','))];
     const found = feed.read((view) => ids.flatMap((id) => hostWith(view, id)));
-    const gathering = observations.gathering();
-    const seen = await gathering.ofClients(found.flatMap(({ addresses }) => addresses));
+    const clusterRequests = observations.clusterRequests();
+    const seen = await clusterRequests.ofClients(found.flatMap(({ addresses }) => addresses));
     const hosts = await inTurns(listActivity(found, seen, feed));
-    const complete = gathering.nodes.every(
-      ({ silence, loss, overflows }) => silence === null && loss === null && overflows.size === 0,
+    const complete = clusterRequests.nodes.every(
+      ({ failureReason, loss, overflows }) => failureReason === null && loss === null && overflows.size === 0,
     );
-    const body = { hosts, complete, silent: gathering.unresponsiveNodes() };
+    const body = { hosts, complete, silent: clusterRequests.unresponsiveNodes() };
     return respondWith(c, ok({ body, version: feed.version }));
   });
 }
 
-function* countFleet(view: StateView): Steps<Checked<Document>> {
+function* countHostsAndRanges(view: StateView): Steps<Checked<Document>> {
   const registry = view.registry();
   const meter = new StepMeter();
   const networks = new Map<string, { readonly name: string; hosts: number; ranges: number }>();
@@ -136,12 +140,12 @@ function* countFleet(view: StateView): Steps<Checked<Document>> {
   let ranges = 0;
   for (const kind of ['range', 'network'] as const)
     for (let after: string | undefined = ''; after !== undefined; yield) {
-      const names = registry.names(kind, { after, limit: NAMES_PER_LOOK.read });
+      const names = registry.names(kind, { after, limit: NAMES_PER_QUERY.read });
       for (const name of names)
         if (kind === 'range') countsOf(networkNameOf(name)).ranges += 1;
         else countsOf(name);
       if (kind === 'range') ranges += names.length;
-      after = names[NAMES_PER_LOOK.read - 1];
+      after = names[NAMES_PER_QUERY.read - 1];
     }
   const hosts = yield* countNames(view, { kind: 'host', prefix: '' }, meter);
   const listed = yield* sorted([...networks.values()], (a, b) => compareUtf8(a.name, b.name));
@@ -154,22 +158,23 @@ function* countNames(
   meter: StepMeter,
 ): Steps<number> {
   for (let total = 0, after: string | undefined; ; ) {
-    const { count, last } = view.registry().span(kind, { prefix, after, limit: NAMES_PER_LOOK.counted });
+    const { count, last } = view.registry().span(kind, { prefix, after, limit: NAMES_PER_QUERY.counted });
     total += count;
     if (meter.isFullWith(2 * LOOK_LEAVES + count / NAMES_PER_LEAF, 0)) yield;
-    if (last === null || count < NAMES_PER_LOOK.counted) return total;
+    if (last === null || count < NAMES_PER_QUERY.counted) return total;
     after = last;
   }
 }
 
-interface Found {
+interface FoundHost {
   readonly id: string;
   readonly name: string;
   readonly addresses: readonly string[];
   readonly networks: readonly string[];
 }
 
-function hostWith(view: StateView, id: string): Found[] {
+/** Returns a list with the host that has this id, or an empty list. */
+function hostWith(view: StateView, id: string): FoundHost[] {
   const registry = view.registry();
   return registry.hostsBy('id', id.toWellFormed(), { limit: 1 }).flatMap((name) => {
     const host = registry.host(name);
@@ -178,7 +183,7 @@ function hostWith(view: StateView, id: string): Found[] {
 }
 
 function* listActivity(
-  hosts: readonly Found[],
+  hosts: readonly FoundHost[],
   seen: ReadonlyMap<string, SeenClient>,
   feed: ManageParts['feed'],
 ): Steps<HostActivity[]> {
@@ -193,7 +198,7 @@ function* listActivity(
 
 function activityOf(
   view: StateView,
-  { id, name, addresses, networks }: Found,
+  { id, name, addresses, networks }: FoundHost,
   seen: ReadonlyMap<string, SeenClient>,
 ): HostActivity {
   const registry = view.registry();

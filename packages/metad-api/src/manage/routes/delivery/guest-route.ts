@@ -6,7 +6,7 @@ import { addRoute } from '../../../routing/add-route.ts';
 import type { PortApp } from '../../../routing/context.ts';
 import { needs, queryOf, response, type ShapeOf } from '../../../routing/schemas.ts';
 import { documentContent, FORMAT_QUERY, type ManageParts } from '../../base/common.ts';
-import { CAUSES, respondWith, SILENT } from '../../base/delivery-answer.ts';
+import { CAUSES, respondWith, UNRESPONSIVE_NODES } from '../../base/delivery-answer.ts';
 
 const GUESTS = z
   .object({
@@ -20,11 +20,14 @@ const GUESTS = z
       } satisfies ShapeOf<NetworkGuests>),
     ),
     truncated: z.boolean().describe('Whether there are more than 1000 networks'),
-    silent: SILENT,
+    silent: UNRESPONSIVE_NODES,
   } satisfies ShapeOf<GuestCounts>)
   .meta({ id: 'GuestCounts' });
 
-/** `/v1/guests`. It needs no quorum, and shows no more than `/metrics` does. */
+/**
+ * Adds `/v1/guests`, which counts the served and the refused guests. It needs no quorum, and shows no more than
+ * `/metrics` does.
+ */
 export function guestRoute(app: PortApp, { feed, observations }: ManageParts): void {
   const route = createRoute({
     method: 'get',

@@ -46,7 +46,7 @@ const READER_PAGE = z
   .object({ readers: z.array(READER), cursor: z.string().nullable() } satisfies ShapeOf<ReaderPage>)
   .meta({ id: 'ReaderPage' });
 
-/** `/v1/readers`: who can see a path of the data. */
+/** Adds `/v1/readers`, which lists the hosts, addresses and ranges that can see a path of the data. */
 export function readerRoutes(app: PortApp, parts: ManageParts): void {
   for (const [below, name] of [
     ['', 'Root'],
@@ -73,12 +73,12 @@ export function readerRoutes(app: PortApp, parts: ManageParts): void {
       if (problem !== null) return respond(c, problem);
       const after = cursor === undefined ? null : readCursor(cursor);
       const page = { path: c.var.path, after, limit: pageSize(limit) };
-      const made = await parts.scans.run(c.var.http, function* (scan) {
+      const result = await parts.scans.run(c.var.http, function* (scan) {
         const { readers, last } = yield* findReaders(scan, page);
         const body = { readers, cursor: last && cursorOf(`${last.kind} ${last.name}`) };
         return ok({ body, version: scan.version });
       });
-      return respondWith(c, made);
+      return respondWith(c, result);
     });
   }
 }

@@ -2,7 +2,11 @@ import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
 import { z } from 'zod';
 import type { GuestRequest, GuestRequests } from '../../../client/delivery.ts';
-import type { Gathering, SeenClient, SeenRequest } from '../../../delivery/peer-queries/cluster-requests.ts';
+import type {
+  ClusterRequests,
+  SeenClient,
+  SeenRequest,
+} from '../../../delivery/peer-queries/cluster-requests.ts';
 import { MAX_LATEST } from '../../../delivery/peer-queries/peer-query.ts';
 import { REQUEST_KINDS, UNIDENTIFIED } from '../../../delivery/request-log/client-record.ts';
 import { isRegistered } from '../../../delivery/request-log/request-log.ts';
@@ -16,7 +20,7 @@ import { sorted } from '../../../sort.ts';
 import { inTurns, StepMeter, type Steps } from '../../../steps.ts';
 import { findRange } from '../../../view/ranges.ts';
 import { documentContent, LIMIT, type ManageParts, READ_QUERY } from '../../base/common.ts';
-import { CLAIM, respondWith, SILENT } from '../../base/delivery-answer.ts';
+import { CLAIM, respondWith, UNRESPONSIVE_NODES } from '../../base/delivery-answer.ts';
 
 const STANDARD_LIMIT = 100;
 
@@ -63,7 +67,7 @@ const REQUESTS = z
   .object({
     requests: z.array(REQUEST),
     truncated: z.boolean(),
-    silent: SILENT,
+    silent: UNRESPONSIVE_NODES,
     gaps: z
       .array(
         z.object({
@@ -76,7 +80,7 @@ const REQUESTS = z
   } satisfies ShapeOf<GuestRequests>)
   .meta({ id: 'GuestRequests' });
 
-/** `/v1/requests`: who has asked the metadata ports of all members. */
+/** Adds `/v1/requests`, which lists the latest requests to the metadata ports of all members. */
 export function requestRoute(app: PortApp, parts: ManageParts): void {
   const { feed, freshness, observations } = parts;
   const route = createRoute({
@@ -92,7 +96,7 @@ export function requestRoute(app: PortApp, parts: ManageParts): void {
   addRoute(app, route, async (c) => {
     const { http, search } = c.var;
     const query = c.req.valid('query');
-    // Local by default: it is needed most when the cluster has no quorum.
+    // The default consistency is local, because this route is needed most when the cluster has no quorum.
     const problem = await freshness.ensure(http, search, 'local');
     if (problem !== null) return respond(c, problem);
     const clients = feed.read((view) => clientsOf(view, query));
@@ -101,11 +105,18 @@ export function requestRoute(app: PortApp, parts: ManageParts): void {
       limit: Math.min(query.limit ?? STANDARD_LIMIT, MAX_LATEST),
       ofNobody: query.unknown === 'true',
     };
-    const gathering = observations.gathering();
-    const seen = await (clients.value ? gathering.ofClients(clients.value) : gathering.latest(options));
+    const clusterRequests = observations.clusterRequests();
+    const seen = await (clients.value
+      ? clusterRequests.ofClients(clients.value)
+      : clusterRequests.latest(options));
     const { requests, hasMore } = await inTurns(listRequests(seen, options, feed));
-    const truncated = hasMore || gathering.hasMore;
-    const body = { requests, truncated, silent: gathering.unresponsiveNodes(), gaps: gapsOf(gathering) };
+    const truncated = hasMore || clusterRequests.hasMore;
+    const body = {
+      requests,
+      truncated,
+      silent: clusterRequests.unresponsiveNodes(),
+      gaps: gapsOf(clusterRequests),
+    };
     return respondWith(c, ok({ body, version: feed.version }));
   });
 }
@@ -133,7 +144,7 @@ function* listRequests(
   return { requests, hasMore: false };
 }
 
-/** Null stands for all. */
+/** Returns the names of the records that a query asks for, or null if it names neither a host nor an address. */
 function clientsOf(view: StateView, { host, address, unknown }: Query): Checked<readonly string[] | null> {
   if ([host, address, unknown === 'true' ? unknown : undefined].filter((one) => one !== undefined).length > 1)
     return refuse(badRequest('pass only one of host, address and unknown'));
@@ -177,7 +188,8 @@ function requestOf(view: StateView, request: SeenRequest): GuestRequest {
   };
 }
 
-function gapsOf({ nodes }: Gathering): object[] {
+/** Lists, for each member, the times before which requests may be missing from its log. */
+function gapsOf({ nodes }: ClusterRequests): object[] {
   return nodes.flatMap(({ id, loss, overflows }) =>
     [
       ...(loss === null ? [] : [loss]),

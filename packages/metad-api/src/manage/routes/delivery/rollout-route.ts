@@ -1,7 +1,7 @@
 import { createRoute } from '@hono/zod-openapi';
 import { type Version, version as versionOf } from '@metad/kv-store';
 import { z } from 'zod';
-import type { AppliedState, RolloutHost, Rollout as ShownRollout } from '../../../client/delivery.ts';
+import type { AppliedState, RolloutHost, Rollout as RolloutResponse } from '../../../client/delivery.ts';
 import { Rollout } from '../../../delivery/rollout/rollout.ts';
 import { readVersionChange } from '../../../delivery/rollout/version-change.ts';
 import type { Scan } from '../../../delivery/scan/scans.ts';
@@ -19,7 +19,7 @@ import {
   READ_QUERY,
   VERSION,
 } from '../../base/common.ts';
-import { CLAIM, respondWith, SILENT } from '../../base/delivery-answer.ts';
+import { CLAIM, respondWith, UNRESPONSIVE_NODES } from '../../base/delivery-answer.ts';
 
 const MAX_ACTIVE_SECONDS = 365 * 86_400;
 
@@ -28,7 +28,7 @@ const STATE = z.enum(
   'expected "delivered", "behind", "idle" or "unknown"; with applied=true also "applied" or "failed"',
 );
 
-/** The states that hold a rollout back. */
+/** The states that keep a rollout from being complete: `bySends` normally, and `byClaims` with `applied=true`. */
 const LACKING: Readonly<Record<'bySends' | 'byClaims', readonly AppliedState[]>> = {
   bySends: ['behind', 'unknown'],
   byClaims: ['failed', 'delivered', 'behind', 'unknown'],
@@ -92,14 +92,14 @@ const ROLLOUT = z
       unknown: z.int(),
       applied: z.int().optional().describe('This and the next one only with `applied`'),
       failed: z.int().optional(),
-    } satisfies ShapeOf<ShownRollout['counts']>),
+    } satisfies ShapeOf<RolloutResponse['counts']>),
     hosts: z.array(HOST),
     truncated: z.boolean(),
-    silent: SILENT,
-  } satisfies ShapeOf<ShownRollout<AppliedState>>)
+    silent: UNRESPONSIVE_NODES,
+  } satisfies ShapeOf<RolloutResponse<AppliedState>>)
   .meta({ id: 'Rollout' });
 
-/** `/v1/rollout/:version`: who has been sent a change, or has applied it. */
+/** Adds `/v1/rollout/:version`, which tells which hosts were sent the changes of a version, or have applied them. */
 export function rolloutRoute(app: PortApp, parts: ManageParts): void {
   const route = createRoute({
     method: 'get',
@@ -123,18 +123,18 @@ export function rolloutRoute(app: PortApp, parts: ManageParts): void {
     if (problem !== null) return respond(c, problem);
     const activeSince = active === undefined ? 0 : Date.now() - active * 1000;
     const options = { states, byClaims, activeSince, limit: pageSize(limit) };
-    const gathering = parts.observations.gathering();
-    const made = await parts.scans.run(c.var.http, function* (scan) {
+    const clusterRequests = parts.observations.clusterRequests();
+    const result = await parts.scans.run(c.var.http, function* (scan) {
       const missing = findMissing(scan, version);
       if (missing !== null) return refuse(missing);
       const change = yield* readVersionChange(scan, version);
-      const rollout = new Rollout(change, gathering, options);
+      const rollout = new Rollout(change, clusterRequests, options);
       yield* rollout.run();
       const { counts, hosts, supersededBy } = rollout;
       const complete = lacking.every((state) => counts[state] === 0);
       const { applied: _, failed: __, ...ofSends } = counts;
       const truncated = [...new Set(states)].reduce((sum, state) => sum + counts[state], 0) > hosts.length;
-      const silent = gathering.unresponsiveNodes();
+      const silent = clusterRequests.unresponsiveNodes();
       const { unkept } = change.past.timeline;
       const body = {
         version,
@@ -149,10 +149,11 @@ export function rolloutRoute(app: PortApp, parts: ManageParts): void {
       };
       return ok({ body, version: scan.version });
     });
-    return respondWith(c, made);
+    return respondWith(c, result);
   });
 }
 
+/** Returns a problem if the version does not exist yet, or has left the history. */
 function findMissing({ view, version: newest }: Scan, version: Version): Problem | null {
   if (version > newest)
     return { reason: 'noLongerKept', message: `there is no version ${version} yet: the newest is ${newest}` };

@@ -14,11 +14,11 @@ import {
   type StateCounts,
 } from '../../../client/delivery-states.ts';
 import type { ManagedHost } from '../../../client/managed-hosts.ts';
-import { parsed } from '../../../delivery/peer-queries/parsed.ts';
+import { parseJson } from '../../../delivery/peer-queries/parsed.ts';
 import { GuestStates } from '../../../delivery/states/guest-states.ts';
-import { findRows, needsStates, type RosterQuery } from '../../../delivery/states/host-page.ts';
+import { findRows, type HostListQuery, needsStates } from '../../../delivery/states/host-page.ts';
 import { addressesIn } from '../../../delivery/states/host-scan.ts';
-import { Recent } from '../../../delivery/states/recent.ts';
+import { SharedResult } from '../../../delivery/states/recent.ts';
 import { countStates, MAX_TENANTS } from '../../../delivery/states/state-counts.ts';
 import { MAX_NETWORKS } from '../../../hosts/networks.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../http/client-name.ts';
@@ -40,11 +40,11 @@ import {
   pageSize,
   READ_QUERY,
 } from '../../base/common.ts';
-import { CAUSES, respondWith, SILENT } from '../../base/delivery-answer.ts';
+import { CAUSES, respondWith, UNRESPONSIVE_NODES } from '../../base/delivery-answer.ts';
 import { HOST, HostReader } from '../../hosts/host-documents.ts';
 import { MAX_SEARCH_CHARACTERS } from '../host-read-routes.ts';
 
-const SURVEYED = z.iso.datetime().describe('When the members were asked');
+const QUERIED_AT = z.iso.datetime().describe('When the members were asked');
 const COUNTS = z.object({
   hosts: z.int(),
   served: z.int(),
@@ -83,8 +83,8 @@ const STATES = createRoute({
               .describe('Addresses without a host that were served and are now refused, the most first'),
             tenants: z.array(z.string()).describe(`Up to ${MAX_TENANTS}`),
             truncated: z.boolean().describe(`Whether there are more than ${MAX_NETWORKS} networks`),
-            surveyed: SURVEYED,
-            silent: SILENT,
+            surveyed: QUERIED_AT,
+            silent: UNRESPONSIVE_NODES,
           } satisfies ShapeOf<FleetStates>)
           .meta({ id: 'FleetStates' }),
       ),
@@ -92,7 +92,7 @@ const STATES = createRoute({
   },
 });
 
-const STANDING = z.object({
+const HOST_STATUS = z.object({
   state: z.enum(HOST_STATES),
   cause: z.enum(REFUSAL_CAUSES).nullable().describe('Why it is refused'),
   asked: z.iso.datetime().nullable().describe('When it was last served or refused'),
@@ -107,12 +107,12 @@ const STANDING = z.object({
 type AddedToHost = Omit<RosterHost, keyof ManagedHost>;
 type PageOfAdded = Omit<RosterPage, 'hosts'> & { readonly hosts: readonly AddedToHost[] };
 
-const PLACE = z.tuple([z.string(), z.string()]);
+const SORT_KEY = z.tuple([z.string(), z.string()]);
 const TEXT = z.string().max(MAX_SEARCH_CHARACTERS, `expected at most ${MAX_SEARCH_CHARACTERS} characters`);
 const oneOf = <const Words extends readonly string[]>(words: Words) =>
   z.enum(words, `expected one of ${words.join(', ')}`).optional();
 
-const ROSTER = createRoute({
+const HOST_LIST = createRoute({
   ...STATES,
   path: '/v1/roster',
   operationId: 'listRoster',
@@ -131,7 +131,7 @@ const ROSTER = createRoute({
         limit: LIMIT.optional(),
         cursor: z
           .string()
-          .refine((cursor) => parsed(PLACE, nameIn(cursor)) !== null, 'expected the cursor of a page')
+          .refine((cursor) => parseJson(SORT_KEY, nameIn(cursor)) !== null, 'expected the cursor of a page')
           .optional(),
         ...READ_QUERY,
       }),
@@ -145,12 +145,12 @@ const ROSTER = createRoute({
           .object({
             hosts: z.array(
               HOST.extend({
-                standing: STANDING.nullable().describe('Null until the first survey has ended'),
+                standing: HOST_STATUS.nullable().describe('Null until the first survey has ended'),
               } satisfies ShapeOf<AddedToHost>),
             ),
             cursor: z.string().nullable(),
-            surveyed: SURVEYED.nullable(),
-            silent: SILENT,
+            surveyed: QUERIED_AT.nullable(),
+            silent: UNRESPONSIVE_NODES,
           } satisfies ShapeOf<PageOfAdded>)
           .meta({ id: 'RosterPage' }),
       ),
@@ -158,22 +158,25 @@ const ROSTER = createRoute({
   },
 });
 
-/** `/v1/states` and `/v1/roster`: the present hosts, joined with a recent survey of their guests. */
+/**
+ * Adds `/v1/states`, which counts hosts by their state, and `/v1/roster`, the host list. Both join the present hosts
+ * with the result of a recent peer query about their guests, which all requests share.
+ */
 export function rosterRoutes(app: PortApp, parts: ManageParts): void {
   const { feed, observations, scans, clock } = parts;
-  const survey = new Recent(() => GuestStates.survey(observations, clock), clock);
-  const counts = new Recent(async () => stepwise(countStates(feed, await survey.fresh())), clock);
+  const guestStates = new SharedResult(() => GuestStates.query(observations, clock), clock);
+  const counts = new SharedResult(async () => stepwise(countStates(feed, await guestStates.fresh())), clock);
   addRoute(app, STATES, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
     return respondWith(c, ok({ body: await counts.any(), version: feed.version }));
   });
-  addRoute(app, ROSTER, async (c) => {
+  addRoute(app, HOST_LIST, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
     const { search, network, tenant, state, sort, order, limit, cursor } = c.req.valid('query');
-    const after = cursor === undefined ? null : parsed(PLACE, nameIn(cursor));
-    const query: RosterQuery = {
+    const after = cursor === undefined ? null : parseJson(SORT_KEY, nameIn(cursor));
+    const query: HostListQuery = {
       search,
       network,
       tenant,
@@ -183,9 +186,9 @@ export function rosterRoutes(app: PortApp, parts: ManageParts): void {
       after,
       limit: pageSize(limit),
     };
-    const states = await (needsStates(query) ? survey.any() : survey.atOnce());
+    const states = await (needsStates(query) ? guestStates.any() : guestStates.atOnce());
     const page = await scans.run(c.var.http, function* ({ view, version }) {
-      const document = yield* readRosterPage(view, query, states);
+      const document = yield* readHostListPage(view, query, states);
       if (document.type === 'problem') return document;
       const headers = { 'Cache-Control': 'no-store' };
       return ok(documentAnswer(document.value, c.var.form, { version, headers }));
@@ -194,25 +197,32 @@ export function rosterRoutes(app: PortApp, parts: ManageParts): void {
   });
 }
 
-function* readRosterPage(
+/** Builds a page of the host list. `states` is null while the members have not answered yet. */
+function* readHostListPage(
   view: StateView,
-  query: RosterQuery,
+  query: HostListQuery,
   states: GuestStates | null,
 ): Steps<Checked<Document>> {
   const rows = yield* findRows(view, query, states);
   const reader = new HostReader(view);
   const hosts: Document[] = [];
-  for (const { place, host: stored } of rows) {
+  for (const { sortKey, host: stored } of rows) {
     if (hosts.length === query.limit || reader.isPageFull) break;
-    const host = yield* reader.host(place[1]);
+    const host = yield* reader.host(sortKey[1]);
     if (host.type === 'problem') return host;
-    const standing = states?.standingOf(states.judge(addressesIn(stored, query.network))) ?? null;
+    const standing = states?.formatStatus(states.statusOf(addressesIn(stored, query.network))) ?? null;
     hosts.push(
       new Map([...(host.value as ReadonlyMap<string, Document>), ['standing', documentOf(standing)]]),
     );
   }
-  const cursor = hosts.length < rows.length ? cursorOf(JSON.stringify(rows[hosts.length - 1]?.place)) : null;
+  const cursor =
+    hosts.length < rows.length ? cursorOf(JSON.stringify(rows[hosts.length - 1]?.sortKey)) : null;
   return ok(
-    record({ hosts, cursor, surveyed: states?.surveyed ?? null, silent: documentOf(states?.silent ?? []) }),
+    record({
+      hosts,
+      cursor,
+      surveyed: states?.queriedAt ?? null,
+      silent: documentOf(states?.unresponsive ?? []),
+    }),
   );
 }

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { FleetStates, RosterHost, RosterPage } from '../../../../src/client/delivery-states.ts';
-import { Recent } from '../../../../src/delivery/states/recent.ts';
+import { SharedResult } from '../../../../src/delivery/states/recent.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';
 import { PROXY, viaProxy } from '../../../support/tenant-node.ts';
 import { ManualClock } from '../../../support/test-node.ts';
@@ -12,7 +12,7 @@ const PATH = '/self/role/port';
 const LATER_MS = 6000;
 
 /** All pages. */
-async function roster(node: ObservedNode, query: string): Promise<RosterHost[]> {
+async function hostList(node: ObservedNode, query: string): Promise<RosterHost[]> {
   const hosts: RosterHost[] = [];
   for (let cursor: string | null = ''; cursor !== null; ) {
     const page: RosterPage = await node.get(`/v1/roster?${query}${cursor && `&cursor=${cursor}`}`);
@@ -23,7 +23,7 @@ async function roster(node: ObservedNode, query: string): Promise<RosterHost[]> 
 }
 
 const namesIn = async (node: ObservedNode, query: string) =>
-  (await roster(node, query)).map(({ name }) => name);
+  (await hostList(node, query)).map(({ name }) => name);
 
 async function nodeWithRole(): Promise<ObservedNode> {
   const node = new ObservedNode();
@@ -60,7 +60,7 @@ test('a host has the state of its addresses in each network, and a refused one n
   expect(await node.get<FleetStates>('/v1/states')).toMatchObject({ silent: [{ node: 2 }] });
 });
 
-test('guests without a host are counted apart once they were served, and strangers never', async () => {
+test('guests without a host are counted apart once they were served, and unknown clients never', async () => {
   const node = await nodeWithRole();
   await node.addWeb('web', '10.0.0.1');
   const role = { role: '/roles/web' };
@@ -76,7 +76,7 @@ test('guests without a host are counted apart once they were served, and strange
   });
 });
 
-test('sorted pages are limited like other scans, so they take no place of the large answers of guests', async () => {
+test('sorted pages are limited like other scans, so they take no slot from the large answers of guests', async () => {
   const node = new ObservedNode();
   await node.write('POST', '/v1/batch', {
     do: Array.from({ length: 20 }, (_, i) => ({ put: `/v1/hosts/vm-${i}`, value: { addresses: [] } })),
@@ -97,7 +97,7 @@ test('a failure stands until a later claim for its path at any node, or until th
     expect((await node.read('10.0.0.1', target, { at })).status).toBe(200);
     node.clock.advance(LATER_MS);
     const { total } = await node.get<FleetStates>('/v1/states');
-    const failed = await roster(node, 'state=failed');
+    const failed = await hostList(node, 'state=failed');
     expect(total).toMatchObject({ served: 1, failed: failed.length });
     return failed.map(({ standing }) => standing?.failure);
   };
@@ -169,7 +169,7 @@ test('the pages of each filter and order have the hosts that match, each once', 
 test('a slow result is shared, rests in proportion, and is stood in for by the last one', async () => {
   const clock = Object.assign(new ManualClock(), { every: () => () => undefined });
   const makings: PromiseWithResolvers<string>[] = [];
-  const recent = new Recent(
+  const recent = new SharedResult(
     () => (makings[makings.push(Promise.withResolvers()) - 1] as PromiseWithResolvers<string>).promise,
     clock,
   );
