@@ -2,7 +2,7 @@ import type { Version } from '@metad/kv-store';
 import { z } from 'zod';
 import { CLAIM_STEPS, type Claim } from '../../client/claim.ts';
 import type { SilentNode } from '../../client/delivery.ts';
-import type { Gathering } from '../../delivery/peer-queries/cluster-requests.ts';
+import { type NetworkGuests, REFUSAL_CAUSES } from '../../client/delivery-guests.ts';
 import type { Checked } from '../../http/problem.ts';
 import { documentOf } from '../../render/document.ts';
 import type { PortContext } from '../../routing/context.ts';
@@ -10,9 +10,9 @@ import { respond } from '../../routing/respond.ts';
 import type { SchemaOf, ShapeOf } from '../../routing/schemas.ts';
 import { documentAnswer } from './common.ts';
 
-// What the answers about readers, requests and rollouts share.
+// The schemas and the code that the routes in routes/delivery/ share for their responses.
 
-export const SILENT = z
+export const UNRESPONSIVE_NODES = z
   .array(
     z.object({
       node: z.int(),
@@ -27,22 +27,27 @@ export const CLAIM = z.union([
   z.object({ failed: z.int(), step: z.enum(CLAIM_STEPS) }),
 ]) satisfies SchemaOf<Claim>;
 
-export function silentNodes({ nodes }: Gathering): SilentNode[] {
-  return nodes.flatMap(({ id, silence, awaySince }) => {
-    const away = awaySince === null ? {} : { awaySince: new Date(awaySince).toISOString() };
-    return silence === null ? [] : { node: id, reason: silence, ...away };
-  });
-}
+export const CAUSES = z
+  .array(
+    z.object({ cause: z.enum(REFUSAL_CAUSES), count: z.int() } satisfies ShapeOf<
+      NetworkGuests['causes'][number]
+    >),
+  )
+  .describe('The commonest first');
 
 /** A document, and the version of the state from which it was made. */
-export interface Made {
+export interface VersionedBody {
   readonly body: object;
   readonly version: Version;
 }
 
-export function respondWith(c: PortContext, made: Checked<Made>): Response {
-  if (made.type === 'problem') return respond(c, made.problem);
-  const { body, version } = made.value;
+/**
+ * Responds with a document that must not be cached, or with a problem. A sender that has lost its rights meanwhile is
+ * refused.
+ */
+export function respondWith(c: PortContext, result: Checked<VersionedBody>): Response {
+  if (result.type === 'problem') return respond(c, result.problem);
+  const { body, version } = result.value;
   const headers = { 'Cache-Control': 'no-store' };
   return respond(
     c,

@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
-import type { Reader } from '../../../client/delivery.ts';
+import type { Reader, ReaderPage } from '../../../client/delivery.ts';
 import { findReaders, READER_KINDS, type ReaderCursor } from '../../../delivery/readers/readers.ts';
 import { ok } from '../../../http/problem.ts';
 import { addRoute } from '../../../routing/add-route.ts';
@@ -43,10 +43,10 @@ const READER = z
   } satisfies ShapeOf<Reader>)
   .meta({ id: 'Reader' });
 const READER_PAGE = z
-  .object({ readers: z.array(READER), cursor: z.string().nullable() })
+  .object({ readers: z.array(READER), cursor: z.string().nullable() } satisfies ShapeOf<ReaderPage>)
   .meta({ id: 'ReaderPage' });
 
-/** `/v1/readers`: who can see a path of the data. */
+/** Adds `/v1/readers`, which lists the hosts, addresses and ranges that can see a path of the data. */
 export function readerRoutes(app: PortApp, parts: ManageParts): void {
   for (const [below, name] of [
     ['', 'Root'],
@@ -73,12 +73,12 @@ export function readerRoutes(app: PortApp, parts: ManageParts): void {
       if (problem !== null) return respond(c, problem);
       const after = cursor === undefined ? null : readCursor(cursor);
       const page = { path: c.var.path, after, limit: pageSize(limit) };
-      const made = await parts.scans.run(c.var.http, function* (scan) {
+      const result = await parts.scans.run(c.var.http, function* (scan) {
         const { readers, last } = yield* findReaders(scan, page);
         const body = { readers, cursor: last && cursorOf(`${last.kind} ${last.name}`) };
         return ok({ body, version: scan.version });
       });
-      return respondWith(c, made);
+      return respondWith(c, result);
     });
   }
 }

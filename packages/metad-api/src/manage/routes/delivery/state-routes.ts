@@ -1,22 +1,36 @@
 import { createRoute } from '@hono/zod-openapi';
+import type { StateView } from '@metad/kv-store';
 import { z } from 'zod';
 import { CLAIM_STEPS } from '../../../client/claim.ts';
 import { REFUSAL_CAUSES } from '../../../client/delivery-guests.ts';
-import { HOST_STATES, ROSTER_SORTS, STATE_FILTERS } from '../../../client/delivery-states.ts';
-import { parsed } from '../../../delivery/peer-queries/parsed.ts';
+import {
+  type FleetStates,
+  HOST_STATES,
+  type HostStanding,
+  ROSTER_SORTS,
+  type RosterHost,
+  type RosterPage,
+  STATE_FILTERS,
+  type StateCounts,
+} from '../../../client/delivery-states.ts';
+import type { ManagedHost } from '../../../client/managed-hosts.ts';
+import { parseJson } from '../../../delivery/peer-queries/parsed.ts';
 import { GuestStates } from '../../../delivery/states/guest-states.ts';
-import { needsStates, type RosterQuery, readRosterPage } from '../../../delivery/states/host-page.ts';
-import { Recent } from '../../../delivery/states/recent.ts';
+import { findRows, type HostListQuery, needsStates } from '../../../delivery/states/host-page.ts';
+import { addressesIn } from '../../../delivery/states/host-scan.ts';
+import { SharedResult } from '../../../delivery/states/recent.ts';
 import { countStates, MAX_TENANTS } from '../../../delivery/states/state-counts.ts';
 import { MAX_NETWORKS } from '../../../hosts/networks.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../http/client-name.ts';
-import { ok } from '../../../http/problem.ts';
+import { type Checked, ok } from '../../../http/problem.ts';
+import { type Document, documentOf, record } from '../../../render/document.ts';
 import { addRoute } from '../../../routing/add-route.ts';
 import type { PortApp } from '../../../routing/context.ts';
 import { respond } from '../../../routing/respond.ts';
-import { needs, queryOf, response } from '../../../routing/schemas.ts';
-import { stepwise } from '../../../steps.ts';
+import { needs, queryOf, response, type ShapeOf } from '../../../routing/schemas.ts';
+import { type Steps, stepwise } from '../../../steps.ts';
 import {
+  cursorOf,
   documentAnswer,
   documentContent,
   ensureReadable,
@@ -26,21 +40,21 @@ import {
   pageSize,
   READ_QUERY,
 } from '../../base/common.ts';
-import { respondWith, SILENT } from '../../base/delivery-answer.ts';
-import { HOST } from '../../hosts/host-documents.ts';
+import { CAUSES, respondWith, UNRESPONSIVE_NODES } from '../../base/delivery-answer.ts';
+import { HOST, HostReader } from '../../hosts/host-documents.ts';
 import { MAX_SEARCH_CHARACTERS } from '../host-read-routes.ts';
 
-const SURVEYED = z.iso.datetime().describe('When the members were asked');
+const QUERIED_AT = z.iso.datetime().describe('When the members were asked');
 const COUNTS = z.object({
   hosts: z.int(),
   served: z.int(),
   refused: z.int(),
   silent: z.int(),
   failed: z.int().describe('Those, in any state, that say that they could not apply a change'),
-  causes: z
-    .array(z.object({ cause: z.enum(REFUSAL_CAUSES), count: z.int() }))
-    .describe('The commonest first'),
-});
+  causes: CAUSES,
+} satisfies ShapeOf<StateCounts>);
+
+type NetworkCounts = FleetStates['networks'][number];
 
 const STATES = createRoute({
   method: 'get',
@@ -57,33 +71,48 @@ const STATES = createRoute({
         z
           .object({
             total: COUNTS,
-            networks: z.array(COUNTS.extend({ name: z.string() })),
+            networks: z.array(
+              COUNTS.extend({ name: z.string() } satisfies ShapeOf<Omit<NetworkCounts, keyof StateCounts>>),
+            ),
             withoutHost: z
-              .array(z.object({ network: z.string(), refused: z.int() }))
+              .array(
+                z.object({ network: z.string(), refused: z.int() } satisfies ShapeOf<
+                  FleetStates['withoutHost'][number]
+                >),
+              )
               .describe('Addresses without a host that were served and are now refused, the most first'),
             tenants: z.array(z.string()).describe(`Up to ${MAX_TENANTS}`),
             truncated: z.boolean().describe(`Whether there are more than ${MAX_NETWORKS} networks`),
-            surveyed: SURVEYED,
-            silent: SILENT,
-          })
+            surveyed: QUERIED_AT,
+            silent: UNRESPONSIVE_NODES,
+          } satisfies ShapeOf<FleetStates>)
           .meta({ id: 'FleetStates' }),
       ),
     ),
   },
 });
 
-const STANDING = z.object({
+const HOST_STATUS = z.object({
   state: z.enum(HOST_STATES),
   cause: z.enum(REFUSAL_CAUSES).nullable().describe('Why it is refused'),
   asked: z.iso.datetime().nullable().describe('When it was last served or refused'),
-  failure: z.object({ version: z.int(), step: z.enum(CLAIM_STEPS), path: z.string() }).nullable(),
-});
-const PLACE = z.tuple([z.string(), z.string()]);
+  failure: z
+    .object({ version: z.int(), step: z.enum(CLAIM_STEPS), path: z.string() } satisfies ShapeOf<
+      NonNullable<HostStanding['failure']>
+    >)
+    .nullable(),
+} satisfies ShapeOf<HostStanding>);
+
+/** The members that the host list adds to a host. The others are those of `HOST`, which is declared with `/v1/hosts`. */
+type AddedToHost = Omit<RosterHost, keyof ManagedHost>;
+type PageOfAdded = Omit<RosterPage, 'hosts'> & { readonly hosts: readonly AddedToHost[] };
+
+const SORT_KEY = z.tuple([z.string(), z.string()]);
 const TEXT = z.string().max(MAX_SEARCH_CHARACTERS, `expected at most ${MAX_SEARCH_CHARACTERS} characters`);
 const oneOf = <const Words extends readonly string[]>(words: Words) =>
   z.enum(words, `expected one of ${words.join(', ')}`).optional();
 
-const ROSTER = createRoute({
+const HOST_LIST = createRoute({
   ...STATES,
   path: '/v1/roster',
   operationId: 'listRoster',
@@ -102,7 +131,7 @@ const ROSTER = createRoute({
         limit: LIMIT.optional(),
         cursor: z
           .string()
-          .refine((cursor) => parsed(PLACE, nameIn(cursor)) !== null, 'expected the cursor of a page')
+          .refine((cursor) => parseJson(SORT_KEY, nameIn(cursor)) !== null, 'expected the cursor of a page')
           .optional(),
         ...READ_QUERY,
       }),
@@ -116,35 +145,38 @@ const ROSTER = createRoute({
           .object({
             hosts: z.array(
               HOST.extend({
-                standing: STANDING.nullable().describe('Null until the first survey has ended'),
-              }),
+                standing: HOST_STATUS.nullable().describe('Null until the first survey has ended'),
+              } satisfies ShapeOf<AddedToHost>),
             ),
             cursor: z.string().nullable(),
-            surveyed: SURVEYED.nullable(),
-            silent: SILENT,
-          })
+            surveyed: QUERIED_AT.nullable(),
+            silent: UNRESPONSIVE_NODES,
+          } satisfies ShapeOf<PageOfAdded>)
           .meta({ id: 'RosterPage' }),
       ),
     ),
   },
 });
 
-/** `/v1/states` and `/v1/roster`: the present hosts, joined with a recent survey of their guests. */
+/**
+ * Adds `/v1/states`, which counts hosts by their state, and `/v1/roster`, the host list. Both join the present hosts
+ * with the result of a recent peer query about their guests, which all requests share.
+ */
 export function rosterRoutes(app: PortApp, parts: ManageParts): void {
   const { feed, observations, scans, clock } = parts;
-  const survey = new Recent(() => GuestStates.survey(observations, clock), clock);
-  const counts = new Recent(async () => stepwise(countStates(feed, await survey.fresh())), clock);
+  const guestStates = new SharedResult(() => GuestStates.query(observations, clock), clock);
+  const counts = new SharedResult(async () => stepwise(countStates(feed, await guestStates.fresh())), clock);
   addRoute(app, STATES, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
     return respondWith(c, ok({ body: await counts.any(), version: feed.version }));
   });
-  addRoute(app, ROSTER, async (c) => {
+  addRoute(app, HOST_LIST, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
     const { search, network, tenant, state, sort, order, limit, cursor } = c.req.valid('query');
-    const after = cursor === undefined ? null : parsed(PLACE, nameIn(cursor));
-    const query: RosterQuery = {
+    const after = cursor === undefined ? null : parseJson(SORT_KEY, nameIn(cursor));
+    const query: HostListQuery = {
       search,
       network,
       tenant,
@@ -154,13 +186,43 @@ export function rosterRoutes(app: PortApp, parts: ManageParts): void {
       after,
       limit: pageSize(limit),
     };
-    const states = await (needsStates(query) ? survey.any() : survey.atOnce());
+    const states = await (needsStates(query) ? guestStates.any() : guestStates.atOnce());
     const page = await scans.run(c.var.http, function* ({ view, version }) {
-      const document = yield* readRosterPage(view, query, states);
+      const document = yield* readHostListPage(view, query, states);
       if (document.type === 'problem') return document;
       const headers = { 'Cache-Control': 'no-store' };
       return ok(documentAnswer(document.value, c.var.form, { version, headers }));
     });
     return respond(c, c.var.findWithdrawal() ?? (page.type === 'ok' ? page.value : page.problem));
   });
+}
+
+/** Builds a page of the host list. `states` is null while the members have not answered yet. */
+function* readHostListPage(
+  view: StateView,
+  query: HostListQuery,
+  states: GuestStates | null,
+): Steps<Checked<Document>> {
+  const rows = yield* findRows(view, query, states);
+  const reader = new HostReader(view);
+  const hosts: Document[] = [];
+  for (const { sortKey, host: stored } of rows) {
+    if (hosts.length === query.limit || reader.isPageFull) break;
+    const host = yield* reader.host(sortKey[1]);
+    if (host.type === 'problem') return host;
+    const standing = states?.formatStatus(states.statusOf(addressesIn(stored, query.network))) ?? null;
+    hosts.push(
+      new Map([...(host.value as ReadonlyMap<string, Document>), ['standing', documentOf(standing)]]),
+    );
+  }
+  const cursor =
+    hosts.length < rows.length ? cursorOf(JSON.stringify(rows[hosts.length - 1]?.sortKey)) : null;
+  return ok(
+    record({
+      hosts,
+      cursor,
+      surveyed: states?.queriedAt ?? null,
+      silent: documentOf(states?.unresponsive ?? []),
+    }),
+  );
 }
