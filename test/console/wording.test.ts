@@ -7,9 +7,9 @@ import {
   warningsIn,
 } from '../../packages/cluster-api/src/tools/console/state/wording.ts';
 import {
+  bootFileSubject,
   type Difference,
   differencesIn,
-  fileOf,
   isSecret,
   reversed,
 } from '../../packages/cluster-api/src/tools/shared/differences.ts';
@@ -67,7 +67,7 @@ describe('masking', () => {
     const secrets: Difference[] = [
       ...differencesIn([{ kind: 'data', path: '/key', before: 'old', after: 'new' }]),
       ...differencesOf({ path: '/', before: new Map([['/a', '1']]), after: new Map([['/b', '2']]) }),
-      { ...fileOf('web', 'user-data'), from: null, to: 'password' },
+      { ...bootFileSubject('web', 'user-data'), from: null, to: 'password' },
     ];
     const relabelled = secrets.map((one) => ({ ...one, place: 'rules of web' }));
     const all = [...secrets, ...relabelled, ...secrets.map(reversed)];

@@ -26,7 +26,7 @@ export { canonicalPath, isAtOrBelow, joinPath, parentOf, ROOT, segmentsOf } from
 export type { AccessMode, AccessRule, Leaf, Setting, TreeName } from './commands/state-content.ts';
 export { type Version, version } from './commands/version.ts';
 export { awaitedLater, stampTime, VERSION_STEP, versionAfterRestore } from './deprecated.ts';
-export type { FileRoom } from './files/database-size.ts';
+export type { FileSpace as FileRoom } from './files/database-size.ts';
 export { isFull, namingFile, StoreError, type StoreErrorCode, unlessFull } from './files/store-error.ts';
 export { markHandled, startWorker } from './files/worker.ts';
 export { type LogSize, LogStore } from './log/log-store.ts';

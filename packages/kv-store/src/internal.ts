@@ -9,7 +9,12 @@ export type { AccessPrior, EarlierAccess } from './apply/earlier-access.ts';
 export { ERASED } from './apply/history-changes.ts';
 export { redatedKeys } from './apply/key-dates.ts';
 export { type KeySet, readKeySet, type SettingsReader } from './apply/key-set.ts';
-export { PASS_SETTING, readPass, readUses, USES_SETTING } from './apply/learner-passes.ts';
+export {
+  INVITATION_USES_SETTING,
+  REJOIN_SETTING,
+  readInvitationUses,
+  readRejoinRecord,
+} from './apply/learner-passes.ts';
 export { firstGrantOf, hostsToRegister } from './apply/new-hosts.ts';
 export { mapsSeed, type RecordPage, type RecordRow, type RegistryView } from './apply/registry-view.ts';
 export type { ChangeKind, ConditionKind } from './commands/command.ts';
@@ -21,9 +26,9 @@ export {
   HOSTS_LEVEL,
   INVITATIONS_LEVEL,
   KEPT_SESSIONS_LEVEL,
-  LEASES_LEVEL,
   LOOSE_YAML_LEVEL,
-  SURVEYS_LEVEL,
+  NEXT_GRANTS_LEVEL,
+  PEER_QUERY_LEVEL,
   TAGS_LEVEL,
 } from './commands/feature-level.ts';
 export * from './commands/issuer.ts';

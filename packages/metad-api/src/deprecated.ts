@@ -5,8 +5,13 @@ import { z } from 'zod';
 import type { Scope } from './credentials/credential.ts';
 import type { Need } from './credentials/permission.ts';
 import type { StreamedAnswer } from './http/answer.ts';
-import { type ApiRequest, type ClaimantOf, operatorOf, type ResponseWriter } from './http/api-request.ts';
-import { Budget, claimantAt } from './http/budget.ts';
+import {
+  type ApiRequest,
+  accountOfPeer,
+  type BudgetAccountOf,
+  type ResponseWriter,
+} from './http/api-request.ts';
+import { Budget, budgetAccountAt } from './http/budget.ts';
 import { REQUEST_ID_HEADER, VERSION_HEADER } from './http/headers.ts';
 import { continueOnRead, nodeBody as currentNodeBody, sendContinue } from './http/node-request.ts';
 import { type Checked, ok, refuse, STATUS_OF } from './http/problem.ts';
@@ -14,7 +19,7 @@ import { type StatusChecked, type StatusProblem, withStatus } from './http/probl
 import * as body from './http/read-body.ts';
 import type { ManageApp } from './manage/manage-app.ts';
 import { UP } from './manage/routes/node-routes.ts';
-import type { Claimants } from './metadata/claimants.ts';
+import type { BudgetAccounts } from './metadata/claimants.ts';
 import { createPortApp } from './middleware/port-app.ts';
 import type { Content, PortApp, PortOptions, RequestVariables, Result } from './routing/context.ts';
 import { declarationsOf } from './routing/endpoints.ts';
@@ -97,7 +102,7 @@ export const webBody = (request: Request): BodySource => oldBody(currentWebBody(
 
 /** @deprecated Use `createPortApp`, which reads bodies itself. */
 export async function readBody(source: BodySource, maxBytes: number): Promise<StatusChecked<string>> {
-  const request = { body: currentBody(source), claimant: claimantAt(''), onDone: () => undefined };
+  const request = { body: currentBody(source), claimant: budgetAccountAt(''), onDone: () => undefined };
   const budget = new Budget({
     things: 'bytes',
     limit: Number.MAX_SAFE_INTEGER,
@@ -131,7 +136,7 @@ type OldManageHandler = (request: OldRequest, writer: Pick<ResponseWriter, 'answ
 interface CurrentMembers {
   readonly metadata: (request: ApiRequest, writer: ResponseWriter) => void;
   readonly manage: ManageApp;
-  readonly claimants: Claimants;
+  readonly claimants: BudgetAccounts;
 }
 
 /** The members of `MetadApps` that have a deprecated form. */
@@ -147,7 +152,7 @@ export interface CompatibleMembers {
 export function compatibleMembers(current: CurrentMembers, routes: readonly Route[] = []): CompatibleMembers {
   const handle = addRoutes(current.manage.app, routes);
   const manage: OldManageHandler = (old, writer) => {
-    const { request, answer, done } = currentExchange(old, writer, operatorOf);
+    const { request, answer, done } = currentExchange(old, writer, accountOfPeer);
     const stream = () => Promise.reject(new Error('a streamed answer needs manage.handle'));
     handle(request, { answer, stream, abort: done });
   };
@@ -163,7 +168,11 @@ export function compatibleMembers(current: CurrentMembers, routes: readonly Rout
 }
 
 /** Adapts a request of the old form. It gives its budgets back when it is answered, or when its client disconnects. */
-function currentExchange(old: OldRequest, writer: Pick<ResponseWriter, 'answer'>, accountOf: ClaimantOf) {
+function currentExchange(
+  old: OldRequest,
+  writer: Pick<ResponseWriter, 'answer'>,
+  accountOf: BudgetAccountOf,
+) {
   const { promise: ended, resolve: done } = Promise.withResolvers<void>();
   void ended.then(old.onGone(done));
   const request: ApiRequest = {

@@ -31,7 +31,13 @@ export {
 } from './deprecated.ts';
 export { type Answer, answerOf } from './http/answer.ts';
 export type { ApiRequest } from './http/api-request.ts';
-export { Budget, type BudgetUse, type Claimant, claimantAt, type Share } from './http/budget.ts';
+export {
+  Budget,
+  type BudgetAccount as Claimant,
+  type BudgetUse,
+  budgetAccountAt as claimantAt,
+  type Share,
+} from './http/budget.ts';
 export { canonicalAddress, isAddressRange } from './http/ip-address.ts';
 export { continueOnRead, dropRest } from './http/node-request.ts';
 export { type AuditEntry, isHeldRoute, Observer, type RequestReport } from './http/observer.ts';
@@ -52,7 +58,7 @@ export { describePathExcess, findPathExcess, type PathLimits } from './http/targ
 export { Transfers, type TransfersInUse } from './http/transfers.ts';
 export type { MetricsPage } from './manage/routes/node-routes.ts';
 export { type BudgetsInUse, createMetadApps, type MetadApps, type MetadDependencies } from './metad-apps.ts';
-export type { Claimants } from './metadata/claimants.ts';
+export type { BudgetAccounts as Claimants } from './metadata/claimants.ts';
 export { createPortApp } from './middleware/port-app.ts';
 export { findServingProblem } from './read/freshness.ts';
 export type { BarrierOutcome, PreviewOutcome, ProposeOutcome, Replica, ReplicaStatus } from './replica.ts';

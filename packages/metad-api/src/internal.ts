@@ -15,7 +15,7 @@ export { readDuration, readQuantity, readSeconds } from './duration.ts';
 export { readRange } from './hosts/range.ts';
 export { isStoredReport } from './hosts/report-body.ts';
 export { readReporter } from './hosts/reporter.ts';
-export { operatorOf } from './http/api-request.ts';
+export { accountOfPeer } from './http/api-request.ts';
 export { addressOf, canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from './http/client-name.ts';
 export { readExpiry } from './http/expiry.ts';
 export { isAddressRange } from './http/ip-address.ts';
@@ -28,10 +28,15 @@ export { readBody } from './http/read-body.ts';
 export { HOST_IDENTITY } from './identity/host-identity.ts';
 export { CONFIGURATION_PATH, KEY_SET_PATH, keysInLine, noticeMs } from './identity/issuer.ts';
 export { spacedBarriers } from './identity/spaced-barriers.ts';
-export { readClaims, type TokenClaims, type TokenOrder, type TokenSigner } from './identity/token-claims.ts';
+export {
+  readTokenClaims,
+  type TokenClaims,
+  type TokenOrder,
+  type TokenSigner,
+} from './identity/token-claims.ts';
 export { HEALTH, UP } from './manage/routes/node-routes.ts';
 export { WRITE_HEADERS } from './manage/write/write.ts';
-export { clusterTimeOf, type SurveyOutcome } from './replica.ts';
+export { clusterTimeOf, type PeerQueryOutcome } from './replica.ts';
 export { addRoute } from './routing/add-route.ts';
 export type { RequestVariables } from './routing/context.ts';
 export { withdrawalBetween } from './routing/guard.ts';

@@ -1,6 +1,6 @@
 import type { RequestListener } from 'node:http';
-import { type ObservationOptions, Observations } from './delivery/peer-queries/observations.ts';
-import { type MalformedRequest, UNREAD } from './delivery/request-log/recorder.ts';
+import { type DeliveryOptions, DeliveryTracker } from './delivery/peer-queries/observations.ts';
+import { type MalformedRequest, UNPARSED } from './delivery/request-log/recorder.ts';
 import { Scans } from './delivery/scan/scans.ts';
 import { type CompatibleMembers, compatibleMembers, type Route } from './deprecated.ts';
 import { Callers } from './hosts/callers.ts';
@@ -11,10 +11,10 @@ import { NodeExchange } from './http/node-http.ts';
 import { type AuditEntry, MALFORMED_ROUTE, Observer, type RequestReport } from './http/observer.ts';
 import { Transfers, type TransfersInUse } from './http/transfers.ts';
 import type { TokenSigner } from './identity/token-claims.ts';
-import { Crossings } from './manage/isolation/isolation-warnings.ts';
+import { IsolationWarnings } from './manage/isolation/isolation-warnings.ts';
 import { createManageApp } from './manage/manage-app.ts';
 import type { MetricsPage } from './manage/routes/node-routes.ts';
-import { type Claimants, createBudgetAccounts } from './metadata/claimants.ts';
+import { type BudgetAccounts, createBudgetAccounts } from './metadata/claimants.ts';
 import { EventStreams } from './metadata/event-stream.ts';
 import { GuestReports } from './metadata/guest-reports.ts';
 import { IdentityTokens } from './metadata/identity-tokens.ts';
@@ -47,9 +47,9 @@ export interface MetadApps extends CompatibleMembers {
   /** Replaces the setting `neutronSecrets`, and ends the open requests that were signed with a removed one. */
   setNeutronSecrets(secrets: readonly string[]): void;
   /** Finds the budget account ("claimant") that a request or a connection of the metadata port is charged to. */
-  readonly claimants: Claimants;
+  readonly claimants: BudgetAccounts;
   /** The request log of this node. `answer` answers the peer queries that other members send with `Replica.survey`. */
-  readonly observations: Pick<Observations, 'answer' | 'followStatus' | 'countGuests'>;
+  readonly observations: Pick<DeliveryTracker, 'answer' | 'followStatus' | 'countGuests'>;
   /** Whether this node is out of touch with the leader, and the age of its last successful read barrier. */
   readonly staleness: Pick<Staleness, 'isStale' | 'ageMs'>;
   /** The use and the limit of each budget. */
@@ -73,7 +73,7 @@ export interface BudgetsInUse {
 }
 
 /** Everything that `createMetadApps` needs from the node that runs it. */
-export interface MetadDependencies extends ObservationOptions {
+export interface MetadDependencies extends DeliveryOptions {
   readonly replica: Replica;
   readonly settings: MetadSettings;
   /** Signs identity tokens. Default: this node issues no identity tokens. */
@@ -136,7 +136,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const callers = new Callers({ ...dependencies, settings, feed, networks });
   const claimants = createBudgetAccounts({ feed, profiles, callers, maxRecords });
   const common = { feed, clock };
-  const observations = new Observations({ ...dependencies, ...common, profiles, callers });
+  const observations = new DeliveryTracker({ ...dependencies, ...common, profiles, callers });
   const catchUp = new CatchUp({
     ...common,
     budget: waitBudget(settings),
@@ -147,7 +147,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     ...common,
     budget: waitBudget(settings),
     catchUpTimeoutMs: PUBLISH_TIMEOUT_MS,
-    present: () => feed.deliveredVersion,
+    present: () => feed.publishedVersion,
   });
   const waiters = new Waiters({ feed, profiles, clock, random });
   const streams = new EventStreams({ feed, waiters, clock, random });
@@ -197,7 +197,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       networks,
       callers,
       sessions,
-      crossings: new Crossings(feed),
+      isolationWarnings: new IsolationWarnings(feed),
       observations,
       scans: new Scans(replica.state, feed),
       settings,
@@ -252,7 +252,7 @@ function followProfiles(feed: ChangeFeed, settings: MetadSettings): ClientProfil
   return profiles;
 }
 
-function listenerOf(metadata: MetadataApi, { ofRequest }: Claimants, network?: string): RequestListener {
+function listenerOf(metadata: MetadataApi, { ofRequest }: BudgetAccounts, network?: string): RequestListener {
   return (incoming, outgoing) => {
     const exchange = new NodeExchange(incoming, outgoing, ofRequest, network);
     // The body of a POST may be a report, or ask for a token. If not, it is dropped after the answer.
@@ -261,8 +261,8 @@ function listenerOf(metadata: MetadataApi, { ofRequest }: Claimants, network?: s
   };
 }
 
-function noteMalformed(request: MalformedRequest, observer: Observer, { recorder }: Observations): void {
-  const exchange = observer.begin('metadata', UNREAD);
+function noteMalformed(request: MalformedRequest, observer: Observer, { recorder }: DeliveryTracker): void {
+  const exchange = observer.begin('metadata', UNPARSED);
   exchange.end(MALFORMED_ROUTE, request.status);
   try {
     recorder.noteMalformed(request, exchange.requestId);

@@ -26,11 +26,11 @@ export interface Replica {
    * Sends a peer query ("survey") to another member, which answers it from its request log with
    * `MetadApps.observations.answer`. Never rejects. Default: no member answers.
    */
-  survey?(node: number, question: string): Promise<SurveyOutcome>;
+  survey?(node: number, question: string): Promise<PeerQueryOutcome>;
 }
 
 /** The outcome of a peer query: see `Replica.survey`. */
-export type SurveyOutcome =
+export type PeerQueryOutcome =
   | { readonly type: 'answered'; readonly text: string }
   /**
    * The member is unreachable or did not answer. `reason` completes the sentence "the node has not answered: …".

@@ -2,11 +2,11 @@ import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vi
 import type { z } from 'zod';
 import { KeyPair, newSecret } from '../../../packages/cluster-api/src/server/invitations/key-pair.ts';
 import {
-  Dialogue,
-  type LEARNER,
-  QUESTION,
-  VERDICT,
-  VOTER,
+  CLUSTER_LINE,
+  DECISION_LINE,
+  type LEARNER_LINE,
+  LearnerHandshake,
+  VOTER_LINE,
 } from '../../../packages/cluster-api/src/server/peers/invited/dialogue.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
@@ -31,14 +31,14 @@ beforeAll(async () => {
 });
 
 /** Goes through the first two lines. `line` is the honest third one. */
-async function begin(learner = new TestLearner(invitation), name = learner.roster.cluster) {
+async function begin(learner = new TestLearner(invitation), name = learner.voterList.cluster) {
   const connection = await learner.dial(addr());
   const { socket } = connection;
   onTestFinished(() => void socket.destroy());
-  const dialogue = new Dialogue(connection, 1024 * 1024);
-  dialogue.say(QUESTION, { cluster: name, serial: 0 });
-  const voter = await dialogue.hear(VOTER);
-  const line: z.output<typeof LEARNER> = {
+  const dialogue = new LearnerHandshake(connection, 1024 * 1024);
+  dialogue.send(CLUSTER_LINE, { cluster: name, serial: 0 });
+  const voter = await dialogue.receive(VOTER_LINE);
+  const line: z.output<typeof LEARNER_LINE> = {
     run: learner.run,
     levels: LEVELS,
     name: 'test',
@@ -47,7 +47,7 @@ async function begin(learner = new TestLearner(invitation), name = learner.roste
   };
   const say = (changed: object) => {
     socket.write(`${JSON.stringify({ ...line, ...changed })}\n`);
-    return dialogue.hear(VERDICT);
+    return dialogue.receive(DECISION_LINE);
   };
   return { learner, socket, dialogue, voter, line, say };
 }

@@ -6,22 +6,22 @@ import type { z } from 'zod';
 import { formatInvitation } from '../../../packages/cluster-api/src/server/invitations/invitation-text.ts';
 import { KeyPair, newSecret } from '../../../packages/cluster-api/src/server/invitations/key-pair.ts';
 import {
-  type Roster,
-  type SignedRoster,
-  signRoster,
+  type SignedVoterList,
+  signVoterList,
+  type VoterList,
 } from '../../../packages/cluster-api/src/server/invitations/voter-list.ts';
 import {
-  Dialogue,
-  LEARNER,
-  QUESTION,
-  VERDICT,
-  VOTER,
+  CLUSTER_LINE,
+  DECISION_LINE,
+  LEARNER_LINE,
+  LearnerHandshake,
+  VOTER_LINE,
 } from '../../../packages/cluster-api/src/server/peers/invited/dialogue.ts';
 import { acceptEncrypted } from '../../../packages/cluster-api/src/server/peers/invited/encrypt.ts';
 import { releasePorts, reservePorts } from '../../harness/ports.ts';
 import { LEVELS, TestLearner } from './test-learner.ts';
 
-// A learner verifies the cluster before it proves anything. The servers are the test's; `greetVoter` is the real one.
+// A learner verifies the cluster before it proves anything. The servers are the test's; `verifyVoter` is the real one.
 
 const NO_VOTER = 'it has not proved that it is a voter of this cluster';
 const [first, second, stranger] = [newKey(), newKey(), newKey()];
@@ -30,21 +30,21 @@ function newKey(): KeyPair {
   return new KeyPair(newSecret());
 }
 
-function rosterOf(serial: number, key: KeyPair, cluster = 'ours'): Roster {
+function rosterOf(serial: number, key: KeyPair, cluster = 'ours'): VoterList {
   return { cluster, serial, voters: [{ id: nodeId(1), addr: '127.0.0.1:1', key: key.publicKey }] };
 }
 
-const learnerWith = (roster: Roster) => new TestLearner(formatInvitation({ secret: newSecret(), roster }));
+const learnerWith = (roster: VoterList) => new TestLearner(formatInvitation({ secret: newSecret(), roster }));
 
-type Proof = z.output<typeof LEARNER>['proof'];
-type Prove = (dialogue: Dialogue) => Proof | Promise<Proof>;
+type Proof = z.output<typeof LEARNER_LINE>['proof'];
+type Prove = (dialogue: LearnerHandshake) => Proof | Promise<Proof>;
 const by =
   (key: KeyPair): Prove =>
   (dialogue) =>
     dialogue.prove('voter', key);
 
 /** A server that admits one learner. `heard` is the third line, or null if the connection ends without it. */
-async function serve(prove: Prove, rosters: SignedRoster[] = []) {
+async function serve(prove: Prove, rosters: SignedVoterList[] = []) {
   const ports = await reservePorts(1);
   const server = http.createServer().listen(ports[0], '127.0.0.1');
   onTestFinished(() => {
@@ -53,11 +53,11 @@ async function serve(prove: Prove, rosters: SignedRoster[] = []) {
   });
   await once(server, 'listening');
   const heard = once(server, 'upgrade').then(async ([request, socket]) => {
-    const dialogue = new Dialogue(await acceptEncrypted(request, socket), 4096);
-    await dialogue.hear(QUESTION);
-    dialogue.say(VOTER, { run: 'run', levels: LEVELS, rosters, proof: await prove(dialogue) });
-    const line = await dialogue.hear(LEARNER).catch(() => null);
-    if (line !== null) dialogue.say(VERDICT, { type: 'admitted' });
+    const dialogue = new LearnerHandshake(await acceptEncrypted(request, socket), 4096);
+    await dialogue.receive(CLUSTER_LINE);
+    dialogue.send(VOTER_LINE, { run: 'run', levels: LEVELS, rosters, proof: await prove(dialogue) });
+    const line = await dialogue.receive(LEARNER_LINE).catch(() => null);
+    if (line !== null) dialogue.send(DECISION_LINE, { type: 'admitted' });
     return line;
   });
   return { addr: `127.0.0.1:${ports[0]}`, heard };
@@ -72,9 +72,9 @@ async function expectDistrust(learner: TestLearner, ...served: Parameters<typeof
 /** Asks a true voter for its proof, as a server in the middle would. */
 async function relayed(): Promise<Proof> {
   const connection = await learnerWith(rosterOf(1, first)).dial((await serve(by(first))).addr);
-  const dialogue = new Dialogue(connection, 4096);
-  dialogue.say(QUESTION, { cluster: 'ours', serial: 1 });
-  const answer = await dialogue.hear(VOTER).finally(() => connection.socket.destroy());
+  const dialogue = new LearnerHandshake(connection, 4096);
+  dialogue.send(CLUSTER_LINE, { cluster: 'ours', serial: 1 });
+  const answer = await dialogue.receive(VOTER_LINE).finally(() => connection.socket.destroy());
   if (answer === null) throw new Error('the voter has given no proof');
   return answer.proof;
 }
@@ -91,31 +91,31 @@ test.for<[string, Prove]>([
   expectDistrust(learnerWith(rosterOf(1, first)), prove),
 );
 
-test.for<[string, SignedRoster]>([
-  ['that it has signed itself', signRoster(rosterOf(6, stranger), stranger)],
+test.for<[string, SignedVoterList]>([
+  ['that it has signed itself', signVoterList(rosterOf(6, stranger), stranger)],
   [
     'that names a voter as its signer',
-    { ...signRoster(rosterOf(6, stranger), stranger), signer: first.publicKey },
+    { ...signVoterList(rosterOf(6, stranger), stranger), signer: first.publicKey },
   ],
   [
     'with other voters than were signed',
-    { ...signRoster(rosterOf(6, second), first), ...rosterOf(6, stranger) },
+    { ...signVoterList(rosterOf(6, second), first), ...rosterOf(6, stranger) },
   ],
-  ['with another serial than was signed', { ...signRoster(rosterOf(4, stranger), first), serial: 6 }],
-  ['of another cluster', signRoster(rosterOf(6, stranger, 'theirs'), first)],
-  ['from the past', signRoster(rosterOf(4, stranger), first)],
-  ['with the same serial', signRoster(rosterOf(5, stranger), first)],
+  ['with another serial than was signed', { ...signVoterList(rosterOf(4, stranger), first), serial: 6 }],
+  ['of another cluster', signVoterList(rosterOf(6, stranger, 'theirs'), first)],
+  ['from the past', signVoterList(rosterOf(4, stranger), first)],
+  ['with the same serial', signVoterList(rosterOf(5, stranger), first)],
 ])('a roster %s is not followed', async ([, offered]) => {
   const learner = learnerWith(rosterOf(5, first));
   await expectDistrust(learner, by(stranger), [offered]);
-  expect(learner.roster).toEqual(rosterOf(5, first));
+  expect(learner.voterList).toEqual(rosterOf(5, first));
 });
 
 test('a learner follows the rosters to a new voter, and then distrusts the removed one', async () => {
   const learner = learnerWith(rosterOf(1, first));
-  const { addr, heard } = await serve(by(second), [signRoster(rosterOf(2, second), first)]);
+  const { addr, heard } = await serve(by(second), [signVoterList(rosterOf(2, second), first)]);
   expect(await learner.verdictOf(addr)).toEqual({ type: 'admitted' });
   expect(await heard).toMatchObject({ proof: { key: learner.key.publicKey } });
   await expectDistrust(learner, by(first));
-  await expectDistrust(learner, by(first), [signRoster(rosterOf(3, first), first)]);
+  await expectDistrust(learner, by(first), [signVoterList(rosterOf(3, first), first)]);
 });

@@ -12,15 +12,15 @@ import {
   learnerIdOf,
   newSecret,
 } from '../../../packages/cluster-api/src/server/invitations/key-pair.ts';
-import type { Roster } from '../../../packages/cluster-api/src/server/invitations/voter-list.ts';
-import type { Verdict } from '../../../packages/cluster-api/src/server/peers/invited/dialogue.ts';
+import type { VoterList } from '../../../packages/cluster-api/src/server/invitations/voter-list.ts';
+import type { VoterDecision } from '../../../packages/cluster-api/src/server/peers/invited/dialogue.ts';
 import {
   dialEncrypted,
-  type Encrypted,
+  type EncryptedConnection,
 } from '../../../packages/cluster-api/src/server/peers/invited/encrypt.ts';
 import {
-  greetVoter,
-  type Trust,
+  type TrustedVoters,
+  verifyVoter,
 } from '../../../packages/cluster-api/src/server/peers/invited/greet-voter.ts';
 import type { Call, CallOutcome } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
 import {
@@ -41,12 +41,12 @@ export function readInvitation(text: string): Invitation {
 }
 
 /** The keys of an invited learner in the test's process. It has no log, and sends only what a test tells it to. */
-export class TestLearner implements Trust {
+export class TestLearner implements TrustedVoters {
   readonly secret = newSecret();
   readonly key = new KeyPair(this.secret);
   readonly id: NodeId = learnerIdOf(this.key.publicKey);
   invitation: KeyPair | null;
-  roster: Roster;
+  voterList: VoterList;
   /** Another value stands for another process. */
   run: string = randomUUID();
   levels = LEVELS;
@@ -54,21 +54,21 @@ export class TestLearner implements Trust {
   constructor(invitation: string) {
     const { secret, roster } = readInvitation(invitation);
     this.invitation = new KeyPair(secret);
-    this.roster = roster;
+    this.voterList = roster;
   }
 
-  follow(roster: Roster): void {
-    this.roster = roster;
+  follow(roster: VoterList): void {
+    this.voterList = roster;
   }
 
-  dial(addr: string): Promise<Encrypted> {
+  dial(addr: string): Promise<EncryptedConnection> {
     return dialEncrypted(addr, this.id, new AbortController().signal);
   }
 
   /** Makes an honest handshake, and closes the connection. */
-  async verdictOf(addr: string): Promise<Verdict> {
+  async verdictOf(addr: string): Promise<VoterDecision> {
     const connection = await this.dial(addr);
-    return await greetVoter(connection, this)
+    return await verifyVoter(connection, this)
       .then((voter) => voter.introduce(this, this.key, this.invitation))
       .finally(() => connection.socket.destroy());
   }
@@ -76,7 +76,7 @@ export class TestLearner implements Trust {
   /** Rejects unless the voter admits it. */
   async link(addr: string): Promise<TestLink> {
     const connection = await this.dial(addr);
-    const voter = await greetVoter(connection, this);
+    const voter = await verifyVoter(connection, this);
     const verdict = await voter.introduce(this, this.key, this.invitation);
     if (verdict.type !== 'admitted') throw new Error(`not admitted: ${verdict.reason}`);
     return new TestLink(connection.socket, voter.handOver());

@@ -4,7 +4,7 @@ import type { MetadManageClient } from '@metad/metad-api/client';
 import fc from 'fast-check';
 import { beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
-import { apply, readDefinition } from '../../../packages/cluster-api/src/tools/metadctl/apply/apply.ts';
+import { apply, readDesiredState } from '../../../packages/cluster-api/src/tools/metadctl/apply/apply.ts';
 import type { ManageSession } from '../../../packages/cluster-api/src/tools/metadctl/command/manage-command.ts';
 import { unknownMembers } from '../../../packages/cluster-api/src/tools/metadctl/definition/settings.ts';
 import { isLong } from '../../effort.ts';
@@ -76,7 +76,7 @@ function applyWith(file: string, hook: (writes: number) => Promise<unknown>): Pr
     warn: ignore,
     show: ignore,
   };
-  return apply(readDefinition(file), { yes: true }, session as unknown as ManageSession);
+  return apply(readDesiredState(file), { yes: true }, session as unknown as ManageSession);
 }
 
 const NAME = fc.constantFrom('a', 'A', 'b', '0', '1', 'a.yaml', 'con', '.git', '<<', 'ü *', ' ', '__proto__');
@@ -353,7 +353,7 @@ test.each([
   '\ufeffOur "fleet", 2027\n\n NAME \t Address \tzone\t\n\n web \t10.0.0.1\t a\t\n',
   'sep=;\nzone;"address";name\n"a";10.0.0.1;web',
 ])('reads the table %j', (text) => {
-  const { hosts, data } = readDefinition(fileOf('hosts.csv', text));
+  const { hosts, data } = readDesiredState(fileOf('hosts.csv', text));
   expect([[...hosts], [...data.values]]).toEqual([
     [['web', { addresses: ['10.0.0.1'] }]],
     [['/nodes/web/zone', 'a']],
@@ -380,13 +380,13 @@ test.each([
   ['export-unfinished', '', /did not finish/],
   ['README.md', '', /defines no data/],
 ])('refuses %s with %j', (name, text, message) => {
-  expect(() => readDefinition(folderOf({ [name]: text }))).toThrow(message);
+  expect(() => readDesiredState(folderOf({ [name]: text }))).toThrow(message);
 });
 
 test('refuses a link that leads out of the folder', () => {
   const folder = folderOf();
   symlinkSync(fileOf('private.yaml', 'a: b'), join(folder, 'data.yaml'));
-  expect(() => readDefinition(folder)).toThrow('leads out of');
+  expect(() => readDesiredState(folder)).toThrow('leads out of');
 });
 
 test('refuses a link to a hidden file, but follows one to a shared file', () => {
@@ -395,13 +395,13 @@ test('refuses a link to a hidden file, but follows one to a shared file', () => 
     symlinkSync(target, join(folder, 'data.yaml'));
     return folder;
   };
-  expect(() => readDefinition(linkedTo('.git/config'))).toThrow('to a hidden file');
-  expect(readDefinition(linkedTo('shared/base.yaml')).data.values.get('/a')).toBe('b');
+  expect(() => readDesiredState(linkedTo('.git/config'))).toThrow('to a hidden file');
+  expect(readDesiredState(linkedTo('shared/base.yaml')).data.values.get('/a')).toBe('b');
 });
 
 test('warns of a folder whose name is nearly right', () => {
   const names = ['Networks/a.yaml', 'cloud_init/a/user-data', 'host/a.yaml', 'scripts/a.sh'];
   const folder = folderOf({ ...Object.fromEntries(names.map((name) => [name, ''])), 'data.yaml': 'a: b' });
-  const skipped = readDefinition(folder).warnings.map((text) => /(\w+) is not read/.exec(text)?.[1]);
+  const skipped = readDesiredState(folder).warnings.map((text) => /(\w+) is not read/.exec(text)?.[1]);
   expect(skipped.sort()).toEqual(['Networks', 'cloud_init', 'host']);
 });

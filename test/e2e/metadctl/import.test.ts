@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Cargo } from '../../../packages/cluster-api/src/tools/metadctl/imports/import-buffer.ts';
+import { ImportBuffer } from '../../../packages/cluster-api/src/tools/metadctl/imports/import-buffer.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 import { serveOtherStores } from '../../harness/other-stores.ts';
@@ -88,7 +88,7 @@ test('everything in a Consul export is imported or listed', async () => {
 });
 
 test('rules decide as in the original, and invalid ones allow nothing', () => {
-  const cargo = new Cargo();
+  const cargo = new ImportBuffer();
   const rules = [
     ['/', 1],
     ['/a', 1],

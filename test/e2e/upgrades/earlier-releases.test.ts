@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
-import { BACKUPS_LEVEL, SURVEYS_LEVEL } from '@metad/kv-store/internal';
+import { BACKUPS_LEVEL, PEER_QUERY_LEVEL } from '@metad/kv-store/internal';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { isLong, isShortPass } from '../../effort.ts';
 import { agreedState, Cluster } from '../../harness/cluster.ts';
@@ -226,7 +226,7 @@ test.for(releases)(
     const folder = cluster.scratch('backups');
     await backUpEarly(folder, release);
     const { silent } = await cluster.client([1]).audience.requests();
-    if (level >= SURVEYS_LEVEL) await followRollouts(release);
+    if (level >= PEER_QUERY_LEVEL) await followRollouts(release);
     else {
       expect(silent).toEqual([2, 3].map((node) => ({ node, reason: 'its release records no requests' })));
       await expect(cluster.client([2]).audience.requests()).rejects.toThrow(

@@ -15,7 +15,7 @@ import { SnapshotNetwork } from './snapshot-network.ts';
 function diskWith(spareBytes: () => number): SnapshotsOptions['disk'] {
   const levels = { writableBytes: 2 ** 40, isShort: false, isTight: false, isUsedUp: false };
   const check = () => ({ freeBytes: spareBytes(), reserveBytes: 0, spareBytes: spareBytes(), ...levels });
-  return { check, room: check() };
+  return { check, space: check() };
 }
 
 export interface Member {

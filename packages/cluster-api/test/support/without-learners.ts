@@ -3,13 +3,13 @@ import type { MemberCallsOptions } from '../../src/server/node/calls/member-call
 import type { Node } from '../../src/server/node/consensus/node.ts';
 
 /** The parts of `LeaderCalls` for invited learners, in a cluster that has none. */
-export function withoutLearners(node: Node): Pick<MemberCallsOptions, 'admissions' | 'rosters'> {
+export function withoutLearners(node: Node): Pick<MemberCallsOptions, 'admissions' | 'voterListKeeper'> {
   return {
     admissions: {
       admit: () => Promise.reject(new Error('no learner is invited')),
       remove: (learner: NodeId) => node.changeMembership({ type: 'removeLearner', node: learner }, 50),
       startBetweenTurns: (change) => change(),
     },
-    rosters: { announcing: (_added, change) => change() },
+    voterListKeeper: { announcing: (_added, change) => change() },
   };
 }

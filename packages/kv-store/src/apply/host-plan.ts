@@ -1,7 +1,7 @@
 import { unreachable } from '@metad/raft-core';
 import type { ContentCommand, WriteCommand } from '../commands/command.ts';
 import { isRegistryCommand } from '../commands/command-table.ts';
-import { LEASES_LEVEL } from '../commands/feature-level.ts';
+import { NEXT_GRANTS_LEVEL } from '../commands/feature-level.ts';
 import { type HostGrants, NO_GRANT, narrowest, nextGrant, unruledGrant } from '../commands/host-model.ts';
 import {
   CLIENT_MODE_SETTING,
@@ -41,7 +41,7 @@ export class HostPlan {
   readonly #keepsNextGrants: boolean;
 
   constructor(hosts: HostEdits, settings: SettingsTable, featureLevel: number) {
-    this.#keepsNextGrants = featureLevel >= LEASES_LEVEL;
+    this.#keepsNextGrants = featureLevel >= NEXT_GRANTS_LEVEL;
     this.#hosts = hosts;
     this.#grants = new PlannedGrants(hosts.rows);
     this.#storedSettings = settings;
@@ -233,7 +233,7 @@ export class HostPlan {
     };
   }
 
-  /** The grant of a new address below `LEASES_LEVEL`: a copy of the grant of one other address, or the parked grant. */
+  /** The grant of a new address below `NEXT_GRANTS_LEVEL`: a copy of the grant of one other address, or the parked grant. */
   #copyFor(address: string, host: HostRecord, change: HostChange): Grant {
     const model = modelFor(address, host.addresses);
     return withParts(model === undefined ? (host.parked ?? NO_GRANT) : this.#grants.get(model), change);

@@ -7,9 +7,9 @@ import type { SettingsReader } from './key-set.ts';
 // of learners that scales up and down can't push an operator's changes out of the history.
 
 /** The setting of a rejoin record is this prefix and the node id. */
-export const PASS_SETTING = 'learner-pass/';
+export const REJOIN_SETTING = 'learner-pass/';
 /** This prefix and the id of an invitation name the setting that counts how many learners have joined by it. */
-export const USES_SETTING = 'invitation-uses/';
+export const INVITATION_USES_SETTING = 'invitation-uses/';
 
 /** The number of former members whose rejoin records are kept. Part of the format. */
 export const MAX_FORMER_RECORDS = 1000;
@@ -22,12 +22,12 @@ export interface RejoinRecord {
   readonly index: number;
 }
 
-export function readPass(stored: Pick<SettingsReader, 'setting'>, node: number): RejoinRecord | null {
-  return JSON.parse(stored.setting(`${PASS_SETTING}${node}`) ?? 'null');
+export function readRejoinRecord(stored: Pick<SettingsReader, 'setting'>, node: number): RejoinRecord | null {
+  return JSON.parse(stored.setting(`${REJOIN_SETTING}${node}`) ?? 'null');
 }
 
-export function readUses(stored: Pick<SettingsReader, 'setting'>, invitation: string): number {
-  return Number(stored.setting(`${USES_SETTING}${invitation}`) ?? 0);
+export function readInvitationUses(stored: Pick<SettingsReader, 'setting'>, invitation: string): number {
+  return Number(stored.setting(`${INVITATION_USES_SETTING}${invitation}`) ?? 0);
 }
 
 interface MembershipStep {
@@ -44,18 +44,21 @@ export function rejoinSettingsAfter(
   { before, after, index }: MembershipStep,
 ): Setting[] {
   const saved = (node: number, record: Omit<RejoinRecord, 'index'>): Setting => [
-    `${PASS_SETTING}${node}`,
+    `${REJOIN_SETTING}${node}`,
     JSON.stringify({ key: record.key, invitation: record.invitation, index }),
   ];
   for (const [node, { instance: key = '', invitation }] of after.nodes) {
     if (invitation === undefined || before.nodes.has(node)) continue;
-    const record = readPass(stored, node);
+    const record = readRejoinRecord(stored, node);
     if (record?.key === key && record.invitation === invitation) return [];
-    const uses: Setting = [`${USES_SETTING}${invitation}`, String(readUses(stored, invitation) + 1)];
+    const uses: Setting = [
+      `${INVITATION_USES_SETTING}${invitation}`,
+      String(readInvitationUses(stored, invitation) + 1),
+    ];
     return [saved(node, { key, invitation }), uses];
   }
   for (const [node, { invitation }] of before.nodes) {
-    const record = invitation === undefined || after.nodes.has(node) ? null : readPass(stored, node);
+    const record = invitation === undefined || after.nodes.has(node) ? null : readRejoinRecord(stored, node);
     if (record !== null) return [saved(node, record), ...removalsOfOldest(stored, before)];
   }
   return [];
@@ -63,9 +66,9 @@ export function rejoinSettingsAfter(
 
 /** The settings that remove the records of the learners that left first, so that one more record fits the limit. */
 function removalsOfOldest(stored: SettingsReader, { nodes }: Membership): Setting[] {
-  const members = new Set([...nodes.keys()].map((node) => `${PASS_SETTING}${node}`));
+  const members = new Set([...nodes.keys()].map((node) => `${REJOIN_SETTING}${node}`));
   return stored
-    .settings(PASS_SETTING)
+    .settings(REJOIN_SETTING)
     .filter(([name]) => !members.has(name))
     .map(([name, text]) => ({ name, index: (JSON.parse(text) as RejoinRecord).index }))
     .sort((a, b) => b.index - a.index)

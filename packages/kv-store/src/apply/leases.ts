@@ -1,7 +1,7 @@
 import { type HostGrants, isSameGrant, narrowest, nextGrant } from '../commands/host-model.ts';
 import { type Grant, type HostRecord, type NetworkGrant, networkNameOf } from '../commands/registry.ts';
 
-// Maintains `HostRecord.next`: the grants of a host's released addresses. From `LEASES_LEVEL` on, a new address gets
+// Maintains `HostRecord.next`: the grants of a host's released addresses. From `NEXT_GRANTS_LEVEL` on, a new address gets
 // the grant that it would get if the host still had those addresses. So a release loses no restriction.
 
 /**

@@ -1,6 +1,6 @@
 import type Database from 'better-sqlite3';
 import type { ContentCommand, Obstacle, UndoCommand, WriteCommand } from '../commands/command.ts';
-import { LEASES_LEVEL } from '../commands/feature-level.ts';
+import { NEXT_GRANTS_LEVEL } from '../commands/feature-level.ts';
 import { hostNamedBy } from '../commands/host-model.ts';
 import { rangeBelow } from '../commands/path.ts';
 import { type HostConflict, type HostRecord, RECORD_KINDS, type RecordKind } from '../commands/registry.ts';
@@ -25,7 +25,7 @@ interface HostLife {
 /**
  * The part of an undo that concerns records and the owners of addresses. Must run inside `Undo.withKept`.
  *
- * An undo never takes an address from a host that got it later. From `LEASES_LEVEL` on, it does reverse a takeover by
+ * An undo never takes an address from a host that got it later. From `NEXT_GRANTS_LEVEL` on, it does reverse a takeover by
  * its own version, while the new owner is unchanged. It never gives a mapping or rules back to an address that its host
  * has lost. A host that it brings back has its old ids but new address leases, so its old tokens stay invalid.
  */
@@ -53,7 +53,7 @@ export class RegistryUndo {
     const hosts = records.filter(({ kind }) => kind === 'host');
     const guarded = isByAdmin ? undefined : this.#findGuardedHost(version, hosts);
     if (guarded !== undefined) return needsAdmin(guarded);
-    const isReturnable = featureLevel >= LEASES_LEVEL ? this.#returnable(hosts, version) : () => false;
+    const isReturnable = featureLevel >= NEXT_GRANTS_LEVEL ? this.#returnable(hosts, version) : () => false;
     for (const kept of hosts) {
       const conflict = this.#checkHost(kept, version, isReturnable);
       if (conflict !== null) return conflict;

@@ -1,6 +1,6 @@
 import type Database from 'better-sqlite3';
 import type { ChangeKind, Obstacle, UndoCommand, WriteCommand } from '../commands/command.ts';
-import { LEASES_LEVEL } from '../commands/feature-level.ts';
+import { NEXT_GRANTS_LEVEL } from '../commands/feature-level.ts';
 import {
   canonicalPath,
   isAtOrBelow,
@@ -173,7 +173,7 @@ export class UndoConflicts {
       const isNew = setBy > version || freed.has(host);
       if (isNew && rulesOf.get(host) === undefined && shows(target)) return host;
     }
-    return featureLevel >= LEASES_LEVEL ? this.#exposure.findReader(version, grants) : null;
+    return featureLevel >= NEXT_GRANTS_LEVEL ? this.#exposure.findReader(version, grants) : null;
   }
 }
 

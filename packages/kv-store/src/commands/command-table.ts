@@ -4,7 +4,7 @@ import {
   CORRECTED_TIME_LEVEL,
   FIRST_FEATURE_LEVEL,
   HOSTS_LEVEL,
-  LEASES_LEVEL,
+  NEXT_GRANTS_LEVEL,
   UNDO_LEVEL,
 } from './feature-level.ts';
 import type { IssuerCommand } from './issuer.ts';
@@ -18,7 +18,7 @@ export const WRITE_FORMATS = {
   [FIRST_FEATURE_LEVEL]: 2,
   [UNDO_LEVEL]: 3,
   [HOSTS_LEVEL]: 4,
-  [LEASES_LEVEL]: 5,
+  [NEXT_GRANTS_LEVEL]: 5,
   [BACKUPS_LEVEL]: 7,
 } as const;
 
@@ -81,7 +81,7 @@ export const COMMANDS = {
   retireKeys: { code: 44, level: HOSTS_LEVEL, family: 'issuer', isAlone: true, grows: false },
   withdrawKey: { code: 45, level: HOSTS_LEVEL, family: 'issuer', isAlone: true, grows: false },
   redateKeys: { code: 46, level: CORRECTED_TIME_LEVEL, family: 'issuer', isAlone: true, grows: false },
-  setNextGrant: { code: 48, level: LEASES_LEVEL, family: 'registry', isAlone: false, grows: true },
+  setNextGrant: { code: 48, level: NEXT_GRANTS_LEVEL, family: 'registry', isAlone: false, grows: true },
   recordBackup: { code: 49, level: BACKUPS_LEVEL, family: 'registry', isAlone: true, grows: false },
 } as const satisfies { readonly [Type in CommandType]: CommandRow<Type> };
 

@@ -34,7 +34,7 @@ export const HOSTS_LEVEL = 3;
  * A host remembers the grants of its released addresses, and a new address sees no more than those did. An undo gives
  * back an address that its version took over. It also checks what a host without an address would see at its next one.
  */
-export const LEASES_LEVEL = 4;
+export const NEXT_GRANTS_LEVEL = 4;
 
 /** An erase also removes the hidden values at and below its path. */
 export const ERASES_HIDDEN_LEVEL = 4;
@@ -52,7 +52,7 @@ export const TAGS_LEVEL = 4;
 export const INVITATIONS_LEVEL = 4;
 
 /** A node that knows this level answers peer queries about its request log. */
-export const SURVEYS_LEVEL = 4;
+export const PEER_QUERY_LEVEL = 4;
 
 /** The state records the last backup. */
 export const BACKUPS_LEVEL = 5;

@@ -35,7 +35,7 @@ export function hostNamedBy(target: string): string | null {
 }
 
 /** The host whose data a grant shows as `/self/node`; null for none. */
-export function hostClaimedBy({ mapping }: Pick<Grant, 'mapping'>): string | null {
+export function hostShownBy({ mapping }: Pick<Grant, 'mapping'>): string | null {
   return hostNamedBy(mapping.find(([key]) => key === '/node')?.[1] ?? '');
 }
 

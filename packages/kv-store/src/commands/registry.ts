@@ -76,7 +76,7 @@ export interface HostRecord {
   readonly parked: Grant | null;
   /**
    * The grant of the released addresses of each network, until the host gets another address there. So a release loses
-   * no restriction. Sorted, and only for the host's `networks`. Absent if empty, and below `LEASES_LEVEL`.
+   * no restriction. Sorted, and only for the host's `networks`. Absent if empty, and below `NEXT_GRANTS_LEVEL`.
    */
   readonly next?: readonly NetworkGrant[] | undefined;
   /** If the host has an identity, only a write that `isByAdmin` may change the host. */

@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import type Database from 'better-sqlite3';
 
 /** How far a database can grow before it needs more space on the disk. */
-export interface FileRoom {
+export interface FileSpace {
   /** Free pages inside the file. SQLite reuses them before it makes the file longer. */
   readonly reusableBytes: number;
   /** How much longer the file becomes at the next checkpoint of its write-ahead log. */
@@ -33,7 +33,7 @@ export class DatabaseSize {
     return (this.#pages.get() ?? 0) * this.#pageBytes;
   }
 
-  get room(): FileRoom {
+  get room(): FileSpace {
     const onDisk = statSync(this.#file, { throwIfNoEntry: false })?.size ?? 0;
     return { reusableBytes: this.#freeBytes, owedBytes: Math.max(this.fileBytes - onDisk, 0) };
   }

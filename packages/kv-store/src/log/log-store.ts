@@ -14,7 +14,7 @@ import type Database from 'better-sqlite3';
 import type { Version } from '../commands/version.ts';
 import { Checkpoints } from '../files/checkpoint.ts';
 import { checkPages, openForWriting } from '../files/database.ts';
-import { DatabaseSize, type FileRoom } from '../files/database-size.ts';
+import { DatabaseSize, type FileSpace } from '../files/database-size.ts';
 import { StickyError } from '../files/sticky-error.ts';
 import { namingFile, unlessFull } from '../files/store-error.ts';
 import { reserveFile, rewriteWal } from '../files/wal-files.ts';
@@ -291,7 +291,7 @@ export class LogStore implements LogReader {
   }
 
   /** How far log.db can grow before it needs more disk space. */
-  get room(): FileRoom {
+  get room(): FileSpace {
     return this.#error.run(() => this.#size.room);
   }
 

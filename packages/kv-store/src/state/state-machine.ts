@@ -30,7 +30,7 @@ import type { WriteCommand, WriteResult } from '../commands/command.ts';
 import { ERASED_SETTING } from '../commands/registry.ts';
 import { type Version, version } from '../commands/version.ts';
 import { checkPages, limitCache, openForWriting } from '../files/database.ts';
-import { DatabaseSize, type FileRoom } from '../files/database-size.ts';
+import { DatabaseSize, type FileSpace } from '../files/database-size.ts';
 import { syncFile, syncFileAsync } from '../files/durable-file.ts';
 import { setPragmas } from '../files/pragmas.ts';
 import { StickyError } from '../files/sticky-error.ts';
@@ -206,7 +206,7 @@ export class StateMachine {
   }
 
   /** How far state.db can grow before it needs more disk space. */
-  get room(): FileRoom {
+  get room(): FileSpace {
     return this.#size.room;
   }
 

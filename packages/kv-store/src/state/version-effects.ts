@@ -7,8 +7,8 @@ import { IS_UNDOABLE } from '../apply/kept-values.ts';
 import { firstGrantOf, hostsToRegister } from '../apply/new-hosts.ts';
 import { RegistryView } from '../apply/registry-view.ts';
 import { type ChangeKind, isUndo, type Operations } from '../commands/command.ts';
-import { LEASES_LEVEL } from '../commands/feature-level.ts';
-import { type HostGrants, hostClaimedBy, hostNamedBy } from '../commands/host-model.ts';
+import { NEXT_GRANTS_LEVEL } from '../commands/feature-level.ts';
+import { type HostGrants, hostNamedBy, hostShownBy } from '../commands/host-model.ts';
 import { rangeBelow, segmentsOf } from '../commands/path.ts';
 import {
   clientAt,
@@ -41,7 +41,7 @@ export type AccessChange =
   | ({ readonly type: 'client'; readonly hasOlderData: boolean } & BeforeAndAfter<Grant>)
   | ({ readonly type: 'range' } & BeforeAndAfter<Grant | null>)
   | ({ readonly type: 'network' } & BeforeAndAfter<string | null>)
-  /** An undo has restored values of a host that has changed since. Only below `LEASES_LEVEL`, which refuses that. */
+  /** An undo has restored values of a host that has changed since. Only below `NEXT_GRANTS_LEVEL`, which refuses that. */
   | { readonly type: 'restored'; readonly name: string; readonly after: HostAccess }
   /** The old values were not kept. */
   | { readonly type: 'unknown' };
@@ -219,8 +219,8 @@ export class VersionEffects {
   }
 
   #ofClient(change: BeforeAndAfter<Grant>, version: Version): AccessChange {
-    const host = hostClaimedBy(change.after);
-    const isNew = host !== null && host !== hostClaimedBy(change.before);
+    const host = hostShownBy(change.after);
+    const isNew = host !== null && host !== hostShownBy(change.before);
     return { type: 'client', ...change, hasOlderData: isNew && this.#hasOlderData(host, version) };
   }
 
@@ -233,7 +233,7 @@ export class VersionEffects {
     version: Version,
     undone: Version,
   ): Generator<AccessChange | undefined> {
-    if ((this.#statements.level.get() ?? 0) >= LEASES_LEVEL) return;
+    if ((this.#statements.level.get() ?? 0) >= NEXT_GRANTS_LEVEL) return;
     const paths = listed?.flatMap(([kind, path, , removed]) => (kind === 'data' && !removed ? path : []));
     const names = paths ? new Set(paths.map(hostAbove)) : this.#statements.changedHosts.all(undone);
     const present = new EarlierAccess(this.#rows, this.#registry);

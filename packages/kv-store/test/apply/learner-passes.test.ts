@@ -1,6 +1,11 @@
 import { type NodeRecord, nodeId } from '@metad/raft-core';
 import { expect, test } from 'vitest';
-import { MAX_FORMER_RECORDS, PASS_SETTING, readPass, readUses } from '../../src/apply/learner-passes.ts';
+import {
+  MAX_FORMER_RECORDS,
+  REJOIN_SETTING,
+  readInvitationUses,
+  readRejoinRecord,
+} from '../../src/apply/learner-passes.ts';
 import { decodeMembership, encodeMembership } from '../../src/log/entry-codec.ts';
 import { entry, membershipOf, openBoth } from '../support/fixtures.ts';
 
@@ -16,8 +21,8 @@ function open() {
   const join = (id: number, invitation = 'first', instance = `key-${id}`) =>
     step(() => nodes.set(nodeId(id), { addr: 'name', instance, invitation }));
   const leave = (id: number) => step(() => nodes.delete(nodeId(id)));
-  const uses = (invitation: string) => reader.read((view) => readUses(view, invitation));
-  const rejoinRecord = (id: number) => reader.read((view) => readPass(view, id));
+  const uses = (invitation: string) => reader.read((view) => readInvitationUses(view, invitation));
+  const rejoinRecord = (id: number) => reader.read((view) => readRejoinRecord(view, id));
   return { state, reader, step, join, leave, uses, rejoinRecord };
 }
 
@@ -55,7 +60,7 @@ test('of the former members, those that left first lose their rejoin records', (
     true,
     false,
   ]);
-  expect(reader.read((view) => view.settings(PASS_SETTING))).toHaveLength(1 + MAX_FORMER_RECORDS);
+  expect(reader.read((view) => view.settings(REJOIN_SETTING))).toHaveLength(1 + MAX_FORMER_RECORDS);
 });
 
 test('a stored membership keeps the invitation of a record', () => {

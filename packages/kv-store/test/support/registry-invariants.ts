@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type Database from 'better-sqlite3';
 import { decodeRules } from '../../src/apply/rule-table.ts';
 import type { Operations, WriteResult } from '../../src/commands/command.ts';
-import { LEASES_LEVEL } from '../../src/commands/feature-level.ts';
+import { NEXT_GRANTS_LEVEL } from '../../src/commands/feature-level.ts';
 import { nextGrant } from '../../src/commands/host-model.ts';
 import {
   type Binding,
@@ -124,7 +124,10 @@ function* ofRecord(host: HostRecord, { level, result }: Step): Iterable<Check> {
   yield [kept.every(({ mapping }) => isSorted(mapping.map(([key]) => key))), 'its kept grants are sorted'];
   if (next === undefined) return;
   const waiting = next.map(([network]) => network);
-  yield [level >= LEASES_LEVEL && host.isRegistered, 'only a registered host has `next`, from its level on'];
+  yield [
+    level >= NEXT_GRANTS_LEVEL && host.isRegistered,
+    'only a registered host has `next`, from its level on',
+  ];
   yield [
     waiting.length > 0 && isUnique(waiting) && isSorted(waiting),
     '`next` is a sorted set, and not empty',
@@ -235,7 +238,12 @@ function* ofCommand(was: Registry, is: Registry, { level, operations, result }: 
   const old = was.hosts.get(last.name);
   const lost = old?.addresses.filter((one) => !is.hosts.get(last.name)?.addresses.includes(one)) ?? [];
   yield [lost.every((one) => !is.granted.has(one)), 'a released address keeps no mapping and no rules'];
-  if (last.type !== 'bindAddress' || level < LEASES_LEVEL || !old || old.addresses.includes(last.address))
+  if (
+    last.type !== 'bindAddress' ||
+    level < NEXT_GRANTS_LEVEL ||
+    !old ||
+    old.addresses.includes(last.address)
+  )
     return;
   const addresses = old.addresses.map((one) => [one, was.grant(one)] as const);
   const due = nextGrant({ addresses, parked: old.parked, next: old.next ?? [] }, networkNameOf(last.address));

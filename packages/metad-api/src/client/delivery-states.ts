@@ -26,8 +26,8 @@ export const STATE_FILTERS = [...HOST_STATES, 'failed'] as const;
 export type StateFilter = (typeof STATE_FILTERS)[number];
 
 /** The columns by which the host list can be sorted. `asked` is the time of the host's last read. */
-export const ROSTER_SORTS = ['name', 'state', 'asked', 'address', 'tenant'] as const;
-export type RosterSort = (typeof ROSTER_SORTS)[number];
+export const HOST_LIST_SORTS = ['name', 'state', 'asked', 'address', 'tenant'] as const;
+export type RosterSort = (typeof HOST_LIST_SORTS)[number];
 
 /** The status of one host: whether its guest is served or refused, by the request logs of all nodes. */
 export interface HostStanding {

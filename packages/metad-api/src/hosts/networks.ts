@@ -125,7 +125,7 @@ export class Networks {
    */
   get(name: string): Network | undefined {
     const feed = this.#feed;
-    return feed.version === feed.deliveredVersion ? this.#records.get(name) : this.#ahead.get(name);
+    return feed.version === feed.publishedVersion ? this.#records.get(name) : this.#ahead.get(name);
   }
 
   get size(): number {

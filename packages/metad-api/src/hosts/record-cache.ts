@@ -4,7 +4,7 @@ import { BoundedCache } from '../bounded-cache.ts';
 /** The members of `ChangeFeed` that this folder uses. They are declared again, because `wait/` imports this folder. */
 export interface Feed {
   readonly version: Version;
-  readonly deliveredVersion: Version;
+  readonly publishedVersion: Version;
   listen(listener: (changes: readonly Change[]) => void): void;
   read<T>(readView: (view: StateView, version: Version) => T): T;
 }
@@ -41,7 +41,7 @@ export class RecordCache<V> {
   get(name: string): V {
     const { feed, load } = this.#options;
     const cached = this.#entries.get(name);
-    if (cached !== undefined && feed.version <= Math.max(cached.readAt, feed.deliveredVersion))
+    if (cached !== undefined && feed.version <= Math.max(cached.readAt, feed.publishedVersion))
       return cached.value;
     const entry = feed.read((view, readAt) => ({ value: load(view, name), readAt }));
     this.#entries.set(name, entry);

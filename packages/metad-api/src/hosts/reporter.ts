@@ -7,7 +7,7 @@ export interface Reporter {
   readonly host: string;
   readonly address: string;
   /** The id of the address lease. It is new each time that a host gets the address. */
-  readonly tenure: string;
+  readonly leaseId: string;
   readonly instanceId: string;
 }
 
@@ -18,5 +18,5 @@ export function readReporter(view: StateView, address: string): Reporter | null 
   const host = binding && registry.host(binding.host);
   if (binding === undefined || host === undefined || !readNetwork(view, networkNameOf(address))?.reports)
     return null;
-  return { host: binding.host, address, tenure: binding.tenure, instanceId: registry.instanceIdOf(host) };
+  return { host: binding.host, address, leaseId: binding.tenure, instanceId: registry.instanceIdOf(host) };
 }

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Answer } from './answer.ts';
-import { type Claimant, claimantAt } from './budget.ts';
+import { type BudgetAccount, budgetAccountAt } from './budget.ts';
 
 /** An HTTP request. The APIs depend on this interface, not on `node:http` or the Web's Request. */
 export interface ApiRequest {
@@ -14,7 +14,7 @@ export interface ApiRequest {
   /** The connection, for what TLS knows of the client. Null for a request without one, as in tests. */
   readonly socket: Socket | null;
   /** The budget account that this request is charged to. It is computed at each access, as few requests need it. */
-  readonly claimant: Claimant;
+  readonly claimant: BudgetAccount;
   /** Returns a header. `name` is in lower case. Repeated headers are joined by commas. */
   header(name: string): string | undefined;
   /** The unread body. It can be read once. */
@@ -46,16 +46,16 @@ export interface BodySink {
 export type BodyEnd = 'read' | 'brokenOff';
 
 /** A client that waits for an answer, and may disconnect before it gets one. */
-export type Asker = Pick<ApiRequest, 'claimant' | 'onGone'>;
+export type Requester = Pick<ApiRequest, 'claimant' | 'onGone'>;
 
 /** The parts of a request that say who sent it. */
 export type Sender = Pick<ApiRequest, 'peerAddress' | 'network' | 'header'>;
 
 /** Finds the budget account that a request is charged to. */
-export type ClaimantOf = (request: Sender) => Claimant;
+export type BudgetAccountOf = (request: Sender) => BudgetAccount;
 
 /** Charges a request to the address of its connection, as the manage port and the cluster port do. */
-export const operatorOf: ClaimantOf = ({ peerAddress = '' }) => claimantAt(peerAddress);
+export const accountOfPeer: BudgetAccountOf = ({ peerAddress = '' }) => budgetAccountAt(peerAddress);
 
 /** Sends the response to one request. The caller calls either `answer` or `open`, exactly once. */
 export interface ResponseWriter {

@@ -4,7 +4,7 @@ import { type Checked, ok, type Problem, refuse, tooManyRequests, unavailable } 
 /**
  * A budget account: the party whose share of a `Budget` a request or a connection uses. The manual calls it "claimant".
  */
-export interface Claimant {
+export interface BudgetAccount {
   /** The client's address, or its IPv6 network: see `networkOf`. Outside the default network, `@NETWORK` follows. */
   readonly name: string;
   /**
@@ -16,14 +16,14 @@ export interface Claimant {
 }
 
 /** Returns the budget account of a client of which only the address is known. */
-export function claimantAt(address: string): Claimant {
+export function budgetAccountAt(address: string): BudgetAccount {
   return { name: networkOf(address), rank: 'client' };
 }
 
 /** The amount of a budget that one account uses at present. */
 export interface Share {
   /** The account that is charged. */
-  readonly claimant: Claimant;
+  readonly claimant: BudgetAccount;
   used: number;
 }
 
@@ -69,7 +69,7 @@ export class Budget {
   }
 
   /** Charges an amount to an account, or returns the reason why it is refused. The caller must call `giveBack` once. */
-  take(account: Claimant, amount = 1): Checked<Share> {
+  take(account: BudgetAccount, amount = 1): Checked<Share> {
     const isUnknown = account.rank === 'stranger';
     const shares = isUnknown ? this.#unknownClients : this.#clients;
     const share = shares.get(account.name) ?? { claimant: account, used: 0 };
@@ -100,7 +100,7 @@ export class Budget {
     return isShared && used > left ? this.#shareExceeded : null;
   }
 
-  #leftFor({ rank }: Claimant): number {
+  #leftFor({ rank }: BudgetAccount): number {
     const left = this.limit - this.#used;
     return rank === 'stranger'
       ? Math.min(left, this.#unknownClientsLimit - this.#usedByUnknownClients)

@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Answer, CONNECTION_RESET, wireFormOf } from './answer.ts';
-import type { ApiRequest, BodySource, ClaimantOf, EventSink, ResponseWriter } from './api-request.ts';
-import type { Claimant } from './budget.ts';
+import type { ApiRequest, BodySource, BudgetAccountOf, EventSink, ResponseWriter } from './api-request.ts';
+import type { BudgetAccount } from './budget.ts';
 import { REQUEST_ID_HEADER } from './headers.ts';
 import { dropRest, headerOf, nodeBody, onSocketClose } from './node-request.ts';
 import { FREE_BYTES } from './transfers.ts';
@@ -20,9 +20,14 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
   readonly network: string | undefined;
   readonly #incoming: IncomingMessage;
   readonly #outgoing: ServerResponse;
-  readonly #accountOf: ClaimantOf;
+  readonly #accountOf: BudgetAccountOf;
 
-  constructor(incoming: IncomingMessage, outgoing: ServerResponse, accountOf: ClaimantOf, network?: string) {
+  constructor(
+    incoming: IncomingMessage,
+    outgoing: ServerResponse,
+    accountOf: BudgetAccountOf,
+    network?: string,
+  ) {
     this.method = incoming.method ?? 'GET';
     this.target = incoming.url ?? '/';
     this.network = network;
@@ -31,7 +36,7 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
     this.#accountOf = accountOf;
   }
 
-  get claimant(): Claimant {
+  get claimant(): BudgetAccount {
     return this.#accountOf(this);
   }
 

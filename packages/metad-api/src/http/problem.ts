@@ -52,7 +52,7 @@ export interface Problem {
 }
 
 /** The message and the details of a problem or a warning. */
-export type Worded = Pick<Problem, 'message' | 'details'>;
+export type MessageWithDetails = Pick<Problem, 'message' | 'details'>;
 
 type Detail = null | number | string | { readonly [name: string]: Detail };
 
@@ -78,7 +78,10 @@ export function badRequest(text: string): Problem {
 }
 
 /** Adds details to a problem or a warning. The message is unchanged, and is also the default of `details.cause`. */
-export function detailed<T extends Worded>(original: T, more: Partial<ProblemDetails>): T & Worded {
+export function detailed<T extends MessageWithDetails>(
+  original: T,
+  more: Partial<ProblemDetails>,
+): T & MessageWithDetails {
   return { ...original, details: { cause: original.message, ...original.details, ...more } };
 }
 
@@ -86,7 +89,11 @@ export function detailed<T extends Worded>(original: T, more: Partial<ProblemDet
  * Appends advice to the message. `remedy` lets other interfaces, such as `metadctl`, give the advice in their own
  * terms.
  */
-export function advised<T extends Worded>(original: T, advice: string, remedy: Remedy): T & Worded {
+export function advised<T extends MessageWithDetails>(
+  original: T,
+  advice: string,
+  remedy: Remedy,
+): T & MessageWithDetails {
   return { ...detailed(original, { advice, remedy }), message: `${original.message}; ${advice}` };
 }
 

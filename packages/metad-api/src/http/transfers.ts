@@ -1,6 +1,6 @@
 import type { Answer } from './answer.ts';
 import type { ApiRequest } from './api-request.ts';
-import { Budget, type BudgetUse, type Claimant, type Share } from './budget.ts';
+import { Budget, type BudgetAccount, type BudgetUse, type Share } from './budget.ts';
 import type { Problem } from './problem.ts';
 
 /**
@@ -55,7 +55,7 @@ export class Transfers implements TransfersInUse {
     return null;
   }
 
-  #begin(answer: Answer, account: Claimant): Sending | Problem {
+  #begin(answer: Answer, account: BudgetAccount): Sending | Problem {
     // An answer larger than the whole budget is sent when there is no other.
     const bytes = Math.min(answer.length, MAX_SENT_BYTES);
     const share = this.sent.take(account, bytes);

@@ -47,7 +47,7 @@ export const NO_IDENTITY: Problem = {
  * Returns the JWT claims of the requested token, or a problem if the host has lost the address or lacks the audience.
  * They come only from the host's record, which no guest can write. `now` is in ms since 1970.
  */
-export function readClaims(
+export function readTokenClaims(
   view: StateView,
   { client, tenure: leaseId, audience }: TokenOrder,
   { issuer, now }: { readonly issuer: Issuer; readonly now: number },

@@ -150,7 +150,7 @@ export class GuestReports {
     if (sentInstanceId !== null && sentInstanceId !== instanceId) return OTHER_INSTANCE;
     if (stored.value === null) {
       const outcome = await replica.propose(
-        writeOf([{ type: 'addReport', address, tenure: reporter.tenure, instanceId, part, value }]),
+        writeOf([{ type: 'addReport', address, tenure: reporter.leaseId, instanceId, part, value }]),
       );
       if (outcome.type === 'refused' && outcome.reason === 'forbidden') return NOT_PASSED_ON;
       // The report may be stored whatever the outcome: a leader of release 0.4.0 refuses the repeat of a learner.
@@ -172,7 +172,7 @@ export class GuestReports {
       const now = client === first.address ? readReporter(view, client) : null;
       if (now === null) return refuse(NOT_FOUND);
       const isSame =
-        now.host === first.host && now.tenure === first.tenure && now.instanceId === first.instanceId;
+        now.host === first.host && now.leaseId === first.leaseId && now.instanceId === first.instanceId;
       return isSame ? ok(view.registry().report(now.host)?.[part]?.value ?? null) : refuse(REASSIGNED);
     });
   }

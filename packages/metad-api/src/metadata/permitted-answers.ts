@@ -1,5 +1,5 @@
 import type { Answer } from '../http/answer.ts';
-import type { Asker } from '../http/api-request.ts';
+import type { Requester } from '../http/api-request.ts';
 import { unavailable } from '../http/problem.ts';
 import type { Answers, Question } from '../read/answers.ts';
 import { type ClientProfile, type ClientProfiles, profileAt } from '../view/client-profiles.ts';
@@ -27,7 +27,7 @@ export class RecheckedAnswers {
   }
 
   /** Returns a promise only for a large answer. */
-  answer(question: Question, requester: Asker, readsLeft = MAX_READS): Answer | Promise<Answer> {
+  answer(question: Question, requester: Requester, readsLeft = MAX_READS): Answer | Promise<Answer> {
     const made = this.#parts.answers.answer(question, requester);
     const { host } = question;
     if (!(made instanceof Promise) || host === null) return made;
@@ -54,7 +54,7 @@ export class RecheckedAnswers {
 
   #profileOf(host: string): ClientProfile {
     const { feed, profiles } = this.#parts;
-    const changesKnownTo = feed.deliveredVersion;
+    const changesKnownTo = feed.publishedVersion;
     return feed.read((view, version) => profileAt(profiles, host, { view, version, changesKnownTo }));
   }
 }

@@ -1,7 +1,7 @@
 import { isAtOrBelow, type Version } from '@metad/kv-store';
 import { assert } from '@metad/raft-core';
 import type { OpenRequest } from '../delivery/request-log/client-record.ts';
-import type { Recorder, Visit } from '../delivery/request-log/recorder.ts';
+import type { Recorder, TrackedRequest } from '../delivery/request-log/recorder.ts';
 import type { Caller } from '../hosts/callers.ts';
 import { type Answer, withFields } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
@@ -46,14 +46,14 @@ export interface ReplyContext {
  * It checks the request's `Permit` after the data are read and before they are sent. If the permit has ended, the
  * request is withdrawn: it gets a refusal instead.
  */
-export class Reply implements Visit {
+export class Reply implements TrackedRequest {
   readonly request: ApiRequest;
   caller: Caller | null = null;
   path: string | null = null;
-  claim: Visit['claim'] = null;
-  entry: Visit['entry'];
-  bookmark: Visit['bookmark'] = null;
-  sameSince: Visit['sameSince'] = null;
+  claim: TrackedRequest['claim'] = null;
+  entry: TrackedRequest['entry'];
+  bookmark: TrackedRequest['bookmark'] = null;
+  sameSince: TrackedRequest['sameSince'] = null;
   /** Set when a read is admitted. No data are sent after the permit has ended. */
   permit: Permit | null = null;
   /** Ends the wait or the stream of this request, when its permit ends. */

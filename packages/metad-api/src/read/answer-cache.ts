@@ -5,7 +5,7 @@ import type { Answer, Body } from '../http/answer.ts';
 import { RecentSeeds } from '../view/boot-files.ts';
 import { type ClientProfile, followsRanges } from '../view/client-profiles.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
-import type { Asked } from './answer-keys.ts';
+import type { RequestedResource } from './answer-keys.ts';
 import type { Bookmark } from './cache-notes.ts';
 import { type ChangeStamps, hashOf, type Slots, slotOf, slotsOfPaths } from './change-stamps.ts';
 import { type Cached, SecondChanceCache } from './second-chance-cache.ts';
@@ -48,7 +48,7 @@ export class Fragment implements Entry, Content {
 const EVICTED = 0;
 
 /** One client's answer to one question, as a list of shared fragments. Its slots are those of the client's profile. */
-export class Recipe implements Entry, Bookmark {
+export class CachedAnswer implements Entry, Bookmark {
   isUsed = false;
   weight = 0;
   entry: Bookmark['entry'] = null;
@@ -60,7 +60,11 @@ export class Recipe implements Entry, Bookmark {
   /** The client and the path. */
   readonly #text: string;
 
-  constructor(host: string, resource: Asked, entry: Pick<Recipe, 'readAt' | 'slots' | 'fragments'>) {
+  constructor(
+    host: string,
+    resource: RequestedResource,
+    entry: Pick<CachedAnswer, 'readAt' | 'slots' | 'fragments'>,
+  ) {
     this.readAt = entry.readAt;
     this.slots = entry.slots;
     this.fragments = entry.fragments;
@@ -73,7 +77,7 @@ export class Recipe implements Entry, Bookmark {
    * Whether this is the answer to that question. `#text` is unambiguous: a path starts with a slash, and a client has
    * none.
    */
-  isFor(host: string, resource: Asked): boolean {
+  isFor(host: string, resource: RequestedResource): boolean {
     const text = this.#text;
     return (
       this.#form === formOf(resource) &&
@@ -86,7 +90,7 @@ export class Recipe implements Entry, Bookmark {
 
 const FORMATS = { text: 0, json: 1, yaml: 2 } as const;
 
-function formOf({ form, isEmbedded }: Asked): number {
+function formOf({ form, isEmbedded }: RequestedResource): number {
   return FORMATS[form.format] + (form.pretty ? 4 : 0) + (isEmbedded ? 8 : 0);
 }
 
@@ -100,7 +104,7 @@ const SEED = randomInt(2 ** 30);
  * a Map. That takes up to 2 µs, a tenth of a read. Answers with equal hashes only evict each other: `isFor` tells them
  * apart.
  */
-export function cachedAnswerKey(host: string, resource: Asked): number {
+export function cachedAnswerKey(host: string, resource: RequestedResource): number {
   return hashOf(resource.path, hashOf(host, SEED + formOf(resource))) >>> 1;
 }
 
@@ -126,11 +130,11 @@ const OVERHEAD_BYTES = 200;
 export class AnswerCache {
   readonly maxBytes: number;
   readonly seeds = new RecentSeeds();
-  readonly #feed: Pick<ChangeFeed, 'deliveredVersion'>;
+  readonly #feed: Pick<ChangeFeed, 'publishedVersion'>;
   readonly #stamps: ChangeStamps;
-  readonly #entries: SecondChanceCache<string | number, Fragment | Recipe>;
+  readonly #entries: SecondChanceCache<string | number, Fragment | CachedAnswer>;
 
-  constructor(feed: Pick<ChangeFeed, 'deliveredVersion'>, stamps: ChangeStamps, maxBytes: number) {
+  constructor(feed: Pick<ChangeFeed, 'publishedVersion'>, stamps: ChangeStamps, maxBytes: number) {
     this.maxBytes = maxBytes;
     this.#feed = feed;
     this.#stamps = stamps;
@@ -147,17 +151,21 @@ export class AnswerCache {
   }
 
   /** Returns the fragments of a cached answer, if all are valid at `version`. This is in the path of every read. */
-  fragmentsOf(host: string, resource: Asked, version: Version): Recipe['fragments'] | undefined {
+  fragmentsOf(
+    host: string,
+    resource: RequestedResource,
+    version: Version,
+  ): CachedAnswer['fragments'] | undefined {
     const cached = this.#entries.get(cachedAnswerKey(host, resource));
     const found =
-      cached instanceof Recipe && cached.isFor(host, resource) && this.#useAnswer(cached, version)
+      cached instanceof CachedAnswer && cached.isFor(host, resource) && this.#useAnswer(cached, version)
         ? cached
         : null;
     this.#noteInReply(resource, found, version);
     return found?.fragments;
   }
 
-  #noteInReply({ reply }: Asked, cached: Recipe | null, version: Version): void {
+  #noteInReply({ reply }: RequestedResource, cached: CachedAnswer | null, version: Version): void {
     if (reply === undefined) return;
     reply.bookmark = cached;
     reply.sameSince = cached && this.#lastChange(cached, version);
@@ -167,8 +175,8 @@ export class AnswerCache {
    * Returns the version from which the answer has been unchanged. `readAt` can't tell this: any read of a state that is
    * ahead of the change feed renews the shared fragments, even if their content is the same.
    */
-  #lastChange({ slots, fragments }: Recipe, version: Version): number {
-    if (version > this.#feed.deliveredVersion) return version;
+  #lastChange({ slots, fragments }: CachedAnswer, version: Version): number {
+    if (version > this.#feed.publishedVersion) return version;
     const stamps = this.#stamps;
     let last = stamps.lastChange(slots);
     if (fragments instanceof Fragment) return Math.max(last, stamps.lastChange(fragments.slots));
@@ -176,7 +184,7 @@ export class AnswerCache {
     return last;
   }
 
-  #useAnswer(cached: Recipe, version: Version): boolean {
+  #useAnswer(cached: CachedAnswer, version: Version): boolean {
     if (!this.#use(cached, version)) return false;
     const { fragments } = cached;
     if (fragments instanceof Fragment) return this.#useFragment(fragments, version);
@@ -212,15 +220,15 @@ export class AnswerCache {
 
   /** Stores the list of fragments that make a client's answer. The client had `profile` at `version`. */
   setAnswer(
-    resource: Asked,
-    fragments: Recipe['fragments'],
+    resource: RequestedResource,
+    fragments: CachedAnswer['fragments'],
     { host, profile, version }: { host: string; profile: ClientProfile; version: Version },
   ): void {
     const own = slotOf('client', host);
     const slots = followsRanges(profile) ? [own, slotOf('network', networkNameOf(host))] : own;
     const bytes =
       OVERHEAD_BYTES + host.length + 2 * resource.path.length + bytesOf(fragments) + bytesOf(slots);
-    const cached = new Recipe(host, resource, { readAt: version, slots, fragments });
+    const cached = new CachedAnswer(host, resource, { readAt: version, slots, fragments });
     this.#entries.set(cachedAnswerKey(host, resource), cached, bytes);
     this.#noteInReply(resource, cached, version);
   }
@@ -247,7 +255,7 @@ export class AnswerCache {
     entry.isUsed = true;
     const { readAt } = entry;
     if (version <= readAt) return version === readAt;
-    return version <= this.#feed.deliveredVersion && this.#stamps.lastChange(entry.slots) <= readAt;
+    return version <= this.#feed.publishedVersion && this.#stamps.lastChange(entry.slots) <= readAt;
   }
 }
 

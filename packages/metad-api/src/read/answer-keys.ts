@@ -21,14 +21,14 @@ export interface Question {
 }
 
 /** A question without its client: the path and the form of the answer. */
-export type Asked = Omit<Question, 'host'>;
+export type RequestedResource = Omit<Question, 'host'>;
 
 /**
  * Returns the cache key of the fragment that holds a whole answer. Two reads with equal keys have the same answer at
  * the same version, and depend on the same paths. So the thousands of machines of one cluster share the answer for
  * `/self/cluster`, whatever their other rules are.
  */
-export function answerKey(profile: ClientProfile, { path, form, isEmbedded }: Asked): string {
+export function answerKey(profile: ClientProfile, { path, form, isEmbedded }: RequestedResource): string {
   const source = onlySourceOf(profile, path);
   const content = source && profile.access && describe(source, profile.access);
   if (content) return JSON.stringify([nameOf(form), ...content]);
@@ -50,7 +50,10 @@ export interface Member {
 export const MAX_MEMBERS = 64;
 
 /** Splits an answer into its members, in their order. Returns null if the answer must be read and cached as a whole. */
-export function membersOf({ id, access, mapping }: ClientProfile, { path, form }: Asked): Member[] | null {
+export function membersOf(
+  { id, access, mapping }: ClientProfile,
+  { path, form }: RequestedResource,
+): Member[] | null {
   const mapped = isAtOrBelow(path, SELF) ? findMapped(mapping, belowSelf(path)) : null;
   if (mapped?.type !== 'group' || access === null) return null;
   const byName = Map.groupBy(mapped.keys, ({ key }) => key.slice(0, `${key}/`.indexOf('/', 1)));

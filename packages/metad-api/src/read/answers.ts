@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { isAtOrBelow, type StateView, type Version } from '@metad/kv-store';
 import { type Answer, answerOf, shareable } from '../http/answer.ts';
-import type { Asker } from '../http/api-request.ts';
+import type { Requester } from '../http/api-request.ts';
 import { CACHE_HEADERS, tagHeaders } from '../http/headers.ts';
 import { CONTENT_TYPE, type Form } from '../http/negotiate.ts';
 import { NOT_FOUND, type Problem, refuse, tooLarge } from '../http/problem.ts';
@@ -16,11 +16,11 @@ import { SELF } from '../view/mapping.ts';
 import { readGroup, readMetadata } from '../view/metadata-read.ts';
 import { scopeOf } from '../view/scope.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
-import { AnswerCache, type Content, Fragment, type Recipe } from './answer-cache.ts';
+import { AnswerCache, type CachedAnswer, type Content, Fragment } from './answer-cache.ts';
 import { answerKey, MAX_MEMBERS, type Member, membersOf, type Question } from './answer-keys.ts';
 import { AnswerAssembler } from './assembly.ts';
 import { ChangeStamps } from './change-stamps.ts';
-import type { Reading, TreeAnswers, TreeQuestion } from './tree-answers.ts';
+import type { TreeAnswers, TreeQuestion, TreeReadOutcome } from './tree-answers.ts';
 
 export type { Question };
 
@@ -103,7 +103,7 @@ export class Answers {
   }
 
   /** The body shows the state at the version of the answer. Returns a promise only for a large answer. */
-  answer(question: Question, requester: Asker): Answer | Promise<Answer> {
+  answer(question: Question, requester: Requester): Answer | Promise<Answer> {
     const { version } = this.#feed;
     const fragments = this.#cachedFragments(question, version);
     if (fragments === undefined) {
@@ -128,7 +128,7 @@ export class Answers {
       this.#preparesToSkip = SKIPPED_AFTER_LARGE;
   }
 
-  #cachedFragments(question: Question, version: Version): Recipe['fragments'] | undefined {
+  #cachedFragments(question: Question, version: Version): CachedAnswer['fragments'] | undefined {
     // A stopped feed publishes no changes, so nothing would invalidate a cached answer.
     if (!this.#feed.isLive || question.host === null) return undefined;
     return this.#cache.fragmentsOf(question.host, question, version);
@@ -136,7 +136,7 @@ export class Answers {
 
   #ask(question: Question, view: StateView, version: Version): TreeQuestion {
     const { host, path } = question;
-    const at = { view, version, changesKnownTo: this.#feed.deliveredVersion };
+    const at = { view, version, changesKnownTo: this.#feed.publishedVersion };
     const profile =
       host !== null && isAtOrBelow(path, SELF)
         ? this.#profiles.forSelf(view, host, at)
@@ -188,7 +188,7 @@ class UncachedRead implements TreeQuestion {
     this.known = fragment && this.#assembler.whole(fragment, this.form, this.version);
   }
 
-  *read(): Steps<Reading> {
+  *read(): Steps<TreeReadOutcome> {
     const members = membersOf(this.profile, this.question);
     const contents = members && (yield* readMembers(this, members));
     if (contents === null) return yield* readWhole(this);
@@ -210,7 +210,7 @@ class UncachedRead implements TreeQuestion {
 
 function cacheAnswer(
   { question, profile, version, cache }: UncachedRead,
-  fragments: Recipe['fragments'],
+  fragments: CachedAnswer['fragments'],
 ): void {
   const { host } = question;
   if (host !== null) cache.setAnswer(question, fragments, { host, profile, version });
@@ -263,7 +263,7 @@ function* contentOf(pieces: Iterable<string>, form: Form): Steps<Content> {
   return { ...made, body: shareable(made) };
 }
 
-function* readWhole({ question, view, version, profile, cache }: UncachedRead): Steps<Reading> {
+function* readWhole({ question, view, version, profile, cache }: UncachedRead): Steps<TreeReadOutcome> {
   const { path } = question;
   const boot = bootAt(profile, path);
   if (boot !== null)
@@ -275,7 +275,11 @@ function* readWhole({ question, view, version, profile, cache }: UncachedRead): 
 }
 
 /** A boot file is sent as it is, whatever format the client accepts. */
-function fileReading(bytes: Buffer | null, { form, isEmbedded }: Question, version: Version): Reading {
+function fileReading(
+  bytes: Buffer | null,
+  { form, isEmbedded }: Question,
+  version: Version,
+): TreeReadOutcome {
   if (bytes === null) return refuse(MISSING);
   const parts = { form, version, headers: tagHeaders(version, form.format) };
   if (isEmbedded)

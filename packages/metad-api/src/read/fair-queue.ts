@@ -1,4 +1,4 @@
-import type { Asker } from '../http/api-request.ts';
+import type { Requester } from '../http/api-request.ts';
 import type { Budget, Share } from '../http/budget.ts';
 import { type Checked, CLIENT_GONE, ok, refuse } from '../http/problem.ts';
 
@@ -16,7 +16,7 @@ export class FairQueue {
   }
 
   /** Resolves when the request is admitted. The caller must then call `next`, once another request can be admitted. */
-  join(requester: Asker): Promise<Checked<null>> {
+  join(requester: Requester): Promise<Checked<null>> {
     const taken = this.#budget.take(requester.claimant);
     if (taken.type === 'problem') return Promise.resolve(taken);
     const share = taken.value;

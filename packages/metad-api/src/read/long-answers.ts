@@ -1,6 +1,6 @@
 import type { Version } from '@metad/kv-store';
 import type { Answer } from '../http/answer.ts';
-import type { Asker } from '../http/api-request.ts';
+import type { Requester } from '../http/api-request.ts';
 import { type Checked, CLIENT_GONE, ok, refuse, unavailable } from '../http/problem.ts';
 import type { Steps } from '../steps.ts';
 import type { Clock } from '../wait/deadlines.ts';
@@ -119,7 +119,7 @@ export class LongAnswer {
     return version === this.#work.version && key === this.#work.key;
   }
 
-  join(requester: Asker): Promise<Checked<Answer>> {
+  join(requester: Requester): Promise<Checked<Answer>> {
     return new Promise((resolve, reject) => {
       const request: WaitingRequest = { resolve, reject, leave: () => undefined };
       this.#requests.add(request);

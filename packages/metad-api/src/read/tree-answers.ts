@@ -1,12 +1,12 @@
 import type { StateSource, StateView, Version } from '@metad/kv-store';
 import { type Answer, answerOf, type Body } from '../http/answer.ts';
-import type { Asker } from '../http/api-request.ts';
+import type { Requester } from '../http/api-request.ts';
 import { Budget } from '../http/budget.ts';
 import { tagHeaders } from '../http/headers.ts';
 import type { Form } from '../http/negotiate.ts';
 import type { Refused } from '../http/problem.ts';
-import type { Found } from '../render/read-result.ts';
-import { problemAnswer, renderFound } from '../render/render.ts';
+import type { ReadResult } from '../render/read-result.ts';
+import { problemAnswer, renderResult } from '../render/render.ts';
 import { finishWithin, MAX_STEPS_AT_ONCE, type Steps } from '../steps.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
@@ -14,8 +14,8 @@ import { FairQueue } from './fair-queue.ts';
 import { LongAnswer, LongAnswers } from './long-answers.ts';
 
 /** The result of a read: data to render, a complete answer, or a problem. */
-export type Reading =
-  | Exclude<Found, { type: 'missing' }>
+export type TreeReadOutcome =
+  | Exclude<ReadResult, { type: 'missing' }>
   | { readonly type: 'made'; readonly answer: Answer }
   /** The answer has this version. Default: the version of the question. */
   | (Refused & { readonly version?: Version });
@@ -30,7 +30,7 @@ export interface TreeQuestion {
   /** The answer, if it is cached. */
   readonly known?: Answer | undefined;
   /** Reads through the view for which the question was made. */
-  read(): Steps<Reading>;
+  read(): Steps<TreeReadOutcome>;
   /** Called after the read. Returns an answer to send instead of the data, such as 304; null to send the data. */
   unchanged?(): Answer | null;
   /** Called with a new answer, for example to cache it. Returns the answer to send. */
@@ -68,7 +68,7 @@ export class TreeAnswers {
   }
 
   /** Answers in the same turn unless the answer is large. `form` is the format of a problem. */
-  answer(ask: Ask, form: Form, requester: Asker): Answer | Promise<Answer> {
+  answer(ask: Ask, form: Form, requester: Requester): Answer | Promise<Answer> {
     const first = this.#feed.read((view, version) => this.#answerAtOnce(view, version, ask));
     if (first !== null && !(first instanceof LongAnswer)) return first;
     if (first === null && this.#long.isFull) return this.#answerQueued(ask, form, requester);
@@ -83,7 +83,7 @@ export class TreeAnswers {
     return this.#feed.read((view, version) => this.#answerAtOnce(view, version, ask)) !== null;
   }
 
-  async #answerQueued(ask: Ask, form: Form, requester: Asker): Promise<Answer> {
+  async #answerQueued(ask: Ask, form: Form, requester: Requester): Promise<Answer> {
     const turn = await this.#queue.join(requester);
     if (turn.type !== 'ok') return problemAnswer(turn.problem, form, this.#feed.version);
     // By now another request may have made the same answer, or may be making it.
@@ -106,7 +106,7 @@ export class TreeAnswers {
       return kept(finishedAnswerOf(result, question), question);
     const unchanged = question.unchanged?.() ?? null;
     return (
-      unchanged ?? kept(answerShowing([...renderFound(result, question.form)].join(''), question), question)
+      unchanged ?? kept(answerShowing([...renderResult(result, question.form)].join(''), question), question)
     );
   }
 
@@ -128,7 +128,7 @@ export class TreeAnswers {
     }
   }
 
-  async #outcomeOf(long: LongAnswer, form: Form, requester: Asker): Promise<Answer> {
+  async #outcomeOf(long: LongAnswer, form: Form, requester: Requester): Promise<Answer> {
     const outcome = await long.join(requester);
     return outcome.type === 'ok' ? outcome.value : problemAnswer(outcome.problem, form, this.#feed.version);
   }
@@ -141,7 +141,7 @@ function* longAnswer(question: TreeQuestion, close: () => void): Steps<Answer> {
   if (result.type === 'made' || result.type === 'problem')
     return kept(finishedAnswerOf(result, question), question);
   const pieces: Buffer[] = [];
-  for (const piece of renderFound(result, question.form)) {
+  for (const piece of renderResult(result, question.form)) {
     if (piece !== '') pieces.push(Buffer.from(piece));
     yield;
   }
@@ -149,7 +149,7 @@ function* longAnswer(question: TreeQuestion, close: () => void): Steps<Answer> {
 }
 
 function finishedAnswerOf(
-  result: Extract<Reading, { type: 'made' | 'problem' }>,
+  result: Extract<TreeReadOutcome, { type: 'made' | 'problem' }>,
   { form, version }: TreeQuestion,
 ): Answer {
   if (result.type === 'made') return result.answer;

@@ -2,7 +2,8 @@ import { type Leaf, ROOT } from '@metad/kv-store';
 import type { Document } from './document.ts';
 
 /** The result of a read, not yet rendered. */
-export type Found = { readonly type: 'missing' } | { readonly type: 'leaf'; readonly value: string } | Tree;
+export type ReadResult =
+  { readonly type: 'missing' } | { readonly type: 'leaf'; readonly value: string } | Tree;
 
 export interface Tree {
   readonly type: 'tree';
@@ -12,17 +13,17 @@ export interface Tree {
   readonly emptyTrees: readonly string[];
 }
 
-export const MISSING: Found = { type: 'missing' };
+export const MISSING: ReadResult = { type: 'missing' };
 
 /** Makes a result from the sorted leaves at or below a path. `path` is the name of that path in `leaves`. */
-export function foundIn(leaves: readonly Leaf[], path: string): Found {
+export function resultOfLeaves(leaves: readonly Leaf[], path: string): ReadResult {
   const [first] = leaves;
   if (first === undefined) return MISSING;
   return first[0] === path ? { type: 'leaf', value: first[1] } : { type: 'tree', leaves, emptyTrees: [] };
 }
 
 /** Whether two results have the same content. */
-export function sameFound(a: Found, b: Found): boolean {
+export function isSameResult(a: ReadResult, b: ReadResult): boolean {
   if (a.type === 'leaf' && b.type === 'leaf') return a.value === b.value;
   if (a.type === 'tree' && b.type === 'tree') {
     return sameLeaves(a.leaves, b.leaves) && samePaths(a.emptyTrees, b.emptyTrees);

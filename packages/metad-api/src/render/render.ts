@@ -6,7 +6,7 @@ import { compareUtf8 } from '../sort.ts';
 import { StepMeter } from '../steps.ts';
 import { type Document, type DocumentWriter, documentOf, record, writePart } from './document.ts';
 import { JsonWriter, writeJson } from './json-writer.ts';
-import type { Found, Tree } from './read-result.ts';
+import type { ReadResult, Tree } from './read-result.ts';
 import { textLines, writeTree } from './tree-writer.ts';
 import { writeYaml, YamlWriter } from './yaml-writer.ts';
 
@@ -21,7 +21,10 @@ export type RuleSets = readonly (readonly [host: string, rules: readonly AccessR
 const CONFIRMATION = { code: 200, type: 'OK' };
 
 /** Renders data in pieces of text. Each piece takes one step, and may be empty. See `Steps`. */
-export function* renderFound(found: Exclude<Found, { type: 'missing' }>, form: Form): Generator<string> {
+export function* renderResult(
+  found: Exclude<ReadResult, { type: 'missing' }>,
+  form: Form,
+): Generator<string> {
   if (found.type === 'leaf') yield form.format === 'text' ? found.value : renderDocument(found.value, form);
   else if (form.format === 'text') yield* textLines(found.leaves);
   else yield* writeTree(found, writerOf(form));

@@ -1,6 +1,6 @@
 import type { RequestListener } from 'node:http';
 import { getRequestListener, type HttpBindings } from '@hono/node-server';
-import { type ApiRequest, operatorOf } from '../http/api-request.ts';
+import { type ApiRequest, accountOfPeer } from '../http/api-request.ts';
 import { NodeExchange } from '../http/node-http.ts';
 import { dropRest } from '../http/node-request.ts';
 import { splitTarget } from '../http/target.ts';
@@ -27,7 +27,7 @@ export function nodeListener(app: PortApp): RequestListener {
   /** The last `Host` that the adapter accepts unchanged. Most requests repeat it, and skip the check. */
   let plainHost = 'localhost';
   return (incoming, outgoing) => {
-    http = new NodeExchange(incoming, outgoing, operatorOf);
+    http = new NodeExchange(incoming, outgoing, accountOfPeer);
     const host = http.header('host') ?? '';
     if (host !== plainHost && URL.parse(`http://${host}`)?.host === host) plainHost = host;
     if (host !== plainHost || !PLAIN_TARGET.test(http.target)) incoming.url = urlOf(http);

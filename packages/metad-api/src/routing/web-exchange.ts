@@ -1,4 +1,9 @@
-import { type ApiRequest, type BodySource, type ClaimantOf, operatorOf } from '../http/api-request.ts';
+import {
+  type ApiRequest,
+  accountOfPeer,
+  type BodySource,
+  type BudgetAccountOf,
+} from '../http/api-request.ts';
 
 /**
  * Adapts a Web Request to an `ApiRequest`, for requests that don't come from a `node:http` server, such as those of
@@ -9,11 +14,11 @@ export function apiRequestOf(
   {
     target,
     peerAddress,
-    claimantOf = operatorOf,
+    claimantOf = accountOfPeer,
     answered,
   }: Pick<ApiRequest, 'target'> & {
     readonly peerAddress?: string;
-    readonly claimantOf?: ClaimantOf;
+    readonly claimantOf?: BudgetAccountOf;
     readonly answered?: Promise<unknown> | undefined;
   },
 ): ApiRequest {

@@ -4,7 +4,7 @@ import type { AccessRule } from '@metad/kv-store';
 import { joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/path';
 
 /** An access rule, or a target of a mapping, which allows its path. It applies to its path and everything below it. */
-export interface Ruling {
+export interface MatchedRule {
   readonly allows: boolean;
   /** The path as the operator wrote it. */
   readonly path: string;
@@ -21,7 +21,7 @@ interface RuleNode {
    */
   exact: readonly RuleNode[] | Map<string, RuleNode>;
   wildcard: RuleNode | null;
-  rule: Ruling | null;
+  rule: MatchedRule | null;
 }
 
 const NO_NODES: readonly RuleNode[] = [];
@@ -67,11 +67,11 @@ export class Access {
 
   /** Whether the client may read the leaf at a canonical path. */
   allows(path: string): boolean {
-    return this.ruling(path)?.allows ?? false;
+    return this.decidingRule(path)?.allows ?? false;
   }
 
   /** The rule that decides about a canonical path; null without one, which means forbidden. */
-  ruling(path: string): Ruling | null {
+  decidingRule(path: string): MatchedRule | null {
     return this.#match(path).rule;
   }
 
@@ -123,7 +123,7 @@ export class Access {
     return match;
   }
 
-  #add(rule: Ruling, wildcard: string | null): void {
+  #add(rule: MatchedRule, wildcard: string | null): void {
     let node = this.#root;
     for (const segment of segmentsOf(rule.path)) {
       if (segment === wildcard) {
@@ -196,7 +196,7 @@ interface Match {
   /** The nodes that match the path, strongest first. Their children may decide about paths below it. */
   readonly nodes: readonly RuleNode[];
   /** The rule that decides about the path itself; null if no rule matches. */
-  readonly rule: Ruling | null;
+  readonly rule: MatchedRule | null;
 }
 
 /** Matches a child of the path. `name` is null for any name that no rule mentions. */

@@ -1,6 +1,6 @@
 import { isMembers, NO_MEMBERS, type Value } from '../boot/files/value.ts';
 import { findInSeed } from '../boot/views/find.ts';
-import { documentOf, type Found, MISSING } from '../render/read-result.ts';
+import { documentOf, MISSING, type ReadResult } from '../render/read-result.ts';
 import type { Boot } from './boot-files.ts';
 import type { ClientProfile } from './client-profiles.ts';
 import { belowSelf, findMapped, SELF } from './mapping.ts';
@@ -35,7 +35,7 @@ export function seedPath({ mapping, range }: ClientProfile, path: string): strin
 }
 
 /** Returns the file at a source path, made from `seed`: the data that the client sees at `/self/cloud-init`. */
-export function findSourceFile(seed: Found, path: string): Found {
+export function findSourceFile(seed: ReadResult, path: string): ReadResult {
   if (seed.type !== 'tree') return MISSING;
   // The data tree has only texts and branches.
   const branch = documentOf(seed) as ReadonlyMap<string, Value>;

@@ -1,5 +1,5 @@
 import { type Leaf, ROOT, type StateView, type TreeName } from '@metad/kv-store';
-import { LOOK_LEAVES, MAX_STEP_CHARACTERS, StepMeter, type Steps } from '../steps.ts';
+import { MAX_STEP_CHARACTERS, QUERY_COST_LEAVES, StepMeter, type Steps } from '../steps.ts';
 
 /** The maximum size of one answer, or of one page of it. */
 export interface ReadLimits {
@@ -89,7 +89,7 @@ export class LeafReader {
         if (!this.#countValue(value)) break;
         taken.push([as === null ? leaf : as + leaf.slice(start), value]);
       }
-      if (this.#meter.isFullWith(LOOK_LEAVES + page.length, characters)) yield;
+      if (this.#meter.isFullWith(QUERY_COST_LEAVES + page.length, characters)) yield;
       if (isFound || page.length < limit) return taken;
       const last = page.at(-1)?.[0] ?? path;
       const closed = takes === null || takes(last) ? null : closedBranch?.(last);

@@ -1,5 +1,5 @@
 import { isAtOrBelow, type Leaf, parentOf, ROOT } from '@metad/kv-store';
-import { type Found, foundIn, MISSING, type Tree } from '../render/read-result.ts';
+import { MISSING, type ReadResult, resultOfLeaves, type Tree } from '../render/read-result.ts';
 import { compareUtf8 } from '../sort.ts';
 import { finishWithin, MAX_STEPS_AT_ONCE, type Steps } from '../steps.ts';
 import type { Access } from './access.ts';
@@ -18,7 +18,7 @@ import { concatenated, type DataSource, readableLeaves } from './readable-leaves
  *
  * `scope.ts` decides for waits which changes alter this result. The two files must agree.
  */
-export function readMetadata(reader: LeafReader, profile: ClientProfile, path: string): Steps<Found> {
+export function readMetadata(reader: LeafReader, profile: ClientProfile, path: string): Steps<ReadResult> {
   if (path === ROOT) return readRoot(reader, profile);
   const seed = seedPath(profile, path);
   if (seed !== path) return readSourceFile(reader, profile, { seed, path });
@@ -30,7 +30,7 @@ function* readSourceFile(
   reader: LeafReader,
   profile: ClientProfile,
   { seed, path }: { readonly seed: string; readonly path: string },
-): Steps<Found> {
+): Steps<ReadResult> {
   // Read the instance id alone first, because a branch that is not a seed may be too large to read.
   const id = yield* readSelf(reader, profile, { below: belowSelf(INSTANCE_ID), as: '' });
   if (id.type === 'missing') return yield* readData(reader, profile.access, { path, as: '' });
@@ -38,13 +38,17 @@ function* readSourceFile(
 }
 
 /** Like `readMetadata`, within this turn of the event loop. Returns null when the result is too large for that. */
-export function readMetadataAtOnce(reader: LeafReader, profile: ClientProfile, path: string): Found | null {
+export function readMetadataAtOnce(
+  reader: LeafReader,
+  profile: ClientProfile,
+  path: string,
+): ReadResult | null {
   const found = finishWithin(readMetadata(reader, profile, path), MAX_STEPS_AT_ONCE);
   return reader.isOver ? null : found;
 }
 
 /** Reads `/`: the readable data, and the mapping at `/self`. For a client with rules or a mapping it is never missing. */
-function* readRoot(reader: LeafReader, profile: ClientProfile): Steps<Found> {
+function* readRoot(reader: LeafReader, profile: ClientProfile): Steps<ReadResult> {
   if (profile.access === null) return MISSING;
   const self = yield* readSelf(reader, profile, { below: ROOT, as: SELF });
   const source = { path: ROOT, as: '' };
@@ -79,13 +83,13 @@ function* readSelf(
   reader: LeafReader,
   profile: ClientProfile,
   { below, as }: { readonly below: string; readonly as: string },
-): Steps<Found> {
+): Steps<ReadResult> {
   const mapped = findMapped(profile.mapping, below);
   switch (mapped.type) {
     case 'unmapped':
       return MISSING;
     case 'key':
-      return foundIn(yield* readMapped(reader, profile.access, mapped, as), as);
+      return resultOfLeaves(yield* readMapped(reader, profile.access, mapped, as), as);
     case 'group':
       return yield* readGroup(reader, profile, { keys: mapped.keys, as });
   }
@@ -128,6 +132,6 @@ function* groupsAbove(key: string): Generator<string> {
 }
 
 /** Reads the data tree, where `/self` is an ordinary name. */
-function* readData(reader: LeafReader, access: Access | null, source: DataSource): Steps<Found> {
-  return foundIn(yield* readableLeaves(reader, access, source), source.as);
+function* readData(reader: LeafReader, access: Access | null, source: DataSource): Steps<ReadResult> {
+  return resultOfLeaves(yield* readableLeaves(reader, access, source), source.as);
 }

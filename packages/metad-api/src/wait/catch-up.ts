@@ -1,5 +1,5 @@
 import type { Version } from '@metad/kv-store';
-import type { Asker } from '../http/api-request.ts';
+import type { Requester } from '../http/api-request.ts';
 import type { Budget } from '../http/budget.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import { type Clock, Deadlines, type Timed } from './deadlines.ts';
@@ -47,7 +47,7 @@ export class CatchUp {
   /** Waits until this node reaches `version`, for at most `atMostMs` and the configured time-out. */
   reaches(
     version: Version,
-    requester: Asker,
+    requester: Requester,
     atMostMs = Number.POSITIVE_INFINITY,
   ): CatchUpOutcome | Promise<CatchUpOutcome> {
     if (version <= this.#present()) return 'reached';
@@ -62,7 +62,7 @@ export class CatchUp {
     for (const pending of [...this.#pending]) this.#settle(pending, 'stopped');
   }
 
-  async #wait(version: Version, requester: Asker, atMostMs: number): Promise<CatchUpOutcome> {
+  async #wait(version: Version, requester: Requester, atMostMs: number): Promise<CatchUpOutcome> {
     let leave = (): void => undefined;
     const outcome = await new Promise<CatchUpOutcome>((settle) => {
       const pending: Pending = { version, settle, deadlineSlot: null };

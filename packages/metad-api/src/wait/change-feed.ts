@@ -37,7 +37,7 @@ export class ChangeFeed {
     return this.#version;
   }
 
-  get deliveredVersion(): Version {
+  get publishedVersion(): Version {
     return this.#published;
   }
 

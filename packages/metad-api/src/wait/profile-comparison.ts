@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Version } from '@metad/kv-store';
-import { type Found, sameFound } from '../render/read-result.ts';
+import { isSameResult, type ReadResult } from '../render/read-result.ts';
 import { finishWithin, MAX_STEP_LEAVES, MAX_STEPS_AT_ONCE } from '../steps.ts';
 import type { ClientProfile } from '../view/client-profiles.ts';
 import { bootAt } from '../view/cloud-init.ts';
@@ -46,7 +46,7 @@ export interface DataChanges {
 /** Returns the changes that the feed has published, for a view at `version`. The feed must cover each `since`. */
 export function publishedChanges(feed: ChangeFeed, version: Version): DataChanges {
   return {
-    isAhead: version > feed.deliveredVersion,
+    isAhead: version > feed.publishedVersion,
     someLeaf: (interests, since, isSeen) =>
       feed.latest.concernsPaths(interests, since) &&
       feed.someChangeAfter(
@@ -88,7 +88,7 @@ export class ProfileComparison {
   }
 
   /** Compares the two views. Returns `same` only when the client certainly sees what it saw. */
-  judge(views: ViewPair): ComparisonResult {
+  compare(views: ViewPair): ComparisonResult {
     const key = `${views.before.id} ${views.after.id} ${views.since} ${views.path}`;
     const result = this.#known.get(key) ?? this.#compareViews(views);
     this.#known.set(key, result);
@@ -150,7 +150,7 @@ export class ProfileComparison {
     const seen = this.#read(this.#readerBefore(existed), before, path);
     const sees = seen && this.#read(new LeafReader(this.#view, METADATA_LIMITS), after, path);
     // A result too large for one turn counts as different. An unnecessary answer is harmless.
-    return seen !== null && sees !== null && sameFound(seen, sees) ? 'same' : 'changed';
+    return seen !== null && sees !== null && isSameResult(seen, sees) ? 'same' : 'changed';
   }
 
   #readerBefore(existed: ChangedLeaves): LeafReader {
@@ -160,7 +160,7 @@ export class ProfileComparison {
     return new LeafReader(withEarlierLeaves(this.#view, old), METADATA_LIMITS, new Set(appeared));
   }
 
-  #read(reader: LeafReader, profile: ClientProfile, path: string): Found | null {
+  #read(reader: LeafReader, profile: ClientProfile, path: string): ReadResult | null {
     const found = readMetadataAtOnce(reader, profile, path);
     this.#steps += reader.steps;
     return found;

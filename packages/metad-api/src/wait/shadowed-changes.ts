@@ -32,7 +32,7 @@ export function* classifyLayerChanges(
   for (const { targets, below } of sources) {
     if (meter.isFullWith((targets.length * existed.size) / PATH_CHECKS_PER_LEAF, 0)) yield;
     const [was, is] = [new Layers(earlier, access, targets), new Layers(present, access, targets)];
-    for (const { leaf, layer, path } of placesOf([...existed.keys()], targets)) {
+    for (const { leaf, layer, path } of layerPositionsOf([...existed.keys()], targets)) {
       // A leaf beside the requested path matters only if it changes how the layers combine above that path.
       const isInside = isAtOrBelow(path, below);
       const before = yield* was.overlaysTo(isInside ? path : below);
@@ -50,7 +50,7 @@ export function* classifyLayerChanges(
  * Returns the position of each leaf in each layer: the layer's index, and the leaf's path relative to it. One layer may
  * contain another, so a leaf can have several positions.
  */
-export function placesOf(leaves: readonly string[], targets: readonly string[]) {
+export function layerPositionsOf(leaves: readonly string[], targets: readonly string[]) {
   return targets.flatMap((target, layer) =>
     leaves
       .filter((leaf) => isAtOrBelow(leaf, target))

@@ -1,6 +1,6 @@
 import { type Change, type StateView, type Version, version } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
-import { LOOK_LEAVES } from '../steps.ts';
+import { QUERY_COST_LEAVES } from '../steps.ts';
 import { type ClientProfile, type ClientProfiles, NO_PROFILE, profileAt } from '../view/client-profiles.ts';
 import { dependsOn } from '../view/scope.ts';
 import type { ChangeFeed } from './change-feed.ts';
@@ -30,7 +30,7 @@ interface QueryInView extends WaitQuery {
 }
 
 /** The cost of one comparison besides the compared leaves, in leaves. Most of it is reading the rules and the mapping. */
-const LEAVES_PER_COMPARISON = 4 * LOOK_LEAVES;
+const LEAVES_PER_COMPARISON = 4 * QUERY_COST_LEAVES;
 
 /** Under steady writes the state may stay ahead of the feed. Undecided waits end after this time without a comparison. */
 const MAX_UNDECIDED_MS = 1000;
@@ -117,7 +117,7 @@ export class Waiters {
   mayHaveChanged(query: WaitQuery, since: Version): boolean {
     const { version, result } = this.#check(query, since);
     // A change that is not published yet may concern the client.
-    return result !== 'same' || (version > this.#feed.deliveredVersion && version > since);
+    return result !== 'same' || (version > this.#feed.publishedVersion && version > since);
   }
 
   /** Ends all waits. Later waits end at once. */
@@ -139,7 +139,7 @@ export class Waiters {
    * apply.
    */
   #checkAtNewest({ host }: WaitQuery, since: Version | null): InitialCheck | null {
-    const { version, deliveredVersion: changesKnownTo } = this.#feed;
+    const { version, publishedVersion: changesKnownTo } = this.#feed;
     if (version !== changesKnownTo || (since !== null && since !== version)) return null;
     const profile = host === null ? NO_PROFILE : this.#profiles.known(host, { version, changesKnownTo });
     return profile && { profile, version, since: version, result: 'same' };
@@ -151,7 +151,7 @@ export class Waiters {
     at: { readonly view: StateView; readonly version: Version },
   ): InitialCheck {
     const { version } = at;
-    const changesKnownTo = this.#feed.deliveredVersion;
+    const changesKnownTo = this.#feed.publishedVersion;
     const profile = profileAt(this.#profiles, host, { ...at, changesKnownTo });
     const result = this.#feed.covers(since)
       ? this.#compareSince({ ...at, since, host, path, namedBy, profile })
@@ -166,11 +166,11 @@ export class Waiters {
     const before = this.#hasOwnChange(query, since) ? this.#profileBefore(query) : profile;
     if (before === null) return 'changed';
     const comparison = new ProfileComparison(view, publishedChanges(this.#feed, version));
-    const result = comparison.judge({ path, since, before, after: profile });
+    const result = comparison.compare({ path, since, before, after: profile });
     // An unpublished change may have given the sender another client name. That change need not list the new name, so
     // it would not find the waiter when it is published.
     const mayBeRenamed =
-      query.namedBy !== undefined && version > Math.max(since, this.#feed.deliveredVersion);
+      query.namedBy !== undefined && version > Math.max(since, this.#feed.publishedVersion);
     return result === 'same' && mayBeRenamed ? 'undecided' : result;
   }
 
@@ -192,7 +192,7 @@ export class Waiters {
   /** The client's profile at `since`; null when it is unknown or can't be compared with the present one. */
   #profileBefore({ since, host, version }: QueryInView): ClientProfile | null {
     // The view may show data whose changes are not published yet. The old profile would be compared with the wrong data.
-    if (host === null || version > this.#feed.deliveredVersion) return null;
+    if (host === null || version > this.#feed.publishedVersion) return null;
     return this.#profiles.earlier(host, since);
   }
 
@@ -263,7 +263,7 @@ export class Waiters {
     if (this.#undecided.size === 0) return;
     this.#feed.read((view, version) => {
       // A change that is not published yet can't be told from a difference between the profiles.
-      if (version > this.#feed.deliveredVersion) return this.#giveUpIfLate();
+      if (version > this.#feed.publishedVersion) return this.#giveUpIfLate();
       const comparison = new ProfileComparison(view, publishedChanges(this.#feed, version));
       this.#decidedAt = this.#clock.now();
       for (const [waiter, since] of this.#undecided) {
@@ -274,7 +274,7 @@ export class Waiters {
         const isTooNew =
           since < waiter.profileFirstReadAt &&
           (this.#hasOwnChange(waiter, since) || mayFollowHandover(waiter, since, { view, feed: this.#feed }));
-        if (!this.#feed.covers(since) || isTooNew || comparison.judge(views) !== 'same')
+        if (!this.#feed.covers(since) || isTooNew || comparison.compare(views) !== 'same')
           this.#endAsChanged(waiter);
         else this.#keepWaiting(waiter, profile);
         comparison.count(LEAVES_PER_COMPARISON);

@@ -274,7 +274,7 @@ test('followers of each kind agree with a plain read after any calls', async () 
         }
         if (state === 'restarts') scene.restart();
         if (state === 'installs a snapshot') node.replica.installSnapshot();
-        else node.replica.deliverHeldBack();
+        else node.replica.publishHeldBack();
         await followers.check();
       }
     } finally {

@@ -72,7 +72,7 @@ test('a held request gets nothing of the next owner of its address', async () =>
   await node.register('next', `${ADDRESS}@red`, { takeOver: true });
   barrier.resolve({ type: 'ready' });
   expect(await slow).toBe(404);
-  node.replica.deliverHeldBack();
+  node.replica.publishHeldBack();
   expect((await held.response).status).toBe(404);
 });
 

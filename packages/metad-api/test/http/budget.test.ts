@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { Budget, type Claimant, claimantAt, type Share } from '../../src/http/budget.ts';
+import { Budget, type BudgetAccount, budgetAccountAt, type Share } from '../../src/http/budget.ts';
 
-const unknownClient = (name: string): Claimant => ({ name, rank: 'stranger' });
+const unknownClient = (name: string): BudgetAccount => ({ name, rank: 'stranger' });
 
 /** Takes one at a time until the budget refuses. Returns the number taken, and the refusal. */
-function takeAll(budget: Budget, account: Claimant): [count: number, reason: string] {
+function takeAll(budget: Budget, account: BudgetAccount): [count: number, reason: string] {
   for (let count = 0; ; count += 1) {
     const taken = budget.take(account);
     if (taken.type === 'problem') return [count, taken.problem.reason];
@@ -15,9 +15,9 @@ function takeAll(budget: Budget, account: Claimant): [count: number, reason: str
 describe('a budget', () => {
   test('always leaves some for the next client', () => {
     const budget = new Budget({ things: 'things', limit: 4000 });
-    expect(takeAll(budget, claimantAt('10.0.0.1'))).toEqual([2001, 'tooManyRequests']);
-    expect(takeAll(budget, claimantAt('10.0.0.2'))).toEqual([1000, 'tooManyRequests']);
-    expect(takeAll(budget, claimantAt('10.0.0.3'))).toEqual([500, 'tooManyRequests']);
+    expect(takeAll(budget, budgetAccountAt('10.0.0.1'))).toEqual([2001, 'tooManyRequests']);
+    expect(takeAll(budget, budgetAccountAt('10.0.0.2'))).toEqual([1000, 'tooManyRequests']);
+    expect(takeAll(budget, budgetAccountAt('10.0.0.3'))).toEqual([500, 'tooManyRequests']);
     expect(budget.used).toBe(3501);
   });
 
@@ -26,24 +26,25 @@ describe('a budget', () => {
     for (let i = 0; i < 5000; i += 1) budget.take(unknownClient(`10.1.0.${i}`));
     expect(budget.used).toBe(1000);
     expect(takeAll(budget, unknownClient('10.2.0.1'))).toEqual([0, 'unavailable']);
-    expect(takeAll(budget, claimantAt('10.0.0.1'))).toEqual([1501, 'tooManyRequests']);
+    expect(takeAll(budget, budgetAccountAt('10.0.0.1'))).toEqual([1501, 'tooManyRequests']);
   });
 
   test('gives everything that is left to a proxy, and to one client if the settings allow it', () => {
     const proxy = new Budget({ things: 'things', limit: 4 });
     expect(takeAll(proxy, { name: '10.0.0.9', rank: 'proxy' })).toEqual([4, 'unavailable']);
     const unshared = new Budget({ things: 'things', limit: 4, maxShare: 0 });
-    expect(takeAll(unshared, claimantAt('10.0.0.1'))).toEqual([4, 'unavailable']);
+    expect(takeAll(unshared, budgetAccountAt('10.0.0.1'))).toEqual([4, 'unavailable']);
     const capped = new Budget({ things: 'things', limit: 100, maxShare: 2 });
-    expect(takeAll(capped, claimantAt('10.0.0.1'))).toEqual([2, 'tooManyRequests']);
+    expect(takeAll(capped, budgetAccountAt('10.0.0.1'))).toEqual([2, 'tooManyRequests']);
   });
 
   test('counts an IPv6 network as one client, and both spellings of an IPv4 address', () => {
     const budget = new Budget({ things: 'things', limit: 8 });
-    for (const host of ['2001:db8::1', '2001:db8::2', '2001:DB8:0:0:ffff::']) budget.take(claimantAt(host));
-    expect(takeAll(budget, claimantAt('2001:db8::4'))[0]).toBe(2);
-    expect(claimantAt('2001:db8:0:1::1')).not.toEqual(claimantAt('2001:db8::1'));
-    expect(claimantAt('::ffff:10.0.0.1')).toEqual(claimantAt('10.0.0.1'));
+    for (const host of ['2001:db8::1', '2001:db8::2', '2001:DB8:0:0:ffff::'])
+      budget.take(budgetAccountAt(host));
+    expect(takeAll(budget, budgetAccountAt('2001:db8::4'))[0]).toBe(2);
+    expect(budgetAccountAt('2001:db8:0:1::1')).not.toEqual(budgetAccountAt('2001:db8::1'));
+    expect(budgetAccountAt('::ffff:10.0.0.1')).toEqual(budgetAccountAt('10.0.0.1'));
   });
 
   test('is never exceeded, and is free again when everything is given back', () => {

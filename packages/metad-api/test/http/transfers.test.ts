@@ -2,7 +2,7 @@ import { connect, type Socket } from 'node:net';
 import { describe, expect, test, vi } from 'vitest';
 import { answerOf } from '../../src/http/answer.ts';
 import type { ApiRequest } from '../../src/http/api-request.ts';
-import { Budget, claimantAt } from '../../src/http/budget.ts';
+import { Budget, budgetAccountAt } from '../../src/http/budget.ts';
 import { readBody } from '../../src/http/read-body.ts';
 import { Transfers } from '../../src/http/transfers.ts';
 import { webBody } from '../../src/routing/web-exchange.ts';
@@ -54,7 +54,7 @@ test('a body is charged to one client, even if its budget account changes meanwh
   const request = {
     get claimant() {
       asked += 1;
-      return claimantAt(`10.0.0.${asked}`);
+      return budgetAccountAt(`10.0.0.${asked}`);
     },
     body: webBody(new Request('http://host/', { method: 'PUT', body: new Blob(chunks) })),
     onDone: (listener: () => void) => {
@@ -65,14 +65,14 @@ test('a body is charged to one client, even if its budget account changes meanwh
   expect([asked, budget.used > 2 * MIB]).toEqual([1, true]);
   done();
   expect(budget.used).toBe(0);
-  expect(budget.take(claimantAt('10.0.0.2'))).toMatchObject({ value: { used: 1 } });
+  expect(budget.take(budgetAccountAt('10.0.0.2'))).toMatchObject({ value: { used: 1 } });
 });
 
 describe('large answers', () => {
   /** A request of this client, and a function that ends it. */
   function request(client: string): { request: ApiRequest; done: () => void } {
     let done = (): void => undefined;
-    const claimant = claimantAt(client);
+    const claimant = budgetAccountAt(client);
     const onDone = (listener: () => void): void => {
       done = listener;
     };

@@ -77,7 +77,7 @@ describe('a stream', () => {
       { other: 'z', self: { o: 'z' } },
     ]);
     const batch = node.replica.applyAll([{ type: 'merge', tree: 'data', leaves: [['/hidden', '1']] }]);
-    node.replica.deliver({ ...batch, changes: [{ type: 'reset', version: batch.version }] });
+    node.replica.publish({ ...batch, changes: [{ type: 'reset', version: batch.version }] });
     expect(await stream.data()).toHaveLength(4);
   });
 
@@ -158,7 +158,7 @@ describe('a client that reconnects', () => {
     const stream = await TestStream.open(node, '/', from(seen));
     node.clock.advance(16_000);
     expect(stream.lastId).toBeUndefined();
-    node.replica.deliverHeldBack();
+    node.replica.publishHeldBack();
     expect(await stream.events()).toMatchObject([{ id: String(node.replica.version()) }]);
   });
 });
@@ -312,7 +312,7 @@ test('a state ahead of the feed is sent only once', async () => {
   node.replica.holdBack();
   node.replica.applyAll([{ type: 'merge', tree: 'data', leaves: [['/other', 'y']] }]);
   const late = await TestStream.open(node, '/other');
-  node.replica.deliverHeldBack();
+  node.replica.publishHeldBack();
   expect(await late.data()).toEqual(['y']);
   expect(await stream.data()).toEqual(['x', 'y']);
   expect((await stream.events()).map(({ id }) => id)).toEqual([String(version(2)), '3']);

@@ -80,7 +80,7 @@ describe('the view of a client', () => {
     ]);
     expect(await node.json('/nodes/1')).toEqual(NOT_FOUND);
     expect(await node.json('/nodes/2/name')).toEqual(NOT_FOUND);
-    node.replica.deliverHeldBack();
+    node.replica.publishHeldBack();
     expect(await node.json('/nodes/2/name')).toEqual(NOT_FOUND);
     expect(await node.json('/apps/shop/port')).toBe('80');
   });

@@ -102,10 +102,10 @@ test.for([...WORLDS, MEMBERS])('$name: a cached response equals a new read of it
         replica.applyAll(start.map((command) => writeOf([command])));
         for (const { commands, publication, clients, isOnlySelf } of steps) {
           if (publication === 'late') replica.holdBack();
-          else replica.deliverHeldBack();
+          else replica.publishHeldBack();
           const batch = replica.applyAll(commands.map((command) => writeOf([command])));
           if (publication === 'reset')
-            replica.deliver({ ...batch, changes: [{ type: 'reset', version: batch.version }] });
+            replica.publish({ ...batch, changes: [{ type: 'reset', version: batch.version }] });
           for (const client of clients)
             for (const path of isOnlySelf ? ['/self'] : world.queries)
               for (const form of forms) {
@@ -210,7 +210,7 @@ test.for(['now', 'late', 'reset'])(
     await readAll();
     node.replica.holdBack();
     node.replica.applyAll([writeOf([{ type: 'setRules', rules: [['10.1.0.3', []]] }])]);
-    if (publication === 'now') node.replica.deliverHeldBack();
+    if (publication === 'now') node.replica.publishHeldBack();
     if (publication === 'reset') node.replica.installSnapshot();
     expect((await readAll())[2]).toEqual({});
   },
@@ -262,7 +262,7 @@ test('a replaced state empties the cache, even at the same version', async () =>
   await readAll();
   takeReads();
   const batch = node.replica.applyAll([]);
-  node.replica.deliver({ ...batch, changes: [{ type: 'reset', version: version(batch.version) }] });
+  node.replica.publish({ ...batch, changes: [{ type: 'reset', version: version(batch.version) }] });
   await readAll();
   expect(takeReads()).toEqual(['/nodes/1', '/shop']);
 });

@@ -107,7 +107,7 @@ describe('If-None-Match', () => {
     const changed = await node.hold('/b', holding('"2.json"'));
     const other = await node.hold('/a', holding('"2.json"'));
     expect((await node.metadata('/b', holding('"3.json"'))).status).toBe(304);
-    node.replica.deliverHeldBack();
+    node.replica.publishHeldBack();
     expect(await changed.json()).toEqual({ c: 'new' });
     expect((await other.response).status).toBe(304);
     expect([node.apps.waiters(), node.clock.timerCount]).toEqual([0, 0]);

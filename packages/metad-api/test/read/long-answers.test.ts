@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { describe, expect, test, vi } from 'vitest';
 import { parse as parseYaml } from 'yaml';
 import { waitFor } from '../../../../test/wait-for.ts';
-import { Budget, claimantAt } from '../../src/http/budget.ts';
+import { Budget, budgetAccountAt } from '../../src/http/budget.ts';
 import type { Form } from '../../src/http/negotiate.ts';
 import { CLIENT_GONE, unavailable } from '../../src/http/problem.ts';
 import { FairQueue } from '../../src/read/fair-queue.ts';
@@ -213,7 +213,7 @@ test('at most eight large answers are made at once; the others wait in the queue
 
 test('the queue is limited, and skips clients that have disconnected', async () => {
   const queue = new FairQueue(new Budget({ things: 'requests', limit: 2, maxShare: 0 }));
-  const claimant = claimantAt(CLIENT);
+  const claimant = budgetAccountAt(CLIENT);
   const gone = new EventEmitter();
   const patient = { claimant, onGone: () => () => undefined };
   const leaver = {
@@ -236,7 +236,7 @@ test('the queue admits clients in rotation', async () => {
   const queue = new FairQueue(new Budget({ things: 'requests', limit: 100 }));
   const turns: string[] = [];
   const join = (name: string) => {
-    const asker = { claimant: claimantAt(name), onGone: () => () => undefined };
+    const asker = { claimant: budgetAccountAt(name), onGone: () => () => undefined };
     void queue.join(asker).then(() => turns.push(name));
   };
   for (const name of ['a', 'a', 'a', 'a', 'b', 'c', 'b']) join(name);
@@ -294,7 +294,7 @@ test('an answer that began before a reset is neither shared nor cached', async (
   const before = node.metadata('/big');
   await settle();
   const batch = node.replica.applyAll([]);
-  node.replica.deliver({ ...batch, changes: [{ type: 'reset', version: batch.version }] });
+  node.replica.publish({ ...batch, changes: [{ type: 'reset', version: batch.version }] });
   const after = node.metadata('/big');
   expect((await before).status).toBe(200);
   expect((await after).status).toBe(200);

@@ -4,7 +4,7 @@ import { parse as parseYaml } from 'yaml';
 import { isLong } from '../../../../test/effort.ts';
 import type { Form } from '../../src/http/negotiate.ts';
 import type { Tree } from '../../src/render/read-result.ts';
-import { renderFound } from '../../src/render/render.ts';
+import { renderResult } from '../../src/render/render.ts';
 import { compareUtf8 } from '../../src/sort.ts';
 import { renderWhole } from '../support/whole-reads.ts';
 
@@ -113,7 +113,7 @@ test('a large tree is rendered in pieces of about one step', () => {
   const leaves = Array.from({ length: 5000 }, (_, i) => [`/a/${i % 10}-x/${10_000 + i}`, 'x'] as const);
   const found: Tree = { type: 'tree', leaves: leaves.sort(([a], [b]) => compareUtf8(a, b)), emptyTrees: [] };
   for (const form of [TEXT, COMPACT, PRETTY, YAML]) {
-    const pieces = [...renderFound(found, form)];
+    const pieces = [...renderResult(found, form)];
     expect(pieces.length).toBeGreaterThanOrEqual(Math.floor(5000 / 512));
     expect(Math.max(...pieces.map((piece) => piece.length))).toBeLessThan(64 * 1024);
   }

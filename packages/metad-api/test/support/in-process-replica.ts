@@ -99,11 +99,11 @@ export class InProcessReplica implements Replica {
       (payload, i): Entry => ({ term: term(1), leader: nodeId(1), index: logIndex(index + 1 + i), payload }),
     );
     const applied = this.#machine.apply(entries);
-    this.deliver(applied.batch);
+    this.publish(applied.batch);
     return applied;
   }
 
-  deliver(batch: AppliedBatch): void {
+  publish(batch: AppliedBatch): void {
     if (this.#heldBack !== null) this.#heldBack.push(batch);
     else for (const listener of this.#listeners) listener(batch);
   }
@@ -113,17 +113,17 @@ export class InProcessReplica implements Replica {
     this.#heldBack ??= [];
   }
 
-  deliverHeldBack(): void {
+  publishHeldBack(): void {
     const batches = this.#heldBack ?? [];
     this.#heldBack = null;
-    for (const batch of batches) this.deliver(batch);
+    for (const batch of batches) this.publish(batch);
   }
 
   /** Publishes a reset in place of the changes that were held back. */
   installSnapshot(): void {
     const { applied, version } = this.#machine;
     this.#heldBack = null;
-    this.deliver({ applied, version, changes: [{ type: 'reset', version }] });
+    this.publish({ applied, version, changes: [{ type: 'reset', version }] });
   }
 
   readBarrier(): Promise<BarrierOutcome> {

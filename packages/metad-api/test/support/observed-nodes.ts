@@ -9,7 +9,7 @@ import { askMetadata, JSON_TYPE, type NodeParts, type Sent, settle, TestNode } f
 /** The first node of a cluster whose members share one state. Each has its own request log. */
 export class ObservedNode extends TestNode {
   /** These members are unreachable: they answer no peer query. */
-  readonly silent = new Set<number>();
+  readonly unreachable = new Set<number>();
   /** The questions that each member got. */
   readonly questions: [node: number, question: string][] = [];
   readonly #others = new Map<number, MetadApps>();
@@ -20,7 +20,7 @@ export class ObservedNode extends TestNode {
     const own = this.replica.status.bind(this.replica);
     const survey: Replica['survey'] = async (node, question) => {
       this.questions.push([node, question]);
-      const text = this.silent.has(node)
+      const text = this.unreachable.has(node)
         ? undefined
         : await this.#others.get(node)?.observations.answer(question);
       return text === undefined ? { type: 'silent', reason: 'it is down' } : { type: 'answered', text };

@@ -1,7 +1,7 @@
 import { onTestFinished } from 'vitest';
 import { waitFor } from '../../../../test/wait-for.ts';
 import { type Answer, wireFormOf } from '../../src/http/answer.ts';
-import type { ApiRequest, ClaimantOf } from '../../src/http/api-request.ts';
+import type { ApiRequest, BudgetAccountOf } from '../../src/http/api-request.ts';
 import { REQUEST_ID_HEADER } from '../../src/http/headers.ts';
 import { createMetadApps, type MetadApps, type MetadDependencies } from '../../src/metad-apps.ts';
 import { urlOf } from '../../src/routing/node-listener.ts';
@@ -167,7 +167,7 @@ function askManage(apps: MetadApps, path: string, sent: Sent): Promise<Response>
 export function requestOf(
   path: string,
   sent: Sent,
-  more: { readonly claimantOf?: ClaimantOf; readonly answered?: Promise<unknown> } = {},
+  more: { readonly claimantOf?: BudgetAccountOf; readonly answered?: Promise<unknown> } = {},
 ): ApiRequest {
   const { client = '10.1.0.1' } = sent;
   return apiRequestOf(webRequestOf(sent), { target: path, peerAddress: client, ...more });

@@ -1,18 +1,18 @@
 import type { StateView } from '@metad/kv-store';
 import type { Form } from '../../src/http/negotiate.ts';
-import type { Found } from '../../src/render/read-result.ts';
-import { renderFound } from '../../src/render/render.ts';
+import type { ReadResult } from '../../src/render/read-result.ts';
+import { renderResult } from '../../src/render/render.ts';
 import { finish } from '../../src/steps.ts';
 import type { ClientProfile } from '../../src/view/client-profiles.ts';
 import { LeafReader, METADATA_LIMITS } from '../../src/view/leaf-reader.ts';
 import { readMetadata } from '../../src/view/metadata-read.ts';
 
 /** Reads what a client sees at a path, in one turn. */
-export function readWhole(view: StateView, profile: ClientProfile, path: string): Found {
+export function readWhole(view: StateView, profile: ClientProfile, path: string): ReadResult {
   return finish(readMetadata(new LeafReader(view, METADATA_LIMITS), profile, path));
 }
 
 /** Renders a result, in one turn. */
-export function renderWhole(found: Exclude<Found, { type: 'missing' }>, form: Form): string {
-  return [...renderFound(found, form)].join('');
+export function renderWhole(found: Exclude<ReadResult, { type: 'missing' }>, form: Form): string {
+  return [...renderResult(found, form)].join('');
 }

@@ -46,7 +46,7 @@ describe('the winning rule', () => {
         expect(access.allows(path)).toBe(expected?.mode === 1);
         const index = expected === null ? -1 : rules.indexOf(expected);
         const ruling = expected && { path: expected.path, allows: expected.mode === 1, index };
-        expect(access.ruling(path)).toEqual(ruling);
+        expect(access.decidingRule(path)).toEqual(ruling);
       }),
       { numRuns: 5000 },
     );

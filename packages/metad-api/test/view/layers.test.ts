@@ -74,7 +74,7 @@ test('a late change of rules is not missed while a shadowed change is checked', 
   await port.must('PUT /v1/data/site/a', 'new');
   await port.must('PUT /v1/rule', { '10.1.0.1': [{ path: '/*/a', mode: 1 }] });
   const held = await node.hold(`/self/config?wait=true&prev_version=${seen}`);
-  node.replica.deliverHeldBack();
+  node.replica.publishHeldBack();
   expect(await held.isAnswered()).toBe(true);
 });
 

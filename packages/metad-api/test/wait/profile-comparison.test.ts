@@ -130,7 +130,7 @@ describe('during the comparison', () => {
     const again = await holdAll(node);
     await node.write('PUT', '/v1/rule', harmless);
     const batch = node.replica.applyAll([{ type: 'merge', tree: 'data', leaves: [['/other', 'hidden']] }]);
-    node.replica.deliver({ ...batch, changes: [{ type: 'reset', version: batch.version }] });
+    node.replica.publish({ ...batch, changes: [{ type: 'reset', version: batch.version }] });
     for (const one of again) expect((await one.response).status).toBe(200);
   });
 
@@ -156,7 +156,7 @@ describe('during the comparison', () => {
     for (let turn = 0; turn < HOSTS.length; turn += 1) await settle();
     expect(await countAnswered(held)).toBe(0);
     node.replica.applyAll([{ type: 'merge', tree: 'data', leaves: [['/nodes/k7', 'new']] }]);
-    node.replica.deliverHeldBack();
+    node.replica.publishHeldBack();
     for (const one of held) expect(await one.json()).toMatchObject({ k7: 'new' });
   });
 });

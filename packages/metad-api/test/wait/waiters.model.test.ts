@@ -134,7 +134,7 @@ class Run {
       this.#isHeldBack = step.type === 'holdBack';
       this.#wasHeldBack ||= this.#isHeldBack;
       if (this.#isHeldBack) this.#replica.holdBack();
-      else this.#replica.deliverHeldBack();
+      else this.#replica.publishHeldBack();
     }
     if (!this.#isHeldBack && (step.type === 'apply' || step.type === 'publish'))
       await this.#followers.check();
@@ -147,7 +147,7 @@ class Run {
   }
 
   async checkEnd(): Promise<void> {
-    this.#replica.deliverHeldBack();
+    this.#replica.publishHeldBack();
     for (let i = 0; i < 3; i += 1) await settle();
     await this.#followers.check();
     for (const [asked, stream] of this.#streams) await this.#checkStream(asked, stream);

@@ -152,7 +152,7 @@ describe('a wait ends after', () => {
     const held = await node.hold('/none?wait=true');
     const batch = node.replica.applyAll([{ type: 'merge', tree: 'data', leaves: [['/unrelated', '1']] }]);
     expect(await held.isAnswered()).toBe(false);
-    node.replica.deliver({ ...batch, changes: [{ type: 'reset', version: batch.version }] });
+    node.replica.publish({ ...batch, changes: [{ type: 'reset', version: batch.version }] });
     expect(await held.json()).toEqual(NOT_FOUND);
     const old = await node.metadata(`/none?wait=true&prev_version=${batch.version - 1}`);
     expect(old.status).toBe(404);
@@ -291,7 +291,7 @@ describe('a state that is ahead of the published changes', () => {
     const seen = await node.metadata('/nodes/1?consistency=linearizable');
     const held = await node.hold(`/nodes/1?wait=true&prev_version=${versionOf(seen)}`);
     const fresh = await node.hold('/nodes/1?wait=true');
-    node.replica.deliverHeldBack();
+    node.replica.publishHeldBack();
     expect(await held.isAnswered()).toBe(false);
     expect(await fresh.isAnswered()).toBe(false);
   });
@@ -309,7 +309,7 @@ describe('a state that is ahead of the published changes', () => {
     const rules = await node.hold(`/other?wait=true&prev_version=${version}`, { client: '10.1.0.2' });
     const mapping = await node.hold(`/self?wait=true&prev_version=${version}`, { client: '10.1.0.3' });
     const unrelated = await node.hold(`/other?wait=true&prev_version=${version}`);
-    node.replica.deliverHeldBack();
+    node.replica.publishHeldBack();
     expect(await data.json()).toMatchObject({ ip: 'c' });
     expect(await rules.json()).toBe('x');
     expect(await mapping.json()).toEqual({ x: 'x' });

@@ -3,12 +3,12 @@ import { Store } from '@metad/kv-store';
 import type { Logger } from 'pino';
 import { localAddress } from '../../common/values/address.ts';
 import { sampleExpiries } from '../api/ports/metrics.ts';
-import type { Reloaded } from '../api/worker/messages.ts';
+import type { ReloadedSettings } from '../api/worker/messages.ts';
 import { cacheSizes } from '../config/cache-sizes.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { withTokenLists } from '../config/single-tokens.ts';
 import { takeSample } from '../node/consensus/sample.ts';
-import { HeldRoom } from '../node/disk/reserve-file.ts';
+import { ReserveFile } from '../node/disk/reserve-file.ts';
 import { refuseQuarantined, restoreIfAsked } from '../node/membership/data-directory.ts';
 import { withLearnerId } from '../node/membership/own-invitation.ts';
 import { metricsText } from '../node/metrics/metric-registry.ts';
@@ -39,7 +39,7 @@ export interface DaemonOptions {
 }
 
 /** The settings that can change without a restart. */
-export type ReloadedConfig = Reloaded & Pick<NodeConfig, 'clusterTokens'>;
+export type ReloadedConfig = ReloadedSettings & Pick<NodeConfig, 'clusterTokens'>;
 
 /**
  * A running node: starts its parts and its ports in order, and stops them in order.
@@ -75,7 +75,7 @@ export class Daemon {
           ports,
           parts: createParts({ ...options, credentials }, ports),
         });
-      daemon = await new HeldRoom(config.dataDir).waitFor(create, options);
+      daemon = await new ReserveFile(config.dataDir).waitFor(create, options);
       await daemon.#start();
       return daemon;
     } catch (error) {
@@ -105,7 +105,7 @@ export class Daemon {
   async #start(): Promise<void> {
     const parts = this.#parts;
     const { store, reserve, node, router, clusterApi, transport } = parts;
-    const { spareBytes, reserveBytes } = reserve.room;
+    const { spareBytes, reserveBytes } = reserve.space;
     store.reserveLog(spareBytes - reserveBytes);
     transport.start();
     node.start();
@@ -152,10 +152,10 @@ export class Daemon {
       now: () => clocks.now(),
       trace: metrics.writeTrace,
       metrics: async () => {
-        const sample = takeSample({ node, store, transport, config, disk: reserve.room });
+        const sample = takeSample({ node, store, transport, config, disk: reserve.space });
         clusterApi.sampleBudgets(sample, this.#ports.connections);
         sampleExpiries(sample, this.#credentials.tls);
-        await clusterApi.sampleCalendar(sample);
+        await clusterApi.sampleExpiriesAndBackup(sample);
         return metricsText(metrics, clusterApi.requests, sample);
       },
       clusterApi,
@@ -233,7 +233,10 @@ function createParts(
   const store = Store.open(config.dataDir, { cacheBytes: cacheSizes(config.limits).writerBytes });
   const advertise = config.advertiseCluster ?? localAddress({ ...config.listenCluster, port: bound.cluster });
   try {
-    const handlers = { signToken: http.signToken.bind(http), answerPeerQuery: http.survey.bind(http) };
+    const handlers = {
+      signToken: http.signToken.bind(http),
+      answerPeerQuery: http.answerPeerQuery.bind(http),
+    };
     return new NodeParts({ ...options, store, advertise, http: handlers });
   } catch (error) {
     store.close();

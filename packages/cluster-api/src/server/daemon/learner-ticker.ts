@@ -1,6 +1,6 @@
 import type { Node } from '../node/consensus/node.ts';
 import type { InvitedLearners } from '../node/learners/invited-learners.ts';
-import type { OwnMembership } from '../node/membership/own-membership.ts';
+import type { LearnerMembership } from '../node/membership/own-membership.ts';
 
 const TICK_MS = 250;
 
@@ -8,7 +8,7 @@ interface TickedParts {
   readonly node: Pick<Node, 'isStopped' | 'fail'>;
   readonly learners: Pick<InvitedLearners, 'tick'>;
   /** Null unless this node is an invited learner. */
-  readonly ownMembership: Pick<OwnMembership, 'start' | 'tick' | 'leaveIfAsked'> | null;
+  readonly ownMembership: Pick<LearnerMembership, 'start' | 'tick' | 'leaveIfAsked'> | null;
 }
 
 /**

@@ -21,11 +21,11 @@ import { DiskReserve } from '../node/disk/disk-reserve.ts';
 import { DiskReports, DiskWatch } from '../node/disk/disk-watch.ts';
 import { SyncProbe } from '../node/disk/sync-probe.ts';
 import { InvitedLearners, openNodeKey } from '../node/learners/invited-learners.ts';
-import type { Replicated } from '../node/learners/replicated.ts';
-import { Rosters } from '../node/learners/voter-lists.ts';
+import type { ReplicatedState } from '../node/learners/replicated.ts';
+import { VoterLists } from '../node/learners/voter-lists.ts';
 import { lostCommitMessage, quarantineMessage } from '../node/membership/data-directory.ts';
 import { OwnIdentity } from '../node/membership/identity.ts';
-import { OwnMembership } from '../node/membership/own-membership.ts';
+import { LearnerMembership } from '../node/membership/own-membership.ts';
 import { ConsensusMetrics } from '../node/metrics/consensus-metrics.ts';
 import { Snapshots } from '../node/snapshots/snapshots.ts';
 import { PeerEventLog } from '../peers/events.ts';
@@ -83,8 +83,8 @@ export class NodeParts {
   readonly #gate: PeerGate;
   readonly #levels: SupportedLevels;
   readonly #key: KeyPair | null;
-  readonly #voterLists: Rosters;
-  readonly #replicated: Replicated;
+  readonly #voterLists: VoterLists;
+  readonly #replicated: ReplicatedState;
   readonly #features: FeatureLevels;
 
   /**
@@ -104,7 +104,7 @@ export class NodeParts {
     this.#gate = new PeerGate(this, { levels: this.#levels, key: this.#key, http: options.http });
     this.quarantine = new Quarantine(this, { ...options, dataDir: config.dataDir });
     this.state = StateDatabase.open(store.stateFile);
-    this.#voterLists = new Rosters(this.state, () => store.state.version);
+    this.#voterLists = new VoterLists(this.state, () => store.state.version);
     this.#replicated = {
       read: (reader) => this.state.read(reader),
       membership: () => store.state.membership,
@@ -163,7 +163,7 @@ export class NodeParts {
     return new InvitedLearners({
       node: this.node,
       state: this.#replicated,
-      rosters: this.#voterLists,
+      voterLists: this.#voterLists,
       key: this.#key,
       identity: () => this.#gate.identity(),
       keyOf: (member) => this.transport.linkedPeer(member)?.key,
@@ -178,15 +178,15 @@ export class NodeParts {
   }
 
   /** Null unless this node is an invited learner. */
-  #createOwnMembership(): OwnMembership | null {
+  #createOwnMembership(): LearnerMembership | null {
     const { config, logger } = this.#options;
     if (config.start.type !== 'invited') return null;
-    return new OwnMembership({
+    return new LearnerMembership({
       start: config.start,
       dataDir: config.dataDir,
       node: this.node,
       state: this.#replicated,
-      rosters: this.#voterLists,
+      voterLists: this.#voterLists,
       handlers: { ...this.#gate.handlers(), status: () => this.clusterApi.statusText() },
       clusterId: () => this.self.current.cluster,
       onEvent: (event) => this.#gate.note(event),
@@ -266,7 +266,7 @@ export class NodeParts {
       current: () => ({ index: this.store.state.applied.index, digest: this.store.state.digest }),
       send: (marks) => this.peerDisks.wrapTransport(this.transport).sendDigests(marks),
       onMismatch: (peer) => this.metrics.digestMismatches.inc({ peer: String(peer) }),
-      onCondemned: (reason) => {
+      onDiverged: (reason) => {
         // The state of this node is wrong, so its backups would be too.
         this.backups.stop();
         this.quarantine.enterSoon(quarantineMessage(this.node.id, reason));
@@ -304,7 +304,7 @@ export class NodeParts {
       currentLevel: () => store.state.featureLevel,
       requiredLevel: () => this.#features.required,
       admissions: this.learners.admissions,
-      rosters: this.learners.keeper,
+      voterListKeeper: this.learners.keeper,
       node: this.node,
       transport: this.transport,
       clusterId: () => this.self.current.cluster,
@@ -315,7 +315,7 @@ export class NodeParts {
       }),
       now: () => this.clocks.now(),
       maxUndoBytes: config.limits.maxUndoBytes,
-      shortOfRoom: (bytes) => this.diskWatch.reports.neededAndShort(bytes),
+      votersShortOfSpace: (bytes) => this.diskWatch.reports.neededVotersShortOfSpace(bytes),
       identifyTimeoutMs: IDENTIFY_TIMEOUT_MS,
       membershipPatienceTicks: Math.ceil(MEMBERSHIP_TIMEOUT_MS / config.heartbeatIntervalMs),
     });
@@ -360,7 +360,7 @@ export class NodeParts {
       strays: this.#gate.otherClusterNodes,
       learners: this.learners,
       replicated: this.#replicated,
-      rosters: this.#voterLists,
+      voterLists: this.#voterLists,
       tickMs: this.#options.config.heartbeatIntervalMs,
       security: this.#options.credentials,
     });

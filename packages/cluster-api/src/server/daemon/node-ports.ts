@@ -4,7 +4,7 @@ import { listen } from '../api/ports/listener.ts';
 import { answerStarting } from '../api/ports/refusals.ts';
 import type { ServerPort } from '../api/ports/server-port.ts';
 import { HttpThread } from '../api/worker/http-thread.ts';
-import type { HttpPorts, Reloaded } from '../api/worker/messages.ts';
+import type { HttpPorts, ReloadedSettings } from '../api/worker/messages.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import type { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
 import type { TcpTransport } from '../peers/tcp-transport.ts';
@@ -88,7 +88,7 @@ export class NodePorts {
   }
 
   /** Applies the settings that can change while the node runs: certificates, tokens and the log level. */
-  reload(settings: Reloaded, credentials: ClusterCredentials): void {
+  reload(settings: ReloadedSettings, credentials: ClusterCredentials): void {
     this.#cluster?.reload(credentials.server);
     this.http.reload(settings);
   }

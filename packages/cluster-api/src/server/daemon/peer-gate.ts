@@ -15,7 +15,7 @@ import type { ConsensusMetrics } from '../node/metrics/consensus-metrics.ts';
 import type { Snapshots } from '../node/snapshots/snapshots.ts';
 import type { LinkDirection, PeerEvent, PeerEventLog } from '../peers/events.ts';
 import type { Admission, PeerIdentity, SupportedLevels } from '../peers/handshake/peer-identity.ts';
-import { Strays } from '../peers/strays.ts';
+import { OtherClusterNodes } from '../peers/strays.ts';
 import type { PeerHandlers, PeerTransport } from '../peers/transport.ts';
 import type { Quarantine } from './quarantine.ts';
 
@@ -50,7 +50,7 @@ interface PeerGateOptions {
  * refuses peers, and passes each frame to the part that handles it.
  */
 export class PeerGate {
-  readonly otherClusterNodes = new Strays();
+  readonly otherClusterNodes = new OtherClusterNodes();
   readonly #parts: PeerGateParts;
   readonly #options: PeerGateOptions;
   readonly #run = randomUUID();

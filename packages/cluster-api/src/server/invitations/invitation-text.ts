@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { KEY } from './key-pair.ts';
-import { ROSTER } from './voter-list.ts';
+import { VOTER_LIST } from './voter-list.ts';
 
 // An invitation is the secret string that `metadctl member invite` prints, and with which a learner joins a cluster by
 // itself. Its text is a prefix, JSON in base64url, and a checksum. The cluster stores only the public key that belongs
@@ -9,7 +9,7 @@ import { ROSTER } from './voter-list.ts';
 
 // `secret` is the private key of the invitation. `roster` is the voter list at the time when the invitation was made.
 // Both member names are part of the text, so they must not change.
-const INVITATION = z.object({ secret: KEY, roster: ROSTER });
+const INVITATION = z.object({ secret: KEY, roster: VOTER_LIST });
 
 /** Everything that a learner needs to find the cluster, to verify it, and to be admitted. */
 export type Invitation = z.output<typeof INVITATION>;

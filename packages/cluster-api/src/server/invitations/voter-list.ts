@@ -9,19 +9,19 @@ import { isSigned, KEY, type KeyPair, SIGNATURE, type Statement } from './key-pa
 //
 // Stored and transmitted data call a voter list a "roster".
 
-export const ROSTER = z.object({
+export const VOTER_LIST = z.object({
   cluster: z.string().max(128),
   serial: z.int().min(1),
   voters: z.array(z.object({ id: z.int().min(1).transform(nodeId), addr: z.string(), key: KEY })).min(1),
 });
 
 /** The voters that an invited learner dials and trusts. */
-export type Roster = z.output<typeof ROSTER>;
+export type VoterList = z.output<typeof VOTER_LIST>;
 
-export const SIGNED_VOTER_LIST = ROSTER.extend({ signer: KEY, signature: SIGNATURE });
-export type SignedRoster = z.output<typeof SIGNED_VOTER_LIST>;
+export const SIGNED_VOTER_LIST = VOTER_LIST.extend({ signer: KEY, signature: SIGNATURE });
+export type SignedVoterList = z.output<typeof SIGNED_VOTER_LIST>;
 
-export function signRoster(list: Roster, key: KeyPair): SignedRoster {
+export function signVoterList(list: VoterList, key: KeyPair): SignedVoterList {
   return { ...list, signer: key.publicKey, signature: key.sign(statementOf(list)) };
 }
 
@@ -29,18 +29,18 @@ export function signRoster(list: Roster, key: KeyPair): SignedRoster {
  * Follows the chain of signatures from a trusted list through the offered lists, oldest first. Skips each list that
  * does not continue the chain. Returns the last list that is reached.
  */
-export function followRosters(trusted: Roster, offered: readonly SignedRoster[]): Roster {
-  return offered.reduce((last: Roster, { signer, signature, ...next }) => {
+export function followVoterLists(trusted: VoterList, offered: readonly SignedVoterList[]): VoterList {
+  return offered.reduce((last: VoterList, { signer, signature, ...next }) => {
     const isNext = next.cluster === last.cluster && next.serial > last.serial && hasKey(last, signer);
     return isNext && isSigned(statementOf(next), signer, signature) ? next : last;
   }, trusted);
 }
 
-export function hasKey({ voters }: Pick<Roster, 'voters'>, publicKey: string | undefined): boolean {
+export function hasKey({ voters }: Pick<VoterList, 'voters'>, publicKey: string | undefined): boolean {
   return voters.some(({ key }) => key === publicKey);
 }
 
-function statementOf({ cluster, serial, voters }: Roster): Statement {
+function statementOf({ cluster, serial, voters }: VoterList): Statement {
   // 'roster' is part of the signed bytes. With another word, all existing signatures would be invalid.
   return ['roster', cluster, serial, voters.map(({ id, addr, key }) => [id, addr, key])];
 }

@@ -1,6 +1,6 @@
 import http, { type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import { connect, type Ways } from '../tls/connect.ts';
+import { connect, type WaysToConnect } from '../tls/connect.ts';
 
 // A small HTTP client for a node's cluster port, used for joining, for asking a member for its status, and by metadctl.
 // Unlike `fetch`, it can use a pre-shared key, and try several ways to connect.
@@ -20,7 +20,7 @@ export interface RequestOptions {
   readonly silenceTimeoutMs: number;
   readonly signal: AbortSignal;
   /** The TLS settings to try, in order; see `connect`. Default: a plain connection. */
-  readonly ways?: Ways;
+  readonly ways?: WaysToConnect;
 }
 
 /**
@@ -53,7 +53,7 @@ export async function sendRequest(url: URL, options: RequestOptions): Promise<In
 }
 
 /** Connects to the host of the URL. If the signal is aborted first, rejects with its reason. */
-function openConnection({ hostname, port }: URL, ways: Ways, signal: AbortSignal): Promise<Socket> {
+function openConnection({ hostname, port }: URL, ways: WaysToConnect, signal: AbortSignal): Promise<Socket> {
   const host = hostname.replace(/^\[(.*)\]$/, '$1');
   return new Promise((resolve, reject) => {
     const giveUp = connect({ host, port: Number(port) || HTTPS_PORT }, ways, (outcome) => {

@@ -7,7 +7,7 @@ import {
 import type { Duplex } from 'node:stream';
 import { reasonOf } from '../../common/process/reason.ts';
 import { parseDialAddress } from '../../common/values/address.ts';
-import { type Connection, connect, type Ways } from '../tls/connect.ts';
+import { type Connection, connect, type WaysToConnect } from '../tls/connect.ts';
 import { ASK, CHALLENGE, SignedRequest } from './handshake/cluster-token.ts';
 import { printable, readRefusal, TOKEN_ADVICE } from './handshake/handshake.ts';
 import { dialledProof, type LinkProof } from './handshake/link-proof.ts';
@@ -40,7 +40,7 @@ export interface DialOptions {
   /** The cluster token, or null: neither end has to prove one. */
   readonly token: string | null;
   /** The TLS settings to try, in order; see `connect`. Default: a plain connection. */
-  readonly ways?: Ways;
+  readonly ways?: WaysToConnect;
   /** Time limit for the whole exchange. */
   readonly timeoutMs: number;
 }
@@ -79,7 +79,7 @@ export function dial(options: DialOptions, settle: (outcome: DialOutcome) => voi
     queueMicrotask(() => finish(failed(`"${printable(options.addr)}" is not an address; write HOST:PORT`)));
     return cancel;
   }
-  const open = (ways: Ways, proceed: (connection: Connection) => void): void => {
+  const open = (ways: WaysToConnect, proceed: (connection: Connection) => void): void => {
     close = connect(target, ways, (outcome) => {
       if (outcome instanceof Error) finish(failed(printable(reasonOf(outcome))));
       else proceed(outcome);

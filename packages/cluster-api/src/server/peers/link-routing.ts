@@ -1,13 +1,13 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type { SurveyOutcome, TokenOrder } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome, TokenOrder } from '@metad/metad-api/internal';
 import type { Message, NodeId } from '@metad/raft-core';
 import type { PeerIdentity } from './handshake/peer-identity.ts';
 import type { PeerLink } from './link.ts';
 import type { SnapshotChannel } from './transport.ts';
 import type { Call, CallOutcome } from './wire/call.ts';
 import type { DigestMark } from './wire/frame.ts';
-import { silent } from './wire/peer-query-call.ts';
+import { unresponsive } from './wire/peer-query-call.ts';
 import { type TokenOutcome, unsigned } from './wire/token-call.ts';
 
 /** The transport's view of the links that invited learners open with this node. `LearnerLinks` implements it. */
@@ -47,10 +47,10 @@ export abstract class LinkRouting {
     return this.linkTo(to)?.signToken(order, timeoutMs) ?? Promise.resolve(unsigned(noLink(to)));
   }
 
-  survey(to: NodeId, question: string, timeoutMs: number): Promise<SurveyOutcome> {
+  queryPeer(to: NodeId, question: string, timeoutMs: number): Promise<PeerQueryOutcome> {
     return (
       this.linkTo(to)?.queryPeer(question, timeoutMs) ??
-      Promise.resolve(silent('there is no connection to it'))
+      Promise.resolve(unresponsive('there is no connection to it'))
     );
   }
 

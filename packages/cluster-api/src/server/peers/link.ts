@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { HOSTS_LEVEL, SURVEYS_LEVEL, WireError } from '@metad/kv-store/internal';
-import type { SurveyOutcome, TokenOrder } from '@metad/metad-api/internal';
+import { HOSTS_LEVEL, PEER_QUERY_LEVEL, WireError } from '@metad/kv-store/internal';
+import type { PeerQueryOutcome, TokenOrder } from '@metad/metad-api/internal';
 import type { Message, NodeId } from '@metad/raft-core';
 import type { LinkDirection, PeerEvent } from './events.ts';
 import type { LinkProof } from './handshake/link-proof.ts';
@@ -21,7 +21,7 @@ import {
   type PeerFrame,
 } from './wire/frame.ts';
 import { messageBytesAtMost } from './wire/message-codec.ts';
-import { silent } from './wire/peer-query-call.ts';
+import { unresponsive } from './wire/peer-query-call.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
 import { type TokenOutcome, unsigned } from './wire/token-call.ts';
 
@@ -61,7 +61,7 @@ export class PeerLink {
   readonly #calls = new OpenCalls<CallOutcome>((message) => ({ type: 'unknown', message }));
   readonly #tokenCalls = new OpenCalls(unsigned);
   readonly #statusCalls = new OpenCalls<string | null>(() => null);
-  readonly #peerQueries = new OpenCalls(silent);
+  readonly #peerQueries = new OpenCalls(unresponsive);
   readonly #closeSignal = new AbortController();
   /** Number of the peer's calls that are being carried out. */
   #answering = 0;
@@ -171,9 +171,9 @@ export class PeerLink {
   }
 
   /** Sends a peer query: a question about the request log. A release that does not know such frames gets none. */
-  queryPeer(question: string, timeoutMs: number): Promise<SurveyOutcome> {
-    if (this.peer.levels.known < SURVEYS_LEVEL)
-      return Promise.resolve(silent('its release records no requests'));
+  queryPeer(question: string, timeoutMs: number): Promise<PeerQueryOutcome> {
+    if (this.peer.levels.known < PEER_QUERY_LEVEL)
+      return Promise.resolve(unresponsive('its release records no requests'));
     const { id, outcome } = this.#peerQueries.expect(timeoutMs);
     this.#sendOrDrop({ type: 'peerQueryCall', id, question });
     return outcome;

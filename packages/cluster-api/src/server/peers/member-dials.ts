@@ -92,7 +92,7 @@ export class MemberDials {
       headers: dialHeaders(self, purpose, protocols),
       protocols,
       token: token.value,
-      ways: security.waysTo(purpose.type === 'link' ? purpose.node : null),
+      ways: security.waysToConnect(purpose.type === 'link' ? purpose.node : null),
       timeoutMs,
     };
   }

@@ -9,7 +9,7 @@ const MAX_NODES = 64;
  * The nodes of other clusters that dial this node as one of their members. A restore leaves such nodes behind. The
  * status lists them as `strays`.
  */
-export class Strays {
+export class OtherClusterNodes {
   readonly #seen = new Map<NodeId, { readonly host: string; readonly at: number }>();
 
   note(event: PeerEvent): void {

@@ -1,4 +1,4 @@
-import type { SurveyOutcome, TokenOrder } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome, TokenOrder } from '@metad/metad-api/internal';
 import type { LogId, Message, NodeId, NodeRecord } from '@metad/raft-core';
 import type { LinkDirection } from './events.ts';
 import type { Admission, PeerIdentity } from './handshake/peer-identity.ts';
@@ -36,7 +36,7 @@ export interface PeerHandlers {
    */
   status?(): Promise<string>;
   /** Answers a peer query: a question about this node's request log. Never rejects. Default: no answer. */
-  answerPeerQuery?(question: string): Promise<SurveyOutcome>;
+  answerPeerQuery?(question: string): Promise<PeerQueryOutcome>;
   /** Takes a frame of a snapshot transfer. Answers go through `channel`. */
   snapshot(frame: SnapshotFrame, channel: SnapshotChannel): void;
   /** Takes the digests of what a peer has applied. */

@@ -32,7 +32,7 @@ export type ClientTls =
 const SHARED_KEY_SUITES = 'TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256';
 
 /** The TLS settings to try, in order of preference, until one of them connects. Null stands for a plain connection. */
-export type Ways = readonly (ClientTls | null)[];
+export type WaysToConnect = readonly (ClientTls | null)[];
 
 /** A connection to a server. */
 export interface Connection {
@@ -55,7 +55,7 @@ export interface Connection {
  */
 export function connect(
   target: { readonly host: string; readonly port: number },
-  ways: Ways,
+  ways: WaysToConnect,
   settle: (outcome: Connection | Error) => void,
 ): () => void {
   const [way = null, ...others] = ways;

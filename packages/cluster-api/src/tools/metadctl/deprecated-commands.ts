@@ -16,7 +16,7 @@ import {
   SharedKeyError,
   sendRequest,
   sharedKeyOf,
-  type Ways,
+  type WaysToConnect,
 } from '../../server/for-tools.ts';
 import { formatBytes } from '../shared/text.ts';
 import { isDirectory, isUrl } from './backup-targets/backup-target.ts';
@@ -105,7 +105,7 @@ async function usesClusterPort(command: Command): Promise<boolean> {
 }
 
 /** Returns the status of the answer, or null if there is none. */
-async function probe(port: Port, path: string, tlsModes: Ways): Promise<number | null> {
+async function probe(port: Port, path: string, tlsModes: WaysToConnect): Promise<number | null> {
   const [sent] = await Promise.allSettled([send(port, { path, tlsModes })]);
   return sent.status === 'fulfilled' ? (sent.value.destroy().statusCode ?? null) : null;
 }
@@ -126,7 +126,7 @@ function portOf(command: Command, signal: AbortSignal): Port {
  * Returns the TLS modes to try, in order; null is plain text. The cluster token encrypts the connection, as between
  * nodes. So the token can reach other machines without a certificate.
  */
-function tlsModesFor({ address, isHttps, token, insecure }: Port): Ways {
+function tlsModesFor({ address, isHttps, token, insecure }: Port): WaysToConnect {
   if (isHttps) return [{ type: 'certificate', ca: null, certificate: null }];
   if (token === null) return [null];
   const encrypted = { type: 'sharedKey', sharedKey: sharedKeyOf(token) } as const;
@@ -141,7 +141,7 @@ interface PortRequest {
   readonly path: string;
   readonly method?: 'GET' | 'HEAD' | 'POST';
   readonly headersTimeoutMs?: number;
-  readonly tlsModes?: Ways;
+  readonly tlsModes?: WaysToConnect;
 }
 
 /** Throws a CommandError if there is no answer. */

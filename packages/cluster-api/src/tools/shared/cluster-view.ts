@@ -16,7 +16,7 @@ export interface Member {
   /** Null: the member did not answer. */
   readonly status: ClusterStatus | null;
   /** Why the member gave no status. Null if it gave one. */
-  readonly silence: Silence | null;
+  readonly noAnswer: Silence | null;
   /** How many log entries the member has not applied yet. Null: unknown. */
   readonly lag: number | null;
   /** Whether the member is known to run without a recent proof that it has all committed writes. */
@@ -112,7 +112,7 @@ function memberOf(id: number, status: ClusterStatus | null, { asked, leader }: S
   const role = roleOf({ status, isVoter, leads: leader === null && asked.current_leader === id });
   const isConnected = id === asked.id || asked.links[id] === true;
   const noAnswer = status === null ? (asked.silent?.[id] ?? guessNoAnswer(asked, isConnected)) : null;
-  const isHidden = isClosed({ silence: noAnswer, isConnected });
+  const isHidden = isStatusHidden({ noAnswer, isConnected });
   // If the leader has a link with the member, it runs, and only the node that was asked is cut off from it.
   const runsElsewhere = !isConnected && noAnswer?.cause !== 'down' && leader?.links[id] === true;
   return {
@@ -122,7 +122,7 @@ function memberOf(id: number, status: ClusterStatus | null, { asked, leader }: S
     isVoter,
     isConnected,
     status,
-    silence: noAnswer,
+    noAnswer,
     lag: isHidden ? unreplicated(id, leader) : lagOf(status, leader),
     isStale: status === null ? isHidden && isUnheard(id, leader) : isStaleBy(status, leader),
     isWorking: status === null ? isHidden || runsElsewhere : role !== 'quarantined' && !status.sync_fault,
@@ -134,7 +134,7 @@ function invitedOf(
   { invitation, admits, absent_ms, remove_after_ms }: InvitedLearner,
   { voter, leader }: { readonly voter: ClusterStatus; readonly leader: ClusterStatus | null },
 ): InvitedMember {
-  const { id, silence: noAnswer } = member;
+  const { id, noAnswer } = member;
   const isAbsent = voter.links[id] !== true;
   // If the node that was asked has no link with the learner, its lag and staleness come from the leader's status.
   const usesLeaderStatus = !isAbsent && noAnswer?.cause === 'noLink';
@@ -162,10 +162,7 @@ function guessNoAnswer({ exposures }: ClusterStatus, isConnected: boolean): Sile
 }
 
 /** Whether the member is connected, but the settings keep the others from reading its status. */
-export function isClosed({
-  silence: noAnswer,
-  isConnected,
-}: Pick<Member, 'silence' | 'isConnected'>): boolean {
+export function isStatusHidden({ noAnswer, isConnected }: Pick<Member, 'noAnswer' | 'isConnected'>): boolean {
   return isConnected && (noAnswer?.cause === 'noToken' || noAnswer?.cause === 'noTls');
 }
 

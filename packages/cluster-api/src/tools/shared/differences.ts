@@ -112,7 +112,7 @@ export function dataDifference(path: string, { from, to }: Pick<Difference, 'fro
 type Subject = Omit<Difference, 'from' | 'to'>;
 
 /** Returns the subject of a difference in the content of a host's boot file. */
-export function fileOf(host: string, name: string): Subject {
+export function bootFileSubject(host: string, name: string): Subject {
   return { kind: 'file', place: `file ${host}/${name}`, file: { host, name } };
 }
 
@@ -153,7 +153,7 @@ export function signOf({ from, to }: Difference): '+' | '-' | '~' {
  * Returns a clause such as `, all in /roles` for a version whose changes are too large to list. Empty if the branches
  * are unknown.
  */
-export function branchesOf({ within = [] }: HistoryEntry): string {
+export function describeChangedBranches({ within = [] }: HistoryEntry): string {
   return within.length === 0 ? '' : `, all in ${within.map(labelOfChange).map(printable).join(' and ')}`;
 }
 

@@ -30,7 +30,7 @@ export function reasonOf({ rule, target, reason }: ExplainedLeaf): string {
 }
 
 /** Says in one sentence with which status the node refuses the client, and why. */
-export function refusalText({ status, certain, reason }: Refusal): string {
+export function describeClientRefusal({ status, certain, reason }: Refusal): string {
   return printable(`It gets ${status}${certain ? ' for each request:' : ''} ${reason}.`);
 }
 

@@ -5,12 +5,12 @@
 const FORMULA = /^[\s']*[=+\-@\uff1d\uff0b\uff0d\uff20]/;
 
 /** Puts an apostrophe before a text that a spreadsheet would take for a formula. */
-export function guarded(text: string): string {
+export function escapeFormula(text: string): string {
   return FORMULA.test(text) ? `'${text}` : text;
 }
 
 /** Removes the apostrophe that protects a cell from being taken for a formula. */
-export function unguarded(cell: string): string {
+export function unescapeFormula(cell: string): string {
   return cell.startsWith("'") && FORMULA.test(cell) ? cell.slice(1) : cell;
 }
 

@@ -4,11 +4,11 @@ import { ownRules, withDerivedRules } from './derived-rules.ts';
 import { type Grant, type Target, targetsOf } from './grant.ts';
 
 /** Sets one key of a mapping. A null target removes the key. */
-export type Key = readonly [key: string, target: Target | null];
+export type MappingKeyEdit = readonly [key: string, target: Target | null];
 
 /** The changes of a mapping and its rules, named like the flags of metadctl. */
 export interface GrantFlags {
-  readonly path?: readonly Key[];
+  readonly path?: readonly MappingKeyEdit[];
   readonly allow?: readonly string[];
   readonly forbid?: readonly string[];
   readonly remove_rule?: readonly string[];
@@ -51,7 +51,7 @@ export function editGrant(grant: Grant, flags: GrantFlags): Grant {
 }
 
 /** Reads `KEY=PATH`, `KEY=/A,/B` or `KEY=`. Returns null for any other text. */
-export function parseKey(text: string): Key | null {
+export function parseKey(text: string): MappingKeyEdit | null {
   const [, key, target] = /^\/?([^=/]+)=(\/.*|)$/.exec(text) ?? [];
   if (key === undefined || target === undefined) return null;
   // Only a comma before a slash separates layers, as names may contain commas.

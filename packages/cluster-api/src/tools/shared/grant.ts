@@ -56,7 +56,7 @@ export function grantForNext(
   const grants = {
     addresses: clients.map((client) => [client.address, toStored(client)] as const),
     parked: clients.length === 0 && record !== null ? toStored(grantOf(record)) : null,
-    next: [...nextOf(record)].map(([one, grant]) => [one, toStored(grant)] as const),
+    next: [...releasedGrantsOf(record)].map(([one, grant]) => [one, toStored(grant)] as const),
   };
   return fromStored(nextGrant(grants, network));
 }
@@ -65,7 +65,7 @@ export function grantForNext(
  * Returns the grants of a host's released addresses, by network. The next address in such a network gets no more than
  * that grant. Empty if they equal the grant of all its addresses.
  */
-export function nextOf(host: ManagedHost | null): Map<string, Grant> {
+export function releasedGrantsOf(host: ManagedHost | null): Map<string, Grant> {
   return new Map(Object.entries(host?.next ?? {}).map(([network, grant]) => [network, grantOf(grant)]));
 }
 

@@ -1,7 +1,7 @@
 import {
   type ClusterView,
   describeTolerance,
-  isClosed,
+  isStatusHidden,
   isStuck,
   listNodes,
   type Member,
@@ -12,8 +12,7 @@ import { findInvitedFaults, findRefusedFaults } from './invited.ts';
 import { findBackupFaults } from './last-backup.ts';
 import {
   BAD_DISK,
-  CLOSED,
-  diagnose,
+  checkMembers,
   FAR_BEHIND,
   type Fault,
   FULL_DISK,
@@ -22,6 +21,7 @@ import {
   QUARANTINED,
   STALE,
   START_EMPTY,
+  STATUS_HIDDEN,
   STUCK,
   UNREACHABLE,
 } from './member-checks.ts';
@@ -45,20 +45,20 @@ export interface Finding extends Partial<Fault> {
 const TESTS: Readonly<Record<string, (view: ClusterView) => Fault | null>> = {
   leader: findLeaderFault,
   writes: findWriteFault,
-  connections: (view) => diagnose(UNREACHABLE, view),
-  current: (view) => diagnose(STALE, view),
-  quarantine: (view) => diagnose([QUARANTINED], view),
+  connections: (view) => checkMembers(UNREACHABLE, view),
+  current: (view) => checkMembers(STALE, view),
+  quarantine: (view) => checkMembers([QUARANTINED], view),
   failures: findToleranceFault,
-  lag: (view) => diagnose([FAR_BEHIND], view),
-  disks: (view) => diagnose(BAD_DISK, view),
+  lag: (view) => checkMembers([FAR_BEHIND], view),
+  disks: (view) => checkMembers(BAD_DISK, view),
   releases: findMixedReleases,
-  threads: (view) => diagnose([STUCK], view),
+  threads: (view) => checkMembers([STUCK], view),
   strays: findForeignNodes,
 };
 
 /** Runs all tests. They all pass only if the cluster takes writes, and each of `members` answers and is current. */
 export function testCluster(view: ClusterView): Finding[] {
-  const nonMember = findOutsider(view);
+  const nonMember = findNonMemberFault(view);
   // The node's list of members is out of date, so the other tests would blame the wrong nodes.
   if (nonMember !== null) return ['leader', 'connections'].map((test) => findingOf(test, nonMember));
   return Object.entries(TESTS).map(([test, findFault]) => findingOf(test, findFault(view)));
@@ -69,7 +69,7 @@ export function findingOf(test: string, found: Fault | null): Finding {
 }
 
 /** Returns a fault if the node that was asked is no longer a member: it was removed, or left behind by a restore. */
-export function findOutsider({ asked: { id, removed, left_behind } }: ClusterView): Fault | null {
+export function findNonMemberFault({ asked: { id, removed, left_behind } }: ClusterView): Fault | null {
   if (left_behind)
     return {
       fault: `node ${id} is left from an earlier cluster: its voters belong to another one now, as after a restore`,
@@ -87,7 +87,7 @@ export function findLeaderFault(view: ClusterView): Fault | null {
   const { asked, leader, members } = view;
   if (leader !== null) return null;
   const unresponsiveLeaders = members.filter(({ role, isConnected }) => role === 'leader' && isConnected);
-  const cause = diagnose([...CLOSED, ...UNREACHABLE], view, unresponsiveLeaders);
+  const cause = checkMembers([...STATUS_HIDDEN, ...UNREACHABLE], view, unresponsiveLeaders);
   if (cause !== null)
     return { ...cause, fault: `${listNodes(unresponsiveLeaders)} leads, but ${cause.fault}` };
   return {
@@ -108,7 +108,8 @@ function findWriteFault(view: ClusterView): Fault | null {
   if (leader === null) {
     // A node that is current has passed a read barrier. That proves a working leader, even if the node may not read its
     // status.
-    const isProven = !asked.stale && members.some((member) => member.role === 'leader' && isClosed(member));
+    const isProven =
+      !asked.stale && members.some((member) => member.role === 'leader' && isStatusHidden(member));
     return isProven ? null : findLeaderFault(view);
   }
   if (leader.stale && !isStuck({ status: leader }))
@@ -123,7 +124,7 @@ function findWriteFault(view: ClusterView): Fault | null {
       remedy: 'delete data, or raise max_state_size on all voters',
     };
   if (spareVoters(view, ({ isWorking, status }) => isWorking && !status?.disk_short) >= 0) return null;
-  const full = diagnose([FULL_DISK], view, members.filter(isVoter));
+  const full = checkMembers([FULL_DISK], view, members.filter(isVoter));
   return full && { ...full, fault: `too few voters have room: the disk is ${full.fault}` };
 }
 
@@ -147,7 +148,7 @@ function isVoter(member: Member): boolean {
 }
 
 function bringBack(voters: readonly Member[]): string {
-  const down = voters.filter(({ silence: noAnswer }) => noAnswer?.cause === 'down');
+  const down = voters.filter(({ noAnswer }) => noAnswer?.cause === 'down');
   const others = voters.filter((voter) => !down.includes(voter));
   return [
     ...(down.length > 0 ? [`start ${listNodes(down)}`] : []),
@@ -189,8 +190,8 @@ function findForeignNodes({ members }: ClusterView): Fault | null {
 
 /** Returns the warnings: problems that leave the cluster working. `ofGuests` comes from `readGuestFaults`. */
 export function warningsOf(view: ClusterView, ofGuests: readonly Fault[] = []): Finding[] {
-  if (findOutsider(view) !== null) return [];
-  const closed = view.leader === null ? null : diagnose(CLOSED, view);
+  if (findNonMemberFault(view) !== null) return [];
+  const closed = view.leader === null ? null : checkMembers(STATUS_HIDDEN, view);
   const unread = closed && { ...closed, fault: `${closed.fault}. Only the leader vouches for them` };
   return [
     ...ofGuests.map((fault) => warningOf('guests', fault)),

@@ -38,7 +38,7 @@ const LEARNER_CHECKS: readonly LearnerCheck[] = [
   },
   {
     name: 'connected, but without a valid status',
-    has: ({ silence: noAnswer }) => noAnswer !== null && noAnswer.cause !== 'noLink',
+    has: ({ noAnswer }) => noAnswer !== null && noAnswer.cause !== 'noLink',
     remedy: 'read their logs, and restart those that hang',
   },
   { name: 'with a stuck thread', has: anyOf(STUCK), remedy: 'restart them' },
@@ -136,8 +136,8 @@ function countInvited({ invited }: ClusterView): string {
 }
 
 /** Says why a learner is absent or has no status. Null if it is present and has a status. */
-export function describeSilence(learner: InvitedMember, { asked }: ClusterView): string | null {
-  const { isAbsent, silence: noAnswer } = learner;
+export function describeMissingStatus(learner: InvitedMember, { asked }: ClusterView): string | null {
+  const { isAbsent, noAnswer } = learner;
   if (isAbsent) return describeAbsence(learner);
   if (noAnswer === null) return null;
   if (noAnswer.cause === 'noLink') return `no link with node ${asked.id}; the leader has its status`;

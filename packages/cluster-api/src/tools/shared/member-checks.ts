@@ -1,4 +1,4 @@
-import { type ClusterView, isClosed, isStuck, listNodes, type Member } from './cluster-view.ts';
+import { type ClusterView, isStatusHidden, isStuck, listNodes, type Member } from './cluster-view.ts';
 import { formatBytes } from './text.ts';
 
 // Lists each problem that a member can have, with its remedy. health.ts makes its tests of these checks, and metadctl
@@ -33,7 +33,7 @@ export interface MemberCheck {
  * Runs the checks on the members, and joins the results into one fault. Each member is reported under the first problem
  * that it has. Returns null if no member has any.
  */
-export function diagnose(
+export function checkMembers(
   checks: readonly MemberCheck[],
   view: ClusterView,
   members = view.members,
@@ -71,8 +71,8 @@ function detailsOf(
 }
 
 const hasNoAnswerCause =
-  (cause: NonNullable<Member['silence']>['cause']) =>
-  ({ silence: noAnswer }: Member): boolean =>
+  (cause: NonNullable<Member['noAnswer']>['cause']) =>
+  ({ noAnswer }: Member): boolean =>
     noAnswer?.cause === cause;
 
 /** Follows "start node 2" in a remedy. */
@@ -108,7 +108,7 @@ export const UNREACHABLE: readonly MemberCheck[] = [
     has: hasNoAnswerCause('otherNode'),
     describe: (affected) => {
       const { nodes, id, address, learner, members } = affected;
-      const found = detailsOf(affected, ({ silence: noAnswer }) => noAnswer?.detail);
+      const found = detailsOf(affected, ({ noAnswer }) => noAnswer?.detail);
       return {
         fault: `node ${found} answers at the address of ${nodes}`,
         remedy:
@@ -128,10 +128,10 @@ export const UNREACHABLE: readonly MemberCheck[] = [
   },
   {
     // A node without the token that the other one demands gets no link either.
-    has: ({ silence: noAnswer, isConnected }) =>
+    has: ({ noAnswer, isConnected }) =>
       noAnswer?.cause === 'failed' || (noAnswer?.cause === 'noToken' && !isConnected),
     describe: (affected, { asked }) => ({
-      fault: `node ${asked.id} can't talk to ${affected.nodes}: ${detailsOf(affected, ({ silence: noAnswer }) => noAnswer?.detail ?? 'it asks for a token')}`,
+      fault: `node ${asked.id} can't talk to ${affected.nodes}: ${detailsOf(affected, ({ noAnswer }) => noAnswer?.detail ?? 'it asks for a token')}`,
       remedy: `compare the cluster token and the certificates of ${affected.nodes} with those of node ${asked.id}. Their logs say more`,
     }),
   },
@@ -144,8 +144,8 @@ export const UNREACHABLE: readonly MemberCheck[] = [
         `Resume or restart a process that is paused or hangs. ${ifLost(affected)}`,
     }),
   },
-  { has: (member) => member.status === null && !isClosed(member) && member.isVoter, describe: DOWN },
-  { has: (member) => member.status === null && !isClosed(member), describe: DOWN },
+  { has: (member) => member.status === null && !isStatusHidden(member) && member.isVoter, describe: DOWN },
+  { has: (member) => member.status === null && !isStatusHidden(member), describe: DOWN },
   {
     // A node in quarantine closes its links on purpose. `QUARANTINED` reports it.
     has: ({ isConnected, role }, { asked }) =>
@@ -244,16 +244,16 @@ export const STALE: readonly MemberCheck[] = [
 ];
 
 /** Members that are connected, but whose status can't be read. The cause is the cluster's settings, not the member. */
-export const CLOSED: readonly MemberCheck[] = [
+export const STATUS_HIDDEN: readonly MemberCheck[] = [
   {
-    has: (member) => isClosed(member) && member.silence?.cause === 'noToken',
+    has: (member) => isStatusHidden(member) && member.noAnswer?.cause === 'noToken',
     describe: ({ nodes }, { asked }) => ({
       fault: `node ${asked.id} can't read the status of ${nodes}, because the cluster has credentials but no cluster token`,
       remedy: 'set cluster_token_file on all nodes',
     }),
   },
   {
-    has: isClosed,
+    has: isStatusHidden,
     describe: ({ nodes }, { asked }) => ({
       fault: `node ${asked.id} can't read the status of ${nodes}, because it sends the cluster token only over TLS`,
       remedy: 'turn tls_cluster on for all nodes',
@@ -262,7 +262,7 @@ export const CLOSED: readonly MemberCheck[] = [
 ];
 
 /** Every reason why a member has not caught up, the most specific one first. */
-export const LATE: readonly MemberCheck[] = [
+export const NOT_CAUGHT_UP: readonly MemberCheck[] = [
   QUARANTINED,
   ...UNREACHABLE,
   STUCK,
@@ -271,5 +271,5 @@ export const LATE: readonly MemberCheck[] = [
     has: ({ lag }) => lag !== null,
     describe: ({ nodes }) => ({ fault: `${nodes} is behind the leader`, remedy: WAIT_OR_CHECK(nodes) }),
   },
-  ...CLOSED,
+  ...STATUS_HIDDEN,
 ];

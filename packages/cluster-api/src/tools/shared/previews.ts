@@ -28,7 +28,7 @@ const DERIVED = ['networks', 'instanceId', 'tenant'];
  * plan. Of records and files, only side effects are returned, because a plan lists the others itself, under its own
  * labels.
  */
-export function unplanned(
+export function unplannedDifferences(
   planned: ReadonlySet<string>,
   { changes, records = [] }: WritePreview,
 ): Difference[] {

@@ -4,7 +4,7 @@ import type { MetadError, ProblemDetails, Remedy, Warned } from '@metad/metad-ap
 // of the HTTP API, and a code for the remedy. metadctl and the console replace that advice by their own.
 
 /** A tool's own advice for each remedy code, such as the name of a flag. An empty text means no advice. */
-export type Wordings = { readonly [remedy in Remedy]?: string };
+export type RemedyTexts = { readonly [remedy in Remedy]?: string };
 
 /**
  * Returns the details of a MetadError, or null. It avoids `instanceof`, because most commands of metadctl don't load
@@ -24,7 +24,7 @@ export function operationOf(error: Error): number | null {
  * Returns an error's message with the tool's own advice. It leaves out the position in the batch, which the user has
  * not seen.
  */
-export function refusalText(error: Error, wordings: Wordings = {}): string {
+export function refusalText(error: Error, wordings: RemedyTexts = {}): string {
   const details = detailsOf(error);
   return details === null ? error.message : textOf(details, wordings);
 }
@@ -34,7 +34,7 @@ export function withoutOperation(error: Error): string {
   return operationOf(error) === null ? error.message : refusalText(error);
 }
 
-export function warningTexts({ warnings = [], warningDetails }: Warned, wordings: Wordings): string[] {
+export function warningTexts({ warnings = [], warningDetails }: Warned, wordings: RemedyTexts): string[] {
   return warnings.map((warning, i) => {
     const details = warningDetails?.[i];
     return details ? textOf(details, wordings) : warning;
@@ -52,7 +52,7 @@ export function warningsExcept(
   });
 }
 
-export function textOf({ parameter, cause, advice, remedy }: ProblemDetails, wordings: Wordings): string {
+export function textOf({ parameter, cause, advice, remedy }: ProblemDetails, wordings: RemedyTexts): string {
   const own = (remedy && wordings[remedy]) ?? advice;
   return `${parameter === undefined ? '' : `${parameter}: `}${cause}${own ? `; ${own}` : ''}`;
 }

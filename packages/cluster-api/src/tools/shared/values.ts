@@ -9,7 +9,7 @@ import type { Parsed } from './files/tree.ts';
 export type Values = ReadonlyMap<string, string>;
 
 /** The values at and below a path, before and after a command. */
-export interface PlaceChange {
+export interface PathChange {
   readonly path: string;
   readonly before: Values;
   readonly after: Values;
@@ -20,7 +20,7 @@ export function valuesAt(path: string, document: Parsed): Values {
   return new Leaves().add(path, document).values;
 }
 
-export function differencesOf({ before, after }: PlaceChange): Difference[] {
+export function differencesOf({ before, after }: PathChange): Difference[] {
   const set = [...after].map(([path, to]) => dataDifference(path, { from: before.get(path) ?? null, to }));
   const removed = [...before].filter(([path]) => !after.has(path));
   return [

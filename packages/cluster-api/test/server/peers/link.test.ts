@@ -6,12 +6,12 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { INVITED_LINK_PROOF } from '../../../src/server/peers/invited/dialogue.ts';
 import { DEFAULT_PEER_LIMITS } from '../../../src/server/peers/limits.ts';
 import { type LinkHandlers, PeerLink } from '../../../src/server/peers/link.ts';
-import { silent } from '../../../src/server/peers/wire/peer-query-call.ts';
+import { unresponsive } from '../../../src/server/peers/wire/peer-query-call.ts';
 import { PEER_PROTOCOL_VERSION } from '../../../src/server/peers/wire/protocol.ts';
 import { DONE, TestPeer, until } from '../../support/peer-harness.ts';
 
 const LONG_MS = 3_600_000;
-const QUERY_OUTCOME = silent('it is not serving');
+const QUERY_OUTCOME = unresponsive('it is not serving');
 const ignore = (): void => undefined;
 
 /** Both ends of one link. Each answers a question when `gate` resolves. */

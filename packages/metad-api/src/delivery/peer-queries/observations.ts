@@ -17,7 +17,7 @@ import type { Members } from './paging.ts';
 import { readQuery } from './peer-query.ts';
 import { writeRequestPage } from './request-query.ts';
 
-export interface ObservationOptions {
+export interface DeliveryOptions {
   /** Called for each response of the metadata port, and when a stream opens. Must not throw. */
   readonly onAccess?: ((entry: AccessEntry) => void) | undefined;
   /** Whether an earlier process may have served clients from this state. Default: if the state is not empty. */
@@ -26,7 +26,7 @@ export interface ObservationOptions {
   readonly requestLimits?: RequestLimits;
 }
 
-interface ObservationParts extends ObservationOptions {
+interface DeliveryParts extends DeliveryOptions {
   readonly replica: Replica;
   readonly feed: ChangeFeed;
   readonly profiles: ClientProfiles;
@@ -42,7 +42,7 @@ interface ObservationParts extends ObservationOptions {
  * every member. This class answers the peer queries of all members, and starts those of this node: `ClusterRequests`
  * for the requests themselves, and `GuestCounter` for who is served and refused.
  */
-export class Observations {
+export class DeliveryTracker {
   readonly recorder: Recorder;
   readonly #log: RequestLog;
   readonly #statuses: GuestStatusTracker;
@@ -57,7 +57,7 @@ export class Observations {
    */
   #isRecovering: boolean;
 
-  constructor(parts: ObservationParts) {
+  constructor(parts: DeliveryParts) {
     const { replica, feed, clock, onAccess, isRestart = feed.version > 0 } = parts;
     this.#replica = replica;
     this.#feed = feed;

@@ -1,4 +1,4 @@
-import type { Replica, SurveyOutcome } from '../../replica.ts';
+import type { PeerQueryOutcome, Replica } from '../../replica.ts';
 import { nextTurn } from '../../steps.ts';
 import { type PeerQuery, writeQuery } from './peer-query.ts';
 
@@ -71,7 +71,7 @@ async function queryMember(
   { replica, answer }: Members,
   node: number,
   query: string,
-): Promise<SurveyOutcome> {
+): Promise<PeerQueryOutcome> {
   if (node === (replica.status().id ?? ALONE)) return { type: 'answered', text: await answer(query) };
   return (await replica.survey?.(node, query)) ?? { type: 'silent', reason: "it can't be asked" };
 }

@@ -1,7 +1,7 @@
 import { isAtOrBelow } from '@metad/kv-store';
 import type { AccessChange, Grant, HostAccess, Preview } from '@metad/kv-store/internal';
-import { dataPathOf, hostClaimedBy, mappedPaths } from '@metad/kv-store/internal/host-model';
-import { LOOK_LEAVES, type Steps } from '../../steps.ts';
+import { dataPathOf, hostShownBy, mappedPaths } from '@metad/kv-store/internal/host-model';
+import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';
 import type { Scan } from '../scan/scans.ts';
@@ -29,7 +29,7 @@ export function* findEmptyTargets(scan: Scan, { access, changes, isTruncated }: 
       yield* reader.read({ tree: 'data', path, as: null, takes: null, until });
       if (!isFilled && empty.push(path) === MAX_TARGETS) return empty;
     }
-    if (scan.meter.isFullWith(4 * LOOK_LEAVES, 0)) yield;
+    if (scan.meter.isFullWith(4 * QUERY_COST_LEAVES, 0)) yield;
   }
   return empty;
 }
@@ -40,7 +40,7 @@ function newTargets(change: AccessChange): string[] {
   return after.flatMap((grant) => {
     // A target below the host's own path is not reported. Many hosts have no data there, and keep the layer for later
     // exceptions.
-    const host = change.type === 'host' ? change.name : hostClaimedBy(grant);
+    const host = change.type === 'host' ? change.name : hostShownBy(grant);
     const isOwn = (path: string): boolean => host !== null && isAtOrBelow(path, dataPathOf(host));
     return mappedPaths(grant.mapping).filter((path) => !known.has(path) && !isOwn(path));
   });

@@ -1,11 +1,11 @@
 import type { Operations } from '@metad/kv-store';
 import { HOSTS_LEVEL, type Preview } from '@metad/kv-store/internal';
 import type { Reach } from '../../client/delivery.ts';
-import { type Checked, detailed, ok, type Worded } from '../../http/problem.ts';
+import { type Checked, detailed, type MessageWithDetails, ok } from '../../http/problem.ts';
 import { quote } from '../../render/quote.ts';
 import type { RequestVariables } from '../../routing/context.ts';
 import type { ClusterRequests } from '../peer-queries/cluster-requests.ts';
-import type { Observations } from '../peer-queries/observations.ts';
+import type { DeliveryTracker } from '../peer-queries/observations.ts';
 import type { Scan, Scans, Work } from '../scan/scans.ts';
 import { AccessState } from './access-state.ts';
 import { type Effects, findEffects } from './effects.ts';
@@ -23,22 +23,22 @@ import { findShownChanges } from './shown-changes.ts';
 // lose. A grant is a mapping together with its rules. `reach.model.test.ts` compares the results with real reads.
 
 /** What a previewed write would mean for guests. All members but `warnings` become members of the preview's response. */
-export interface Forecast extends Effects {
+export interface ReachReport extends Effects {
   readonly reach: Reach;
   /** The new targets of mappings that would have no data. */
   readonly emptyTargets: readonly string[];
-  readonly warnings: readonly (string | Worded)[];
+  readonly warnings: readonly (string | MessageWithDetails)[];
 }
 
 /**
  * Computes the reach of a previewed write. The result is null unless the request has `reach=true`. It is also null
  * below feature level 3, where the state has no list of the clients.
  */
-export async function forecastIfAsked(
+export async function findReachIfAsked(
   { http, search }: Pick<RequestVariables, 'http' | 'search'>,
   write: { readonly preview: Preview; readonly operations: Operations },
-  { scans, observations }: { readonly scans: Scans; readonly observations: Observations },
-): Promise<Checked<Forecast | null>> {
+  { scans, observations }: { readonly scans: Scans; readonly observations: DeliveryTracker },
+): Promise<Checked<ReachReport | null>> {
   if (search?.get('reach') !== 'true') return ok(null);
   return await scans.run(http, function* (scan) {
     if (scan.view.featureLevel() < HOSTS_LEVEL) return ok(null);
@@ -51,7 +51,7 @@ function* findReach(
   preview: Preview,
   operations: Operations,
   clusterRequests: ClusterRequests,
-): Work<Forecast> {
+): Work<ReachReport> {
   const states = yield* AccessState.beforeAndAfter(scan, preview);
   const reached = new ReachedClients(scan, states);
   yield* reached.addChanged(preview);
@@ -77,7 +77,7 @@ function* findReach(
   };
 }
 
-function describeEmpty(path: string): Worded {
+function describeEmpty(path: string): MessageWithDetails {
   return detailed(
     { message: `the mapping target ${quote(path)} has no data` },
     { path, remedy: 'fillTarget' },

@@ -1,6 +1,6 @@
 import { canonicalClient } from '../../http/client-name.ts';
 import { quote } from '../../render/quote.ts';
-import { LOOK_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { MAX_CLIENTS_PER_QUERY } from '../peer-queries/peer-query.ts';
 import { awaited, PROFILE_LEAVES, type Scan, type Work } from '../scan/scans.ts';
@@ -84,7 +84,7 @@ export class RefusedGuests {
     const clients = new Set([...after.changedClients.keys(), ...addresses]);
     for (const host of hosts) {
       for (const client of before.host(host)?.addresses ?? []) clients.add(client);
-      if (meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
+      if (meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
     }
     const atRisk: string[] = [];
     for (const client of clients) {
@@ -113,7 +113,7 @@ export class RefusedGuests {
   *#checkClient(client: string, known: SeenClient | undefined): Steps<void> {
     if (known === undefined) return;
     const { view, meter } = this.#scan;
-    if (meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
+    if (meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
     const { host = null, since = 0 } = view.registry().binding(client) ?? {};
     const guest = host ?? client;
     if (this.#guests.has(guest)) return;

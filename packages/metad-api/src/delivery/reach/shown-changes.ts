@@ -1,6 +1,6 @@
 import { isUndo, type Operations, parentOf, ROOT } from '@metad/kv-store';
 import type { Preview } from '@metad/kv-store/internal';
-import { LOOK_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
 import { MAX_CHANGED_NAMES } from '../readers/changed-leaves.ts';
 import type { Scan } from '../scan/scans.ts';
@@ -21,7 +21,7 @@ export function* findShownChanges(scan: Scan, preview: Preview, operations: Oper
     const paths = [...written.keys(), ...named];
     for (const branch of above) {
       if (view.value('data', branch) !== undefined) paths.push(branch);
-      if (meter.isFullWith(LOOK_LEAVES, 0)) yield;
+      if (meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
     }
     return paths;
   }
@@ -37,7 +37,7 @@ export function* findShownChanges(scan: Scan, preview: Preview, operations: Oper
     const isShown =
       after !== null && !filled.has(path) && !(yield* hasRowBelow(scan, path, (row) => !written.has(row)));
     if ((wasShown ? before : null) !== (isShown ? after : null)) paths.push(path);
-    if (meter.isFullWith(LOOK_LEAVES, before?.length ?? 0)) yield;
+    if (meter.isFullWith(QUERY_COST_LEAVES, before?.length ?? 0)) yield;
   }
   return paths;
 }
@@ -57,7 +57,7 @@ function* branchesAbove({ meter }: Scan, paths: Iterable<string>): Steps<Set<str
 function* hasRowBelow({ view, meter }: Scan, path: string, counts: (row: string) => boolean): Steps<boolean> {
   for (let after = `${path}/`; ; ) {
     const [row = '', value = ''] = view.values('data', { after, limit: 1 })[0] ?? [];
-    if (meter.isFullWith(LOOK_LEAVES, value.length)) yield;
+    if (meter.isFullWith(QUERY_COST_LEAVES, value.length)) yield;
     if (!row.startsWith(`${path}/`)) return false;
     if (counts(row)) return true;
     after = row;

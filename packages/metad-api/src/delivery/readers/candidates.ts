@@ -1,7 +1,7 @@
 import { type AccessMode, canonicalPath, isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
 import { type ClientKind, type Grant, type HostRecord, targetsOf } from '@metad/kv-store/internal';
 import { BoundedCache } from '../../bounded-cache.ts';
-import { LOOK_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
 import { Access } from '../../view/access.ts';
 import { type ClientProfile, compileProfile } from '../../view/client-profiles.ts';
 import { readMapping } from '../../view/mapping.ts';
@@ -101,7 +101,7 @@ export class Candidates {
             profiles.push(profile);
         }
         if (!(yield* resolveBoolean(visit(name, profiles)))) return;
-        if (meter.isFullWith(8 * LOOK_LEAVES, 0)) yield;
+        if (meter.isFullWith(8 * QUERY_COST_LEAVES, 0)) yield;
       }
       last = page.last;
       if (meter.isFullWith(PAGE_HOSTS, 0)) yield;
@@ -115,7 +115,7 @@ export class Candidates {
       const page = view.registry().names('range', { after: last, limit: PAGE_CLIENTS });
       for (const range of page) {
         const profile = profileOfGrant(view.registry().range(range) ?? null, { range });
-        if (meter.isFullWith(4 * LOOK_LEAVES, 0)) yield;
+        if (meter.isFullWith(4 * QUERY_COST_LEAVES, 0)) yield;
         if (profile.access === null || !(yield* resolveBoolean(this.#selection.mayBeAllowed(profile.access))))
           continue;
         if (!(yield* resolveBoolean(visit(range, profile)))) return;

@@ -1,7 +1,7 @@
 import { isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store';
 import type { RegistryView } from '@metad/kv-store/internal';
 import type { Reader } from '../../client/delivery.ts';
-import { LOOK_LEAVES, MAX_STEP_LEAVES, type Steps } from '../../steps.ts';
+import { MAX_STEP_LEAVES, QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
 import { bootOf, bootPathOf } from '../../view/boot-files.ts';
 import { type ClientProfile, NO_PROFILE } from '../../view/client-profiles.ts';
 import { Layers } from '../../view/layers.ts';
@@ -124,7 +124,7 @@ function* findVisibility(scan: Scan, profile: ClientProfile, path: string): Step
     value ??= shown;
   }
   if (value === null && bootFiles.length === 0) return null;
-  const ruling = value !== null && hasRules ? access?.ruling(value) : null;
+  const ruling = value !== null && hasRules ? access?.decidingRule(value) : null;
   return { value, keys, rule: ruling?.path ?? null, bootFiles };
 }
 
@@ -141,7 +141,7 @@ function* firstLeaf(
   };
   const reader = new LeafReader(view, METADATA_LIMITS);
   yield* readableLeaves(reader, access, { ...source, as: '', until });
-  if (meter.isFullWith(LOOK_LEAVES + reader.steps * MAX_STEP_LEAVES, 0)) yield;
+  if (meter.isFullWith(QUERY_COST_LEAVES + reader.steps * MAX_STEP_LEAVES, 0)) yield;
   return found;
 }
 

@@ -160,7 +160,7 @@ export class GuestStatusTracker {
 
   #findDenial({ client }: ClientRecord, { path }: PathEntry): Denial {
     const [feed, profiles] = [this.#feed, this.#profiles];
-    const at = { version: feed.version, changesKnownTo: feed.deliveredVersion };
+    const at = { version: feed.version, changesKnownTo: feed.publishedVersion };
     // The read has usually left its profile in one of these caches.
     const known = isSourcePath(path) ? profiles.known(client, at) : profiles.knownForSelf(client, at);
     return findDenial(

@@ -39,7 +39,7 @@ export function explainMissing(profile: ClientProfile, path: string): string {
   const [first] = sources;
   if (first === undefined) return 'the mapping has no such key';
   const [hiding] = sources.flatMap((source) => {
-    const rule = open.includes(source) ? null : access.ruling(source);
+    const rule = open.includes(source) ? null : access.decidingRule(source);
     return rule === null ? [] : `the rule "forbid ${rule.path}" hides ${source}`;
   });
   if (open.length === 0)

@@ -31,7 +31,7 @@ export const CUT = '…';
 /**
  * A request to the metadata port, with all that is known about it so far. The metadata API passes it to the `Recorder`.
  */
-export interface Visit extends OpenRequest, Readonly<CacheNotes> {
+export interface TrackedRequest extends OpenRequest, Readonly<CacheNotes> {
   readonly request: ApiRequest;
   readonly requestId: string;
   readonly caller: Caller | null;
@@ -67,7 +67,7 @@ export interface MalformedRequest extends Pick<ApiRequest, 'peerAddress' | 'netw
 }
 
 /** Stands for the method and the path of a malformed request. */
-export const UNREAD = '-';
+export const UNPARSED = '-';
 
 interface RecorderParts {
   readonly log: RequestLog;
@@ -95,7 +95,7 @@ export class Recorder {
    * This is in the path of every read. A repeated read of a cached answer takes the fast path: the `Bookmark` leads
    * straight to its entry, without a search of the log.
    */
-  noteAnswer(visit: Visit, answer: Answer, isWithdrawn: boolean): void {
+  noteAnswer(visit: TrackedRequest, answer: Answer, isWithdrawn: boolean): void {
     const { bookmark, request } = visit;
     const { status, version } = answer;
     const isPlain = status === 200 && request.method === 'GET' && visit.entry === undefined && !isWithdrawn;
@@ -115,7 +115,7 @@ export class Recorder {
   }
 
   /** Records a response in full, and returns its entry. */
-  #note(visit: Visit, answer: Answer, isWithdrawn: boolean): PathEntry | null {
+  #note(visit: TrackedRequest, answer: Answer, isWithdrawn: boolean): PathEntry | null {
     const { status } = answer;
     const path = pathOf(visit);
     // Proxies request this path for their health checks.
@@ -158,16 +158,16 @@ export class Recorder {
     const client = network === undefined && callers.isProxy(peerAddress ?? '') ? null : peer;
     const outcome = { kind: 'read', status, version: feed.version, reason } as const;
     const record = this.#log.recordFor(client ?? UNIDENTIFIED + (peer ?? ''));
-    const entry = record && this.#log.entryFor(record, UNREAD, UNREAD);
+    const entry = record && this.#log.entryFor(record, UNPARSED, UNPARSED);
     if (entry !== null) {
       const wasRegistered = record?.category.type === 'registered';
       Object.assign(entry, outcome, { count: entry.count + 1, time: this.#log.now(), wasRegistered });
     }
-    onAccess?.({ client, peer, method: UNREAD, path: UNREAD, ...outcome, requestId });
+    onAccess?.({ client, peer, method: UNPARSED, path: UNPARSED, ...outcome, requestId });
   }
 
   /** Notes a long poll or a stream that stays open. A long poll ends with `noteAnswer`, a stream with `release`. */
-  hold(visit: Visit, kind: 'wait' | 'stream'): void {
+  hold(visit: TrackedRequest, kind: 'wait' | 'stream'): void {
     const { version } = this.#parts.feed;
     const record = this.#log.recordFor(this.#nameOf(visit));
     const entry = this.#enter(record, visit, pathOf(visit));
@@ -186,7 +186,7 @@ export class Recorder {
   }
 
   /** Notes what a stream has sent so far, before its next event. */
-  noteProgress(visit: Visit): void {
+  noteProgress(visit: TrackedRequest): void {
     const { entry, sentVersion } = visit;
     if (entry == null) return;
     entry.noteSent(sentVersion, null);
@@ -194,7 +194,7 @@ export class Recorder {
   }
 
   /** Notes the end of a request that `hold` has noted. Returns its entry. */
-  release(visit: Visit): PathEntry | null {
+  release(visit: TrackedRequest): PathEntry | null {
     const { entry } = visit;
     this.#parts.statuses.release(visit);
     if (entry == null) return null;
@@ -206,12 +206,12 @@ export class Recorder {
     return entry;
   }
 
-  #noteClaim({ claim, request }: Visit, entry: PathEntry, version: number): void {
+  #noteClaim({ claim, request }: TrackedRequest, entry: PathEntry, version: number): void {
     if (claim !== null && request.method === 'GET')
       noteClaim(entry, claim, { version, time: this.#log.now() });
   }
 
-  #nameOf({ caller, request }: Visit): string {
+  #nameOf({ caller, request }: TrackedRequest): string {
     return caller?.client ?? UNIDENTIFIED + (this.#peerOf(request) ?? '');
   }
 
@@ -220,7 +220,7 @@ export class Recorder {
   }
 
   /** Finds or creates the entry of a request, and counts the request in it. */
-  #enter(record: ClientRecord | null, visit: Visit, path: string): PathEntry | null {
+  #enter(record: ClientRecord | null, visit: TrackedRequest, path: string): PathEntry | null {
     const entry = record && this.#log.entryFor(record, visit.request.method, path);
     if (record === null || entry === null) return null;
     noteTokenAndProxy(entry, visit);
@@ -232,7 +232,7 @@ export class Recorder {
   }
 
   /** Returns the reason for an error. The reason for a 404 is reused until the client's profile changes. */
-  #explain(visit: Visit, error: ErrorResponse): string {
+  #explain(visit: TrackedRequest, error: ErrorResponse): string {
     const { answer, isWithdrawn, record, entry } = error;
     const isOfProfile =
       answer.status === STATUS_OF.notFound &&
@@ -244,7 +244,10 @@ export class Recorder {
     return (isKnown ? entry.reason : null) ?? this.#log.intern(shortened(this.#findReason(visit, error)));
   }
 
-  #findReason({ caller, request, path }: Visit, { answer, isWithdrawn, record }: ErrorResponse): string {
+  #findReason(
+    { caller, request, path }: TrackedRequest,
+    { answer, isWithdrawn, record }: ErrorResponse,
+  ): string {
     if (caller?.fault !== undefined && answer.status < STATUS_OF.clientGone) return caller.fault;
     if (answer.status !== STATUS_OF.notFound || caller === null) return explainError(request, answer);
     if (isWithdrawn) return HANDOVER;
@@ -254,7 +257,7 @@ export class Recorder {
       return 'there is no such service for this client';
     if (record?.category.type === 'nobody') return explainUnknownClient(request, caller);
     const { feed, profiles } = this.#parts;
-    const changesKnownTo = feed.deliveredVersion;
+    const changesKnownTo = feed.publishedVersion;
     const profile = feed.read((view, version) =>
       profileAt(profiles, client, { view, version, changesKnownTo }),
     );
@@ -263,7 +266,7 @@ export class Recorder {
   }
 
   #logAccess(
-    visit: Visit,
+    visit: TrackedRequest,
     { reason, ...outcome }: Pick<AccessEntry, 'kind' | 'status' | 'version' | 'reason'>,
   ): void {
     const { request, caller, requestId } = visit;
@@ -287,7 +290,7 @@ interface ErrorResponse {
 }
 
 /** Copies the token flag and the proxy of a request into its entry. Returns whether the proxy has changed. */
-function noteTokenAndProxy(entry: PathEntry, { request, caller }: Visit): boolean {
+function noteTokenAndProxy(entry: PathEntry, { request, caller }: TrackedRequest): boolean {
   const via = caller?.via;
   const proxy = via === 'proxy' ? (request.peerAddress ?? null) : via === 'neutron' ? NEUTRON : null;
   // Each connection has its own copy of the address string. Keeping the entry's equal string avoids garbage in V8's old
@@ -299,13 +302,13 @@ function noteTokenAndProxy(entry: PathEntry, { request, caller }: Visit): boolea
 }
 
 /** Whether the client now has the state of its path at the version of the answer. A 404 shows a deletion. */
-function showsState({ request }: Visit, { status, version }: Answer): boolean {
+function showsState({ request }: TrackedRequest, { status, version }: Answer): boolean {
   if (request.method !== 'GET' || version === null) return false;
   if (status === 304) return readEtags(request.header('if-none-match') ?? '').type !== 'any';
   return status === 200 || status === STATUS_OF.notFound;
 }
 
-function pathOf({ path, request }: Visit): string {
+function pathOf({ path, request }: TrackedRequest): string {
   if (path !== null) return shortened(path);
   const [written = ''] = request.target.split('?', 1);
   const target = splitTarget(written);

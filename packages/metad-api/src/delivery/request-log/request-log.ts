@@ -82,7 +82,7 @@ export class RequestLog {
     this.#limits = parts.limits ?? REQUEST_LIMITS;
     this.#quota = new Quota(this.#limits);
     this.former = new FormerRecords(this.#limits.maxFormer);
-    let after: number = parts.feed.deliveredVersion;
+    let after: number = parts.feed.publishedVersion;
     parts.feed.listenFirst((changes) => {
       for (const change of changes) {
         if (change.type === 'reset' && this.#records.size > 0)
@@ -240,7 +240,7 @@ export class RequestLog {
 
   #categoryOf(client: string): ClientCategory {
     if (client.startsWith(UNIDENTIFIED)) return { type: 'nobody', group: this.intern(networkNameOf(client)) };
-    const { version, deliveredVersion: changesKnownTo } = this.#feed;
+    const { version, publishedVersion: changesKnownTo } = this.#feed;
     const profile = this.#profiles.knownForSelf(client, { version, changesKnownTo });
     if (profile !== null && !followsRanges(profile)) return REGISTERED;
     return this.#feed.read((view) => {

@@ -1,5 +1,5 @@
 import { version as versionOf } from '@metad/kv-store';
-import { LOOK_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { machineOf } from '../request-log/former-records.ts';
 import { CUT } from '../request-log/recorder.ts';
@@ -123,7 +123,7 @@ export class Evidence {
       const page = view.effects().endedHosts(last, PAGE_VERSIONS);
       for (const [, { id }] of page.hosts) ids.add(id);
       last = page.last;
-      if (meter.isFullWith(2 * PAGE_VERSIONS + LOOK_LEAVES * page.hosts.length, 0)) yield;
+      if (meter.isFullWith(2 * PAGE_VERSIONS + QUERY_COST_LEAVES * page.hosts.length, 0)) yield;
     }
     return ids;
   }

@@ -1,6 +1,6 @@
 import { type Leaf, parentOf, ROOT } from '@metad/kv-store';
 import { compareUtf8, sorted } from '../../sort.ts';
-import { LOOK_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
 import { indexAfter, withEarlierValues } from '../../view/earlier-data.ts';
 import type { LeafPages } from '../../view/leaf-reader.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';
@@ -110,7 +110,7 @@ function* affectedPaths({ view, meter }: Scan, timeline: Timeline, by: 'own' | '
     for (let up = parentOf(path); up !== null && up !== ROOT && !looked.has(up); up = parentOf(up)) {
       looked.add(up);
       if (rows.has(up) || view.value('data', up) !== undefined) paths.add(up);
-      if (meter.isFullWith(LOOK_LEAVES, 0)) yield;
+      if (meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
     }
     if (meter.isFullWith(1, 0)) yield;
   }

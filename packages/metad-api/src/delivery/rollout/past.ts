@@ -1,6 +1,6 @@
 import { isAtOrBelow, ROOT, type Version } from '@metad/kv-store';
-import type { Found } from '../../render/read-result.ts';
-import { LOOK_LEAVES, MAX_STEP_LEAVES, type Steps } from '../../steps.ts';
+import type { ReadResult } from '../../render/read-result.ts';
+import { MAX_STEP_LEAVES, QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
 import type { ClientProfile } from '../../view/client-profiles.ts';
 import { bootAt, seedPath } from '../../view/cloud-init.ts';
 import { UNKNOWN_VALUE } from '../../view/earlier-data.ts';
@@ -9,7 +9,7 @@ import { LeafReader, METADATA_LIMITS } from '../../view/leaf-reader.ts';
 import { SELF } from '../../view/mapping.ts';
 import { readMetadata } from '../../view/metadata-read.ts';
 import { scopeOf } from '../../view/scope.ts';
-import { placesOf } from '../../wait/shadowed-changes.ts';
+import { layerPositionsOf } from '../../wait/shadowed-changes.ts';
 import { PROFILE_LEAVES, type Scan } from '../scan/scans.ts';
 import { PastData } from './past-data.ts';
 import { PastProfiles } from './past-profiles.ts';
@@ -52,7 +52,7 @@ export class Past {
   }
 
   /** Reads the answer to a request. Returns null if it is too large to compare. Not for boot files: see `readWhole`. */
-  *read({ path, profile, moment }: PastRequest): Steps<Found | null> {
+  *read({ path, profile, moment }: PastRequest): Steps<ReadResult | null> {
     const reader = new LeafReader(this.data.pagesAt(moment), COMPARED_LIMITS);
     const found = yield* readMetadata(reader, profile, path);
     if (this.scan.meter.isFullWith(PROFILE_LEAVES + reader.steps * MAX_STEP_LEAVES, 0)) yield;
@@ -79,7 +79,7 @@ export class Past {
     if (!isAtOrBelow(path, request.path)) return undefined;
     if (isAtOrBelow(path, SELF) && (request.path !== ROOT || profile.mapping !== null))
       return this.#textOf(yield* this.read({ ...request, path }), () => null);
-    if (this.scan.meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
+    if (this.scan.meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
     return profile.access?.allows(path) ? this.data.valueAt(path, moment) : null;
   }
 
@@ -90,11 +90,11 @@ export class Past {
   *showsLeaf({ path, profile, moment }: PastRequest, leaf: string): Steps<boolean> {
     if (isDocument(profile, path)) return false;
     const scope = scopeOf(profile, path);
-    if (this.scan.meter.isFullWith(LOOK_LEAVES, 0)) yield;
+    if (this.scan.meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
     if (scope.shows(leaf) || !scope.merges(leaf)) return scope.shows(leaf);
     for (const { targets, below } of scope.layered) {
       const layers = this.layersAt(moment, profile, targets);
-      for (const position of placesOf([leaf], targets)) {
+      for (const position of layerPositionsOf([leaf], targets)) {
         if (this.scan.meter.isFullWith(2 * PROFILE_LEAVES, 0)) yield;
         if (isAtOrBelow(position.path, below) && !(yield* layers.shadows(position))) return true;
       }
@@ -106,7 +106,7 @@ export class Past {
     return new Layers(new LeafReader(this.data.pagesAt(moment), METADATA_LIMITS), access, targets);
   }
 
-  #textOf(found: Found | null, ofTree: (tree: Found) => string | null): string | null {
+  #textOf(found: ReadResult | null, ofTree: (tree: ReadResult) => string | null): string | null {
     // An answer that is too large gets a text that equals no other.
     if (found === null) return `${UNKNOWN_VALUE} ${++this.#unreadable}`;
     return found.type === 'missing' ? null : found.type === 'leaf' ? found.value : ofTree(found);

@@ -1,7 +1,7 @@
 import { ROOT } from '@metad/kv-store';
 import { type Binding, networkNameOf } from '@metad/kv-store/internal';
 import type { AppliedState, RolloutHost } from '../../client/delivery.ts';
-import { LOOK_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
 import { findRange } from '../../view/ranges.ts';
 import type { ClusterRequests, SeenClient } from '../peer-queries/cluster-requests.ts';
 import { MAX_CLIENTS_PER_QUERY } from '../peer-queries/peer-query.ts';
@@ -122,7 +122,7 @@ export class Rollout {
     const machines: Machine[] = [];
     for (const subject of subjects) {
       machines.push(this.#machineOf(subject));
-      if (this.#scan.meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
+      if (this.#scan.meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
     }
     const answers = evidence.query(machines);
     // The scan may be abandoned before it waits for the answers. A rejection must not be unhandled then.
@@ -154,7 +154,7 @@ export class Rollout {
       const binding = view.registry().binding(client);
       if (binding !== undefined) addHost(binding.host).clients.set(client, binding);
       else subjects.set(client, { name: null, clients: new Map([[client, undefined]]) });
-      if (meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
+      if (meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
       return true;
     }
     const hasRanges = [...timeline.rows('range').values()].some((changes) => timeline.isOwn(changes));
@@ -163,13 +163,13 @@ export class Rollout {
       const isServed = (): boolean =>
         isRegistered(view, client) || findRange(view.registry(), client) !== null;
       if ((isOwn || this.#hasData || hasRanges) && isServed()) yield* addClient(client);
-      if (meter.isFullWith(LOOK_LEAVES, 0)) yield;
+      if (meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
     }
     // A host that has changed since may have had an address whose mapping or rules the version has changed.
     const mayHaveLost = this.#hasData || [...profiles.clients.values()].includes(true);
     for (const [name, isOwn] of profiles.hosts) {
       if ((isOwn || mayHaveLost) && view.registry().row('host', name) !== undefined) addHost(name);
-      if (meter.isFullWith(LOOK_LEAVES, 0)) yield;
+      if (meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
     }
     const admissionCheck = this.#admissionCheck;
     for (const name of admissionCheck.hosts)
@@ -217,7 +217,7 @@ export class Rollout {
     const networks = new Set([...ranges].map(networkNameOf));
     const seen = yield* awaited(this.#clusterRequests.ofUnregistered());
     for (const client of seen.keys()) {
-      if (meter.isFullWith(LOOK_LEAVES, 0)) yield;
+      if (meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
       if (client.startsWith(UNIDENTIFIED) || !networks.has(networkNameOf(client))) continue;
       if (isRegistered(view, client) || checked.has(client)) continue;
       const machine = { name: null, host: null, clients: new Map([[client, undefined]]) };

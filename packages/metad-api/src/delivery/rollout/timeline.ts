@@ -1,6 +1,6 @@
 import type { Version } from '@metad/kv-store';
 import { type ChangeKind, ERASED } from '@metad/kv-store/internal';
-import { LOOK_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
 import { UNKNOWN_VALUE } from '../../view/earlier-data.ts';
 import { resolveBoolean } from '../readers/candidates.ts';
 import { MAX_CHANGED_NAMES } from '../readers/changed-leaves.ts';
@@ -156,7 +156,7 @@ function* readPriors(
     for (const prior of page) priors.push(prior);
     capacity.names -= page.length;
     capacity.characters -= size;
-    if (meter.isFullWith(LOOK_LEAVES + page.length, size)) yield;
+    if (meter.isFullWith(QUERY_COST_LEAVES + page.length, size)) yield;
     return priors.length <= MAX_CHANGED_NAMES && capacity.names >= 0 && capacity.characters >= 0;
   }
   const listed = effects

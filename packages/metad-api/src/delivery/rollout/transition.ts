@@ -1,7 +1,7 @@
 import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store';
 import { BoundedCache } from '../../bounded-cache.ts';
-import { type Found, sameFound } from '../../render/read-result.ts';
-import { LOOK_LEAVES, type Steps } from '../../steps.ts';
+import { isSameResult, type ReadResult } from '../../render/read-result.ts';
+import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
 import { type MappedSource, relativeTo, SELF } from '../../view/mapping.ts';
 import { onlySourceOf, scopeOf, sourcesOf } from '../../view/scope.ts';
 import { type DataChanges, ProfileComparison } from '../../wait/profile-comparison.ts';
@@ -71,7 +71,7 @@ export class Transition implements DataChanges {
       if (change !== null) paths.push(path);
       if (change !== null && data.later.has(path)) again.push(path);
       if (change?.existed === false) appeared.add(path);
-      if (scan.meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
+      if (scan.meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
     }
     const leaves = yield* ChangedLeaves.of(paths, scan.meter);
     const overwritten = yield* ChangedLeaves.of(again, scan.meter);
@@ -95,8 +95,8 @@ export class Transition implements DataChanges {
   *wouldEndWait({ path, before, after }: ComparedRequest): Steps<boolean> {
     const { timeline } = this.#past;
     if (timeline.hasUnknownChanges) return true;
-    const result = this.#comparison.judge({ path, before, after, since: timeline.version });
-    this.#comparison.count(2 * LOOK_LEAVES);
+    const result = this.#comparison.compare({ path, before, after, since: timeline.version });
+    this.#comparison.count(2 * QUERY_COST_LEAVES);
     if (this.#comparison.isStepFull) {
       this.#comparison = this.#newComparison();
       yield;
@@ -131,7 +131,7 @@ export class Transition implements DataChanges {
     // Without layers each changed leaf is a difference, so the size of the answer does not matter.
     for (const branch of after.access?.searchPaths(target) ?? []) {
       for (const leaf of (sentAt ? this.overwritten : this.leaves).within(branch)) {
-        if (scan.meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
+        if (scan.meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
         if (!after.access?.allows(leaf) || (path === ROOT && after.mapping && isAtOrBelow(leaf, SELF)))
           continue;
         const [shownAt, value] = [joinPath(path, relativeTo(leaf, target)), data.valueAt(leaf, this.after)];
@@ -218,9 +218,9 @@ export class Transition implements DataChanges {
         value ?? old.get(below),
       );
       differences.push({ type: 'value', path: shownAt, value, leaf });
-      if (past.scan.meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
+      if (past.scan.meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
     }
-    return differences.length > 0 || sameFound(was, is) ? differences : [{ type: 'frame', path }];
+    return differences.length > 0 || isSameResult(was, is) ? differences : [{ type: 'frame', path }];
   }
 
   /**
@@ -234,6 +234,6 @@ export class Transition implements DataChanges {
   }
 }
 
-function valuesOf(found: Found): ReadonlyMap<string, string> {
+function valuesOf(found: ReadResult): ReadonlyMap<string, string> {
   return new Map(found.type === 'tree' ? found.leaves : found.type === 'leaf' ? [[ROOT, found.value]] : []);
 }

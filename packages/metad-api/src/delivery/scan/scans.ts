@@ -1,5 +1,5 @@
 import type { StateSource, StateView, Version } from '@metad/kv-store';
-import type { Asker } from '../../http/api-request.ts';
+import type { Requester } from '../../http/api-request.ts';
 import { type Checked, CLIENT_GONE, refuse, unavailable } from '../../http/problem.ts';
 import { nextTurn, StepMeter } from '../../steps.ts';
 import { type ClientProfile, ClientProfiles } from '../../view/client-profiles.ts';
@@ -68,7 +68,10 @@ export class Scans {
   }
 
   /** Runs a scan, one step in each turn of the event loop. Gives up if the operator's request has gone. */
-  async run<T>(asker: Pick<Asker, 'onGone'>, begin: (scan: Scan) => Work<Checked<T>>): Promise<Checked<T>> {
+  async run<T>(
+    asker: Pick<Requester, 'onGone'>,
+    begin: (scan: Scan) => Work<Checked<T>>,
+  ): Promise<Checked<T>> {
     if (this.#running === MAX_AT_ONCE) return refuse(BUSY);
     const cursor = this.#state.openCursor();
     const deadline = performance.now() + MAX_DURATION_MS;

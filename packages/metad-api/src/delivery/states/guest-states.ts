@@ -5,7 +5,7 @@ import { nextTurn, StepMeter, type Steps, stepwise } from '../../steps.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
 import type { ClusterGuests } from '../peer-queries/guest-counter.ts';
-import type { Observations } from '../peer-queries/observations.ts';
+import type { DeliveryTracker } from '../peer-queries/observations.ts';
 import { MAX_CLIENTS_PER_QUERY } from '../peer-queries/peer-query.ts';
 import { RECENT_MS } from '../request-log/refusal.ts';
 
@@ -45,7 +45,7 @@ export class GuestStates {
   }
 
   /** Asks all members for their guests, and then for the requests of the guests that may have failed. */
-  static async query(observations: Observations, clock: Clock): Promise<GuestStates> {
+  static async query(observations: DeliveryTracker, clock: Clock): Promise<GuestStates> {
     const states = new GuestStates(clock);
     const { guests, unresponsive } = await observations.queryGuests();
     states.#guests = guests;

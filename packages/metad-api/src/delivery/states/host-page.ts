@@ -3,10 +3,10 @@ import type { HostRecord } from '@metad/kv-store/internal';
 import type { RosterOptions } from '../../client/delivery-states.ts';
 import { canonicalClient } from '../../http/client-name.ts';
 import { compareUtf8 } from '../../sort.ts';
-import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { QUERY_COST_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import type { GuestStates } from './guest-states.ts';
 import { addressesIn, type NamedHost, readStep } from './host-scan.ts';
-import { orderOf, placeOf, type SortKey } from './order.ts';
+import { orderOf, type SortKey, sortKeyOf } from './order.ts';
 
 // Finds the hosts of one page of the host list (`/v1/roster`). No index has the sort orders, because each write would
 // pay for it. In ascending order by name, the search ends when the page is full. Any other order reads all hosts and
@@ -66,7 +66,7 @@ export function* findRows(
     const status = neededStates?.statusOf(addressesIn(host, network)) ?? null;
     if (state !== undefined && !(state === 'failed' ? status?.failure : status?.state === state)) return;
     const standing = sortsByStatus && states && status ? states.formatStatus(status) : null;
-    const sortKey = placeOf({ name, addresses: host.addresses, tenant: host.tenant, standing }, sort);
+    const sortKey = sortKeyOf({ name, addresses: host.addresses, tenant: host.tenant, standing }, sort);
     if ((after === null || order(sortKey, after) > 0) && (worst === undefined || order(sortKey, worst) < 0))
       rows.push({ sortKey, host });
   };
@@ -77,7 +77,7 @@ export function* findRows(
   for (const name of apart) {
     const host = view.registry().host(name);
     if (host !== undefined) take([name, host]);
-    if (meter.isFullWith(LOOK_LEAVES, 0)) yield;
+    if (meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
   }
   for (let from = isInOrder ? (after?.[1] ?? '') : ''; named === null; yield) {
     const step = readStep(view, from, { text: search.text, tenant });
@@ -108,7 +108,7 @@ function* findNamed(
   for (const address of addresses) {
     const name = registry.binding(address)?.host;
     if (name !== undefined) names.push(name);
-    if (meter.isFullWith(LOOK_LEAVES, 0)) yield;
+    if (meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
   }
   return names;
 }

@@ -3,7 +3,7 @@ import { compareUtf8 } from '../../sort.ts';
 
 // The sort orders of the host list (`/v1/roster`). The console sorts an export in the same way.
 
-export { ROSTER_SORTS, STATE_FILTERS } from '../../client/delivery-states.ts';
+export { HOST_LIST_SORTS, STATE_FILTERS } from '../../client/delivery-states.ts';
 
 /** The position of a host in the list: a text for the sorted column, and the name, which breaks ties. */
 export type SortKey = readonly [key: string, name: string];
@@ -36,7 +36,7 @@ function addressKey(client: string): string {
   return `:${groups.map((group) => group.padStart(4, '0')).join('')}`;
 }
 
-export function placeOf(host: Sorted, sort: RosterSort = 'name'): SortKey {
+export function sortKeyOf(host: Sorted, sort: RosterSort = 'name'): SortKey {
   return [KEYS[sort](host), host.name];
 }
 

@@ -4,7 +4,7 @@ import type { FleetStates, StateCounts } from '../../client/delivery-states.ts';
 import { MAX_NETWORKS } from '../../hosts/networks.ts';
 import { NETWORK_NAME } from '../../http/client-name.ts';
 import { compareUtf8, sorted } from '../../sort.ts';
-import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { QUERY_COST_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { GuestStates, HostStatus } from './guest-states.ts';
 import { addressesIn, readStep } from './host-scan.ts';
@@ -72,7 +72,7 @@ function* countWithoutHost(
 ): Steps<FleetStates['withoutHost']> {
   const [meter, counts] = [new StepMeter(), new Map<string, number>()];
   for (const address of states.lost()) {
-    if (meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
+    if (meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
     if (feed.read((view) => view.registry().binding(address)) !== undefined) continue;
     // A learner may have made up the name.
     const network = networkNameOf(address);

@@ -1,7 +1,7 @@
 import type { StateView, Version } from '@metad/kv-store';
 import { z } from 'zod';
 import type { ProblemBody } from '../../client/problem-details.ts';
-import type { Observations } from '../../delivery/peer-queries/observations.ts';
+import type { DeliveryTracker } from '../../delivery/peer-queries/observations.ts';
 import type { Scans } from '../../delivery/scan/scans.ts';
 import type { Callers } from '../../hosts/callers.ts';
 import type { Networks } from '../../hosts/networks.ts';
@@ -27,7 +27,7 @@ import type { CatchUp } from '../../wait/catch-up.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { findLevelProblem } from '../hosts/level.ts';
-import type { Crossings } from '../isolation/isolation-warnings.ts';
+import type { IsolationWarnings } from '../isolation/isolation-warnings.ts';
 import { DETAILS } from './details-schema.ts';
 
 // What most routes of the manage API use: the parts of the node, common query parameters, and ways to answer with a
@@ -47,8 +47,8 @@ export interface ManageParts {
   readonly networks: Networks;
   readonly callers: Callers;
   readonly sessions: Sessions;
-  readonly crossings: Crossings;
-  readonly observations: Observations;
+  readonly isolationWarnings: IsolationWarnings;
+  readonly observations: DeliveryTracker;
   readonly scans: Scans;
   readonly settings: MetadSettings;
   readonly clock: Clock;

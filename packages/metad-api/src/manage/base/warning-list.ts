@@ -1,10 +1,10 @@
 import type { ProblemDetails } from '../../client/problem-details.ts';
 import { WARNING_DETAILS_HEADER, WARNING_HEADER } from '../../http/headers.ts';
-import { advised, type Worded } from '../../http/problem.ts';
+import { advised, type MessageWithDetails } from '../../http/problem.ts';
 
 // A response carries warnings in two lists of equal length: their texts, and their details.
 
-export type Warning = string | Worded;
+export type Warning = string | MessageWithDetails;
 
 export function textOf(warning: Warning): string {
   return typeof warning === 'string' ? warning : warning.message;

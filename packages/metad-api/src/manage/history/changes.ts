@@ -14,7 +14,7 @@ import type { Problem } from '../../http/problem.ts';
 import { type Document, isScalar, record } from '../../render/document.ts';
 import { writeJson } from '../../render/json-writer.ts';
 import type { WideShapeOf } from '../../routing/client-types.ts';
-import { LOOK_LEAVES, MAX_STEP_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { MAX_STEP_LEAVES, QUERY_COST_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import { recordDocument } from './records.ts';
 
 // The common parts of history pages, diffs and reads of earlier versions. The history stores only the values that each
@@ -38,7 +38,7 @@ export function* visitChangesAfter(
     if (version <= since) return null;
     // Without this change, the state before it can't be reconstructed.
     if (changes === null) return tooLargeToKeep(version, since);
-    if (meter.isFullWith(LOOK_LEAVES, 0)) yield;
+    if (meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
     for (const change of changes) {
       visit(version, change);
       if (meter.isFullWith(1, charactersIn(change))) yield;
@@ -171,7 +171,7 @@ export function priorDocument(kind: ChangedPath['kind'], before: string | null):
  * hashed and its size is unknown until it is read.
  */
 export function costOf({ kind }: ChangedPath): number {
-  return kind === 'file' ? MAX_STEP_LEAVES : LOOK_LEAVES;
+  return kind === 'file' ? MAX_STEP_LEAVES : QUERY_COST_LEAVES;
 }
 
 const LAYERS = z.array(z.string()).optional().describe('The mapping target as a list, if it has layers');

@@ -8,7 +8,7 @@ import {
 } from '@metad/kv-store';
 import { type Checked, ok } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
-import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { QUERY_COST_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import {
   ChangeList,
   charactersIn,
@@ -55,13 +55,13 @@ export function* readHistoryPage(view: StateView, query: HistoryQuery): Steps<Ch
   const meter = new StepMeter();
   for (const entry of entriesWithUndoable(view)) {
     const isLarge = entry.changes === null && entry.version <= newest;
-    if (isLarge && meter.isFullWith(LOOK_LEAVES * (2 + (branches?.length ?? 0)), 0)) yield;
+    if (isLarge && meter.isFullWith(QUERY_COST_LEAVES * (2 + (branches?.length ?? 0)), 0)) yield;
     // Versions of other authors are added as hidden entries, because they have the values after the listed changes.
     const isByOther = !entry.author.toLowerCase().includes(query.author);
     if (!page.add(entry, isByOther || (isLarge && isOutsideBranches(view, entry, query)))) break;
     const changes = entry.changes ?? [];
     const characters = changes.reduce((sum, change) => sum + charactersIn(change), 0);
-    if (meter.isFullWith(LOOK_LEAVES + changes.length, characters)) yield;
+    if (meter.isFullWith(QUERY_COST_LEAVES + changes.length, characters)) yield;
   }
   return ok(yield* page.document(view));
 }
@@ -171,7 +171,7 @@ function* entryDocument(
   if (changes === null) {
     values.cutOff();
     const within = isUndoable ? changedBranches(view, version, branches) : [];
-    if (meter.isFullWith(LOOK_LEAVES * (2 + (branches?.length ?? 0)), 0)) yield;
+    if (meter.isFullWith(QUERY_COST_LEAVES * (2 + (branches?.length ?? 0)), 0)) yield;
     return record({
       ...head,
       changed: null,

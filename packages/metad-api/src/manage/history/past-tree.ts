@@ -9,7 +9,7 @@ import {
 } from '@metad/kv-store';
 import { type Checked, ok, type Problem, refuse, tooLarge } from '../../http/problem.ts';
 import { compareUtf8, sorted } from '../../sort.ts';
-import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { QUERY_COST_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import { LeafReader, type ReadLimits } from '../../view/leaf-reader.ts';
 import { erasedFrom, PastValues, visitChangesAfter } from './changes.ts';
 
@@ -71,7 +71,7 @@ function* pastValues(
       looked.add(above);
       const own = past.get(at.tree, above) === undefined ? view.value(at.tree, above) : undefined;
       if (own !== undefined) values.set(above, own);
-      if (meter.isFullWith(LOOK_LEAVES, own?.length ?? 0)) yield;
+      if (meter.isFullWith(QUERY_COST_LEAVES, own?.length ?? 0)) yield;
     }
   }
   return values;

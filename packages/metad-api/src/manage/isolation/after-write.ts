@@ -1,6 +1,6 @@
 import type { StateView } from '@metad/kv-store';
 import { type AccessChange, type Grant, type HostAccess, networkNameOf } from '@metad/kv-store/internal';
-import { hostClaimedBy, NO_GRANT } from '@metad/kv-store/internal/host-model';
+import { hostShownBy, NO_GRANT } from '@metad/kv-store/internal/host-model';
 import ipaddr from 'ipaddr.js';
 import { addressOf, inNetwork } from '../../http/client-name.ts';
 import { findRange } from '../../view/ranges.ts';
@@ -50,7 +50,7 @@ export class StateAfterWrite {
   }
 
   #noteImplicitHosts({ name, before, after }: Extract<AccessChange, { type: 'client' }>): void {
-    const [old, next] = [hostClaimedBy(before), hostClaimedBy(after)];
+    const [old, next] = [hostShownBy(before), hostShownBy(after)];
     if (old === next) return;
     if (old !== null && !this.#formerOwners.has(name)) this.#ended.set(old, implicitHostOf(name));
     if (next !== null && !this.#implicitHosts.has(next)) this.#implicitHosts.set(next, implicitHostOf(name));
@@ -67,7 +67,7 @@ export class StateAfterWrite {
   owner(view: StateView, name: string): Owner | null {
     const mapped = this.#hosts.has(name) ? [] : (view.registry().host(name)?.addresses ?? []);
     const stays = mapped.some(
-      (address) => !this.#grants.has(address) || hostClaimedBy(this.grant(view, address)) === name,
+      (address) => !this.#grants.has(address) || hostShownBy(this.grant(view, address)) === name,
     );
     return (
       this.registered(view, name) ??

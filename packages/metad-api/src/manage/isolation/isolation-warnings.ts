@@ -1,6 +1,6 @@
 import { isAtOrBelow, type Operations, type StateView } from '@metad/kv-store';
 import { type AccessChange, dataPathOf } from '@metad/kv-store/internal';
-import { hostClaimedBy } from '@metad/kv-store/internal/host-model';
+import { hostShownBy } from '@metad/kv-store/internal/host-model';
 import { quote } from '../../render/quote.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
@@ -49,7 +49,7 @@ interface CheckContext {
  * The checks look at the rows that the version has changed, not at its commands. So every route, an undo and a preview
  * get the same warnings. They run after the write, because a check before it would miss a concurrent write.
  */
-export class Crossings {
+export class IsolationWarnings {
   readonly #feed: ChangeFeed;
   readonly #readers: WideReaders;
   readonly #ended: EndedHosts;
@@ -153,8 +153,8 @@ export class Crossings {
 
 function ownerChangeIn(change: AccessChange, operations: Operations): OwnerChange | null {
   if (change.type === 'client') {
-    const name = hostClaimedBy(change.after);
-    if (name === null || name === hostClaimedBy(change.before)) return null;
+    const name = hostShownBy(change.after);
+    if (name === null || name === hostShownBy(change.before)) return null;
     const hasLeftovers = change.hasOlderData && !replaces(operations, name);
     return { name, before: null, after: implicitHostOf(change.name), hasLeftovers };
   }

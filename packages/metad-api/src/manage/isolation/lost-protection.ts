@@ -2,7 +2,7 @@ import { isAtOrBelow, type StateView } from '@metad/kv-store';
 import { type AccessChange, type Grant, type HostAccess, networkNameOf } from '@metad/kv-store/internal';
 import {
   dataPathOf,
-  hostClaimedBy,
+  hostShownBy,
   isSameGrant,
   mappedPaths,
   NO_GRANT,
@@ -61,7 +61,7 @@ function* ofClient(
       : lost(`${name}, through the range ${range.name},`, before, range.grant);
   }
   if (isSameGrant(before, NO_GRANT))
-    return yield* ofLeftRange({ address: name, grant: after, host: hostClaimedBy(after) }, view, state);
+    return yield* ofLeftRange({ address: name, grant: after, host: hostShownBy(after) }, view, state);
   yield* lost(name, before, after);
   const owner = state.formerOwner(name);
   if (owner !== undefined)

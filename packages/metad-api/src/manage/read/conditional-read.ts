@@ -38,7 +38,7 @@ export function findUnchanged(http: ApiRequest, feed: ChangeFeed, read: Read): A
 function isUnchangedSince(since: Version, feed: ChangeFeed, { version, concerns }: Read): boolean {
   if (since === version) return true;
   // The state may be ahead of the changes that the feed has published. The answer then counts as changed.
-  if (since > version || version > feed.deliveredVersion || !feed.covers(since)) return false;
+  if (since > version || version > feed.publishedVersion || !feed.covers(since)) return false;
   return !feed.someChangeAfter(since, concerns);
 }
 

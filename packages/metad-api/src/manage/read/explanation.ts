@@ -1,6 +1,6 @@
 import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store';
 import type { Steps } from '../../steps.ts';
-import type { Ruling } from '../../view/access.ts';
+import type { MatchedRule } from '../../view/access.ts';
 import type { ClientProfile } from '../../view/client-profiles.ts';
 import { bootAt } from '../../view/cloud-init.ts';
 import { Layers } from '../../view/layers.ts';
@@ -39,7 +39,7 @@ export interface LeafVisibility {
   readonly data: string;
   readonly visible: boolean;
   /** The rule that decided, or the mapping target for a client without rules. Null when nothing allows the leaf. */
-  readonly ruling: Ruling | null;
+  readonly ruling: MatchedRule | null;
   /** Whether the leaf is hidden because the client's own `/self` replaces that branch. */
   readonly isBehindSelf: boolean;
   /** The later layer that wins over this readable leaf. */
@@ -110,7 +110,7 @@ function mappedBranches({ mapping }: ClientProfile, path: string): BranchPaths[]
 }
 
 function visibilityOf(data: string, branch: BranchPaths, { access, mapping }: ClientProfile): LeafVisibility {
-  const ruling = access?.ruling(data) ?? null;
+  const ruling = access?.decidingRule(data) ?? null;
   const isBehindSelf = branch.path === ROOT && mapping !== null && isAtOrBelow(data, SELF);
   const path = joinPath(branch.path, relativeTo(data, branch.data));
   return { path, data, visible: !isBehindSelf && (ruling?.allows ?? false), ruling, isBehindSelf };

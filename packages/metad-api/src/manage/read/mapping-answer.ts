@@ -3,7 +3,7 @@ import { hasLayers, targetsOf } from '@metad/kv-store/internal';
 import { answerOf } from '../../http/answer.ts';
 import { tagHeaders } from '../../http/headers.ts';
 import type { Form } from '../../http/negotiate.ts';
-import type { Reading } from '../../read/tree-answers.ts';
+import type { TreeReadOutcome } from '../../read/tree-answers.ts';
 import { type DocumentWriter, writeDocument, writePart } from '../../render/document.ts';
 import { JsonWriter } from '../../render/json-writer.ts';
 import { writeTree } from '../../render/tree-writer.ts';
@@ -14,7 +14,7 @@ import type { Steps } from '../../steps.ts';
  * Renders a read of mappings in which a target is a list of layers. Such a target is stored as JSON text, and becomes a
  * real list in JSON and YAML. Returns all other reads unchanged, and those in the text format too.
  */
-export function* showLayers(reading: Reading, form: Form, version: Version): Steps<Reading> {
+export function* showLayers(reading: TreeReadOutcome, form: Form, version: Version): Steps<TreeReadOutcome> {
   if (form.format === 'text' || (reading.type !== 'leaf' && reading.type !== 'tree')) return reading;
   const isLeaf = reading.type === 'leaf';
   const isLayered = isLeaf ? hasLayers(reading.value) : reading.leaves.some(([, value]) => hasLayers(value));

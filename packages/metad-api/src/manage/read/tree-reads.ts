@@ -24,9 +24,9 @@ import {
   tooLarge,
 } from '../../http/problem.ts';
 import { isWait } from '../../http/query-options.ts';
-import type { Reading, TreeQuestion } from '../../read/tree-answers.ts';
+import type { TreeQuestion, TreeReadOutcome } from '../../read/tree-answers.ts';
 import { type Document, record } from '../../render/document.ts';
-import { foundIn } from '../../render/read-result.ts';
+import { resultOfLeaves } from '../../render/read-result.ts';
 import { nameOf } from '../../render/render.ts';
 import type { RequestVariables, Result } from '../../routing/context.ts';
 import type { Steps } from '../../steps.ts';
@@ -172,7 +172,7 @@ function select(tree: TreeName, path: string, stored: string): Selection {
   };
 }
 
-function* readWhole(view: StateView, branch: Branch, limits: ReadLimits, form: Form): Steps<Reading> {
+function* readWhole(view: StateView, branch: Branch, limits: ReadLimits, form: Form): Steps<TreeReadOutcome> {
   const reader = new LeafReader(view, limits);
   const leaves = yield* reader.read({ ...branch, as: '' });
   return reader.isOver ? refuse(moreThan(limits)) : yield* show(branch, leaves, form, view.version());
@@ -183,12 +183,17 @@ function* show(
   leaves: readonly Leaf[],
   form: Form,
   version: Version,
-): Steps<Reading> {
+): Steps<TreeReadOutcome> {
   const reading = readingOf(path, leaves);
   return tree === 'data' ? reading : yield* showLayers(reading, form, version);
 }
 
-function* readPage(view: StateView, branch: Branch, { limit, after }: Page, form: Form): Steps<Reading> {
+function* readPage(
+  view: StateView,
+  branch: Branch,
+  { limit, after }: Page,
+  form: Form,
+): Steps<TreeReadOutcome> {
   const reader = new LeafReader(view, { maxLeaves: limit, maxBytes: MAX_PAGE_BYTES });
   const leaves = yield* reader.read({ ...branch, as: null, after });
   const last = leaves.at(-1);
@@ -244,9 +249,9 @@ function moreThan(limits: ReadLimits): Problem {
 }
 
 /** An empty root is an empty tree. Every other path without leaves is missing. */
-function readingOf(path: string, leaves: readonly Leaf[]): Reading {
+function readingOf(path: string, leaves: readonly Leaf[]): TreeReadOutcome {
   if (path === ROOT) return { type: 'tree', leaves, emptyTrees: [] };
-  const found = foundIn(leaves, '');
+  const found = resultOfLeaves(leaves, '');
   return found.type === 'missing' ? refuse(NOT_FOUND) : found;
 }
 

@@ -8,7 +8,7 @@ import { canonicalClient } from '../../http/client-name.ts';
 import { type Checked, NOT_FOUND, ok } from '../../http/problem.ts';
 import { findPathProblem } from '../../http/target.ts';
 import { type Document, record } from '../../render/document.ts';
-import { documentOf, type Found } from '../../render/read-result.ts';
+import { documentOf, type ReadResult } from '../../render/read-result.ts';
 import { addRoute } from '../../routing/add-route.ts';
 import type { WideShapeOf } from '../../routing/client-types.ts';
 import type { PortApp } from '../../routing/context.ts';
@@ -172,7 +172,7 @@ function clientOf({ ip }: z.output<typeof CLIENT>): string {
 
 /** The client's profile at the version of the view. */
 function clientProfile(host: string, view: StateView, { profiles, feed }: ManageParts): ClientProfile {
-  return profileAt(profiles, host, { view, version: view.version(), changesKnownTo: feed.deliveredVersion });
+  return profileAt(profiles, host, { view, version: view.version(), changesKnownTo: feed.publishedVersion });
 }
 
 /** Builds the response of `/v1/explain`. */
@@ -265,7 +265,7 @@ function keyOfTarget({ mapping }: ClientProfile, index: number): string {
 }
 
 /** The client's answer, from the same read as on the metadata port. A long tree is truncated. */
-function previewDocument(found: Found, limit: number): Document {
+function previewDocument(found: ReadResult, limit: number): Document {
   switch (found.type) {
     case 'missing':
       return record({ status: 404, document: null, truncated: false });

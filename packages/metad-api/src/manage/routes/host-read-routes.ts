@@ -12,7 +12,7 @@ import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/clie
 import { tagHeaders } from '../../http/headers.ts';
 import type { Form } from '../../http/negotiate.ts';
 import { badRequest, type Checked, ok } from '../../http/problem.ts';
-import type { Reading, TreeQuestion } from '../../read/tree-answers.ts';
+import type { TreeQuestion, TreeReadOutcome } from '../../read/tree-answers.ts';
 import { type Document, record } from '../../render/document.ts';
 import { nameOf } from '../../render/render.ts';
 import { addRoute } from '../../routing/add-route.ts';
@@ -189,7 +189,7 @@ function* readHost(
     form,
     version,
   }: { name: string; mayReadFiles: boolean; form: Form; version: Version },
-): Steps<Reading> {
+): Steps<TreeReadOutcome> {
   const registry = view.registry();
   const files = registry.files(name);
   const warnings =

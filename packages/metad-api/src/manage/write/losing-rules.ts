@@ -32,7 +32,7 @@ export function* findLosingRules(operations: Operations): Iterable<LosingRule> {
         access ??= Access.ofRules(rules);
         // Read as a path, `part` has `*` for any name that no rule mentions. Skip it if a third rule decides there.
         const key = JSON.stringify([forbidden, allowed]);
-        if (access.ruling(part)?.path !== allowed || seen.has(key)) continue;
+        if (access.decidingRule(part)?.path !== allowed || seen.has(key)) continue;
         seen.add(key);
         yield { owner, forbidden, allowed, part };
       }

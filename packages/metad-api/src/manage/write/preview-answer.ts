@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { Reach } from '../../client/delivery.ts';
 import type { AccessEffect, ValueList, WritePreviewBody } from '../../client/dry-runs.ts';
 import type { Identity } from '../../credentials/credential.ts';
-import type { Forecast } from '../../delivery/reach/reach.ts';
+import type { ReachReport } from '../../delivery/reach/reach.ts';
 import { type Document, documentOf, record } from '../../render/document.ts';
 import type { WideShapeOf } from '../../routing/client-types.ts';
 import { queryOf, response, type ShapeOf, SWITCH } from '../../routing/schemas.ts';
@@ -85,7 +85,7 @@ export const PREVIEW_RESPONSES = {
 /** Builds the response of a preview. It lists only the changes that the identity may read. */
 export function* previewDocument(
   { result, changes, isTruncated }: Preview,
-  { warnings, isUndoBlocked, reach }: WriteReview & { readonly reach: Forecast | null },
+  { warnings, isUndoBlocked, reach }: WriteReview & { readonly reach: ReachReport | null },
   identity: Identity,
 ): Steps<{ readonly document: Document }> {
   const [list, meter] = [new ChangeList(), new StepMeter()];

@@ -1,5 +1,5 @@
 import type { Operations, StateView, Version } from '@metad/kv-store';
-import { type AccessChange, LEASES_LEVEL } from '@metad/kv-store/internal';
+import { type AccessChange, NEXT_GRANTS_LEVEL } from '@metad/kv-store/internal';
 import { finishWithin, inTurns, MAX_STEPS_AT_ONCE, StepMeter, type Steps } from '../../steps.ts';
 import type { ManageParts } from '../base/common.ts';
 import { isAdministrative } from '../base/permissions.ts';
@@ -34,7 +34,7 @@ export async function reviewWrite(
     readonly warnings: readonly string[];
     readonly mayReadRules: boolean;
   },
-  { crossings, feed }: ManageParts,
+  { isolationWarnings: crossings, feed }: ManageParts,
 ): Promise<WriteReview> {
   const { operations, access, mayReadRules } = write;
   if (!isAdministrative(operations)) return { warnings: write.warnings, isUndoBlocked: false };
@@ -46,7 +46,7 @@ export async function reviewWrite(
       ...warningsOf(operations),
       ...(await warningsOfFiles(operations)),
     ],
-    isUndoBlocked: hasHandover(access) && feed.read((view) => view.featureLevel()) < LEASES_LEVEL,
+    isUndoBlocked: hasHandover(access) && feed.read((view) => view.featureLevel()) < NEXT_GRANTS_LEVEL,
   };
 }
 

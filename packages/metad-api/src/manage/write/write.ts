@@ -16,7 +16,7 @@ import { z } from 'zod';
 import { authorOf, decodeAuthor, isAuthor } from '../../credentials/author.ts';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { admitWrite } from '../../credentials/write-admission.ts';
-import { forecastIfAsked } from '../../delivery/reach/reach.ts';
+import { findReachIfAsked } from '../../delivery/reach/reach.ts';
 import { answerOf } from '../../http/answer.ts';
 import { readEtags } from '../../http/etag.ts';
 import { UNDO_HEADER } from '../../http/headers.ts';
@@ -216,7 +216,7 @@ async function preview(
   const { result, version } = outcome;
   if (result.type !== 'applied' && result.type !== 'repeated') return problemOf(result, plan, mayReadRules);
   const tried = { preview: outcome, operations: command.operations };
-  const reach = mayReadRules ? await forecastIfAsked(request, tried, parts) : ok(null);
+  const reach = mayReadRules ? await findReachIfAsked(request, tried, parts) : ok(null);
   if (reach.type === 'problem') return reach.problem;
   const { document } = await inTurns(
     previewDocument(outcome, { ...(await review(outcome.access)), reach: reach.value }, request.identity),

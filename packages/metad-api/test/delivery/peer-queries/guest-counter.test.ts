@@ -243,7 +243,7 @@ test('members that are down, old or dishonest are named, and the others count', 
   old.answer = (question) =>
     answer(JSON.stringify({ ...JSON.parse(question), kind: undefined, guestsFrom: undefined }));
   node.start(5).apps.observations.answer = async () => '{"guests":[["10.0.0.1@\\u001b",0,null]],"next":0}';
-  node.silent.add(3);
+  node.unreachable.add(3);
   expect(await node.get('/v1/guests')).toEqual({
     networks: [{ network: 'red', served: 5, refused: 0, causes: [], lockedOut: false }],
     truncated: false,

@@ -88,7 +88,7 @@ test('the number may be too low while a member is unresponsive or has restarted'
   const node = await shop();
   node.start(3);
   node.start(3);
-  node.silent.add(2);
+  node.unreachable.add(2);
   expect(await preview(node, 'PUT /v1/networks-preview/red', STRICT)).toMatchObject({
     reach: { refused: 0, refusedExact: false },
     warnings: [expect.stringMatching(/may be too low: node 2 has not answered; node 3 has restarted$/)],

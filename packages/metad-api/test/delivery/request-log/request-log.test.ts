@@ -47,7 +47,7 @@ test('lists the latest request for each path on all nodes, and makes no version'
   for (const query of ['', 'host=web', `address=${WEB}`])
     expect(await node.requests(query)).toMatchObject({ requests, truncated: false, silent: [], gaps: [] });
   expect(await node.requests('limit=1')).toMatchObject({ requests: [{ node: 2 }], truncated: true });
-  node.silent.add(2);
+  node.unreachable.add(2);
   expect(await node.requests()).toMatchObject({ requests: [{ node: 1 }], silent: [{ node: 2 }] });
   node.replica.barrier = { type: 'unavailable', message: 'no quorum' };
   expect((await node.requests()).requests).toHaveLength(1);

@@ -106,7 +106,7 @@ test('an unresponsive node is named, and leaves unknown whoever is not proven to
   const version = await change();
   await node.read(A, '/self');
   await node.read(B, '/self', { at: 2 });
-  node.silent.add(2);
+  node.unreachable.add(2);
   expect(await node.states(version)).toEqual({ a: 'delivered', b: 'unknown', c: 'unknown' });
   expect(await node.rollout(version)).toMatchObject({
     complete: false,
@@ -340,7 +340,7 @@ test('nor does a read by another host that is ahead of the delivered changes', a
     node.replica.holdBack();
     await node.write('PUT', '/v1/data/other', String(n));
     await node.read(B, '/self');
-    node.replica.deliverHeldBack();
+    node.replica.publishHeldBack();
     await node.read(A, '/self');
   }
   expect((await node.states(version)).a).toBe('delivered');
@@ -354,10 +354,10 @@ test.for(['delivered', 'held back', 'lost in a reset'])(
     node.replica.holdBack();
     const version = await change();
     await node.write('PUT', '/v1/data/roles/web/port', '80');
-    if (fate === 'delivered') node.replica.deliverHeldBack();
+    if (fate === 'delivered') node.replica.publishHeldBack();
     if (fate === 'lost in a reset') node.replica.installSnapshot();
     await node.read(A, '/self');
-    node.replica.deliverHeldBack();
+    node.replica.publishHeldBack();
     expect((await node.states(version)).a).toBe('behind');
   },
 );

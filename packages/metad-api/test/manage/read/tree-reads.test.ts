@@ -83,7 +83,7 @@ describe('ETags', () => {
     node.replica.holdBack();
     await node.write('PUT', '/v1/data/b', '4');
     expect((await get(node, '/v1/data/a', { 'If-None-Match': '"3.json"' })).status).toBe(200);
-    node.replica.deliverHeldBack();
+    node.replica.publishHeldBack();
     expect((await get(node, '/v1/data/a', { 'If-None-Match': '"3.json"' })).status).toBe(304);
   });
 

@@ -116,7 +116,7 @@ describe('behind a proxy', () => {
     node.replica.holdBack();
     await node.write('DELETE', '/v1/networks/red');
     expect(await node.secret(viaProxy('red'))).toBe(404);
-    node.replica.deliverHeldBack();
+    node.replica.publishHeldBack();
     expect((await held.response).status).toBe(404);
     const ranks = [PROXY, '192.0.2.2'].map((peer) => node.apps.claimants.ofConnection(peer).rank);
     expect(ranks).toEqual(['proxy', 'stranger']);

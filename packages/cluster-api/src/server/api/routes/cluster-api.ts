@@ -74,7 +74,7 @@ export class ClusterApi {
   }
 
   /** Adds the metrics of expiries and of the last backup. */
-  async sampleCalendar(sample: MetricRegistry): Promise<void> {
+  async sampleExpiriesAndBackup(sample: MetricRegistry): Promise<void> {
     const [{ expiriesOf }, { sampleDueExpiries }, { readLastBackup, sampleLastBackup }] = await Promise.all([
       import('./node-status.ts'),
       import('./expiries.ts'),

@@ -10,10 +10,10 @@ import {
   STATUS_OF,
 } from '@metad/metad-api';
 import {
+  accountOfPeer,
   FEW_VALUES,
   INTERNAL_ERROR,
   NodeExchange,
-  operatorOf,
   parseJson,
   readBody,
   withdrawalBetween,
@@ -54,7 +54,7 @@ export function withFastWrite(app: RequestListener, port: PortOptions, deps: KvD
   };
   return (incoming, outgoing) => {
     if (incoming.url !== WRITE_PATH || incoming.method !== 'POST') return app(incoming, outgoing);
-    const http = new NodeExchange(incoming, outgoing, operatorOf);
+    const http = new NodeExchange(incoming, outgoing, accountOfPeer);
     const [sender, key] = [guard(http), http.header('idempotency-key')];
     // FEW_VALUES limits the number of JSON values. A body has fewer values than bytes, so its length is a safe test.
     const isPlain =

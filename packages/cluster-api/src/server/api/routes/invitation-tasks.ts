@@ -1,5 +1,10 @@
 import type { Setting } from '@metad/kv-store';
-import { INVITATIONS_LEVEL, readUses, type SettingsReader, USES_SETTING } from '@metad/kv-store/internal';
+import {
+  INVITATION_USES_SETTING,
+  INVITATIONS_LEVEL,
+  readInvitationUses,
+  type SettingsReader,
+} from '@metad/kv-store/internal';
 import { badRequest, type Problem, type Result, unavailable } from '@metad/metad-api';
 import type { Invitation } from '@metad/metad-api/client';
 import { readExpiry } from '@metad/metad-api/internal';
@@ -14,8 +19,8 @@ import {
   settingOfInvitation,
   stateOf,
 } from '../../node/learners/invitations.ts';
-import { type Replicated, write } from '../../node/learners/replicated.ts';
-import type { Rosters } from '../../node/learners/voter-lists.ts';
+import { type ReplicatedState, write } from '../../node/learners/replicated.ts';
+import type { VoterLists } from '../../node/learners/voter-lists.ts';
 import { jsonAnswer } from './openraft-json.ts';
 
 // Lists, makes and revokes invitations in the consensus thread. The routes are in api/worker/invitation-routes.ts.
@@ -33,8 +38,8 @@ export type InvitationTask = { readonly type: 'invitations' } & (
 
 export interface InvitationTaskDeps {
   readonly node: Pick<Node, 'until'>;
-  readonly replicated: Replicated;
-  readonly rosters: Pick<Rosters, 'last'>;
+  readonly replicated: ReplicatedState;
+  readonly voterLists: Pick<VoterLists, 'last'>;
   readonly tickMs: number;
 }
 
@@ -83,13 +88,13 @@ async function make({ expires, ...terms }: Terms, author: string, deps: Invitati
     isRevoked: false,
   };
   const removals = dropped.flatMap(({ id }) =>
-    [INVITATION_SETTING, USES_SETTING].map((kind): Setting => [`${kind}${id}`, '']),
+    [INVITATION_SETTING, INVITATION_USES_SETTING].map((kind): Setting => [`${kind}${id}`, '']),
   );
   const problem = await store([settingOfInvitation(made), ...removals], author, replicated);
   if (problem !== null) return problem;
   // The leader writes the first voter list when it sees the first invitation.
-  await node.until(() => deps.rosters.last !== undefined, Math.ceil(VOTER_LIST_WAIT_MS / tickMs));
-  const voterList = deps.rosters.last;
+  await node.until(() => deps.voterLists.last !== undefined, Math.ceil(VOTER_LIST_WAIT_MS / tickMs));
+  const voterList = deps.voterLists.last;
   if (voterList === undefined)
     return unavailable("the leader has not published the voters' keys yet: try again");
   const described = replicated.read((stored) => describe(made, stored, replicated));
@@ -102,14 +107,14 @@ async function make({ expires, ...terms }: Terms, author: string, deps: Invitati
 async function store(
   settings: readonly Setting[],
   author: string,
-  replicated: Replicated,
+  replicated: ReplicatedState,
 ): Promise<Problem | null> {
   const outcome = await write(replicated, [{ type: 'setSettings', settings }], author);
   return outcome.type === 'done' ? null : problemOf(outcome);
 }
 
 /** Returns all invitations, the oldest first. */
-function list(replicated: Replicated): Invitation[] {
+function list(replicated: ReplicatedState): Invitation[] {
   return replicated.read((stored) =>
     stored
       .settings(INVITATION_SETTING)
@@ -119,7 +124,11 @@ function list(replicated: Replicated): Invitation[] {
   );
 }
 
-function describe(invitation: StoredInvitation, stored: SettingsReader, replicated: Replicated): Invitation {
+function describe(
+  invitation: StoredInvitation,
+  stored: SettingsReader,
+  replicated: ReplicatedState,
+): Invitation {
   const { key, author, createdAt, expiresAt, uses, removeAfterMs, reports, tokens } = invitation;
   const id = invitationIdOf(key);
   const { nodes } = replicated.membership().membership;
@@ -130,7 +139,7 @@ function describe(invitation: StoredInvitation, stored: SettingsReader, replicat
     created: new Date(createdAt).toISOString(),
     expires: expiresAt === null ? null : new Date(expiresAt).toISOString(),
     uses,
-    used: readUses(stored, id),
+    used: readInvitationUses(stored, id),
     removeAfterSeconds: removeAfterMs === null ? null : removeAfterMs / 1000,
     reports,
     tokens,

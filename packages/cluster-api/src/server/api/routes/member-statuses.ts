@@ -44,7 +44,7 @@ export interface MemberStatusesParts {
   readonly node: Pick<Node, 'id' | 'state' | 'status'>;
   readonly transport: Pick<PeerTransport, 'linkedPeer'>;
   readonly clusterToken: Pick<ClusterToken, 'value'>;
-  readonly security: Pick<LinkSecurity, 'waysTo'>;
+  readonly security: Pick<LinkSecurity, 'waysToConnect'>;
   readonly learners: Pick<InvitedLearners, 'links'>;
 }
 
@@ -137,7 +137,7 @@ async function readStatus(
   const token = clusterToken.value;
   // Another program may listen there. It gets the token only after it has proved itself, by a certificate with the
   // member's id or by the TLS key derived from the token.
-  const ways = security.waysTo(id).filter((way) => way !== null || token === null);
+  const ways = security.waysToConnect(id).filter((way) => way !== null || token === null);
   if (ways.length === 0) return { cause: 'noTls' };
   const signal = AbortSignal.timeout(2 * STATUS_TIMEOUT_MS);
   try {

@@ -12,7 +12,7 @@ import type { DiskReports } from '../../node/disk/disk-watch.ts';
 import type { SyncProbe } from '../../node/disk/sync-probe.ts';
 import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
 import type { Snapshots } from '../../node/snapshots/snapshots.ts';
-import type { Strays } from '../../peers/strays.ts';
+import type { OtherClusterNodes } from '../../peers/strays.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 import { droppedLogLines, stuckThreads } from '../../process/vitals.ts';
 import { dueExpiries, readExpiries, type TrackedExpiry } from './expiries.ts';
@@ -33,10 +33,10 @@ export interface StatusParts {
   readonly currentConfig: () => NodeConfig;
   /** The highest feature level that this node allows. */
   readonly maxFeatureLevel: number;
-  readonly disk: Pick<DiskReserve, 'room'>;
+  readonly disk: Pick<DiskReserve, 'space'>;
   readonly diskReports: Pick<DiskReports, 'writableBytes'>;
   readonly syncProbe: Pick<SyncProbe, 'fault'>;
-  readonly strays: Pick<Strays, 'list'>;
+  readonly strays: Pick<OtherClusterNodes, 'list'>;
   /** The cluster's time; null if it is not known yet. */
   readonly now: () => number | null;
 }
@@ -72,8 +72,8 @@ export function statusOf(parts: StatusParts): NodeStatus {
     waits_for: node.state.waitsFor,
     feature_level: state.featureLevel,
     max_feature_level: parts.maxFeatureLevel,
-    disk_free_bytes: disk.room.freeBytes,
-    disk_short: disk.room.isShort,
+    disk_free_bytes: disk.space.freeBytes,
+    disk_short: disk.space.isShort,
     writable_bytes: Object.fromEntries(parts.diskReports.writableBytes),
     version: node.version,
     erased_version: state.erasedVersion,

@@ -19,7 +19,7 @@ import type {
   ReplicaStatus,
   Result,
 } from '@metad/metad-api';
-import type { SurveyOutcome, TokenOrder } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome, TokenOrder } from '@metad/metad-api/internal';
 import { type TokenOutcome, unsigned } from '../../peers/wire/token-call.ts';
 import { ThreadWatch } from '../../process/vitals.ts';
 import type { InvitationTask } from '../routes/invitation-tasks.ts';
@@ -27,7 +27,7 @@ import type { NodeTask } from '../routes/operator-routes.ts';
 import type { AppliedVersion } from './applied-version.ts';
 import {
   type PackedOutcomes,
-  type Reloaded,
+  type ReloadedSettings,
   sharedMonotonicMs,
   type ToConsensus,
   type ToHttp,
@@ -55,7 +55,7 @@ export class ChannelReplica implements Replica {
   readonly #onStatus: () => void;
   readonly #onDrain: () => void;
   readonly #onStop: () => void;
-  readonly #onReload: (settings: Reloaded) => void;
+  readonly #onReload: (settings: ReloadedSettings) => void;
   readonly #listeners = new Set<(batch: AppliedBatch) => void>();
   readonly #proposals = new Map<number, (outcome: ProposeOutcome) => void>();
   readonly #previews = new Map<number, (outcome: PreviewOutcome) => void>();
@@ -86,7 +86,7 @@ export class ChannelReplica implements Replica {
     onStatus: () => void;
     onDrain: () => void;
     onStop: () => void;
-    onReload: (settings: Reloaded) => void;
+    onReload: (settings: ReloadedSettings) => void;
   }) {
     this.#database = options.state;
     this.#channel = options.channel;
@@ -232,7 +232,7 @@ export class ChannelReplica implements Replica {
   }
 
   /** Sends a peer query: asks another member about its request log. */
-  survey(node: number, question: string): Promise<SurveyOutcome> {
+  survey(node: number, question: string): Promise<PeerQueryOutcome> {
     return this.peerQueries.ask(node, question);
   }
 

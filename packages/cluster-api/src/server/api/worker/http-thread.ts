@@ -1,7 +1,7 @@
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads';
 import { type AppliedBatch, StoreError, startWorker, type Version, type WriteResult } from '@metad/kv-store';
 import type { ProposeOutcome, ReplicaStatus } from '@metad/metad-api';
-import type { SurveyOutcome, TokenOrder } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome, TokenOrder } from '@metad/metad-api/internal';
 import { assert, isVoter, type NodeId, nodeId, unreachable } from '@metad/raft-core';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { CallRouter } from '../../node/calls/call-router.ts';
@@ -13,7 +13,7 @@ import type { WriteTrace } from '../../node/metrics/write-trace.ts';
 import { OpenCalls } from '../../peers/open-calls.ts';
 import type { TcpTransport } from '../../peers/tcp-transport.ts';
 import type { CallOutcome } from '../../peers/wire/call.ts';
-import { silent } from '../../peers/wire/peer-query-call.ts';
+import { unresponsive } from '../../peers/wire/peer-query-call.ts';
 import { type TokenOutcome, unsigned } from '../../peers/wire/token-call.ts';
 import { HTTP_THREAD_HEAP } from '../../process/heap.ts';
 import { startLogThread } from '../../process/log-output.ts';
@@ -26,7 +26,7 @@ import { AppliedVersion } from './applied-version.ts';
 import {
   type HttpPorts,
   type HttpThreadData,
-  type Reloaded,
+  type ReloadedSettings,
   type ServeMessage,
   sharedMonotonicMs,
   type ToConsensus,
@@ -50,7 +50,7 @@ export interface ServedNode {
   readonly stateFile: string;
   readonly router: CallRouter;
   readonly previews: Pick<Previews, 'run'>;
-  readonly transport: Pick<TcpTransport, 'signToken' | 'survey'>;
+  readonly transport: Pick<TcpTransport, 'signToken' | 'queryPeer'>;
   /** How long a member has had no link with this node; null or 0 if it has one. */
   readonly awayMs: (member: NodeId) => number | null;
   /** The cluster's time; null if it is not known yet. */
@@ -127,7 +127,7 @@ export class HttpThread {
     this.#served = served;
     this.#appliedVersion.set(node.version);
     this.#peerQueries.answer = async (to, question) => {
-      const outcome = await served.transport.survey(nodeId(to), question, PEER_QUERY_TIMEOUT_MS);
+      const outcome = await served.transport.queryPeer(nodeId(to), question, PEER_QUERY_TIMEOUT_MS);
       const awayMs = served.awayMs(nodeId(to));
       return outcome.type === 'silent' && awayMs ? { ...outcome, awayMs } : outcome;
     };
@@ -161,8 +161,8 @@ export class HttpThread {
   }
 
   /** Lets the thread answer a peer query: another member's question about this node's request log. */
-  survey(question: string): Promise<SurveyOutcome> {
-    if (this.#served === null || this.#stopping) return Promise.resolve(silent('it is not serving'));
+  answerPeerQuery(question: string): Promise<PeerQueryOutcome> {
+    if (this.#served === null || this.#stopping) return Promise.resolve(unresponsive('it is not serving'));
     return this.#peerQueries.ask(this.#served.node.id, question);
   }
 
@@ -171,7 +171,7 @@ export class HttpThread {
     this.#outbox.post({ type: 'drain' });
   }
 
-  reload({ logLevel, manageTokens, neutronSecrets, tls }: Reloaded): void {
+  reload({ logLevel, manageTokens, neutronSecrets, tls }: ReloadedSettings): void {
     this.#outbox.post({ type: 'reload', logLevel, manageTokens, neutronSecrets, tls });
   }
 

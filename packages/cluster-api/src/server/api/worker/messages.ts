@@ -103,11 +103,11 @@ export type ToHttp =
   | { readonly type: 'taskDone'; readonly id: number; readonly result: Result | Error }
   /** The node will stop soon: close each connection after its next answer. */
   | { readonly type: 'drain' }
-  | ({ readonly type: 'reload' } & Reloaded)
+  | ({ readonly type: 'reload' } & ReloadedSettings)
   | { readonly type: 'stop' };
 
 /** The settings that can change while a node runs. */
-export type Reloaded = Pick<NodeConfig, 'logLevel' | 'manageTokens' | 'neutronSecrets' | 'tls'>;
+export type ReloadedSettings = Pick<NodeConfig, 'logLevel' | 'manageTokens' | 'neutronSecrets' | 'tls'>;
 
 export interface PackedOutcomes {
   /** Pairs of id and version, in a flat list: writes that were applied for the first time. These are nearly all writes. */

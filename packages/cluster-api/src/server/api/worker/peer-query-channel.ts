@@ -1,6 +1,6 @@
-import type { SurveyOutcome } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome } from '@metad/metad-api/internal';
 import { OpenCalls } from '../../peers/open-calls.ts';
-import { silent } from '../../peers/wire/peer-query-call.ts';
+import { unresponsive } from '../../peers/wire/peer-query-call.ts';
 
 /**
  * A peer query or its answer, between the two threads. The HTTP thread sends a query for the member `to`. The consensus
@@ -8,7 +8,7 @@ import { silent } from '../../peers/wire/peer-query-call.ts';
  */
 export type PeerQueryMessage =
   | { readonly type: 'peerQuery'; readonly id: number; readonly to: number; readonly question: string }
-  | { readonly type: 'peerAnswer'; readonly id: number; readonly outcome: SurveyOutcome };
+  | { readonly type: 'peerAnswer'; readonly id: number; readonly outcome: PeerQueryOutcome };
 
 /** A member that takes longer is reported as unreachable. */
 export const PEER_QUERY_TIMEOUT_MS = 2000;
@@ -20,15 +20,16 @@ export const PEER_QUERY_TIMEOUT_MS = 2000;
  */
 export class PeerQueryChannel {
   /** Answers the questions of the other thread. Must not reject. */
-  answer = async (_to: number, _question: string): Promise<SurveyOutcome> => silent('it is not serving');
+  answer = async (_to: number, _question: string): Promise<PeerQueryOutcome> =>
+    unresponsive('it is not serving');
   readonly #post: (message: PeerQueryMessage) => void;
-  readonly #calls = new OpenCalls(silent);
+  readonly #calls = new OpenCalls(unresponsive);
 
   constructor(post: (message: PeerQueryMessage) => void) {
     this.#post = post;
   }
 
-  ask(to: number, question: string): Promise<SurveyOutcome> {
+  ask(to: number, question: string): Promise<PeerQueryOutcome> {
     // Longer than the timeout of the peer link, whose failure has the more precise reason.
     const { id, outcome } = this.#calls.expect(2 * PEER_QUERY_TIMEOUT_MS);
     this.#post({ type: 'peerQuery', id, to, question });

@@ -1,5 +1,5 @@
 import type { AccessEntry, MetadApps } from '@metad/metad-api';
-import { silent } from '../../peers/wire/peer-query-call.ts';
+import { unresponsive } from '../../peers/wire/peer-query-call.ts';
 import type { Logger } from '../../process/logger.ts';
 import type { PeerQueryChannel } from './peer-query-channel.ts';
 
@@ -20,7 +20,7 @@ export function answerPeerQueries(
       (text) => ({ type: 'answered', text }),
       (error: unknown) => {
         onError(error);
-        return silent('it has failed');
+        return unresponsive('it has failed');
       },
     );
 }

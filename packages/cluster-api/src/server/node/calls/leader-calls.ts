@@ -11,7 +11,7 @@ import { assert, EMPTY_MEMBERSHIP, type NodeId } from '@metad/raft-core';
 import type { Call, CallError, CallOutcome } from '../../peers/wire/call.ts';
 import { MemberCalls, type MemberCallsOptions } from './member-calls.ts';
 import { refuse } from './problem.ts';
-import { isRemoval, type StateQuota } from './state-quota.ts';
+import { isExemptFromQuota, type StateQuota } from './state-quota.ts';
 import { UsedTickets } from './used-tickets.ts';
 
 export interface LeaderCallsOptions extends MemberCallsOptions {
@@ -22,7 +22,7 @@ export interface LeaderCallsOptions extends MemberCallsOptions {
   /** Maximum size of the data that is kept so that deletions can be undone. */
   readonly maxUndoBytes: number;
   /** Returns the voters whose disks lack space for that many bytes, if a quorum needs one of them. */
-  readonly shortOfRoom: (bytes: number) => readonly NodeId[];
+  readonly votersShortOfSpace: (bytes: number) => readonly NodeId[];
   /** The feature level of this node's state. */
   readonly currentLevel: () => number;
 }
@@ -113,9 +113,9 @@ export class LeaderCalls {
    */
   #findLackOfSpace(command: Uint8Array): CallError | null {
     const { quota } = this.#options;
-    const nodes = this.#options.shortOfRoom(this.#openBytes + command.byteLength);
+    const nodes = this.#options.votersShortOfSpace(this.#openBytes + command.byteLength);
     const isWithinQuota = quota.admits(command);
-    if ((isWithinQuota && nodes.length === 0) || isRemoval(decodeCommand(command))) return null;
+    if ((isWithinQuota && nodes.length === 0) || isExemptFromQuota(decodeCommand(command))) return null;
     return isWithinQuota ? { type: 'disksFull', nodes } : { type: 'stateFull', maxBytes: quota.maxBytes };
   }
 
@@ -139,7 +139,8 @@ export class LeaderCalls {
    */
   get #undoBytes(): number {
     const { quota, maxUndoBytes, maxEntryBytes } = this.#options;
-    const isFull = quota.isFull || this.#options.shortOfRoom(this.#openBytes + maxEntryBytes).length > 0;
+    const isFull =
+      quota.isFull || this.#options.votersShortOfSpace(this.#openBytes + maxEntryBytes).length > 0;
     return isFull ? 0 : maxUndoBytes;
   }
 

@@ -10,7 +10,7 @@ import { readNodeAddress } from '../../../common/values/address.ts';
 import type { PeerIdentity, SupportedLevels } from '../../peers/handshake/peer-identity.ts';
 import { NEW_DIRECTORY_ADVICE, replaceAdvice } from '../../peers/handshake/repair-advice.ts';
 import type { IdentifyOutcome, PeerTransport } from '../../peers/transport.ts';
-import type { Call, CallError, CallOutcome, LearnerClaim } from '../../peers/wire/call.ts';
+import type { Call, CallError, CallOutcome, LearnerProof } from '../../peers/wire/call.ts';
 import type { Node } from '../consensus/node.ts';
 import { refuse } from './problem.ts';
 
@@ -27,12 +27,12 @@ export interface MemberCallsOptions {
   readonly membershipPatienceTicks: number;
   /** See `Admissions`. */
   readonly admissions: {
-    admit(proof: LearnerClaim): Promise<CallOutcome>;
+    admit(proof: LearnerProof): Promise<CallOutcome>;
     remove(learner: NodeId): Promise<CallOutcome>;
     startBetweenTurns(change: Change): Promise<CallOutcome>;
   };
   /** See `VoterListKeeper`. */
-  readonly rosters: { announcing(added: readonly NodeId[], change: Change): Promise<CallOutcome> };
+  readonly voterListKeeper: { announcing(added: readonly NodeId[], change: Change): Promise<CallOutcome> };
 }
 
 /** Carries out the calls that change the members or the leader. */
@@ -200,7 +200,7 @@ export class MemberCalls {
       const message = `${late.map((id) => `node ${id}`).join(', ')} can't become voters: they have not caught up with the log in time`;
       return refuse({ type: 'unreachable', message });
     }
-    const outcome = await this.#options.rosters.announcing(added, () =>
+    const outcome = await this.#options.voterListKeeper.announcing(added, () =>
       admissions.startBetweenTurns(() => node.changeMembership({ type: 'setVoters', voters }, halfTicks)),
     );
     if (outcome.type !== 'done' || isChosen(voters, outcome.membership)) return outcome;

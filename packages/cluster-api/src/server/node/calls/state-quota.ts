@@ -55,6 +55,6 @@ function growthAtMost(command: Uint8Array): number {
  * Whether the leader proposes the command even without quota or free space, as it only removes data or changes
  * settings.
  */
-export function isRemoval(command: Command): boolean {
+export function isExemptFromQuota(command: Command): boolean {
   return !mayGrowState(command);
 }

@@ -23,7 +23,7 @@ export interface DigestCheckOptions {
   /** Called when a peer has another digest than this node at the same index. */
   readonly onMismatch: (peer: NodeId) => void;
   /** Called once, when this node differs from a quorum. It must stop taking part. */
-  readonly onCondemned: (reason: string) => void;
+  readonly onDiverged: (reason: string) => void;
   readonly logger: Logger;
 }
 
@@ -112,7 +112,7 @@ export class DigestCheck {
     if (theirs === undefined) return;
     this.#hasDiverged = true;
     const holders = [...reports].filter(([, digest]) => digest === theirs).map(([peer]) => peer);
-    this.#options.onCondemned(
+    this.#options.onDiverged(
       `this node has applied other entries up to index ${index} than ${holders.map((peer) => `node ${peer}`).join(' and ')}: ` +
         `its digest is ${own}, and theirs is ${theirs}`,
     );

@@ -1,6 +1,6 @@
 import { statfsSync } from 'node:fs';
 import { type FileRoom, type Store, unlessFull } from '@metad/kv-store';
-import { HeldRoom } from './reserve-file.ts';
+import { ReserveFile } from './reserve-file.ts';
 
 /** The free space on a node's disk when it was last checked. */
 export interface DiskSpace {
@@ -39,18 +39,18 @@ const LEFT_FREE_BYTES = 4 * 1024 ** 2;
  */
 export class DiskReserve {
   readonly #options: DiskReserveOptions;
-  readonly #file: HeldRoom;
+  readonly #file: ReserveFile;
   #space: DiskSpace;
   /** Bytes that can be written before the disk must be checked again. */
   #uncheckedBytes = 0;
 
   constructor(options: DiskReserveOptions) {
     this.#options = options;
-    this.#file = new HeldRoom(options.dataDir);
+    this.#file = new ReserveFile(options.dataDir);
     this.#space = this.check();
   }
 
-  get room(): DiskSpace {
+  get space(): DiskSpace {
     return this.#space;
   }
 
@@ -65,7 +65,7 @@ export class DiskReserve {
     return true;
   }
 
-  /** See {@link HeldRoom.spendOn}. */
+  /** See {@link ReserveFile.spendOn}. */
   spendOn<T>(action: () => T): T {
     return this.#file.spendOn(action);
   }

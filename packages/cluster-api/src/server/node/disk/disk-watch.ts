@@ -4,7 +4,7 @@ import type { DiskReserve, DiskSpace } from './disk-reserve.ts';
 
 export interface DiskWatchOptions {
   readonly self: NodeId;
-  readonly reserve: Pick<DiskReserve, 'room' | 'expect' | 'maintain' | 'spendOn' | 'spendOnLater'>;
+  readonly reserve: Pick<DiskReserve, 'space' | 'expect' | 'maintain' | 'spendOn' | 'spendOnLater'>;
   readonly reports: DiskReports;
   /** Tells every peer how many bytes of writes fit on this node's disk. May be lost. */
   readonly send: (writableBytes: number) => void;
@@ -53,8 +53,8 @@ export class DiskWatch implements DiskAccess {
    */
   admits(bytes: number): boolean {
     const { reserve, reports } = this.#options;
-    if (reserve.expect(bytes) && reserve.room.isTight) this.#reportSpace();
-    return !reserve.room.isUsedUp || reports.neededAndShort().length > 0;
+    if (reserve.expect(bytes) && reserve.space.isTight) this.#reportSpace();
+    return !reserve.space.isUsedUp || reports.neededVotersShortOfSpace().length > 0;
   }
 
   spendReserveOn<T>(action: () => T): T {
@@ -80,15 +80,16 @@ export class DiskWatch implements DiskAccess {
 
   #reportSpace(): void {
     const { self, reserve, reports, send } = this.#options;
-    reports.note(self, reserve.room.writableBytes);
-    send(reserve.room.writableBytes);
+    reports.note(self, reserve.space.writableBytes);
+    send(reserve.space.writableBytes);
   }
 
   /** Transfers the leadership, but only to a much emptier disk. Between equal disks it would move in circles. */
   async #giveUpLead({ writableBytes, reserveBytes }: DiskSpace): Promise<void> {
     const { reports, handOver } = this.#options;
     const leastBytes = reserveBytes / 8 + 2 * writableBytes;
-    const successor = reports.neededAndShort().length === 0 ? reports.voterWithMostSpace(leastBytes) : null;
+    const successor =
+      reports.neededVotersShortOfSpace().length === 0 ? reports.voterWithMostSpace(leastBytes) : null;
     if (successor === null) return;
     this.#isHandingOver = true;
     await handOver(successor);
@@ -145,7 +146,7 @@ export class DiskReports {
    * Returns the voters without space for `bytes`, if a quorum needs one of them. Returns an empty list if the voters
    * that have space and are connected form a majority.
    */
-  neededAndShort(bytes = 0): readonly NodeId[] {
+  neededVotersShortOfSpace(bytes = 0): readonly NodeId[] {
     if (this.#least > bytes) return NOBODY;
     const { configs } = this.#options.membership();
     const fits = (id: NodeId) => this.#fits(id, bytes) && this.#isConnected(id);

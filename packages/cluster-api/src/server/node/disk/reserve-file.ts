@@ -31,7 +31,7 @@ const RETRY_MS = 500;
  * A file that occupies space on a node's disk, so that no other program can use it. The file is shortened only for a
  * write of the node that needs free space, and in small steps, because another program may take every free byte.
  */
-export class HeldRoom {
+export class ReserveFile {
   readonly #dataDir: string;
   readonly #file: string;
 

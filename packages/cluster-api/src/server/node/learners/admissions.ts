@@ -1,17 +1,17 @@
-import { PASS_SETTING, readPass } from '@metad/kv-store/internal';
+import { REJOIN_SETTING, readRejoinRecord } from '@metad/kv-store/internal';
 import type { NodeId, RaftStatus } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { learnerIdOf } from '../../invitations/key-pair.ts';
-import type { CallOutcome, LearnerClaim } from '../../peers/wire/call.ts';
+import type { CallOutcome, LearnerProof } from '../../peers/wire/call.ts';
 import { refuse } from '../calls/problem.ts';
 import { invitedNodes } from '../consensus/members.ts';
 import type { Node } from '../consensus/node.ts';
 import { decideJoin } from './invitations.ts';
-import { type Replicated, write } from './replicated.ts';
+import { type ReplicatedState, write } from './replicated.ts';
 
 export interface AdmissionsOptions {
   readonly node: Node;
-  readonly state: Replicated;
+  readonly state: ReplicatedState;
   /** The lowest feature level that a new node must know. */
   readonly requiredLevel: () => number;
   /** Time limit of a membership change, in ticks. */
@@ -39,7 +39,7 @@ export class Admissions {
    * Adds the learner if its invitation or its rejoin record allows that. The voter that it has dialled has checked this
    * already; the leader checks again.
    */
-  admit(proof: LearnerClaim): Promise<CallOutcome> {
+  admit(proof: LearnerProof): Promise<CallOutcome> {
     const { node, state, requiredLevel, patienceTicks } = this.#options;
     return this.#inTurn(async () => {
       const { logId, membership } = state.membership();
@@ -69,10 +69,10 @@ export class Admissions {
    */
   remove(learner: NodeId): Promise<CallOutcome> {
     const { state } = this.#options;
-    const hasRejoinRecord = state.read((stored) => readPass(stored, learner)) !== null;
+    const hasRejoinRecord = state.read((stored) => readRejoinRecord(stored, learner)) !== null;
     if (!hasRejoinRecord) return this.startBetweenTurns(() => this.#takeOut(learner));
     return this.#inTurn(async () => {
-      const settings = [[`${PASS_SETTING}${learner}`, '']] as const;
+      const settings = [[`${REJOIN_SETTING}${learner}`, '']] as const;
       const outcome = await write(
         state,
         [{ type: 'setSettings', settings }],

@@ -1,9 +1,9 @@
 import type { Setting } from '@metad/kv-store';
-import { readPass, readUses, type SettingsReader } from '@metad/kv-store/internal';
+import { readInvitationUses, readRejoinRecord, type SettingsReader } from '@metad/kv-store/internal';
 import type { Invitation } from '@metad/metad-api/client';
 import type { Membership } from '@metad/raft-core';
 import { invitationIdOf, learnerIdOf } from '../../invitations/key-pair.ts';
-import type { LearnerClaim } from '../../peers/wire/call.ts';
+import type { LearnerProof } from '../../peers/wire/call.ts';
 import { invitedNodes } from '../consensus/members.ts';
 
 // Invitations as the state stores them, and the rules that decide whether a learner may join.
@@ -48,7 +48,7 @@ export function stateOf(
   const { key, isRevoked, expiresAt, uses } = invitation;
   if (isRevoked) return 'revoked';
   if (expiresAt !== null && expiresAt <= now) return 'expired';
-  return uses !== null && readUses(stored, invitationIdOf(key)) >= uses ? 'used' : 'valid';
+  return uses !== null && readInvitationUses(stored, invitationIdOf(key)) >= uses ? 'used' : 'valid';
 }
 
 /**
@@ -71,7 +71,7 @@ export type JoinDecision =
   | { readonly type: 'refused'; readonly reason: string };
 
 /** Decides whether a learner that has proved its keys is a member already, may join, or is refused. */
-export function decideJoin(proof: LearnerClaim, context: JoinContext): JoinDecision {
+export function decideJoin(proof: LearnerProof, context: JoinContext): JoinDecision {
   const { membership, level } = context;
   if (proof.level < level)
     return refuse(
@@ -89,8 +89,8 @@ export function decideJoin(proof: LearnerClaim, context: JoinContext): JoinDecis
 }
 
 /** Decides about a learner that is no member: first by its rejoin record, then by the invitation that it shows. */
-function decideNewLearner({ key, invitationKey }: LearnerClaim, { stored, now }: JoinContext): JoinDecision {
-  const rejoinRecord = readPass(stored, learnerIdOf(key));
+function decideNewLearner({ key, invitationKey }: LearnerProof, { stored, now }: JoinContext): JoinDecision {
+  const rejoinRecord = readRejoinRecord(stored, learnerIdOf(key));
   const first = rejoinRecord?.key === key ? readInvitation(stored, rejoinRecord.invitation) : null;
   if (first !== null) {
     const state = stateOf(stored, first, now);

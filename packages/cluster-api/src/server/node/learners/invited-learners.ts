@@ -6,9 +6,9 @@ import type { Logger } from 'pino';
 import { KeyPair } from '../../invitations/key-pair.ts';
 import type { PeerEvent } from '../../peers/events.ts';
 import type { PeerIdentity } from '../../peers/handshake/peer-identity.ts';
-import type { Verdict } from '../../peers/invited/dialogue.ts';
+import type { VoterDecision } from '../../peers/invited/dialogue.ts';
 import { LearnerLinks } from '../../peers/invited/learner-links.ts';
-import type { LearnerClaim } from '../../peers/wire/call.ts';
+import type { LearnerProof } from '../../peers/wire/call.ts';
 import { problemOf } from '../calls/problem.ts';
 import { invitedNodes } from '../consensus/members.ts';
 import type { Node } from '../consensus/node.ts';
@@ -16,9 +16,9 @@ import { Absences } from './absences.ts';
 import { Admissions } from './admissions.ts';
 import { decideJoin, readInvitation, stateOf } from './invitations.ts';
 import { LearnerRights, type RightsOptions } from './learner-rights.ts';
-import type { Replicated } from './replicated.ts';
+import type { ReplicatedState } from './replicated.ts';
 import { VoterListKeeper } from './voter-list-keeper.ts';
-import type { Rosters } from './voter-lists.ts';
+import type { VoterLists } from './voter-lists.ts';
 
 /** In the data directory: the private key with which a voter signs voter lists and proves itself to invited learners. */
 export const NODE_KEY_FILE = 'node-key';
@@ -26,8 +26,8 @@ export const NODE_KEY_FILE = 'node-key';
 export interface InvitedLearnersOptions
   extends Pick<RightsOptions, 'leaderCalls' | 'signToken' | 'snapshot'> {
   readonly node: Node;
-  readonly state: Replicated;
-  readonly rosters: Rosters;
+  readonly state: ReplicatedState;
+  readonly voterLists: VoterLists;
   readonly key: KeyPair | null;
   readonly identity: () => PeerIdentity;
   readonly keyOf: (member: NodeId) => string | undefined;
@@ -52,7 +52,7 @@ const RECONNECT_MS = 15_000;
  * of this needs feature level 4.
  *
  * The parts are `LearnerLinks` (connections), `LearnerRights` (what a learner may send), `Admissions` (joins and
- * removals), `Absences` and `VoterListKeeper`. The learner's own side is `OwnMembership`.
+ * removals), `Absences` and `VoterListKeeper`. The learner's own side is `LearnerMembership`.
  */
 export class InvitedLearners {
   readonly links: LearnerLinks;
@@ -67,12 +67,12 @@ export class InvitedLearners {
     this.admissions = new Admissions({ ...options, patienceTicks: options.membershipPatienceTicks });
     this.keeper = new VoterListKeeper({
       ...options,
-      voterLists: options.rosters,
+      voterLists: options.voterLists,
       clusterId: () => identity().cluster,
     });
     this.links = new LearnerLinks({
       ...options,
-      rosters: () => options.rosters.all,
+      voterLists: () => options.voterLists.all,
       admit: (proof) => this.#admit(proof),
       isMember: (learner, key) => state.membership().membership.nodes.get(learner)?.instance === key,
       leads: () => node.state.role === 'leader',
@@ -158,7 +158,7 @@ export class InvitedLearners {
    * join request is decided after a read barrier. So a refusal never comes from a stale voter, and the learner may act
    * on it.
    */
-  async #admit(proof: LearnerClaim): Promise<Verdict> {
+  async #admit(proof: LearnerProof): Promise<VoterDecision> {
     const { node, state, requiredLevel } = this.#options;
     const decide = () =>
       state.read((stored) =>

@@ -12,14 +12,14 @@ import { refuse } from '../calls/problem.ts';
 import type { Node } from '../consensus/node.ts';
 import type { Admissions } from './admissions.ts';
 import { readInvitation } from './invitations.ts';
-import type { Replicated } from './replicated.ts';
+import type { ReplicatedState } from './replicated.ts';
 
 export interface RightsOptions {
   readonly node: Pick<
     Node,
     'state' | 'version' | 'isStopped' | 'receive' | 'readBarrier' | 'sendCommitIndex'
   >;
-  readonly state: Replicated;
+  readonly state: ReplicatedState;
   readonly admissions: Pick<Admissions, 'release'>;
   readonly leaderCalls: Pick<LeaderCalls, 'executeForwarded'>;
   readonly signToken: (order: TokenOrder) => Promise<TokenOutcome>;
@@ -170,6 +170,6 @@ function classifyReport(
   { address, tenure, instanceId, part }: GuestReport,
 ): 'due' | 'reported' | 'foreign' {
   const reporter = readReporter(view, address);
-  if (reporter?.tenure !== tenure || reporter.instanceId !== instanceId) return 'foreign';
+  if (reporter?.leaseId !== tenure || reporter.instanceId !== instanceId) return 'foreign';
   return view.registry().report(reporter.host)?.[part] === undefined ? 'due' : 'reported';
 }

@@ -3,7 +3,7 @@ import type { LogId, StoredMembership } from '@metad/raft-core';
 import type { Call, CallOutcome } from '../../peers/wire/call.ts';
 
 /** The state of this node, for the code that looks after invited learners in the consensus thread. */
-export interface Replicated {
+export interface ReplicatedState {
   read<T>(reader: (view: StateView) => T): T;
   /** The last membership that the state of `read` has applied. */
   membership(): StoredMembership;
@@ -17,7 +17,7 @@ export interface Replicated {
 
 /** Sends the operations to the leader as one write. */
 export function write(
-  state: Replicated,
+  state: ReplicatedState,
   operations: readonly ContentCommand[],
   author: string,
 ): Promise<CallOutcome> {

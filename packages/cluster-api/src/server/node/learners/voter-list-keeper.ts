@@ -1,16 +1,16 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type NodeId, voters } from '@metad/raft-core';
 import type { KeyPair } from '../../invitations/key-pair.ts';
-import { hasKey, type Roster, signRoster } from '../../invitations/voter-list.ts';
+import { hasKey, signVoterList, type VoterList } from '../../invitations/voter-list.ts';
 import type { Node } from '../consensus/node.ts';
 import { INVITATION_SETTING } from './invitations.ts';
-import { type Replicated, write } from './replicated.ts';
-import { addVoterList, type Rosters } from './voter-lists.ts';
+import { type ReplicatedState, write } from './replicated.ts';
+import { addVoterList, type VoterLists } from './voter-lists.ts';
 
 export interface VoterListKeeperOptions {
   readonly node: Pick<Node, 'id' | 'state' | 'status'>;
-  readonly state: Replicated;
-  readonly voterLists: Pick<Rosters, 'last'>;
+  readonly state: ReplicatedState;
+  readonly voterLists: Pick<VoterLists, 'last'>;
   readonly key: KeyPair | null;
   /** The public key of a member that has a link with this node. */
   readonly keyOf: (member: NodeId) => string | undefined;
@@ -39,7 +39,7 @@ export class VoterListKeeper {
     const { node, state, key } = this.#options;
     const next = this.#writing === null ? this.#findNext() : null;
     if (next === null || key === null) return;
-    this.#writing = write(state, addVoterList(signRoster(next, key)), `node ${node.id}`).finally(() => {
+    this.#writing = write(state, addVoterList(signVoterList(next, key)), `node ${node.id}`).finally(() => {
       this.#writing = null;
     });
   }
@@ -57,7 +57,7 @@ export class VoterListKeeper {
   }
 
   /** Returns the next voter list, if one is due and this node is to sign it. */
-  #findNext(): Roster | null {
+  #findNext(): VoterList | null {
     const { node, state, voterLists, key, clusterId } = this.#options;
     const { leader, role, caughtUp } = node.state;
     const cluster = clusterId();
@@ -79,7 +79,7 @@ export class VoterListKeeper {
    * Returns the voters for the next list. It leaves out a voter whose key is not known yet. A voter that is being
    * removed counts until its removal is applied.
    */
-  #listVoters(last: Roster | undefined): Roster['voters'] {
+  #listVoters(last: VoterList | undefined): VoterList['voters'] {
     const { node, state, key, keyOf } = this.#options;
     const memberships = [state.membership().membership, node.status().membership.membership];
     const ids = new Set([...memberships.flatMap((one) => [...voters(one)]), ...[...this.#announced].flat()]);

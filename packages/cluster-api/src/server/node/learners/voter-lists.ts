@@ -1,5 +1,5 @@
 import type { ContentCommand, StateReader, Version } from '@metad/kv-store';
-import type { SignedRoster } from '../../invitations/voter-list.ts';
+import type { SignedVoterList } from '../../invitations/voter-list.ts';
 
 /** The prefix of a voter list's setting key. The serial follows. */
 const VOTER_LIST_SETTING = 'roster/';
@@ -10,10 +10,10 @@ const VOTER_LIST_SETTING = 'roster/';
 const KEPT_VOTER_LISTS = 200;
 
 /** Reads the signed voter lists from the state of this node. `VoterListKeeper` writes them. */
-export class Rosters {
+export class VoterLists {
   readonly #state: Pick<StateReader, 'read'>;
   readonly #version: () => Version;
-  #cached: { readonly version: Version; readonly all: readonly SignedRoster[] } | null = null;
+  #cached: { readonly version: Version; readonly all: readonly SignedVoterList[] } | null = null;
 
   constructor(state: Pick<StateReader, 'read'>, version: () => Version) {
     this.#state = state;
@@ -21,7 +21,7 @@ export class Rosters {
   }
 
   /** All kept lists, the oldest first. */
-  get all(): readonly SignedRoster[] {
+  get all(): readonly SignedVoterList[] {
     const version = this.#version();
     if (this.#cached?.version !== version) {
       const stored = this.#state.read((view) => view.settings(VOTER_LIST_SETTING));
@@ -30,7 +30,7 @@ export class Rosters {
     return this.#cached.all;
   }
 
-  get last(): SignedRoster | undefined {
+  get last(): SignedVoterList | undefined {
     return this.all.at(-1);
   }
 }
@@ -39,7 +39,7 @@ export class Rosters {
  * Returns the operations that store a voter list and drop the oldest one. Of two voters that write the same serial, the
  * first wins.
  */
-export function addVoterList(voterList: SignedRoster): ContentCommand[] {
+export function addVoterList(voterList: SignedVoterList): ContentCommand[] {
   const settingOf = (serial: number) =>
     `${VOTER_LIST_SETTING}${String(Math.max(serial, 0)).padStart(12, '0')}`;
   return [

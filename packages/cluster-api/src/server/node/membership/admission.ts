@@ -1,6 +1,6 @@
 import type { NodeIdentity } from '@metad/kv-store';
 import { compareLogId, type LogId, type RaftStatus } from '@metad/raft-core';
-import { isExpectedInstance, judgeCluster } from '../../peers/handshake/handshake.ts';
+import { checkSameCluster, isExpectedInstance } from '../../peers/handshake/handshake.ts';
 import type { Admission, PeerIdentity } from '../../peers/handshake/peer-identity.ts';
 import { addAdvice, replaceAdvice } from '../../peers/handshake/repair-advice.ts';
 
@@ -16,7 +16,7 @@ export function admitPeer(self: NodeIdentity, peer: PeerIdentity, known: KnownMe
     return refuse(
       `two nodes have the id ${self.node}; start the newer one with another --id and its own data directory`,
     );
-  const foreign = judgeCluster(self, peer);
+  const foreign = checkSameCluster(self, peer);
   if (foreign !== null) return refuse(foreign);
   const { logId, membership } = known.membership;
   // A node that is being removed is still a member until its removal is committed.

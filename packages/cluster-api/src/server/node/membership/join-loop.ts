@@ -28,7 +28,7 @@ export interface JoinLoopOptions {
   /** `HOST:PORT` at which other nodes reach this node. */
   readonly addr: string;
   readonly token: ClusterToken;
-  readonly security: Pick<LinkSecurity, 'waysTo'>;
+  readonly security: Pick<LinkSecurity, 'waysToConnect'>;
   /** Whether a member has connected to this node: then it belongs to the cluster. */
   readonly isMember: () => boolean;
   readonly logger: Logger;
@@ -117,7 +117,7 @@ export class JoinLoop {
       headersTimeoutMs: ANSWER_TIMEOUT_MS,
       silenceTimeoutMs: ANSWER_TIMEOUT_MS,
       signal: this.#abort.signal,
-      ways: this.#options.security.waysTo(null),
+      ways: this.#options.security.waysToConnect(null),
     });
     return {
       headers: answer.headers,

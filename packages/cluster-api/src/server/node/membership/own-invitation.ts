@@ -7,8 +7,8 @@ import { LEARNER_KEY_FILE } from '../../config/invited-start.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { Invitation } from '../../invitations/invitation-text.ts';
 import { KeyPair, learnerIdOf } from '../../invitations/key-pair.ts';
-import { ROSTER, type Roster } from '../../invitations/voter-list.ts';
-import type { Trust } from '../../peers/invited/greet-voter.ts';
+import { VOTER_LIST, type VoterList } from '../../invitations/voter-list.ts';
+import type { TrustedVoters } from '../../peers/invited/greet-voter.ts';
 import { IdentityError } from './identity.ts';
 
 // The files of an invited learner: its key, and the voter list that it trusts. The key is saved before the learner
@@ -36,7 +36,7 @@ export function firstVoterList(
   dataDir: string,
   invitation: Invitation | null,
   cluster: string | null,
-): Roster {
+): VoterList {
   const [saved, given] = [readVoterList(join(dataDir, VOTER_LIST_FILE)), invitation?.roster];
   if (given !== undefined && (cluster ?? given.cluster) !== given.cluster)
     throw new IdentityError(
@@ -51,10 +51,10 @@ export function firstVoterList(
   );
 }
 
-function readVoterList(file: string): Roster | null {
+function readVoterList(file: string): VoterList | null {
   if (!existsSync(file)) return null;
   try {
-    return ROSTER.parse(JSON.parse(readFileSync(file, 'utf8')));
+    return VOTER_LIST.parse(JSON.parse(readFileSync(file, 'utf8')));
   } catch (cause) {
     throw new StoreError('damaged', `${file} can't be read: remove it, and start with an invitation`, {
       cause,
@@ -66,25 +66,25 @@ function readVoterList(file: string): Roster | null {
  * The latest voter list that an invited learner knows. It is kept in the data directory, so that a removed voter can't
  * come back with an older list.
  */
-export class SavedVoterList implements Trust {
+export class SavedVoterList implements TrustedVoters {
   readonly #file: string;
   readonly #onChange: () => void;
-  #voterList: Roster;
+  #voterList: VoterList;
   #isSaved = false;
 
   /** Throws a StoreError. */
-  constructor(dataDir: string, first: Roster, onChange: () => void) {
+  constructor(dataDir: string, first: VoterList, onChange: () => void) {
     this.#file = join(dataDir, VOTER_LIST_FILE);
     this.#voterList = first;
     this.#onChange = onChange;
     this.save();
   }
 
-  get roster(): Roster {
+  get voterList(): VoterList {
     return this.#voterList;
   }
 
-  follow({ cluster, serial, voters }: Roster): void {
+  follow({ cluster, serial, voters }: VoterList): void {
     if (serial <= this.#voterList.serial) return;
     this.#voterList = { cluster, serial, voters };
     this.#isSaved = false;

@@ -8,18 +8,18 @@ import type { PeerHandlers } from '../../peers/transport.ts';
 import { problemOf } from '../calls/problem.ts';
 import type { Node } from '../consensus/node.ts';
 import { readInvitation, stateOf } from '../learners/invitations.ts';
-import type { Replicated } from '../learners/replicated.ts';
-import type { Rosters } from '../learners/voter-lists.ts';
+import type { ReplicatedState } from '../learners/replicated.ts';
+import type { VoterLists } from '../learners/voter-lists.ts';
 import { IdentityError } from './identity.ts';
 import { firstVoterList, openLearnerKey, SavedVoterList } from './own-invitation.ts';
 import { SavedRefusal } from './saved-refusal.ts';
 
-export interface OwnMembershipOptions {
+export interface LearnerMembershipOptions {
   readonly start: InvitedStart;
   readonly dataDir: string;
   readonly node: Node;
-  readonly state: Omit<Replicated, 'applied'>;
-  readonly rosters: Pick<Rosters, 'last'>;
+  readonly state: Omit<ReplicatedState, 'applied'>;
+  readonly voterLists: Pick<VoterLists, 'last'>;
   readonly handlers: PeerHandlers;
   /** Null until a leader has sent this node anything. */
   readonly clusterId: () => string | null;
@@ -34,9 +34,9 @@ const LEAVE_TIMEOUT_MS = 5_000;
  * All that an invited learner does to become a member, to stay one, and to leave. The voters' side is
  * `InvitedLearners`.
  */
-export class OwnMembership {
+export class LearnerMembership {
   readonly transport: VoterLinks;
-  readonly #options: OwnMembershipOptions;
+  readonly #options: LearnerMembershipOptions;
   readonly #trust: SavedVoterList;
   readonly #refusal: SavedRefusal;
   /** The last problem that was logged for each address. */
@@ -44,7 +44,7 @@ export class OwnMembership {
   #loggedRefusal: string | null = null;
 
   /** Throws an IdentityError or a StoreError. */
-  constructor(options: OwnMembershipOptions) {
+  constructor(options: LearnerMembershipOptions) {
     const { dataDir, start, clusterId } = options;
     const { invitation, addresses } = start;
     this.#options = options;
@@ -82,7 +82,7 @@ export class OwnMembership {
    */
   tick(): void {
     // The signature of this list needs no check, because the state has come from a voter.
-    const { last } = this.#options.rosters;
+    const { last } = this.#options.voterLists;
     if (last !== undefined) this.#trust.follow(last);
     this.#trust.save();
     this.#refusal.save();

@@ -5,7 +5,7 @@ import {
   clusterTimeOf,
   keysInLine,
   noticeMs,
-  readClaims,
+  readTokenClaims,
   spacedBarriers,
   type TokenClaims,
   type TokenOrder,
@@ -157,7 +157,9 @@ export class Signer implements TokenSigner {
     const { replica } = this.#options;
     const { issuer } = this.#keySet();
     if (issuer === null) return NO_KEY;
-    return replica.state.read((view) => readClaims(view, order, { issuer, now: clusterTimeOf(replica) }));
+    return replica.state.read((view) =>
+      readTokenClaims(view, order, { issuer, now: clusterTimeOf(replica) }),
+    );
   }
 
   /**

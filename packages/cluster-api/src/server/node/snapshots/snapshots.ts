@@ -17,7 +17,7 @@ import { SnapshotSender } from './sender.ts';
 
 export interface SnapshotsOptions {
   readonly store: Store;
-  readonly disk: Pick<DiskReserve, 'check' | 'room'>;
+  readonly disk: Pick<DiskReserve, 'check' | 'space'>;
   readonly node: Node;
   readonly transport: Pick<PeerTransport, 'snapshotChannel'>;
   readonly settings: SnapshotSettings;
@@ -76,7 +76,7 @@ export class Snapshots {
       status,
       neededForSnapshots: () => earlier(this.#sender.needed, this.rewrites.needed),
       compact: (upTo) => node.compactLog(upTo),
-      isTight: () => disk.room.isTight,
+      isTight: () => disk.space.isTight,
       onFault,
       logger,
     });

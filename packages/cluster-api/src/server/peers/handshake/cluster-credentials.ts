@@ -2,7 +2,7 @@ import type { NodeId } from '@metad/raft-core';
 import { findNodeNameProblem } from '../../../common/certificates/names.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { TlsConfig } from '../../config/tls.ts';
-import type { ClientTls, Ways } from '../../tls/connect.ts';
+import type { ClientTls, WaysToConnect } from '../../tls/connect.ts';
 import type { ServerTls } from '../../tls/server.ts';
 import { ClusterToken } from './cluster-token.ts';
 import type { LinkProof } from './link-proof.ts';
@@ -15,14 +15,18 @@ export interface LinkSecurity {
    * Returns the TLS settings to try for the cluster port of a node, in order of preference. `node` is null when any
    * node may answer. There are several only in the mode `both`, in which the peers may have other settings.
    */
-  waysTo(node: NodeId | null): Ways;
+  waysToConnect(node: NodeId | null): WaysToConnect;
   /** Returns why a link with that node may not open or stay open, or null. Does not check the token. */
   checkLink(proof: LinkProof, node: NodeId): string | null;
   /** The certificate that this node presents on new links, as a PEM text. */
   readonly certificate: string | null;
 }
 
-export const PLAIN_LINKS: LinkSecurity = { waysTo: () => [null], checkLink: () => null, certificate: null };
+export const PLAIN_LINKS: LinkSecurity = {
+  waysToConnect: () => [null],
+  checkLink: () => null,
+  certificate: null,
+};
 
 /**
  * The credentials with which this node and its peers authenticate each other: the cluster token, certificates, or both.
@@ -61,7 +65,7 @@ export class ClusterCredentials implements LinkSecurity {
     return mode === 'off' ? null : (certificate?.cert ?? null);
   }
 
-  waysTo(node: NodeId | null): Ways {
+  waysToConnect(node: NodeId | null): WaysToConnect {
     const { ports, ca } = this.#tls;
     const { mode, certificate } = ports.cluster;
     if (mode === 'off') return [null];

@@ -108,7 +108,7 @@ export function checkUpgrade(options: {
   if (insecure !== null) return refuse(401, insecure, peer.node);
   // The cluster is checked before the instance. A restored node also has another data directory, but the advice to
   // replace it would be wrong.
-  const foreign = judgeCluster(self, peer);
+  const foreign = checkSameCluster(self, peer);
   if (foreign !== null)
     return {
       ...refuse(409, foreign, peer.node),
@@ -137,7 +137,7 @@ export function checkAnswer(peer: PeerIdentity, expected: ExpectedPeer): string 
  * Returns the reason for a refusal if the peer belongs to another cluster, or null. The reason appears in the logs of
  * both nodes.
  */
-export function judgeCluster(
+export function checkSameCluster(
   self: Pick<PeerIdentity, 'node' | 'cluster'>,
   { node, cluster }: PeerIdentity,
 ): string | null {

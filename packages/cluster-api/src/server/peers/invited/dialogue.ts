@@ -4,7 +4,7 @@ import { isSigned, KEY, type KeyPair, SIGNATURE, type Statement } from '../../in
 import { SIGNED_VOTER_LIST } from '../../invitations/voter-list.ts';
 import { bindingOf } from '../../tls/connect.ts';
 import type { LinkProof } from '../handshake/link-proof.ts';
-import type { Encrypted } from './encrypt.ts';
+import type { EncryptedConnection } from './encrypt.ts';
 
 // The handshake between an invited learner and a voter. An invited learner is a Raft learner that the voters don't
 // trust: it has neither the cluster token nor a certificate. So both ends prove Ed25519 keys instead, in four lines of
@@ -28,11 +28,11 @@ const PROCESS = {
 };
 
 /** Line 1, from the learner: its cluster, and the serial of its voter list. */
-export const QUESTION = z.object({ cluster: z.string(), serial: z.int() });
+export const CLUSTER_LINE = z.object({ cluster: z.string(), serial: z.int() });
 /** Line 2, from the voter, with the later voter lists. Null: the voter belongs to another cluster, or to none. */
-export const VOTER = z.object({ ...PROCESS, rosters: z.array(SIGNED_VOTER_LIST) }).nullable();
+export const VOTER_LINE = z.object({ ...PROCESS, rosters: z.array(SIGNED_VOTER_LIST) }).nullable();
 /** Line 3, from the learner. `name` is its host name, for operators. `invitation` is null if it presents none. */
-export const LEARNER = z.object({
+export const LEARNER_LINE = z.object({
   ...PROCESS,
   name: z.string().regex(/^[\w.-]{1,63}$/),
   invitation: PROOF.nullable(),
@@ -45,11 +45,11 @@ export const LEARNER = z.object({
  * A voter admits a member at once. For any other learner it first passes a read barrier, and the leader checks a join
  * again. So a `final` refusal never comes from a stale voter, and the learner may act on it.
  */
-export const VERDICT = z.union([
+export const DECISION_LINE = z.union([
   z.object({ type: z.literal('admitted') }),
   z.object({ type: z.enum(['final', 'later']), reason: z.string(), isCopy: z.boolean().optional() }),
 ]);
-export type Verdict = z.output<typeof VERDICT>;
+export type VoterDecision = z.output<typeof DECISION_LINE>;
 
 type Role = 'voter' | 'learner' | 'invitation';
 type Proof = z.output<typeof PROOF>;
@@ -71,15 +71,15 @@ export const INVITED_LINK_PROOF: LinkProof = {
 const NEWLINE = 0x0a;
 
 /** Sends and receives the lines of the handshake on one connection. */
-export class Dialogue {
-  readonly #connection: Encrypted;
+export class LearnerHandshake {
+  readonly #connection: EncryptedConnection;
   readonly #binding: string;
   readonly #maxBytes: number;
   #received = Buffer.alloc(0);
   #wake = (): void => undefined;
 
   /** Closes the connection if more than `maxBytes` wait to be read. */
-  constructor(connection: Encrypted, maxBytes: number) {
+  constructor(connection: EncryptedConnection, maxBytes: number) {
     const { socket } = connection;
     this.#connection = connection;
     this.#binding = bindingOf(socket);
@@ -98,12 +98,12 @@ export class Dialogue {
   }
 
   /** Sends one line. The schema only checks the type of `value` at compile time. */
-  say<Line extends z.ZodType>(_line: Line, value: z.output<Line>): void {
+  send<Line extends z.ZodType>(_line: Line, value: z.output<Line>): void {
     this.#connection.socket.write(`${JSON.stringify(value)}\n`);
   }
 
   /** Receives the next line. Rejects if the connection is closed first, or if the line does not match the schema. */
-  async hear<Line extends z.ZodType>(line: Line): Promise<z.output<Line>> {
+  async receive<Line extends z.ZodType>(line: Line): Promise<z.output<Line>> {
     while (!this.#received.includes(NEWLINE)) {
       if (this.#connection.socket.destroyed)
         throw new Error('the connection was closed during the handshake');

@@ -27,7 +27,7 @@ const INVITED = 'x-metad-invited';
 const PROTOCOLS: ProtocolRange = { oldest: 3, newest: PEER_PROTOCOL_VERSION };
 
 /** An encrypted connection whose ends are not authenticated yet. */
-export interface Encrypted {
+export interface EncryptedConnection {
   readonly socket: TLSSocket;
   /** The peer protocol of the frames that follow the handshake. */
   readonly protocol: number;
@@ -40,7 +40,7 @@ export function isFromLearner({ headers }: IncomingMessage): boolean {
 /**
  * Opens a connection from a learner to a voter. `signal` closes the connection, even after the promise has resolved.
  */
-export function dialEncrypted(addr: string, self: NodeId, signal: AbortSignal): Promise<Encrypted> {
+export function dialEncrypted(addr: string, self: NodeId, signal: AbortSignal): Promise<EncryptedConnection> {
   return new Promise((resolve, reject) => {
     const target = parseDialAddress(addr);
     if (target === null) throw new Error('it is not an address');
@@ -78,7 +78,10 @@ const MEANINGS: Readonly<Record<number, string>> = {
 let context: SecureContext | undefined;
 
 /** Accepts a learner's Upgrade request on a voter, and starts TLS. Rejects if the connection is closed first. */
-export async function acceptEncrypted({ headers }: IncomingMessage, plain: Duplex): Promise<Encrypted> {
+export async function acceptEncrypted(
+  { headers }: IncomingMessage,
+  plain: Duplex,
+): Promise<EncryptedConnection> {
   const protocol = chooseProtocol(headers.upgrade, PROTOCOLS);
   if (protocol === null) {
     decline(plain, '426 Upgrade Required');

@@ -1,10 +1,17 @@
 import { hostname } from 'node:os';
 import { ZERO_LOG_ID } from '@metad/raft-core';
 import type { KeyPair } from '../../invitations/key-pair.ts';
-import { followRosters, type Roster } from '../../invitations/voter-list.ts';
+import { followVoterLists, type VoterList } from '../../invitations/voter-list.ts';
 import type { PeerIdentity } from '../handshake/peer-identity.ts';
-import { Dialogue, LEARNER, QUESTION, VERDICT, type Verdict, VOTER } from './dialogue.ts';
-import type { Encrypted } from './encrypt.ts';
+import {
+  CLUSTER_LINE,
+  DECISION_LINE,
+  LEARNER_LINE,
+  LearnerHandshake,
+  VOTER_LINE,
+  type VoterDecision,
+} from './dialogue.ts';
+import type { EncryptedConnection } from './encrypt.ts';
 
 /** Enough for all voter lists that a voter keeps. */
 const MAX_LINE_BYTES = 1024 * 1024;
@@ -17,40 +24,43 @@ export interface VerifiedVoter {
     self: Pick<PeerIdentity, 'run' | 'levels'>,
     key: KeyPair,
     invitation: KeyPair | null,
-  ): Promise<Verdict>;
-  /** See {@link Dialogue.handOver}. */
+  ): Promise<VoterDecision>;
+  /** See {@link LearnerHandshake.handOver}. */
   handOver(): Buffer;
 }
 
 /** The voter list that the learner trusts at present. */
-export interface Trust {
-  readonly roster: Roster;
+export interface TrustedVoters {
+  readonly voterList: VoterList;
   /** Moves on to a later voter list. Ignores a list whose serial is not higher than the present one. */
-  follow(list: Roster): void;
+  follow(list: VoterList): void;
 }
 
 /**
  * Runs the learner's side of the handshake up to the voter's proof, and follows the voter lists that it receives.
  * Rejects unless the other end is a voter of the learner's cluster.
  */
-export async function greetVoter(connection: Encrypted, trust: Trust): Promise<VerifiedVoter> {
-  const handshake = new Dialogue(connection, MAX_LINE_BYTES);
-  const { cluster, serial } = trust.roster;
-  handshake.say(QUESTION, { cluster, serial });
-  const answer = await handshake.hear(VOTER);
+export async function verifyVoter(
+  connection: EncryptedConnection,
+  trust: TrustedVoters,
+): Promise<VerifiedVoter> {
+  const handshake = new LearnerHandshake(connection, MAX_LINE_BYTES);
+  const { cluster, serial } = trust.voterList;
+  handshake.send(CLUSTER_LINE, { cluster, serial });
+  const answer = await handshake.receive(VOTER_LINE);
   if (answer === null)
     throw new Error(
       'it belongs to another cluster; after a restore, start with a new invitation and an empty data_dir',
     );
   const { rosters: laterLists, proof, run, levels } = answer;
-  trust.follow(followRosters(trust.roster, laterLists));
-  const voter = trust.roster.voters.find(({ key }) => key === proof.key);
+  trust.follow(followVoterLists(trust.voterList, laterLists));
+  const voter = trust.voterList.voters.find(({ key }) => key === proof.key);
   if (voter === undefined || !handshake.isProved('voter', proof))
     throw new Error('it has not proved that it is a voter of this cluster');
   return {
     peer: { node: voter.id, instance: voter.key, run, cluster, membership: ZERO_LOG_ID, levels },
     introduce(self, key, invitation) {
-      handshake.say(LEARNER, {
+      handshake.send(LEARNER_LINE, {
         run: self.run,
         levels: self.levels,
         name:
@@ -60,7 +70,7 @@ export async function greetVoter(connection: Encrypted, trust: Trust): Promise<V
         proof: handshake.prove('learner', key),
         invitation: invitation && handshake.prove('invitation', invitation),
       });
-      return handshake.hear(VERDICT);
+      return handshake.receive(DECISION_LINE);
     },
     handOver: () => handshake.handOver(),
   };

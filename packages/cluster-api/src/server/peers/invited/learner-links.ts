@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { type NodeId, ZERO_LOG_ID } from '@metad/raft-core';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { type KeyPair, learnerIdOf } from '../../invitations/key-pair.ts';
-import type { SignedRoster } from '../../invitations/voter-list.ts';
+import type { SignedVoterList } from '../../invitations/voter-list.ts';
 import type { PeerEvent } from '../events.ts';
 import { printable } from '../handshake/handshake.ts';
 import type { PeerIdentity } from '../handshake/peer-identity.ts';
@@ -11,19 +11,19 @@ import { DEFAULT_PEER_LIMITS, type PeerLimits } from '../limits.ts';
 import { type LinkHandlers, PeerLink } from '../link.ts';
 import type { LearnerAcceptor } from '../link-routing.ts';
 import { remoteOf } from '../listener.ts';
-import type { LearnerClaim } from '../wire/call.ts';
+import type { LearnerProof } from '../wire/call.ts';
 import type { DigestMark } from '../wire/frame.ts';
 import {
-  Dialogue,
+  CLUSTER_LINE,
+  DECISION_LINE,
   HANDSHAKE_TIMEOUT_MS,
   INVITED_LINK_PROOF,
-  LEARNER,
-  QUESTION,
-  VERDICT,
-  type Verdict,
-  VOTER,
+  LEARNER_LINE,
+  LearnerHandshake,
+  VOTER_LINE,
+  type VoterDecision,
 } from './dialogue.ts';
-import { acceptEncrypted, decline, type Encrypted, isFromLearner } from './encrypt.ts';
+import { acceptEncrypted, decline, type EncryptedConnection, isFromLearner } from './encrypt.ts';
 import { RefusedLearners } from './refused-learners.ts';
 
 export interface LearnerLinksOptions {
@@ -31,9 +31,9 @@ export interface LearnerLinksOptions {
   /** The key by which learners know this node. Null: it has none, so no learner would trust it. */
   readonly key: KeyPair | null;
   /** Returns the voter lists in the state, the oldest first. */
-  readonly rosters: () => readonly SignedRoster[];
+  readonly voterLists: () => readonly SignedVoterList[];
   /** Decides whether a learner that has proved its keys is admitted, and may add it to the cluster. Never rejects. */
-  readonly admit: (proof: LearnerClaim) => Promise<Verdict>;
+  readonly admit: (proof: LearnerProof) => Promise<VoterDecision>;
   /** Whether the learner with this id and key is a member. */
   readonly isMember: (node: NodeId, key: string) => boolean;
   /** Whether this node is the leader. */
@@ -148,27 +148,27 @@ export class LearnerLinks implements LearnerAcceptor {
    * last line.
    */
   async #runHandshake(
-    connection: Encrypted,
+    connection: EncryptedConnection,
     { key, remote, address }: { readonly key: KeyPair; readonly remote: string; readonly address: string },
   ): Promise<boolean> {
-    const handshake = new Dialogue(connection, MAX_LINE_BYTES);
-    const { cluster, serial } = await handshake.hear(QUESTION);
+    const handshake = new LearnerHandshake(connection, MAX_LINE_BYTES);
+    const { cluster, serial } = await handshake.receive(CLUSTER_LINE);
     const self = this.#options.identity();
     // The cluster's id is not public, so unauthenticated clients learn nothing about the voters.
     if (cluster !== self.cluster) {
-      handshake.say(VOTER, null);
+      handshake.send(VOTER_LINE, null);
       connection.socket.end();
       this.#report(null, remote, 'an invited learner of another cluster has dialled this node');
       return false;
     }
-    const later = this.#options.rosters().filter((list) => list.serial > serial);
-    handshake.say(VOTER, {
+    const later = this.#options.voterLists().filter((list) => list.serial > serial);
+    handshake.send(VOTER_LINE, {
       run: self.run,
       levels: self.levels,
       rosters: later,
       proof: handshake.prove('voter', key),
     });
-    const { proof, invitation, name, run, levels } = await handshake.hear(LEARNER);
+    const { proof, invitation, name, run, levels } = await handshake.receive(LEARNER_LINE);
     if (
       !handshake.isProved('learner', proof) ||
       (invitation && !handshake.isProved('invitation', invitation))
@@ -192,7 +192,7 @@ export class LearnerLinks implements LearnerAcceptor {
     const isCopy = admission.type === 'admitted' && (await this.#hasRunningCopy(peer));
     if (!connection.socket.writable) return false;
     const decision = admission.type === 'admitted' ? this.#decideOnLink(peer, isCopy) : admission;
-    handshake.say(VERDICT, decision);
+    handshake.send(DECISION_LINE, decision);
     if (decision.type === 'admitted') {
       this.refused.forget(peer.node);
       this.#open(peer, connection, remote).start(handshake.handOver());
@@ -221,7 +221,7 @@ export class LearnerLinks implements LearnerAcceptor {
    * Decides whether an admitted learner gets its link now. An existing link of another process with its key has
    * priority.
    */
-  #decideOnLink({ node, instance, run }: PeerIdentity, isCopy: boolean): Verdict {
+  #decideOnLink({ node, instance, run }: PeerIdentity, isCopy: boolean): VoterDecision {
     if (!this.#options.isMember(node, instance)) return { type: 'later', reason: 'it was removed meanwhile' };
     if ((this.#links.get(node)?.peer.run ?? run) === run) return { type: 'admitted' };
     const reason = `another process has a link as node ${node}; give each learner a data directory that was empty at its first start`;
@@ -232,7 +232,7 @@ export class LearnerLinks implements LearnerAcceptor {
     return { type, reason: `this node is a copy of a running learner: ${reason}`, isCopy };
   }
 
-  #open(peer: PeerIdentity, { socket, protocol }: Encrypted, remote: string): PeerLink {
+  #open(peer: PeerIdentity, { socket, protocol }: EncryptedConnection, remote: string): PeerLink {
     const { identity, handlersFor, onEvent } = this.#options;
     const { node } = peer;
     const direction = 'accepted';

@@ -11,12 +11,12 @@ import { LinkRouting } from '../link-routing.ts';
 import type { TcpTransport } from '../tcp-transport.ts';
 import type { IdentifyOutcome, PeerHandlers } from '../transport.ts';
 import { HANDSHAKE_TIMEOUT_MS, INVITED_LINK_PROOF } from './dialogue.ts';
-import { dialEncrypted, type Encrypted } from './encrypt.ts';
-import { greetVoter, type Trust, type VerifiedVoter } from './greet-voter.ts';
+import { dialEncrypted, type EncryptedConnection } from './encrypt.ts';
+import { type TrustedVoters, type VerifiedVoter, verifyVoter } from './greet-voter.ts';
 
 export interface VoterLinksOptions {
   readonly handlers: PeerHandlers;
-  readonly trust: Trust;
+  readonly trust: TrustedVoters;
   readonly key: KeyPair;
   readonly invitation: KeyPair | null;
   /** `HOST:PORT` addresses to dial besides those of the voter list, as long as any voter has no link. */
@@ -78,7 +78,7 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
   reviewLinks(): void {
     const { trust, addresses } = this.#options;
     const wanted = new Set(
-      this.#isDialling ? [...trust.roster.voters.map(({ addr }) => addr), ...addresses] : [],
+      this.#isDialling ? [...trust.voterList.voters.map(({ addr }) => addr), ...addresses] : [],
     );
     for (const [addr, dialer] of this.#dialers) {
       if (wanted.delete(addr)) continue;
@@ -95,7 +95,7 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
       dialer.start();
     }
     for (const link of this.#links.values())
-      if (!hasKey(trust.roster, link.peer.instance)) link.destroy('the node is no longer a voter');
+      if (!hasKey(trust.voterList, link.peer.instance)) link.destroy('the node is no longer a voter');
   }
 
   /** Always null. Only peer queries need this value, and an invited learner sends none. */
@@ -133,9 +133,9 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
     // A dialer expects its result later.
     await Promise.resolve();
     // No dial is needed while all voters have links. The result 'refused' makes the dialer take its longest pause.
-    if (trust.roster.voters.every(({ id }) => this.#links.has(id))) return conclude('refused');
+    if (trust.voterList.voters.every(({ id }) => this.#links.has(id))) return conclude('refused');
     const connection = await dialEncrypted(addr, self.node, signal);
-    const voter = await greetVoter(connection, trust);
+    const voter = await verifyVoter(connection, trust);
     if (this.#links.has(voter.peer.node)) return conclude('refused');
     const decision = await voter.introduce(self, key, this.#invitation);
     if (decision.type === 'later' && !(decision.isCopy && this.#isNotServing()))
@@ -146,7 +146,7 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
       return onRefused(printable(decision.reason));
     }
     this.#invitation = null;
-    if (signal.aborted || !hasKey(trust.roster, voter.peer.instance))
+    if (signal.aborted || !hasKey(trust.voterList, voter.peer.instance))
       throw new Error('it is no longer a voter');
     onDial(addr, null);
     // Must come first: the link processes data that has already arrived, which may close it again.
@@ -162,7 +162,7 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
     return this.#links.size === 0 && !this.#options.hasCaughtUp();
   }
 
-  #open({ peer, handOver }: VerifiedVoter, { socket, protocol }: Encrypted, remote: string): void {
+  #open({ peer, handOver }: VerifiedVoter, { socket, protocol }: EncryptedConnection, remote: string): void {
     const { handlers, onEvent } = this.#options;
     const { node } = peer;
     const direction = 'dialled';

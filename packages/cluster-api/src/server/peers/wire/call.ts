@@ -31,7 +31,7 @@ export interface Ticket extends Tag {
 }
 
 /** An invited learner's request to join: the keys that it has proved to a voter, and its unverified name and level. */
-export interface LearnerClaim {
+export interface LearnerProof {
   /** The learner's public key. */
   readonly key: string;
   /** The public key of its invitation; empty if it has presented none. */
@@ -47,7 +47,7 @@ export type Call =
   | { readonly type: 'propose'; readonly command: Uint8Array; readonly ticket?: Ticket }
   | { readonly type: 'addLearner'; readonly node: NodeId; readonly addr: string }
   /** Adds an invited learner. Needs feature level 4. */
-  | ({ readonly type: 'admitLearner' } & LearnerClaim)
+  | ({ readonly type: 'admitLearner' } & LearnerProof)
   | { readonly type: 'removeLearner'; readonly node: NodeId }
   | { readonly type: 'changeMembership'; readonly voters: readonly NodeId[] }
   /** New addresses of members. */

@@ -1,5 +1,5 @@
 import { WireError, WireReader } from '@metad/kv-store/internal';
-import type { SurveyOutcome, TokenOrder } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome, TokenOrder } from '@metad/metad-api/internal';
 import { type LogIndex, logIndex, type Message, unreachable } from '@metad/raft-core';
 import { Packr, RESERVE_START_SPACE } from 'msgpackr/pack';
 import {
@@ -45,7 +45,7 @@ export type PeerFrame =
   | { readonly type: 'statusAnswer'; readonly id: number; readonly text: string }
   /** A peer query: a node asks a member about its request log. Question and answer are JSON. */
   | { readonly type: 'peerQueryCall'; readonly id: number; readonly question: string }
-  | { readonly type: 'peerQueryAnswer'; readonly id: number; readonly outcome: SurveyOutcome }
+  | { readonly type: 'peerQueryAnswer'; readonly id: number; readonly outcome: PeerQueryOutcome }
   /** A frame of a snapshot transfer, in either direction. */
   | { readonly type: 'snapshot'; readonly frame: SnapshotFrame }
   /** Digests of what the sender has applied. */

@@ -1,12 +1,12 @@
 import type { WireReader } from '@metad/kv-store/internal';
-import type { SurveyOutcome } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome } from '@metad/metad-api/internal';
 
 // The encoding of a peer query's outcome. In a peer query, a node asks a member about its request log. The log is in
 // the HTTP thread, so question and answer are text that the consensus threads pass on without parsing. Only releases
 // that know `PEER_QUERY_LEVEL` get these frames; any other member counts as unresponsive.
 
 /** Returns the outcome of a peer query that got no answer. */
-export function silent(reason: string): SurveyOutcome {
+export function unresponsive(reason: string): PeerQueryOutcome {
   return { type: 'silent', reason };
 }
 
@@ -14,11 +14,11 @@ export function silent(reason: string): SurveyOutcome {
  * Encodes the outcome as one string. A node that can't answer sends an empty string, without its reason: an invited
  * learner is not trusted, and could send any text as the reason.
  */
-export function writePeerQueryOutcome(outcome: SurveyOutcome): string {
+export function writePeerQueryOutcome(outcome: PeerQueryOutcome): string {
   return outcome.type === 'answered' ? outcome.text : '';
 }
 
-export function readPeerQueryOutcome(reader: WireReader): SurveyOutcome {
+export function readPeerQueryOutcome(reader: WireReader): PeerQueryOutcome {
   const text = reader.string();
-  return text === '' ? silent('it is not serving') : { type: 'answered', text };
+  return text === '' ? unresponsive('it is not serving') : { type: 'answered', text };
 }

@@ -1,5 +1,5 @@
 import type { Grant } from '../../shared/grant.ts';
-import { type Key, parseKey } from '../../shared/grant-edit.ts';
+import { type MappingKeyEdit, parseKey } from '../../shared/grant-edit.ts';
 import { printable } from '../../shared/text.ts';
 import { findLengthError, MAX_LIST_CHARACTERS } from '../parts/limits.ts';
 
@@ -20,7 +20,7 @@ function linesIn(text: string): string[] {
 export function changedKeys(
   mapping: Grant['mapping'],
   text: string,
-): { readonly keys: readonly Key[]; readonly fault: string | null } {
+): { readonly keys: readonly MappingKeyEdit[]; readonly fault: string | null } {
   const lengthError = findLengthError(text, MAX_LIST_CHARACTERS);
   if (lengthError !== null) return { keys: [], fault: lengthError };
   const old = new Map([...mapping].map((key) => [mappingText({ mapping: new Map([key]) }).trim(), key[0]]));
@@ -39,13 +39,15 @@ export function changedKeys(
       keys: [],
       fault: `${printable(twice.slice(1, 100))} has two lines. For layers, write KEY=/A,/B.`,
     };
-  const removed = [...mapping.keys()].filter((key) => !names.includes(key)).map((key): Key => [key, null]);
+  const removed = [...mapping.keys()]
+    .filter((key) => !names.includes(key))
+    .map((key): MappingKeyEdit => [key, null]);
   return { keys: [...removed, ...added.map(parseKey).filter((key) => key !== null)], fault: null };
 }
 
 /** Warns of each key that a colleague has changed in another way since the user began. */
 export function overrideWarnings(
-  keys: readonly Key[],
+  keys: readonly MappingKeyEdit[],
   { base, present }: Readonly<Record<'base' | 'present', Grant['mapping']>>,
 ): string[] {
   return keys

@@ -7,7 +7,7 @@ import type {
 } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { type BatchPlan, unplanned } from '../../shared/previews.ts';
+import { type BatchPlan, unplannedDifferences } from '../../shared/previews.ts';
 import { Effects } from '../delivery/effects.tsx';
 import { WriteImpact } from '../delivery/write-impact.tsx';
 import { Differences } from '../parts/differences.tsx';
@@ -123,7 +123,7 @@ async function previewPlan(planOf: Props['plan'], context: PlanContext) {
     : plan.preview({ signal, reach: true }));
   const planned = new Set(plan.differences.map(({ place }) => place));
   return {
-    differences: [...plan.differences, ...(preview === null ? [] : unplanned(planned, preview))],
+    differences: [...plan.differences, ...(preview === null ? [] : unplannedDifferences(planned, preview))],
     warnings: [
       ...new Set([...(plan.warnings ?? []), ...warningsIn(preview)]),
       ...(preview?.truncated ? ['This has more changes than the preview lists.'] : []),

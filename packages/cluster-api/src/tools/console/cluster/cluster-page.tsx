@@ -6,7 +6,7 @@ import {
   isInvited,
   type Member,
 } from '../../shared/cluster-view.ts';
-import { chooseRows, describeSilence, isUnwell, summarizeInvited } from '../../shared/invited.ts';
+import { chooseRows, describeMissingStatus, isUnwell, summarizeInvited } from '../../shared/invited.ts';
 import { lastBackupOf } from '../../shared/last-backup.ts';
 import { formatBytes, formatSpan, printable } from '../../shared/text.ts';
 import { Badge, Card, Facts, PageHead, Table } from '../parts/layout.tsx';
@@ -127,7 +127,7 @@ function Summary({ view }: { readonly view: ClusterView }) {
   const all = [...members, ...invited];
   // An invited learner that has no link with this node counts as answering if it has a link with the leader.
   const answering = all.filter(
-    ({ silence: noAnswer, isConnected }) => noAnswer === null || (noAnswer.cause === 'noLink' && isConnected),
+    ({ noAnswer, isConnected }) => noAnswer === null || (noAnswer.cause === 'noLink' && isConnected),
   ).length;
   const learners = all.filter(({ isVoter }) => !isVoter).length;
   // The leader may be known, although it does not answer.
@@ -182,7 +182,7 @@ function Summary({ view }: { readonly view: ClusterView }) {
 function MemberRow({ member, view }: { readonly member: Member; readonly view: ClusterView }) {
   const { id, role, address, status, lag } = member;
   const links = Object.values(status?.links ?? {});
-  const missingStatus = isInvited(member) ? describeSilence(member, view) : null;
+  const missingStatus = isInvited(member) ? describeMissingStatus(member, view) : null;
   return (
     <tr>
       <th scope="row">{id}</th>

@@ -117,7 +117,7 @@ function linkClass(a: Member, b: Member): string {
 /** Returns the note below a member that is absent or does not answer, or else null. */
 function noteOf(member: Member): string | null {
   if (isInvited(member) && member.isAbsent) return 'absent';
-  return member.silence === null || member.silence.cause === 'noLink' ? null : 'no answer';
+  return member.noAnswer === null || member.noAnswer.cause === 'noLink' ? null : 'no answer';
 }
 
 function NodeMark({ member, x, y, isLabelAbove, tone }: PositionedMember & { readonly tone: Tone }) {

@@ -8,7 +8,7 @@ import {
   deletionOf,
   differencesOf,
   mergeOf,
-  type PlaceChange,
+  type PathChange,
   type Values,
   valuesAt,
 } from '../../shared/values.ts';
@@ -136,7 +136,7 @@ export function mergeValues({
  * values, which no read shows: those that untouched branches hide. An emptied branch is deleted as a whole, so that its
  * hidden value does not come back.
  */
-export function operationsOf(change: PlaceChange): BatchOperation[] {
+export function operationsOf(change: PathChange): BatchOperation[] {
   const differences = differencesOf(change);
   const staying = branchesAbove(change.after.keys());
   const topOf = (path: string): string => {

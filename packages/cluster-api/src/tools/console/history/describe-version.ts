@@ -1,6 +1,6 @@
 import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal/path';
 import type { HistoryEntry, RecordChange } from '@metad/metad-api/client';
-import { branchesOf, recordDifferences } from '../../shared/differences.ts';
+import { describeChangedBranches, recordDifferences } from '../../shared/differences.ts';
 import { type ChangeGroup, groupsOf } from '../parts/change-groups.ts';
 import { count, shortened } from '../parts/text.tsx';
 import { labelOf } from '../state/wording.ts';
@@ -16,7 +16,7 @@ export function describeVersion(entry: HistoryEntry): string {
   const { author, changed, records = [], erased = [] } = entry;
   // The author's address is left out, because the list shows it beside the sentence.
   const who = short(author.replace(/ \([\da-f.:]+\)$/, '')) || 'Somebody';
-  if (changed === null) return `${who} changed too much to list${branchesOf(entry)}`;
+  if (changed === null) return `${who} changed too much to list${describeChangedBranches(entry)}`;
   const clauses = [...Map.groupBy(groupsOf(changed, records), ({ verb }) => verb)].map(
     ([verb, groups]) => `${verb} ${LIST.format(groups.map((group) => objectOf(group, records)))}`,
   );

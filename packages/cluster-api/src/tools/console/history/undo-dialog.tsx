@@ -1,7 +1,7 @@
 import { ROOT } from '@metad/kv-store/internal/path';
 import type { HistoryEntry } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
-import { branchesOf } from '../../shared/differences.ts';
+import { describeChangedBranches } from '../../shared/differences.ts';
 import { undoDifferences } from '../../shared/previews.ts';
 import { Effects } from '../delivery/effects.tsx';
 import { WriteImpact } from '../delivery/write-impact.tsx';
@@ -122,7 +122,7 @@ export function UndoDialog({
               <Warnings of={warningsIn(preview)} />
               <Effects of={preview} />
               {changes === null ? (
-                <p>This restores too many values to list{branchesOf(entry)}.</p>
+                <p>This restores too many values to list{describeChangedBranches(entry)}.</p>
               ) : (
                 <Differences of={changes} first={20} />
               )}

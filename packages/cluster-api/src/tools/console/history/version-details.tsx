@@ -5,7 +5,7 @@ import type {
   MetadManageClient,
   RecordChange,
 } from '@metad/metad-api/client';
-import { fileOf } from '../../shared/differences.ts';
+import { bootFileSubject } from '../../shared/differences.ts';
 import { MAX_FILE_CHARACTERS, textIn } from '../parts/boot-text.ts';
 import { Differences, type LinkedDifference } from '../parts/differences.tsx';
 import { LINKS } from '../state/route.ts';
@@ -41,7 +41,7 @@ export function VersionDetails({
         ]);
         const link = maySeeHosts(scopes) ? LINKS.host(host) : undefined;
         if (from !== undefined && to !== undefined)
-          found.set(file.path, { ...fileOf(host, name), from, to, link });
+          found.set(file.path, { ...bootFileSubject(host, name), from, to, link });
       }
       return found;
     },

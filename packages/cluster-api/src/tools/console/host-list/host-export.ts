@@ -1,5 +1,5 @@
 import type { MetadManageClient, RosterHost } from '@metad/metad-api/client';
-import { orderOf, placeOf } from '@metad/metad-api/internal/host-order';
+import { orderOf, sortKeyOf } from '@metad/metad-api/internal/host-order';
 import { csvLine } from '../../shared/formulas.ts';
 import { explainGuestStatus } from '../delivery/states.ts';
 import type { HostFilter } from '../state/route.ts';
@@ -50,7 +50,7 @@ export async function exportHosts(
     }
     for (const host of page.hosts)
       rows.push({
-        sortKey: placeOf(host, sort),
+        sortKey: sortKeyOf(host, sort),
         line: csvLine(Object.values(COLUMNS).map((cellOf) => cellOf(host))),
       });
     onProgress(rows.length);

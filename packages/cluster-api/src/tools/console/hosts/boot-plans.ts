@@ -1,5 +1,5 @@
 import type { BootFile } from '@metad/metad-api/client';
-import { fileOf } from '../../shared/differences.ts';
+import { bootFileSubject } from '../../shared/differences.ts';
 import { type BootChange, planChange } from '../../shared/hosts/host-changes.ts';
 import type { BatchPlan } from '../../shared/previews.ts';
 import { mergeText } from '../changes/merge-text.ts';
@@ -17,7 +17,7 @@ export interface FileEdit {
 
 /** Returns the change that gives a new host its `user-data`. */
 export function firstUserData(host: string, text: string): BootChange {
-  const differences = [{ ...fileOf(host, 'user-data'), from: null, to: text }];
+  const differences = [{ ...bootFileSubject(host, 'user-data'), from: null, to: text }];
   return { differences, warnings: [], cloudInit: { 'user-data': text }, operations: [] };
 }
 
@@ -57,7 +57,7 @@ export async function planFile(
       'The host can still read its old seed at /self/cloud-init. Remove that key if the seed has secrets.',
     );
   const boot = {
-    differences: from === to ? [] : [{ ...fileOf(name, file), from, to }],
+    differences: from === to ? [] : [{ ...bootFileSubject(name, file), from, to }],
     warnings,
     cloudInit: Object.fromEntries([...others, ...(to === null ? [] : [[file, to]])]),
     operations: [],

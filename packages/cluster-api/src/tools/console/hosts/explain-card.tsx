@@ -2,7 +2,7 @@ import { canonicalPath, segmentsOf } from '@metad/kv-store/internal/path';
 import type { ExplainedLeaf, Explanation } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { MAX_VALUES, reasonOf, refusalText } from '../../shared/explanation.ts';
+import { describeClientRefusal, MAX_VALUES, reasonOf } from '../../shared/explanation.ts';
 import { Switch, submitting, VERBATIM } from '../parts/controls.tsx';
 import { Badge, Card, Table } from '../parts/layout.tsx';
 import { findLengthError, MAX_PATH_CHARACTERS } from '../parts/limits.ts';
@@ -101,7 +101,7 @@ function Refusals({ address }: Pick<ExplainQuery, 'address'>) {
       title={isCertain ? 'It gets none of this' : 'It may be refused'}
     >
       {refusals.map((refusal) => (
-        <p key={refusal.cause}>{refusalText(refusal)}</p>
+        <p key={refusal.cause}>{describeClientRefusal(refusal)}</p>
       ))}
     </Notice>
   );

@@ -6,16 +6,16 @@ import {
 } from '@metad/kv-store/internal/host-model';
 import type { ManagedHost } from '@metad/metad-api/client';
 import { fromStored, type Grant, grantForNext, grantOf } from '../../shared/grant.ts';
-import { editGrant, type Key } from '../../shared/grant-edit.ts';
+import { editGrant, type MappingKeyEdit } from '../../shared/grant-edit.ts';
 import {
   type Client,
-  differs,
   exists,
+  grantsDiffer,
   type Host,
   hostOf,
   missingHost,
   networksAfterMove,
-  readAlone,
+  readAddressWithoutHost,
 } from '../../shared/hosts/host.ts';
 import { type BootChange, planChange, planRemoval } from '../../shared/hosts/host-changes.ts';
 import type { BatchPlan } from '../../shared/previews.ts';
@@ -51,7 +51,7 @@ export interface HostEdit {
   /** The addresses to add, as they were typed. */
   readonly added: readonly string[];
   readonly removed: readonly string[];
-  readonly keys: readonly Key[];
+  readonly keys: readonly MappingKeyEdit[];
   /** Whether added addresses may be taken from their present owners. */
   readonly takesOver: boolean;
   readonly boot?: BootChange | null;
@@ -106,8 +106,8 @@ export async function planHost(change: HostEdit, context: PlanContext): Promise<
   const warnings = [
     ...conflictWarnings(change, before, clients),
     ...(await newNetworkWarnings([...owners.keys()], context)),
-    ...(differs(clients) ? [`The addresses of ${name} differ in their mappings or rules.`] : []),
-    ...(model && differs(model.clients)
+    ...(grantsDiffer(clients) ? [`The addresses of ${name} differ in their mappings or rules.`] : []),
+    ...(model && grantsDiffer(model.clients)
       ? [`The addresses of ${model.name} differ. This host is like the first.`]
       : []),
   ];
@@ -159,7 +159,9 @@ async function readOwners({ name, added, takesOver }: HostEdit, context: PlanCon
       own.add(address);
       continue;
     }
-    const owner = await (host ? readHost(host, context) : readAlone(address, { isEarlier: false }, context));
+    const owner = await (host
+      ? readHost(host, context)
+      : readAddressWithoutHost(address, { isLegacyCluster: false }, context));
     if (exists(owner) && !takesOver)
       throw new Error(
         `${address} ${host ? `belongs to the host ${host}` : 'has a mapping or rules of its own'}. Choose another address, or let the form take it over`,

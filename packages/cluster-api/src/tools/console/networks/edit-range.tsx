@@ -1,6 +1,6 @@
 import type { ManagedRange } from '@metad/metad-api/client';
 import { type Grant, grantOf, NO_GRANT } from '../../shared/grant.ts';
-import { editGrant, type Key } from '../../shared/grant-edit.ts';
+import { editGrant, type MappingKeyEdit } from '../../shared/grant-edit.ts';
 import { planRange } from '../../shared/hosts/range-changes.ts';
 import { FormCard } from '../changes/form-card.tsx';
 import { MappingField } from '../changes/mapping-field.tsx';
@@ -32,7 +32,7 @@ export function rangeDraft(range: ManagedRange): RangeDraft {
  */
 export async function planRangeChange(
   { range, base }: RangeDraft,
-  keys: readonly Key[] | null,
+  keys: readonly MappingKeyEdit[] | null,
   context: PlanContext,
 ): Promise<Plan> {
   const state = await context.client.ranges.get(range, { signal: context.signal });

@@ -1,6 +1,6 @@
 import { canonicalPath, segmentsOf } from '@metad/kv-store/internal/path';
 import type { RosterSort, StateFilter } from '@metad/metad-api/client';
-import { ROSTER_SORTS, STATE_FILTERS } from '@metad/metad-api/internal/host-order';
+import { HOST_LIST_SORTS, STATE_FILTERS } from '@metad/metad-api/internal/host-order';
 import { useLayoutEffect, useState } from 'preact/hooks';
 
 // The console's routes: `LINKS` makes the link to each page, and `routeOf` parses it. The route is in the URL's
@@ -106,7 +106,7 @@ function hostFilterOf(given: (parameter: string) => string): HostFilter {
     network: given('network'),
     tenant: given('tenant'),
     state: STATE_FILTERS.find((one) => one === given('state')) ?? '',
-    sort: ROSTER_SORTS.find((one) => one === given('sort')) ?? 'name',
+    sort: HOST_LIST_SORTS.find((one) => one === given('sort')) ?? 'name',
     descending: given('order') === 'desc',
   };
 }

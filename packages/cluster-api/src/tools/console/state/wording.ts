@@ -1,11 +1,11 @@
 import type { Warned } from '@metad/metad-api/client';
 import type { Difference } from '../../shared/differences.ts';
-import { detailsOf, textOf, type Wordings, warningTexts } from '../../shared/problems.ts';
+import { detailsOf, type RemedyTexts, textOf, warningTexts } from '../../shared/problems.ts';
 
 // The console's own words for what the API says.
 
 /** Replaces the API's advice, which names HTTP parameters, by advice in terms of the console. */
-const REMEDIES: Wordings = {
+const REMEDIES: RemedyTexts = {
   takeOver: 'release it first, or take it over',
   overwrite: 'choose below whether to overwrite that',
   expose: 'check them, then choose below whether to restore it',

@@ -89,7 +89,7 @@ export function applyCommand(options: ProgramOptions): Command {
     .action(async (source: string, flags: ApplyFlags & InputFlags, command: Command) => {
       if (flags.exit_code && !flags.dry_run)
         throw new CommandError('--exit-code needs --dry-run', EXIT.usage);
-      const { apply, readDefinition } = await import('./apply.ts');
+      const { apply, readDesiredState: readDefinition } = await import('./apply.ts');
       const desired = readDefinition(source, flags);
       await withClient(command, options, (session) => apply(desired, flags, session));
     });

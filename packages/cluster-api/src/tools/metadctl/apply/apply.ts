@@ -49,7 +49,7 @@ const MAX_SHOWN = { beforeWrite: 100, dryRun: 10_000 };
  * Reads the desired state from a folder, a YAML or JSON file, or a CSV table. `-` is standard input. Throws a
  * FileError.
  */
-export function readDefinition(source: string, flags: InputFlags = {}): DesiredState {
+export function readDesiredState(source: string, flags: InputFlags = {}): DesiredState {
   const { format } = flags;
   const name = nameOfFile(source);
   const isFolder = source !== '-' && isDirectory(source);

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { networkNameOf, unruledGrant } from '@metad/kv-store/internal/host-model';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { PrefixSet } from '@metad/metad-api/internal';
-import { differencesBetween, fileOf } from '../../shared/differences.ts';
+import { bootFileSubject, differencesBetween } from '../../shared/differences.ts';
 import { fromStored, type Grant, grantForNext, grantOf, isEmpty, NO_GRANT } from '../../shared/grant.ts';
 import { type Client, firstGrant, type Host, hostOf, nameIn } from '../../shared/hosts/host.ts';
 import { type BootChange, planChange, planRemoval } from '../../shared/hosts/host-changes.ts';
@@ -141,7 +141,7 @@ export class HostPlanner {
       unchanged('mapping', `/${address}`, grant.mapping.size > 0),
       unchanged('rule', `/${address}`, grant.rules !== null),
     ];
-    return { name: null, clients: [{ address, ...grant }], record: null, isEarlier: false, conditions };
+    return { name: null, clients: [{ address, ...grant }], record: null, isLegacyCluster: false, conditions };
   }
 
   /** Returns null if the step of a host covers the address. */
@@ -174,7 +174,13 @@ export class HostPlanner {
     const record = this.#actual.hosts.get(name) ?? null;
     const before: Host = record
       ? hostOf(record, 0)
-      : { name, clients: [], record, isEarlier: false, conditions: [unchanged('host', `/${name}`, false)] };
+      : {
+          name,
+          clients: [],
+          record,
+          isLegacyCluster: false,
+          conditions: [unchanged('host', `/${name}`, false)],
+        };
     const start = record ? undefined : fromStored(unruledGrant(name));
     const edit = (grant: Grant) => mergeGrant(grant, wanted);
     const isKept = (address: string) =>
@@ -303,7 +309,7 @@ export class HostPlanner {
     const summaries = (all: Iterable<readonly [BootFile, Uint8Array]>) =>
       new Map([...all].map(([file, bytes]) => [file, summaryOf(bytes)]));
     const actual = summaries(this.#actual.bootFiles.get(name) ?? []);
-    const differences = differencesBetween(actual, summaries(files), (file) => fileOf(name, file));
+    const differences = differencesBetween(actual, summaries(files), (file) => bootFileSubject(name, file));
     if (differences.length === 0) return null;
     for (const { place, to } of differences)
       if (to === null && cloudInit === undefined)

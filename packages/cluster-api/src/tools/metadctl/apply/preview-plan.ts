@@ -1,7 +1,7 @@
 import { isAtOrBelow, markHandled } from '@metad/kv-store';
 import type { Warned, WritePreview } from '@metad/metad-api/client';
 import type { Difference } from '../../shared/differences.ts';
-import { unplanned } from '../../shared/previews.ts';
+import { unplannedDifferences } from '../../shared/previews.ts';
 import { detailsOf, operationOf, warningsExcept, withoutOperation } from '../../shared/problems.ts';
 import { joinReach } from '../../shared/reach.ts';
 import { printable } from '../../shared/text.ts';
@@ -54,7 +54,7 @@ export async function previewPlan(
       if (flags.dry_run && preview?.undo === false) reported.add(NO_UNDO);
       if (preview === null || preview.changes.length + (preview.records?.length ?? 0) === 0) continue;
       listed ??= new Set(changes.map(({ place }) => place));
-      for (const change of unplanned(listed, preview)) {
+      for (const change of unplannedDifferences(listed, preview)) {
         changes.push(change);
         listed.add(change.place);
       }

@@ -20,7 +20,7 @@ export async function readCluster(cluster: ManagedCluster, options: CallOptions)
   const first = await read();
   // A busy member may miss one answer. One that hangs misses the next one too.
   const isInDoubt = first.members.some(
-    ({ isConnected, silence }) => isConnected && silence?.cause === 'timeout',
+    ({ isConnected, noAnswer: silence }) => isConnected && silence?.cause === 'timeout',
   );
   const view = isInDoubt ? await read() : first;
   const { asked } = view;

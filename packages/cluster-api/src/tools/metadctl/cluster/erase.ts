@@ -150,7 +150,7 @@ async function waitForNodes(
 
 /** Whether waiting can show that the member has finished. */
 function mayFinish(member: Member): boolean {
-  const { isConnected, role, silence } = member;
+  const { isConnected, role, noAnswer: silence } = member;
   if (isInvited(member) && silence !== null && silence.cause !== 'timeout') return false;
   return isConnected && role !== 'quarantined';
 }
@@ -162,7 +162,7 @@ function describeLate(late: readonly Member[], version: number): string {
 }
 
 function obstacleOf(member: Member, version: number): string {
-  const { status, silence, address } = member;
+  const { status, noAnswer: silence, address } = member;
   if (isInvited(member) && member.isAbsent) return `is an absent invited learner (${printable(address)})`;
   if (silence?.cause === 'noLink') return 'is an invited learner; ask the leader for its status';
   if (status === null) return 'does not answer';

@@ -3,14 +3,14 @@ import {
   type ClusterView,
   describeTolerance,
   hasCaughtUp,
-  isClosed,
   isInvited,
+  isStatusHidden,
   isStuck,
   listNodes,
   type Member,
 } from '../../shared/cluster-view.ts';
-import { findOutsider } from '../../shared/health.ts';
-import { CLOSED, diagnose, LATE } from '../../shared/member-checks.ts';
+import { findNonMemberFault } from '../../shared/health.ts';
+import { checkMembers, NOT_CAUGHT_UP, STATUS_HIDDEN } from '../../shared/member-checks.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
@@ -190,11 +190,11 @@ export class MemberChanges {
       if (isConnected && !isBlocked) progressAt = performance.now();
       if (performance.now() - progressAt < PATIENCE_MS)
         return `node ${id} receives the data${lag === null ? '' : `; ${lag} log entries are missing`}`;
-      const found = isConnected ? diagnose(LATE, view, [member]) : null;
+      const found = isConnected ? checkMembers(NOT_CAUGHT_UP, view, [member]) : null;
       const reason = found ? `${found.fault}; ${found.remedy}` : `node ${id} can't be reached; start it`;
       throw new CommandError(printable(`${reason}, and repeat this command`), EXIT.unavailable);
     });
-    const closed = isLeaderStatusHidden(last) ? diagnose(CLOSED, last) : null;
+    const closed = isLeaderStatusHidden(last) ? checkMembers(STATUS_HIDDEN, last) : null;
     if (closed !== null)
       this.#session.warn(`it is unknown whether node ${id} has all data: ${closed.fault}; ${closed.remedy}`);
     return closed === null;
@@ -205,7 +205,7 @@ export class MemberChanges {
     const startedAt = performance.now();
     return this.#until((view) => {
       const { asked, leader, isChanging } = view;
-      const outside = findOutsider(view);
+      const outside = findNonMemberFault(view);
       if (outside !== null) throw new CommandError(`${outside.fault}; name another node with --endpoints`);
       // A node that is cut off may see the leader's status, but can't send it a change.
       if (asked.current_leader !== null && (leader !== null || isLeaderStatusHidden(view)))
@@ -243,7 +243,7 @@ export class MemberChanges {
 
 /** Whether the node that answers follows a leader whose status it may not read. */
 function isLeaderStatusHidden({ members }: ClusterView): boolean {
-  return members.some((member) => member.role === 'leader' && isClosed(member));
+  return members.some((member) => member.role === 'leader' && isStatusHidden(member));
 }
 
 function listIds(ids: readonly string[]): string {

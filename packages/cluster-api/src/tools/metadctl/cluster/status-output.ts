@@ -5,7 +5,7 @@ import {
   isStuck,
   type Member,
 } from '../../shared/cluster-view.ts';
-import { chooseRows, describeSilence, isUnwell, summarizeInvited } from '../../shared/invited.ts';
+import { chooseRows, describeMissingStatus, isUnwell, summarizeInvited } from '../../shared/invited.ts';
 import { describeBackup, lastBackupOf } from '../../shared/last-backup.ts';
 import { formatBytes, printable } from '../../shared/text.ts';
 import { formatDocument, formatTable, type OutputForm } from '../command/output.ts';
@@ -87,7 +87,7 @@ function documentOf(member: Member, erased: number) {
 }
 
 function describeLink(member: Member, view: ClusterView): string | null {
-  if (isInvited(member)) return describeSilence(member, view);
+  if (isInvited(member)) return describeMissingStatus(member, view);
   if (!member.isConnected) return `node ${view.asked.id} is not connected to it`;
   return member.status === null ? `does not answer, but node ${view.asked.id} is connected to it` : null;
 }

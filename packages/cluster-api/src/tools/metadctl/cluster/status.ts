@@ -1,9 +1,9 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { hasCaughtUp, isStuck, listNodes } from '../../shared/cluster-view.ts';
-import { findLeaderFault, findOutsider } from '../../shared/health.ts';
+import { findLeaderFault, findNonMemberFault } from '../../shared/health.ts';
 import { isCatchingUp } from '../../shared/invited.ts';
-import { diagnose, type Fault, LATE } from '../../shared/member-checks.ts';
+import { checkMembers, type Fault, NOT_CAUGHT_UP } from '../../shared/member-checks.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError } from '../command/command-error.ts';
 import {
@@ -58,11 +58,12 @@ function findWaitReason(view: EndpointsView): WaitReason | null {
   const { leader, isChanging, members, split } = view;
   // Waiting can't help here: separate clusters never merge, and a node outside the cluster does not come back by
   // itself. So the wait ends, and the command fails at once.
-  if (split !== null || findOutsider(view) !== null) return null;
+  if (split !== null || findNonMemberFault(view) !== null) return null;
   if (leader === null) return { what: 'waiting for a leader', why: findLeaderFault(view) };
   if (isChanging) return { what: 'waiting for the end of a change of the voters', why: null };
   const late = members.filter((member) => !hasCaughtUp(member) || isStuck(member));
-  if (late.length > 0) return { what: `waiting for ${listNodes(late)}`, why: diagnose(LATE, view, late) };
+  if (late.length > 0)
+    return { what: `waiting for ${listNodes(late)}`, why: checkMembers(NOT_CAUGHT_UP, view, late) };
   const learning = view.invited.filter((learner) => isCatchingUp(learner, view));
   return learning.length === 0 ? null : { what: `waiting for ${listNodes(learning)} to catch up`, why: null };
 }
@@ -111,7 +112,7 @@ async function watchStatus(session: ManageSession, format: (view: EndpointsView)
 function findProblem(view: EndpointsView): string | null {
   const { asked, leader, split, hasQuorum } = view;
   if (split !== null) return describeSplit(split);
-  const outside = findOutsider(view);
+  const outside = findNonMemberFault(view);
   if (asked.left_behind && outside !== null) return `${outside.fault}; ${outside.remedy}`;
   if (asked.removed)
     return (

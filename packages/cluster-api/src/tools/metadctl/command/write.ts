@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Batch, BatchOperation, BatchPatch, WritePreview, WriteResult } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import type { Difference } from '../../shared/differences.ts';
-import { unplanned } from '../../shared/previews.ts';
+import { unplannedDifferences } from '../../shared/previews.ts';
 import { warningsExcept, withoutOperation } from '../../shared/problems.ts';
 import { describeReach } from '../../shared/reach.ts';
 import { printable } from '../../shared/text.ts';
@@ -87,7 +87,7 @@ async function withPreview(
   return {
     ...plan,
     reachReport: reachReportOf(preview),
-    differences: [...plan.differences, ...(preview === null ? [] : unplanned(listed, preview))],
+    differences: [...plan.differences, ...(preview === null ? [] : unplannedDifferences(listed, preview))],
     warnings: [
       ...(plan.warnings ?? []),
       ...warnings,

@@ -10,7 +10,7 @@ import {
   differencesOf,
   documentOf,
   mergeOf,
-  type PlaceChange,
+  type PathChange,
   targetOf,
 } from '../../shared/values.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
@@ -64,7 +64,7 @@ type Session = Pick<ManageSession, 'client' | 'signal'>;
  * `isExact`.
  */
 export async function planChanges(
-  changes: readonly PlaceChange[],
+  changes: readonly PathChange[],
   content: Content,
   session: Session,
   { isExact = false }: { readonly isExact?: boolean } = {},
@@ -127,7 +127,7 @@ function rewrite(
   return [...above.map(deletionOf), replacementOf({ path, after })];
 }
 
-function replacementOf({ path, after }: Omit<PlaceChange, 'before'>): BatchOperation {
+function replacementOf({ path, after }: Omit<PathChange, 'before'>): BatchOperation {
   return after.size === 0
     ? deletionOf(path)
     : { post: targetOf('/v1/data', path), value: documentOf(path, after) };

@@ -1,8 +1,8 @@
 import type { HistoryEntry, HistoryOptions, HistoryPage, MetadManageClient } from '@metad/metad-api/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { branchesOf, differencesIn } from '../../shared/differences.ts';
+import { describeChangedBranches, differencesIn } from '../../shared/differences.ts';
 import { undoDifferences } from '../../shared/previews.ts';
-import { refusalText, type Wordings } from '../../shared/problems.ts';
+import { type RemedyTexts, refusalText } from '../../shared/problems.ts';
 import { printable } from '../../shared/text.ts';
 import { formatDifferences, printedChanges } from '../command/changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
@@ -55,7 +55,7 @@ function headOf({ version, time, author, undo }: HistoryEntry): string {
 
 function bodyOf(entry: HistoryEntry): string {
   const { changed } = entry;
-  if (changed === null) return `  too many changes to list${branchesOf(entry)}`;
+  if (changed === null) return `  too many changes to list${describeChangedBranches(entry)}`;
   const differences = differencesIn(changed, entry.records);
   const [erased, ...more] = entry.erased ?? [];
   if (erased === undefined) return indent(formatDifferences(differences, MAX_SHOWN));
@@ -126,7 +126,7 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
   );
 }
 
-const FLAGS: Wordings = {
+const FLAGS: RemedyTexts = {
   overwrite: 'add --overwrite to undo it anyway',
   expose: 'check them, then add --expose',
 };
@@ -175,7 +175,8 @@ async function findEntry(
 /** `changes` is null if they are too many to list. */
 function describeUndo(version: number, entry: FoundEntry | null, changes: string | null): string {
   if (entry === null) return `This credential can read no change of version ${version}.`;
-  const body = changes === null ? `too many values to list${branchesOf(entry)}` : changes || 'nothing';
+  const body =
+    changes === null ? `too many values to list${describeChangedBranches(entry)}` : changes || 'nothing';
   const limit = entry.partial ? ', as far as this credential can read' : '';
   return `${headOf(entry)}\nUndoing it changes${limit}:\n${indent(body)}`;
 }

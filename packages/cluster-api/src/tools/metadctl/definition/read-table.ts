@@ -2,7 +2,7 @@ import { ROOT } from '@metad/kv-store';
 import { dataPathOf, MAX_HOST_ADDRESSES } from '@metad/kv-store/internal';
 import { canonicalClient } from '@metad/metad-api/internal';
 import { FileError } from '../../../common/files/file-error.ts';
-import { unguarded } from '../../shared/formulas.ts';
+import { unescapeFormula } from '../../shared/formulas.ts';
 import { isHostName, parseListedHostName } from '../grants/names.ts';
 import { addressTexts, bare, cellText, keyOf, parseInterfaceAddress } from '../tables/cells.ts';
 import { type ColumnFlags, type Columns, chooseColumns, listOf, type Row } from '../tables/columns.ts';
@@ -226,7 +226,7 @@ class RowReader {
       if (value === '' || data.values.get(path) === value) continue;
       const problem = data.set(path, value);
       if (problem !== null) this.#fail(line, problem);
-      if (unguarded(cell) !== value) untrimmed.set(path, unguarded(cell));
+      if (unescapeFormula(cell) !== value) untrimmed.set(path, unescapeFormula(cell));
       if (DITTO.test(value))
         this.#warn(
           'have a ditto mark',

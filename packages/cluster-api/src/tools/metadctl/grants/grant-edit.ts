@@ -1,6 +1,6 @@
 import { canonicalPath } from '@metad/kv-store';
 import { type Command, InvalidArgumentError } from 'commander';
-import { type GrantFlags, type Key, parseKey } from '../../shared/grant-edit.ts';
+import { type GrantFlags, type MappingKeyEdit, parseKey } from '../../shared/grant-edit.ts';
 
 export const REMOVE_RULE = [
   '--remove_rule <path>',
@@ -33,7 +33,7 @@ function collectPaths(path: string, others: readonly string[] = []): string[] {
   throw new InvalidArgumentError('Expected a path, such as /roles/web.');
 }
 
-function collectKeys(text: string, others: readonly Key[] = []): Key[] {
+function collectKeys(text: string, others: readonly MappingKeyEdit[] = []): MappingKeyEdit[] {
   const key = parseKey(text);
   if (key === null) throw new InvalidArgumentError('Expected KEY=PATH, such as role=/roles/web.');
   return [...others, key];

@@ -6,7 +6,7 @@ import { BOOT_FILES, dataPathOf } from '@metad/kv-store/internal/host-model';
 import type { BootFile, MetadataTree, MetadataValue } from '@metad/metad-api/client';
 import { translateNetwork } from '@metad/metad-api/internal';
 import { reasonOf } from '../../../common/process/reason.ts';
-import { differencesBetween, fileOf } from '../../shared/differences.ts';
+import { bootFileSubject, differencesBetween } from '../../shared/differences.ts';
 import type { Grant } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
 import { exists, type Host } from '../../shared/hosts/host.ts';
@@ -99,7 +99,7 @@ function seedPathOf({ name }: Host): string {
 export function withSeedKey(grant: Grant, host: Host, files: BootFiles | null): Grant {
   const [path, present] = [seedPathOf(host), grant.mapping.get(SEED_KEY)];
   if (files === null) return grant;
-  if (!host.isEarlier) return present === path ? editGrant(grant, { path: [[SEED_KEY, null]] }) : grant;
+  if (!host.isLegacyCluster) return present === path ? editGrant(grant, { path: [[SEED_KEY, null]] }) : grant;
   if (present !== undefined) return grant;
   // A new host needs only the key, because its rule already allows all its data.
   if (!exists(host)) return { ...grant, mapping: new Map([...grant.mapping, [SEED_KEY, path]]) };
@@ -118,7 +118,7 @@ export async function planBoot(
   const state = await session.client.data.get(path, { signal: session.signal });
   const seed = new Map(state.found ? leavesOf(state.value) : []);
   const inSeed = (below: string) => ({ kind: 'data', place: path + below }) as const;
-  if (host.isEarlier) {
+  if (host.isLegacyCluster) {
     const complete = withNetworkData(files);
     const value = seedOf(complete, host, exists(host) ? seed.get('/meta-data/instance-id') : undefined);
     const differences = differencesBetween(seed, new Map(leavesOf(value)), inSeed);
@@ -129,7 +129,7 @@ export async function planBoot(
   return {
     differences: [
       ...differencesBetween(await readSummaries(host, session), wanted, (file) =>
-        fileOf(String(host.name), file),
+        bootFileSubject(String(host.name), file),
       ),
       ...differencesBetween(seed, new Map(), inSeed),
     ],

@@ -2,9 +2,15 @@ import { styleText } from 'node:util';
 import type { ExplainedBranch, Explanation, Refusal } from '@metad/metad-api/client';
 import { canonicalClient } from '@metad/metad-api/internal';
 import type { Command } from 'commander';
-import { allowedOutsideSelf, MAX_VALUES, pathText, reasonOf, refusalText } from '../../shared/explanation.ts';
+import {
+  allowedOutsideSelf,
+  describeClientRefusal,
+  MAX_VALUES,
+  pathText,
+  reasonOf,
+} from '../../shared/explanation.ts';
 import { type Grant, grantOf, isEmpty, targetsOf } from '../../shared/grant.ts';
-import { type Client, differs, type Host } from '../../shared/hosts/host.ts';
+import { type Client, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import {
@@ -48,7 +54,8 @@ export async function addressToAsk(text: string, session: ManageSession): Promis
   if (ip === undefined) return undefined;
   // This path shows no data, so the answer is cheap.
   const { refusals = [] } = await client.explain({ ip, path: '/favicon.ico', limit: 1 }, { signal });
-  for (const refusal of refusals) if (refusal.status === 401) warn(`${ip}: ${refusalText(refusal)}`);
+  for (const refusal of refusals)
+    if (refusal.status === 401) warn(`${ip}: ${describeClientRefusal(refusal)}`);
   return ip;
 }
 
@@ -57,7 +64,7 @@ async function findAddress(text: string, session: ManageSession): Promise<string
   if (address !== null && !address.includes('@')) return address;
   const { clients } = expectAddress(await selectHost(text, session));
   const first = clients[0]?.address;
-  if (differs(clients)) session.warn(`the addresses of ${text} differ; this is what ${first} sees`);
+  if (grantsDiffer(clients)) session.warn(`the addresses of ${text} differ; this is what ${first} sees`);
   return first;
 }
 
@@ -122,13 +129,13 @@ function refusalsOf({ explanations }: ClientView): readonly Refusal[] {
 }
 
 function warnOfRefusals(view: ClientView, { warn }: ManageSession): void {
-  for (const refusal of refusalsOf(view)) warn(`${view.address}: ${refusalText(refusal)}`);
+  for (const refusal of refusalsOf(view)) warn(`${view.address}: ${describeClientRefusal(refusal)}`);
 }
 
 /** The refusals come first, because they decide before any rule does. */
 function formatView(view: ClientView): string {
   const refusals = refusalsOf(view).map((refusal) =>
-    styleText('red', `${view.address}: ${refusalText(refusal)}`),
+    styleText('red', `${view.address}: ${describeClientRefusal(refusal)}`),
   );
   const heading = refusals.length === 0 ? [] : ['A request that is not refused gets this:'];
   return [...refusals, ...heading, formatContent(view)].join('\n');

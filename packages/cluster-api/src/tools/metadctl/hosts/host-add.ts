@@ -2,7 +2,7 @@ import { networkNameOf, ruledGrant } from '@metad/kv-store/internal/host-model';
 import type { Command } from 'commander';
 import { fromStored, type Grant, grantForNext, isEmpty } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
-import { differs, firstGrant, type Host, waitingNetworks } from '../../shared/hosts/host.ts';
+import { firstGrant, grantsDiffer, type Host, waitingNetworks } from '../../shared/hosts/host.ts';
 import { planChange } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
@@ -75,7 +75,7 @@ async function planAddition(
     settings: settingsOf({ ...flags, ...(network && { network }) }, clients, before),
     boot: await planBoot(before, files, session),
   });
-  if (!differs(clients)) return plan;
+  if (!grantsDiffer(clients)) return plan;
   const warning = `the addresses of ${name} differ, and a new one sees only what all others in its network see; see metadctl host show ${name}`;
   return { ...plan, warnings: [...(plan.warnings ?? []), warning] };
 }

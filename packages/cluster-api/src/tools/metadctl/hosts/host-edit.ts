@@ -2,7 +2,7 @@ import { networkNameOf } from '@metad/kv-store/internal';
 import { type Command, Option } from 'commander';
 import { type Grant, grantForNext } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
-import { type Client, differs, networksAfterMove } from '../../shared/hosts/host.ts';
+import { type Client, grantsDiffer, networksAfterMove } from '../../shared/hosts/host.ts';
 import { planChange } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
@@ -70,7 +70,7 @@ async function planEdit(
     settings: settingsOf({ ...flags, ...(network && { network }) }, clients, before),
     boot: await planBoot(before, files, session),
   });
-  if (!differs(clients)) return plan;
+  if (!grantsDiffer(clients)) return plan;
   const name = printable(before.name ?? '');
   return {
     ...plan,

@@ -112,7 +112,7 @@ export function settingsOf(flags: HostFlags, clients: readonly Client[], { recor
  * Throws a CommandError if a flag needs a host record and there can be none: below feature level 3, or for an address
  * without a host.
  */
-export function expectUsable(flags: HostFlags, { name, isEarlier, clients }: Host): void {
+export function expectUsable(flags: HostFlags, { name, isLegacyCluster: isEarlier, clients }: Host): void {
   const flag = (
     [
       'instance_id',
@@ -153,7 +153,7 @@ export async function readOwners(
   return owners;
 }
 
-function taken(address: string, { name, isEarlier }: Host): CommandError {
+function taken(address: string, { name, isLegacyCluster: isEarlier }: Host): CommandError {
   const state = name === null ? 'already has a mapping or rules' : `is already ${printable(name)}`;
   const takeOver = isEarlier ? '' : ', take it with --take-over';
   return new CommandError(

@@ -157,7 +157,7 @@ async function readHostsBelowLevel3(flags: ListFlags, session: ManageSession): P
 }
 
 function singleAddressHost(name: string | null, client: Client): Host {
-  return { name, clients: [client], record: null, isEarlier: false, conditions: [] };
+  return { name, clients: [client], record: null, isLegacyCluster: false, conditions: [] };
 }
 
 function inNetwork(clients: readonly Client[], network: string | undefined): readonly Client[] {

@@ -2,7 +2,7 @@ import { segmentsOf } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { stringify } from 'csv-stringify/sync';
 import { formatYaml } from '../../shared/files/format-yaml.ts';
-import { guarded } from '../../shared/formulas.ts';
+import { escapeFormula } from '../../shared/formulas.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { withoutControls } from '../command/output.ts';
 import { isHostName } from '../grants/names.ts';
@@ -56,7 +56,7 @@ function csvPrinter(columns: readonly string[], cells: Cells, { print, warn }: M
       warn(`apply refuses a table with a second column ${column}`);
     else if (column !== keyOf(column))
       warn(`apply would store the column ${column} as another key, ${keyOf(column)}`);
-    const isExact = (value = '') => cellText(guarded(value)) === value;
+    const isExact = (value = '') => cellText(escapeFormula(value)) === value;
     const [name] = [...cells].find(([, values]) => !isExact(values.get(column))) ?? [];
     if (name !== undefined)
       warn(
@@ -65,7 +65,7 @@ function csvPrinter(columns: readonly string[], cells: Cells, { print, warn }: M
   }
   const printRows = (rows: string[][]): void => {
     // Some spreadsheets also split at semicolons and tabs.
-    const safe = rows.map((row) => row.map(guarded));
+    const safe = rows.map((row) => row.map(escapeFormula));
     const text = stringify(safe, { quoted_match: /[;\t\r]|^\s|\s$/, eof: false });
     if (rows.length > 0) print(process.stdout.isTTY ? withoutControls(text) : text);
   };

@@ -8,7 +8,7 @@ import {
   hostOf,
   missingHost,
   nameIn,
-  readAlone,
+  readAddressWithoutHost,
 } from '../../shared/hosts/host.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
@@ -39,7 +39,7 @@ export async function selectHost(text: string, session: ManageSession): Promise<
     return { host, clients: host.clients.filter((one) => one.address === address), isByAddress: true };
   }
   const named = await readHost(text, session);
-  const mayBeId = !exists(named) && !named.isEarlier && text.startsWith('h-');
+  const mayBeId = !exists(named) && !named.isLegacyCluster && text.startsWith('h-');
   const host = mayBeId ? await findHost({ id: text }, session) : named;
   if (host !== null && exists(host)) return { host, clients: host.clients, isByAddress: false };
   throw new CommandError(
@@ -84,19 +84,20 @@ export async function readOwner(address: string, session: ManageSession): Promis
   if (page === null && address.includes('@')) throw needsUpgrade(`the address ${address}`);
   const record = page?.items[0];
   if (page !== null && record !== undefined) return hostOf(record, page.version);
-  return readAlone(address, { isEarlier: page === null }, session);
+  return readAddressWithoutHost(address, { isLegacyCluster: page === null }, session);
 }
 
 /** Puts a host together from its mappings, for a cluster below feature level 3. */
 async function readHostBelowLevel3(name: string, session: ManageSession): Promise<Host> {
   const parts: Host[] = [];
   for (const [address, mapping] of await readMappings(session))
-    if (nameIn(mapping) === name) parts.push(await readAlone(address, { isEarlier: true }, session));
+    if (nameIn(mapping) === name)
+      parts.push(await readAddressWithoutHost(address, { isLegacyCluster: true }, session));
   return {
     name,
     clients: parts.flatMap(({ clients }) => clients),
     record: null,
-    isEarlier: true,
+    isLegacyCluster: true,
     conditions: parts.flatMap(({ conditions }) => conditions),
   };
 }

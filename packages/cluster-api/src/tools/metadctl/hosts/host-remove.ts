@@ -63,8 +63,10 @@ async function expectNoReaders(
   { host, clients }: SelectedHost,
   session: ManageSession,
 ): Promise<void> {
-  const readers = (host.isEarlier ? await readHost(name, session) : host).clients.map((one) => one.address);
-  if (!host.isEarlier)
+  const readers = (host.isLegacyCluster ? await readHost(name, session) : host).clients.map(
+    (one) => one.address,
+  );
+  if (!host.isLegacyCluster)
     for await (const unnamed of session.client.clients.list({ signal: session.signal }))
       if (nameIn(grantOf(unnamed).mapping) === name) readers.push(unnamed.address);
   const others = readers.filter((address) => !clients.some((client) => client.address === address));

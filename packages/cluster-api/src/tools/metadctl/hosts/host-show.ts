@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { nextOf } from '../../shared/grant.ts';
-import { type Client, differs, firstGrant, type Host } from '../../shared/hosts/host.ts';
+import { releasedGrantsOf } from '../../shared/grant.ts';
+import { type Client, firstGrant, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
 import { identityMembers } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import {
@@ -63,7 +63,9 @@ export function documentsOf(host: Host, clients: readonly Client[]): object[] {
     files: record.files,
     differs: Object.keys(record.differs),
     ...(record.next && {
-      next: Object.fromEntries([...nextOf(record)].map(([network, grant]) => [network, shownGrant(grant)])),
+      next: Object.fromEntries(
+        [...releasedGrantsOf(record)].map(([network, grant]) => [network, shownGrant(grant)]),
+      ),
     }),
   };
   if (clients.length === 0) return [{ name, address: null, ...shownGrant(firstGrant(host)), ...shared }];
@@ -74,12 +76,12 @@ function formatHost(host: Host, last: LastRequest | null): string {
   const { clients } = host;
   const name = printable(host.name ?? '-');
   const title = `${name}  ${clients.map(({ address }) => address).join(' ') || '(no address)'}`;
-  const next = [...nextOf(host.record)].flatMap(([network, grant]) => [
+  const next = [...releasedGrantsOf(host.record)].flatMap(([network, grant]) => [
     '',
     `the next address in ${network}, at most`,
     ...formatGrant(grant),
   ]);
-  if (!differs(clients))
+  if (!grantsDiffer(clients))
     return [title, ...formatGrant(firstGrant(host)), ...formatRecord(host, last), ...next].join('\n');
   return [
     title,

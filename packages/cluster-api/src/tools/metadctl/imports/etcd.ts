@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { showProgress } from '../command/progress.ts';
 import { type Downloader, OversizeResponse, SourceRefusal, unexpected } from './download.ts';
-import type { Cargo } from './import-buffer.ts';
+import type { ImportBuffer } from './import-buffer.ts';
 
 /**
  * The number of keys in a page. The first page fits a response even with values of 1.5 MiB, etcd's default limit. Later
@@ -66,7 +66,7 @@ export class EtcdClient {
   /** Lists the keys below a path, except those below `skipped`. The slash keeps `/prod` from matching `/prod2`. */
   async *below(
     path: string,
-    buffer: Cargo,
+    buffer: ImportBuffer,
     skipped?: string,
   ): AsyncGenerator<readonly [key: string, value: Buffer]> {
     // "0" is the character after "/".

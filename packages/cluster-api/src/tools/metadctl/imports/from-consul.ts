@@ -2,12 +2,12 @@ import { z } from 'zod';
 import { FileError } from '../../../common/files/file-error.ts';
 import { nameOfFile, readUserText } from '../../../common/files/user-file.ts';
 import { parseTree } from '../../shared/files/parse-tree.ts';
-import type { Cargo } from './import-buffer.ts';
+import type { ImportBuffer } from './import-buffer.ts';
 
 const ENTRY = z.object({ key: z.string(), value: z.base64(), flags: z.string().default('0') });
 
 /** Reads the output of `consul kv export`. Throws a FileError. */
-export function readConsul(file: string, buffer: Cargo): void {
+export function readConsul(file: string, buffer: ImportBuffer): void {
   const { tree, where } = parseTree(readUserText(file), nameOfFile(file));
   const fail = (keys: number[]): never => {
     throw new FileError(

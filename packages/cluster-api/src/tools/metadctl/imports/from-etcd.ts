@@ -4,7 +4,7 @@ import { plural } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { hideProgress } from '../command/progress.ts';
 import { AccessDenied, type EtcdClient, parseJson } from './etcd.ts';
-import type { Cargo } from './import-buffer.ts';
+import type { ImportBuffer } from './import-buffer.ts';
 
 // The original Metad, the Go program that metad replaces, stores everything in etcd. It keeps its data at PREFIX/path.
 // Its mappings are at /_metad/mapping/GROUP/ADDRESS/key, and its rules at /_metad/rule/GROUP/ADDRESS, whatever the
@@ -23,7 +23,7 @@ const GROUP_KEY = /^\/_metad\/(mapping|rule)\/([^/]+)(\/.+)$/s;
 /** Reads the data, and the original Metad's mappings and rules. */
 export async function readEtcd(
   etcd: EtcdClient,
-  buffer: Cargo,
+  buffer: ImportBuffer,
   { prefix, groups }: EtcdOptions,
 ): Promise<void> {
   let seen: ReadonlyMap<string, number>;
@@ -62,7 +62,7 @@ export async function readEtcd(
 /** Reads the mappings and rules of the wanted groups. Returns the number of keys in each group, wanted or not. */
 async function readGroups(
   etcd: EtcdClient,
-  buffer: Cargo,
+  buffer: ImportBuffer,
   groups: EtcdOptions['groups'],
 ): Promise<Map<string, number>> {
   const seen = new Map<string, number>();

@@ -1,9 +1,9 @@
 import { CommandError } from '../command/command-error.ts';
 import { type Downloader, unexpected } from './download.ts';
-import type { Cargo } from './import-buffer.ts';
+import type { ImportBuffer } from './import-buffer.ts';
 
 /** Reads the manage port of the original Metad. Its group becomes `network`. */
-export async function readMetad(download: Downloader, buffer: Cargo, network: string): Promise<void> {
+export async function readMetad(download: Downloader, buffer: ImportBuffer, network: string): Promise<void> {
   const read = async (tree: string): Promise<object> => {
     const document = await download(`/v1/${tree}`);
     if (document instanceof Object && !Array.isArray(document)) return document;

@@ -30,7 +30,7 @@ const RULES = z
  * Collects the values, mappings and rules that `metadctl import` reads from another store. Anything that metad can't
  * store is left out with a warning. `finish` returns the rest as a desired state, which `apply` writes.
  */
-export class Cargo {
+export class ImportBuffer {
   readonly #values = new Map<string, string>();
   readonly #mappings = new Map<string, Map<string, string>>();
   readonly #rules = new Map<string, AccessRule[]>();

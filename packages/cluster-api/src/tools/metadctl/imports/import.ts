@@ -13,7 +13,7 @@ import { grpcDownloaderFor } from './etcd-grpc.ts';
 import { readConsul } from './from-consul.ts';
 import { readEtcd } from './from-etcd.ts';
 import { readMetad } from './from-metad.ts';
-import { Cargo } from './import-buffer.ts';
+import { ImportBuffer } from './import-buffer.ts';
 
 export interface ImportFlags extends WriteFlags, SourceTlsFlags {
   readonly max_value_size?: number;
@@ -31,7 +31,7 @@ const MAX_SHOWN = 20;
 
 /** Reads the source, applies it, and compares every value afterwards. The source is never written to. */
 export async function importFrom(source: Source, flags: ImportFlags, session: ManageSession): Promise<void> {
-  const buffer = new Cargo(flags.max_value_size);
+  const buffer = new ImportBuffer(flags.max_value_size);
   await load(source, buffer, flags, session.signal);
   const desired = buffer.finish();
   if (desired.isEmpty) {
@@ -53,7 +53,12 @@ export async function importFrom(source: Source, flags: ImportFlags, session: Ma
   if (warnings.length > 0) session.print(`Check the ${plural(warnings.length, 'warning')} above.`);
 }
 
-async function load(source: Source, buffer: Cargo, flags: ImportFlags, signal: AbortSignal): Promise<void> {
+async function load(
+  source: Source,
+  buffer: ImportBuffer,
+  flags: ImportFlags,
+  signal: AbortSignal,
+): Promise<void> {
   if (source.type === 'consul') return readConsul(source.file, buffer);
   const download = downloaderFor(source.url, flags, signal);
   if (source.type === 'metad') return readMetad(download, buffer, flags.network ?? 'default');

@@ -1,6 +1,6 @@
 import { addressOf, canonicalClient, readRange } from '@metad/metad-api/internal';
 import { InvalidArgumentError } from 'commander';
-import { unguarded } from '../../shared/formulas.ts';
+import { unescapeFormula } from '../../shared/formulas.ts';
 import { parseAddress } from '../grants/names.ts';
 
 // Interprets single cells of a CSV table of hosts, as spreadsheets and inventory tools write them.
@@ -13,7 +13,7 @@ const WITH_LENGTH = /^([^/@]+)\/(\d{1,3}|\d{1,3}(?:\.\d{1,3}){3})(@.*)?$/;
 
 /** The value of a cell. Spaces around it are invisible in a spreadsheet, so they don't count. */
 export function cellText(cell: string): string {
-  return unguarded(cell.trim()).trim().replaceAll('\r\n', '\n');
+  return unescapeFormula(cell.trim()).trim().replaceAll('\r\n', '\n');
 }
 
 /** The key in a host's data for a heading. */

@@ -9,11 +9,11 @@ import {
   isEmpty,
   isSame,
   NO_GRANT,
-  nextOf,
+  releasedGrantsOf,
 } from '../grant.ts';
 import type { BatchPlan } from '../previews.ts';
 import { targetOf } from '../values.ts';
-import { type Client, differs, firstGrant, type Host, waitingNetworks } from './host.ts';
+import { type Client, firstGrant, grantsDiffer, type Host, waitingNetworks } from './host.ts';
 
 // Plans the change of a host, for metadctl and the console alike. The caller reads the host and says which addresses
 // and grants it shall have. The plan is one conditional batch, with the differences to show before it is sent.
@@ -49,7 +49,7 @@ export interface HostChange {
 /** Plans one write, which fails if the host or the owner of a new address has changed since it was read. */
 export function planChange(change: HostChange): BatchPlan {
   const { before, owners = new Map<string, Host>(), boot } = change;
-  const { name, isEarlier: isLegacyCluster } = before;
+  const { name, isLegacyCluster } = before;
   const operations =
     name === null || isLegacyCluster ? clientOperations(change) : hostOperations(name, change);
   return {
@@ -94,7 +94,7 @@ function hostOperations(name: string, change: HostChange): (BatchOperation | Bat
   const isNew = before.record === null;
   const whole = wholeGrant(change);
   const next = [...editedNext(change)].filter(
-    ([network, grant]) => !isSame(grant, whole ?? nextOf(before.record).get(network) ?? grant),
+    ([network, grant]) => !isSame(grant, whole ?? releasedGrantsOf(before.record).get(network) ?? grant),
   );
   const parts = {
     ...settings,
@@ -132,7 +132,7 @@ function wholeGrant(change: HostChange): Grant | null {
   // those.
   if (edit === undefined && isWaiting) return null;
   const next = editedNext(change);
-  if (differs([...(clients.length === 0 ? [edited] : clients), ...next.values()]))
+  if (grantsDiffer([...(clients.length === 0 ? [edited] : clients), ...next.values()]))
     return isWaiting && isEdited ? edited : null;
   const isChanged = (client: Client) => !isSame(client, presentGrant(client.address, before) ?? NO_GRANT);
   const changes = clients.length === 0 ? isEdited : before.record === null || clients.some(isChanged);
@@ -148,7 +148,7 @@ function editedGrant({ before, start = firstGrant(before), edit }: HostChange): 
  * network.
  */
 function editedNext({ before, clients, edit }: HostChange): Map<string, Grant> {
-  const next = nextOf(before.record);
+  const next = releasedGrantsOf(before.record);
   for (const { address } of clients)
     if (presentGrant(address, before) === undefined) next.delete(networkNameOf(address));
   return new Map([...next].map(([network, grant]) => [network, edit?.(grant) ?? grant]));
@@ -158,7 +158,7 @@ function editedNext({ before, clients, edit }: HostChange): Map<string, Grant> {
 function nextDifferences(change: HostChange): Difference[] {
   const { name, record } = change.before;
   return [...editedNext(change)].flatMap(([network, grant]) =>
-    grantDifferences(`${name}@${network}`, nextOf(record).get(network) ?? NO_GRANT, grant),
+    grantDifferences(`${name}@${network}`, releasedGrantsOf(record).get(network) ?? NO_GRANT, grant),
   );
 }
 

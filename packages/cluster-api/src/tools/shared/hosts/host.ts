@@ -21,14 +21,14 @@ export interface Host {
    * Whether the cluster is below feature level 3, and so has no records of hosts. The key `node` of a mapping then
    * gives a client its name.
    */
-  readonly isEarlier: boolean;
+  readonly isLegacyCluster: boolean;
   /** Batch conditions that hold while the host is unchanged. Below feature level 3, they don't cover its rules. */
   readonly conditions: readonly BatchCondition[];
 }
 
 export function missingHost(name: string): Host {
   const conditions = [{ tree: 'host', path: `/${name}`, absent: true }] as const;
-  return { name, clients: [], record: null, isEarlier: false, conditions };
+  return { name, clients: [], record: null, isLegacyCluster: false, conditions };
 }
 
 export function hostOf(record: ManagedHost, version: number): Host {
@@ -37,7 +37,7 @@ export function hostOf(record: ManagedHost, version: number): Host {
     name,
     clients: addresses.map((address) => ({ address, ...grantOf(differs[address] ?? record) })),
     record,
-    isEarlier: false,
+    isLegacyCluster: false,
     conditions: [{ tree: 'host', path: `/${name}`, version }],
   };
 }
@@ -47,7 +47,7 @@ export function exists({ record, clients }: Host): boolean {
 }
 
 /** Whether these grants are not all equal. */
-export function differs(clients: readonly Grant[]): boolean {
+export function grantsDiffer(clients: readonly Grant[]): boolean {
   return clients.some((client) => !isSame(client, clients[0] ?? client));
 }
 
@@ -77,9 +77,9 @@ export function networksAfterMove(host: Host, address: string): readonly string[
 }
 
 /** Reads the mapping and rules of one address, as if it belonged to no host. */
-export async function readAlone(
+export async function readAddressWithoutHost(
   address: string,
-  { isEarlier: isLegacyCluster }: Pick<Host, 'isEarlier'>,
+  { isLegacyCluster }: Pick<Host, 'isLegacyCluster'>,
   { client, signal }: { readonly client: MetadManageClient; readonly signal: AbortSignal },
 ): Promise<Host> {
   const path = `/${address}`;
@@ -93,7 +93,7 @@ export async function readAlone(
   if (!isLegacyCluster)
     conditions.push({ tree: 'rule', path, ...(grant.rules ? { version: ruled.version } : { absent: true }) });
   const name = isLegacyCluster ? nameIn(grant.mapping) : null;
-  return { name, clients: [{ address, ...grant }], record: null, isEarlier: isLegacyCluster, conditions };
+  return { name, clients: [{ address, ...grant }], record: null, isLegacyCluster, conditions };
 }
 
 /** Returns the host name that a mapping implies: `web-1` if the key `node` leads to `/nodes/web-1`. */

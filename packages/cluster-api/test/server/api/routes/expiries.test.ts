@@ -1,5 +1,5 @@
 import type { Setting } from '@metad/kv-store';
-import { type SettingsReader, USES_SETTING } from '@metad/kv-store/internal';
+import { INVITATION_USES_SETTING, type SettingsReader } from '@metad/kv-store/internal';
 import { type Membership, nodeId } from '@metad/raft-core';
 import { describe, expect, test } from 'vitest';
 import { issueAuthority, issueNode } from '../../../../src/common/certificates/issue.ts';
@@ -62,7 +62,10 @@ describe('an invitation', () => {
   test('is never due if it is for one learner, revoked, used up or endless', () => {
     const used = invite(0, 90, { uses: 2 });
     const all = [invite(0, 90, { uses: 1 }), invite(0, 90, { isRevoked: true }), used, invite(-1, null)];
-    const settings: Setting[] = [...all.map(({ setting }) => setting), [`${USES_SETTING}${used.id}`, '2']];
+    const settings: Setting[] = [
+      ...all.map(({ setting }) => setting),
+      [`${INVITATION_USES_SETTING}${used.id}`, '2'],
+    ];
     expect(dueOn(89, { settings, joined: all.map(({ id }) => id) })).toEqual([]);
   });
 

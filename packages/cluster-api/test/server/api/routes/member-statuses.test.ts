@@ -40,7 +40,7 @@ async function listed(Ok: unknown, token: string | null = null) {
       node: { id: nodeId(1), state: { caughtUp: true }, status } as never,
       transport: { linkedPeer: () => ({ levels: { known: 1 } }) as never },
       clusterToken: { value: token },
-      security: { waysTo: () => [null] },
+      security: { waysToConnect: () => [null] },
       learners: {} as never,
     },
     { ...FIRST_RELEASE, id: 1, instance: 'one', stale: false } as unknown as NodeStatus,

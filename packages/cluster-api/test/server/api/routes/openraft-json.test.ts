@@ -155,7 +155,7 @@ describe('metrics', () => {
           identity: () => ({ node: nodeId(1), cluster: 'a cluster', instance: 'one' }),
           transport: { linkedPeer: () => null },
           maxFeatureLevel: 2,
-          disk: { room: { freeBytes: 5000, isShort: true } as never },
+          disk: { space: { freeBytes: 5000, isShort: true } as never },
           diskReports: { writableBytes: new Map([[nodeId(1), 4000]]) },
           currentConfig: () => loaded.config,
           snapshots: { rewrites: { progress: null } } as never,

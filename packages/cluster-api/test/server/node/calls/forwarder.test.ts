@@ -41,7 +41,7 @@ function callsOf({ node, store }: Member): LeaderCalls {
     maxEntryBytes: 1000,
     quota: new StateQuota({ maxBytes: 2 ** 30, usedBytes: () => usedBytes }),
     maxUndoBytes: 1000,
-    shortOfRoom: () => [],
+    votersShortOfSpace: () => [],
     currentLevel: () => store.state.featureLevel,
     requiredLevel: () => 1,
     now: Date.now,

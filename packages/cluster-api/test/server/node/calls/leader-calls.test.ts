@@ -58,7 +58,7 @@ function calls(on: Member): LeaderCalls {
     maxEntryBytes: 1000,
     quota: new StateQuota({ maxBytes: 100, usedBytes: () => usedBytes }),
     maxUndoBytes: 1000,
-    shortOfRoom: () => fullDisks,
+    votersShortOfSpace: () => fullDisks,
     currentLevel: () => 2,
     requiredLevel: () => requiredLevel,
     now: () => now,

@@ -76,7 +76,7 @@ class TestNode {
           if (other !== this) world.post(() => other.check.receive(marks, nodeId(id)));
       },
       onMismatch: (peer) => this.mismatches.push(peer),
-      onCondemned: (reason) => this.reasons.push(reason),
+      onDiverged: (reason) => this.reasons.push(reason),
       logger: pino({ level: 'silent' }),
     });
   }

@@ -20,43 +20,43 @@ beforeEach(() => {
 });
 
 test('a cluster of three can do without one disk, but not without two', () => {
-  expect(reports.neededAndShort()).toEqual([]);
+  expect(reports.neededVotersShortOfSpace()).toEqual([]);
   reports.note(three, SHORT);
-  expect(reports.neededAndShort()).toEqual([]);
+  expect(reports.neededVotersShortOfSpace()).toEqual([]);
   reports.note(one, SHORT);
-  expect(reports.neededAndShort()).toEqual([1, 3]);
+  expect(reports.neededVotersShortOfSpace()).toEqual([1, 3]);
   reports.note(three, 1);
-  expect(reports.neededAndShort()).toEqual([]);
+  expect(reports.neededVotersShortOfSpace()).toEqual([]);
 });
 
 test('the size of a write counts', () => {
   reports.note(two, 1000);
   reports.note(three, 1000);
-  expect(reports.neededAndShort(999)).toEqual([]);
-  expect(reports.neededAndShort(1000)).toEqual([2, 3]);
+  expect(reports.neededVotersShortOfSpace(999)).toEqual([]);
+  expect(reports.neededVotersShortOfSpace(1000)).toEqual([2, 3]);
 });
 
 test('while another voter is down, the voter with the full disk is needed', () => {
   reports.note(three, SHORT);
   away.add(two);
-  expect(reports.neededAndShort()).toEqual([3]);
+  expect(reports.neededVotersShortOfSpace()).toEqual([3]);
 });
 
 test('voters that are down do not count as full disks', () => {
   away = new Set([two, three]);
-  expect(reports.neededAndShort()).toEqual([]);
+  expect(reports.neededVotersShortOfSpace()).toEqual([]);
 });
 
 test('each config of a membership change needs its own majority', () => {
   configs = [[one, two, three], [one]];
   reports.note(one, SHORT);
-  expect(reports.neededAndShort()).toEqual([1]);
+  expect(reports.neededVotersShortOfSpace()).toEqual([1]);
 });
 
 test('a learner is never needed', () => {
   reports.note(learner, SHORT);
   away = new Set([two, three]);
-  expect(reports.neededAndShort()).toEqual([]);
+  expect(reports.neededVotersShortOfSpace()).toEqual([]);
 });
 
 test('the leadership goes to the connected voter with the most free space', () => {

@@ -42,7 +42,7 @@ beforeEach(() => {
   watch = new DiskWatch({
     self: one,
     reserve: {
-      get room() {
+      get space() {
         return space;
       },
       expect: () => true,

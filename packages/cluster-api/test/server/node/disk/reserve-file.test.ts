@@ -4,16 +4,16 @@ import { join } from 'node:path';
 import { StoreError } from '@metad/kv-store';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { HeldRoom } from '../../../../src/server/node/disk/reserve-file.ts';
+import { ReserveFile } from '../../../../src/server/node/disk/reserve-file.ts';
 
 const KIB = 1024;
 
 let dir: string;
-let held: HeldRoom;
+let held: ReserveFile;
 
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'metad-held-'));
-  held = new HeldRoom(dir);
+  held = new ReserveFile(dir);
 });
 
 afterEach(() => rmSync(dir, { recursive: true }));
@@ -32,7 +32,7 @@ test('the file grows in small steps, up to its size, and survives a restart', ()
     held.grow(2560 * KIB);
     expect(held.bytes).toBe(kibibytes * KIB);
   }
-  expect(new HeldRoom(dir).bytes).toBe(2560 * KIB);
+  expect(new ReserveFile(dir).bytes).toBe(2560 * KIB);
 });
 
 test('the file is shortened only for a write that does not fit, and only as far as needed', () => {

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { PASS_SETTING, USES_SETTING } from '@metad/kv-store/internal';
+import { INVITATION_USES_SETTING, REJOIN_SETTING } from '@metad/kv-store/internal';
 import { type NodeRecord, nodeId } from '@metad/raft-core';
 import { afterAll, describe, expect, test } from 'vitest';
 import { loadConfig } from '../../../../src/server/config/load-config.ts';
@@ -12,7 +12,11 @@ import {
   learnerIdOf,
   newSecret,
 } from '../../../../src/server/invitations/key-pair.ts';
-import { followRosters, type Roster, signRoster } from '../../../../src/server/invitations/voter-list.ts';
+import {
+  followVoterLists,
+  signVoterList,
+  type VoterList,
+} from '../../../../src/server/invitations/voter-list.ts';
 import {
   decideJoin,
   MAX_INVITED_LEARNERS,
@@ -31,7 +35,7 @@ afterAll(() => rmSync(root, { recursive: true }));
 
 const newKey = () => new KeyPair(newSecret());
 const [ONE, TWO, THREE] = [newKey(), newKey(), newKey()];
-const voterListOf = (serial: number, ...keys: KeyPair[]): Roster => ({
+const voterListOf = (serial: number, ...keys: KeyPair[]): VoterList => ({
   cluster: 'ours',
   serial,
   voters: keys.map(({ publicKey: key }, at) => ({ id: nodeId(at + 1), addr: `voter-${at + 1}:21001`, key })),
@@ -67,27 +71,27 @@ describe('the text of an invitation', () => {
 describe('a learner follows voter lists', () => {
   const first = voterListOf(1, ONE);
   const [both, second, third] = [voterListOf(2, ONE, TWO), voterListOf(3, TWO), voterListOf(4, THREE)];
-  const chain = [signRoster(both, ONE), signRoster(second, TWO), signRoster(third, TWO)];
+  const chain = [signVoterList(both, ONE), signVoterList(second, TWO), signVoterList(third, TWO)];
 
   test('through the replacement of every voter', () => {
-    expect(followRosters(first, chain)).toEqual(third);
+    expect(followVoterLists(first, chain)).toEqual(third);
   });
 
   test('but not across a gap, back, or from a voter that it knows as removed', () => {
-    expect(followRosters(first, chain.slice(1))).toEqual(first);
-    expect(followRosters(second, [signRoster(both, TWO)])).toEqual(second);
-    expect(followRosters(second, [signRoster(voterListOf(9, ONE), ONE)])).toEqual(second);
+    expect(followVoterLists(first, chain.slice(1))).toEqual(first);
+    expect(followVoterLists(second, [signVoterList(both, TWO)])).toEqual(second);
+    expect(followVoterLists(second, [signVoterList(voterListOf(9, ONE), ONE)])).toEqual(second);
   });
 
   test('and not to another cluster, or to a changed voter list', () => {
-    const signed = signRoster(both, ONE);
+    const signed = signVoterList(both, ONE);
     const changes = [
       { serial: 9 },
       { voters: third.voters },
       { voters: both.voters.map((one) => ({ ...one, addr: 'a:1' })) },
     ];
-    for (const change of changes) expect(followRosters(first, [{ ...signed, ...change }])).toEqual(first);
-    expect(followRosters(first, [signRoster({ ...both, cluster: 'theirs' }, ONE)])).toEqual(first);
+    for (const change of changes) expect(followVoterLists(first, [{ ...signed, ...change }])).toEqual(first);
+    expect(followVoterLists(first, [signVoterList({ ...both, cluster: 'theirs' }, ONE)])).toEqual(first);
   });
 });
 
@@ -125,10 +129,10 @@ describe('a join request', () => {
     };
     const settings = new Map([
       settingOfInvitation({ ...invitation, reports: false, tokens: false, isRevoked: false, ...terms }),
-      [`${USES_SETTING}${id}`, String(used)],
+      [`${INVITATION_USES_SETTING}${id}`, String(used)],
     ]);
     if (rejoinRecord)
-      settings.set(`${PASS_SETTING}${learner}`, JSON.stringify({ key: rejoinRecord, invitation: id }));
+      settings.set(`${REJOIN_SETTING}${learner}`, JSON.stringify({ key: rejoinRecord, invitation: id }));
     const stored = { setting: (name: string) => settings.get(name), settings: () => [] };
     const membership = { configs: [], nodes: new Map(members.map(([node, one]) => [nodeId(node), one])) };
     const proof = { key, invitationKey: shows, label: 'name', level };
@@ -229,7 +233,7 @@ describe('the start of a learner', () => {
     const saved = new SavedVoterList(dataDir, INVITATION.roster, () => undefined);
     for (const serial of [4, 3]) saved.follow(voterListOf(serial, TWO));
     saved.save();
-    const given = (list: Roster) => ({ ...INVITATION, roster: list });
+    const given = (list: VoterList) => ({ ...INVITATION, roster: list });
     expect(firstVoterList(dataDir, INVITATION, 'ours')).toEqual(voterListOf(4, TWO));
     expect(firstVoterList(dataDir, given(voterListOf(5, THREE)), 'ours')).toEqual(voterListOf(5, THREE));
     const foreign = { ...voterListOf(1, ONE), cluster: 'theirs' };

@@ -133,6 +133,6 @@ test.for([
     tls: tls(mode),
   });
   credentials.set({ clusterTokens: [TOKEN], tls: tls('links') });
-  expect(credentials.waysTo(nodeId(2)).map((way) => way?.type ?? 'plain')).toEqual(ways);
+  expect(credentials.waysToConnect(nodeId(2)).map((way) => way?.type ?? 'plain')).toEqual(ways);
   expect(credentials.checkLink(acceptedProof(new Duplex(), TOKEN), nodeId(2)) === null).toBe(acceptsPlain);
 });

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { type InputFlags, readDefinition } from '../../../../src/tools/metadctl/apply/apply.ts';
+import { type InputFlags, readDesiredState } from '../../../../src/tools/metadctl/apply/apply.ts';
 
 // Tables as spreadsheets and inventory tools write them.
 
@@ -13,7 +13,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 function read(content: string | Buffer, flags?: InputFlags) {
   const file = join(folder, 't.csv');
   writeFileSync(file, content);
-  const { hosts, data, warnings, merges, columns, fixedNames } = readDefinition(file, flags);
+  const { hosts, data, warnings, merges, columns, fixedNames } = readDesiredState(file, flags);
   const dataOf = (name: string) =>
     [...data.values].flatMap(([path, value]) =>
       path.startsWith(`/nodes/${name}/`) ? `${path.slice(`/nodes/${name}/`.length)}=${value}` : [],

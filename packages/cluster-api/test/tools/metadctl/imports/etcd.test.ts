@@ -11,7 +11,7 @@ import {
 import { EtcdClient } from '../../../../src/tools/metadctl/imports/etcd.ts';
 import { grpcDownloaderFor } from '../../../../src/tools/metadctl/imports/etcd-grpc.ts';
 import { readEtcd } from '../../../../src/tools/metadctl/imports/from-etcd.ts';
-import { Cargo } from '../../../../src/tools/metadctl/imports/import-buffer.ts';
+import { ImportBuffer } from '../../../../src/tools/metadctl/imports/import-buffer.ts';
 
 // etcd's refusals and limits. test/system/moving-in.test.ts meets them in a real etcd.
 
@@ -36,7 +36,7 @@ function gatewayOf(
 }
 
 async function read(gateway: Downloader, { prefix = '/', groups = new Map(), grpc = gateway } = {}) {
-  const buffer = new Cargo();
+  const buffer = new ImportBuffer();
   await readEtcd(await EtcdClient.open({ gateway, grpc }, null), buffer, { prefix, groups });
   const { data, warnings } = buffer.finish();
   return { paths: [...data.values.keys()], warnings };

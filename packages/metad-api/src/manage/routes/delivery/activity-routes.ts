@@ -13,7 +13,7 @@ import type { PortApp } from '../../../routing/context.ts';
 import { respond } from '../../../routing/respond.ts';
 import { needs, queryOf, response, type ShapeOf } from '../../../routing/schemas.ts';
 import { compareUtf8, sorted } from '../../../sort.ts';
-import { inTurns, LOOK_LEAVES, StepMeter, type Steps } from '../../../steps.ts';
+import { inTurns, QUERY_COST_LEAVES, StepMeter, type Steps } from '../../../steps.ts';
 import {
   answerDocument,
   documentContent,
@@ -97,7 +97,7 @@ const ACTIVITY = createRoute({
  * Adds `/v1/fleet`, which counts hosts and ranges, and `/v1/activity`, which tells when some hosts last asked any
  * member.
  */
-export function fleetRoutes(app: PortApp, parts: ManageParts): void {
+export function activityRoutes(app: PortApp, parts: ManageParts): void {
   const { feed, observations, trees } = parts;
   addRoute(app, COUNTS, async (c) => {
     const problem = await ensureReadable(c.var, parts);
@@ -160,7 +160,7 @@ function* countNames(
   for (let total = 0, after: string | undefined; ; ) {
     const { count, last } = view.registry().span(kind, { prefix, after, limit: NAMES_PER_QUERY.counted });
     total += count;
-    if (meter.isFullWith(2 * LOOK_LEAVES + count / NAMES_PER_LEAF, 0)) yield;
+    if (meter.isFullWith(2 * QUERY_COST_LEAVES + count / NAMES_PER_LEAF, 0)) yield;
     if (last === null || count < NAMES_PER_QUERY.counted) return total;
     after = last;
   }
@@ -191,7 +191,7 @@ function* listActivity(
   const listed: HostActivity[] = [];
   for (const host of hosts) {
     listed.push(feed.read((view) => activityOf(view, host, seen)));
-    if (meter.isFullWith(LOOK_LEAVES * (2 + host.addresses.length + host.networks.length), 0)) yield;
+    if (meter.isFullWith(QUERY_COST_LEAVES * (2 + host.addresses.length + host.networks.length), 0)) yield;
   }
   return listed;
 }

@@ -5,9 +5,9 @@ import { CLAIM_STEPS } from '../../../client/claim.ts';
 import { REFUSAL_CAUSES } from '../../../client/delivery-guests.ts';
 import {
   type FleetStates,
+  HOST_LIST_SORTS,
   HOST_STATES,
   type HostStanding,
-  ROSTER_SORTS,
   type RosterHost,
   type RosterPage,
   STATE_FILTERS,
@@ -126,7 +126,7 @@ const HOST_LIST = createRoute({
         network: z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional(),
         tenant: TEXT.optional(),
         state: oneOf(STATE_FILTERS),
-        sort: oneOf(ROSTER_SORTS),
+        sort: oneOf(HOST_LIST_SORTS),
         order: oneOf(['asc', 'desc']),
         limit: LIMIT.optional(),
         cursor: z
@@ -162,7 +162,7 @@ const HOST_LIST = createRoute({
  * Adds `/v1/states`, which counts hosts by their state, and `/v1/roster`, the host list. Both join the present hosts
  * with the result of a recent peer query about their guests, which all requests share.
  */
-export function rosterRoutes(app: PortApp, parts: ManageParts): void {
+export function stateRoutes(app: PortApp, parts: ManageParts): void {
   const { feed, observations, scans, clock } = parts;
   const guestStates = new SharedResult(() => GuestStates.query(observations, clock), clock);
   const counts = new SharedResult(async () => stepwise(countStates(feed, await guestStates.fresh())), clock);

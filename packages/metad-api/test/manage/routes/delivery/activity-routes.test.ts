@@ -102,7 +102,7 @@ test("the activity has each host's last request at any node, but none of an earl
     ],
     complete: true,
   });
-  node.silent.add(2);
+  node.unreachable.add(2);
   expect(await activity()).toMatchObject({
     hosts: [{ asked: null }, { status: 200 }],
     complete: false,

@@ -56,7 +56,7 @@ test('a host has the state of its addresses in each network, and a refused one n
   await node.write('PATCH', '/v1/hosts/quiet', { addresses: ['10.0.0.1'], takeOver: true });
   node.clock.advance(1);
   expect(await namesIn(node, 'state=silent')).toEqual(['quiet']);
-  node.silent.add(2);
+  node.unreachable.add(2);
   expect(await node.get<FleetStates>('/v1/states')).toMatchObject({ silent: [{ node: 2 }] });
 });
 
