@@ -21,7 +21,7 @@ import {
   normalized,
 } from '../../packages/cluster-api/src/tools/console/parts/carriage-returns.ts';
 import { withDerivedRules } from '../../packages/cluster-api/src/tools/shared/derived-rules.ts';
-import { csvLine } from '../../packages/cluster-api/src/tools/shared/formulas.ts';
+import { csvLine } from '../../packages/cluster-api/src/tools/shared/spreadsheet-cells.ts';
 
 const values = (byPath: Record<string, string>) => new Map(Object.entries(byPath));
 

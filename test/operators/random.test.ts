@@ -1,7 +1,7 @@
 import { MetadClient } from '@metad/metad-api/client';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { printedChanges } from '../../packages/cluster-api/src/tools/metadctl/command/changes.ts';
+import { printedChanges } from '../../packages/cluster-api/src/tools/metadctl/framework/format-differences.ts';
 import { type Difference, differencesIn } from '../../packages/cluster-api/src/tools/shared/differences.ts';
 import { listening } from '../../packages/metad-api/test/support/listening.ts';
 import { isLong, seeds } from '../effort.ts';

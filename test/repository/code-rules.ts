@@ -113,7 +113,7 @@ export const SOURCE_RULES: readonly Rule[] = [
       'packages/cluster-api/src/server/config/flags.ts',
       'packages/cluster-api/src/server/tls/connect.ts',
       'packages/cluster-api/src/common/backup-streams/temporary-copy.ts',
-      'packages/cluster-api/src/tools/metadctl/definition/read-table.ts',
+      'packages/cluster-api/src/tools/metadctl/desired-state/read-table.ts',
       // The fallback for nodes that send no details.
       'packages/metad-api/src/client/older-nodes.ts',
     ],

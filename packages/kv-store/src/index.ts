@@ -1,5 +1,5 @@
-export type { AppliedBatch, Change } from './apply/change.ts';
-export { decodeRules } from './apply/rule-table.ts';
+export type { AppliedBatch, Change } from './apply/tables/change.ts';
+export { decodeRules } from './apply/tables/rule-table.ts';
 export {
   type Command,
   type ContentCommand,

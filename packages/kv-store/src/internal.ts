@@ -5,18 +5,18 @@
  * @module
  */
 
-export type { AccessPrior, EarlierAccess } from './apply/earlier-access.ts';
-export { ERASED } from './apply/history-changes.ts';
-export { redatedKeys } from './apply/key-dates.ts';
-export { type KeySet, readKeySet, type SettingsReader } from './apply/key-set.ts';
+export { ERASED } from './apply/history/history-changes.ts';
+export type { AccessPrior, EarlierAccess } from './apply/hosts/earlier-access.ts';
+export { firstGrantOf, hostsToRegister } from './apply/hosts/registration.ts';
+export { mapsSeed, type RecordPage, type RecordRow, type RegistryView } from './apply/hosts/registry-view.ts';
+export { redatedKeys } from './apply/settings/key-dates.ts';
+export { type KeySet, readKeySet, type SettingsReader } from './apply/settings/key-set.ts';
 export {
   INVITATION_USES_SETTING,
   REJOIN_SETTING,
   readInvitationUses,
   readRejoinRecord,
-} from './apply/learner-passes.ts';
-export { firstGrantOf, hostsToRegister } from './apply/new-hosts.ts';
-export { mapsSeed, type RecordPage, type RecordRow, type RegistryView } from './apply/registry-view.ts';
+} from './apply/settings/rejoin-records.ts';
 export type { ChangeKind, ConditionKind } from './commands/command.ts';
 export { isRegistryCommand, mayGrowState } from './commands/command-table.ts';
 export {

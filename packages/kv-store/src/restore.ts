@@ -2,7 +2,7 @@ import { readdirSync, renameSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { logIndex, type Membership, term } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
-import { HISTORY_LIMITS, HistoryTable } from './apply/history-table.ts';
+import { HISTORY_LIMITS, HistoryTable } from './apply/history/history-table.ts';
 import {
   decodePosition,
   encodePosition,
@@ -10,8 +10,8 @@ import {
   type PositionRow,
   READ_POSITION,
   SAVE_POSITION,
-} from './apply/position.ts';
-import { DROP_MANIFEST, STATE_FORMAT } from './apply/state-schema.ts';
+} from './apply/tables/position.ts';
+import { DROP_MANIFEST, STATE_FORMAT } from './apply/tables/state-schema.ts';
 import type { Setting } from './commands/state-content.ts';
 import { type Version, version } from './commands/version.ts';
 import { stateFileName } from './data-directory.ts';

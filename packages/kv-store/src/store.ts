@@ -12,7 +12,7 @@ import {
   type Ready,
   type SnapshotMeta,
 } from '@metad/raft-core';
-import type { AppliedBatch } from './apply/change.ts';
+import type { AppliedBatch } from './apply/tables/change.ts';
 import {
   type OpenFiles,
   openFiles,

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { skipFor } from '../../../test/skips.ts';
-import { STATE_CONNECTION, STATE_FORMAT } from '../src/apply/state-schema.ts';
+import { STATE_CONNECTION, STATE_FORMAT } from '../src/apply/tables/state-schema.ts';
 import { openForWriting } from '../src/files/database.ts';
 import { LOG_CONNECTION, LOG_FORMAT } from '../src/log/log-schema.ts';
 import { Store } from '../src/store.ts';

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { STATE_FORMAT } from '../src/apply/state-schema.ts';
+import { STATE_FORMAT } from '../src/apply/tables/state-schema.ts';
 import { type Command, type WriteCommand, writeOf } from '../src/commands/command.ts';
 import {
   BARE_FORMAT,

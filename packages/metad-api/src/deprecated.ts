@@ -19,7 +19,7 @@ import { type StatusChecked, type StatusProblem, withStatus } from './http/probl
 import * as body from './http/read-body.ts';
 import type { ManageApp } from './manage/manage-app.ts';
 import { UP } from './manage/routes/node-routes.ts';
-import type { BudgetAccounts } from './metadata/claimants.ts';
+import type { BudgetAccounts } from './metadata/budget-accounts.ts';
 import { createPortApp } from './middleware/port-app.ts';
 import type { Content, PortApp, PortOptions, RequestVariables, Result } from './routing/context.ts';
 import { declarationsOf } from './routing/endpoints.ts';

@@ -58,7 +58,7 @@ export { describePathExcess, findPathExcess, type PathLimits } from './http/targ
 export { Transfers, type TransfersInUse } from './http/transfers.ts';
 export type { MetricsPage } from './manage/routes/node-routes.ts';
 export { type BudgetsInUse, createMetadApps, type MetadApps, type MetadDependencies } from './metad-apps.ts';
-export type { BudgetAccounts as Claimants } from './metadata/claimants.ts';
+export type { BudgetAccounts as Claimants } from './metadata/budget-accounts.ts';
 export { createPortApp } from './middleware/port-app.ts';
 export { findServingProblem } from './read/freshness.ts';
 export type { BarrierOutcome, PreviewOutcome, ProposeOutcome, Replica, ReplicaStatus } from './replica.ts';

@@ -10,14 +10,14 @@ import {
   signVoterList,
   type VoterList,
 } from '../../../packages/cluster-api/src/server/invitations/voter-list.ts';
+import { acceptEncrypted } from '../../../packages/cluster-api/src/server/peers/invited/encrypted-upgrade.ts';
 import {
   CLUSTER_LINE,
   DECISION_LINE,
   LEARNER_LINE,
   LearnerHandshake,
   VOTER_LINE,
-} from '../../../packages/cluster-api/src/server/peers/invited/dialogue.ts';
-import { acceptEncrypted } from '../../../packages/cluster-api/src/server/peers/invited/encrypt.ts';
+} from '../../../packages/cluster-api/src/server/peers/invited/learner-handshake.ts';
 import { releasePorts, reservePorts } from '../../harness/ports.ts';
 import { LEVELS, TestLearner } from './test-learner.ts';
 

@@ -13,15 +13,15 @@ import {
   newSecret,
 } from '../../../packages/cluster-api/src/server/invitations/key-pair.ts';
 import type { VoterList } from '../../../packages/cluster-api/src/server/invitations/voter-list.ts';
-import type { VoterDecision } from '../../../packages/cluster-api/src/server/peers/invited/dialogue.ts';
 import {
   dialEncrypted,
   type EncryptedConnection,
-} from '../../../packages/cluster-api/src/server/peers/invited/encrypt.ts';
+} from '../../../packages/cluster-api/src/server/peers/invited/encrypted-upgrade.ts';
+import type { VoterDecision } from '../../../packages/cluster-api/src/server/peers/invited/learner-handshake.ts';
 import {
   type TrustedVoters,
   verifyVoter,
-} from '../../../packages/cluster-api/src/server/peers/invited/greet-voter.ts';
+} from '../../../packages/cluster-api/src/server/peers/invited/verify-voter.ts';
 import type { Call, CallOutcome } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
 import {
   decodeFrame,

@@ -17,7 +17,7 @@ import { Reloader } from './daemon/reload/reloader.ts';
 import { QuarantineError } from './node/membership/data-directory.ts';
 import { describeNode } from './node/membership/describe-node.ts';
 import { IdentityError } from './node/membership/identity.ts';
-import { withLearnerId } from './node/membership/own-invitation.ts';
+import { withLearnerId } from './node/membership/learner-files.ts';
 import { watchFiles } from './process/file-watch.ts';
 import { limitHeapGrowth } from './process/heap.ts';
 import { logStandardError, reportDroppedLines } from './process/log-output.ts';

@@ -1,10 +1,10 @@
 import type Database from 'better-sqlite3';
 import { isAtOrBelow, rangeBelow, segmentsOf } from '../commands/path.ts';
 import { type Version, version as versionOf } from '../commands/version.ts';
-import { type ChangedName, decodeNames, ERASED, type PriorValue } from './history-changes.ts';
-import type { HistoryTable } from './history-table.ts';
-import type { KeptValues } from './kept-values.ts';
-import type { RequestTable } from './request-table.ts';
+import { type ChangedName, decodeNames, ERASED, type PriorValue } from './history/history-changes.ts';
+import type { HistoryTable } from './history/history-table.ts';
+import type { KeptValues } from './history/kept-values.ts';
+import type { RequestTable } from './tables/request-table.ts';
 
 /** The versions that an erase of a path affects. */
 export interface ErasableVersions {

@@ -5,10 +5,10 @@ import { parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import { clientAt, dataPathOf, networkAt, networkNameOf, networkPath } from '../commands/registry.ts';
 import type { TreeName } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
-import { ClientRows } from './client-rows.ts';
-import { decodeNames } from './history-changes.ts';
-import type { Position } from './position.ts';
-import { RegistryView } from './registry-view.ts';
+import { decodeNames } from './history/history-changes.ts';
+import { ClientRows } from './hosts/client-rows.ts';
+import { RegistryView } from './hosts/registry-view.ts';
+import type { Position } from './tables/position.ts';
 
 /** Maximum number of versions to search for changes below a path. The search delays all writes. */
 export const MAX_LOOK_BACK_VERSIONS = 10_000;

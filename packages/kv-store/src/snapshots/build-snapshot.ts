@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, fsyncSync, openSync } from 'node:fs';
 import Database from 'better-sqlite3';
-import { MANIFEST_TABLE, STATE_FORMAT } from '../apply/state-schema.ts';
-import { inNewLayout, type TableDefinition } from '../apply/table-layout.ts';
+import { MANIFEST_TABLE, STATE_FORMAT } from '../apply/tables/state-schema.ts';
+import { inNewLayout, type TableDefinition } from '../apply/tables/table-layout.ts';
 import { openForReading } from '../files/database.ts';
 import { PRIVATE_FILE, removeDatabase, syncFile } from '../files/durable-file.ts';
 import { SCRATCH_PRAGMAS, setPragmas } from '../files/pragmas.ts';

@@ -2,8 +2,13 @@ import { createHash, randomBytes } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync, statSync, writeSync } from 'node:fs';
 import type { SnapshotMeta } from '@metad/raft-core';
 import Database from 'better-sqlite3';
-import { checkKnownLevel, decodePosition, type PositionRow, READ_ANY_POSITION } from '../apply/position.ts';
-import { MANIFEST_TABLE, STATE_FORMAT } from '../apply/state-schema.ts';
+import {
+  checkKnownLevel,
+  decodePosition,
+  type PositionRow,
+  READ_ANY_POSITION,
+} from '../apply/tables/position.ts';
+import { MANIFEST_TABLE, STATE_FORMAT } from '../apply/tables/state-schema.ts';
 import type { Version } from '../commands/version.ts';
 import { checkPages, type FileFormat, openForReading } from '../files/database.ts';
 import { SCRATCH_PRAGMAS, setPragmas } from '../files/pragmas.ts';

@@ -1,6 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { runJob } from '../files/worker.ts';
-import type { ApplyInput } from './file-loans.ts';
+import type { ApplyInput } from './large-jobs.ts';
 import { StateMachine } from './state-machine.ts';
 
 /** Applies one entry, or previews one write, in a state that the consensus thread has open as well. That thread writes nothing meanwhile. */

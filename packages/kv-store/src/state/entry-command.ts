@@ -1,5 +1,5 @@
 import { assert, type Entry } from '@metad/raft-core';
-import { checkKnownLevel, type Position, UPGRADE_ADVICE } from '../apply/position.ts';
+import { checkKnownLevel, type Position, UPGRADE_ADVICE } from '../apply/tables/position.ts';
 import type { Command } from '../commands/command.ts';
 import { CommandFormatError, decodeCommand } from '../commands/command-codec.ts';
 import { StoreError } from '../files/store-error.ts';

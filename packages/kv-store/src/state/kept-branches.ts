@@ -1,5 +1,5 @@
 import type Database from 'better-sqlite3';
-import { asideTables } from '../apply/aside-tables.ts';
+import { asideTables } from '../apply/history/aside-tables.ts';
 import type { ChangeKind } from '../commands/command.ts';
 import { isAtOrBelow, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import { RECORD_KINDS, type RecordKind } from '../commands/registry.ts';

@@ -1,6 +1,6 @@
-import { holdsNewNames } from '../apply/kept-values.ts';
-import type { Registration } from '../apply/new-hosts.ts';
-import { encodeRules } from '../apply/rule-table.ts';
+import { holdsNewNames } from '../apply/history/kept-values.ts';
+import type { Registration } from '../apply/hosts/registration.ts';
+import { encodeRules } from '../apply/tables/rule-table.ts';
 import { eachOnce } from '../commands/combine-commands.ts';
 import type { ChangeKind } from '../commands/command.ts';
 import { isAtOrBelow } from '../commands/path.ts';

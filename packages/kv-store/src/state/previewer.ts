@@ -1,7 +1,7 @@
 import type Database from 'better-sqlite3';
 import type { CommandApplier } from '../apply/command-applier.ts';
-import type { AccessPrior } from '../apply/earlier-access.ts';
-import type { Position } from '../apply/position.ts';
+import type { AccessPrior } from '../apply/hosts/earlier-access.ts';
+import type { Position } from '../apply/tables/position.ts';
 import { type ChangeKind, isUndo, type WriteCommand } from '../commands/command.ts';
 import { SESSION_SETTINGS, SESSION_STAMP_SETTING } from '../commands/registry.ts';
 import { type Version, version as versionOf } from '../commands/version.ts';

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { assert } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
-import { STATE_FORMAT, STATE_READER_CONNECTION } from '../apply/state-schema.ts';
+import { STATE_FORMAT, STATE_READER_CONNECTION } from '../apply/tables/state-schema.ts';
 import type { Version } from '../commands/version.ts';
 import { limitCache, openForReading } from '../files/database.ts';
 import { namingFile, StoreError } from '../files/store-error.ts';

@@ -2,8 +2,9 @@ import { closeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { assert, type Entry, type LogId, type StoredMembership, ZERO_LOG_ID } from '@metad/raft-core';
 import Database from 'better-sqlite3';
-import type { AppliedBatch, Change } from '../apply/change.ts';
 import { CommandApplier, STATE_LIMITS, type StateLimits } from '../apply/command-applier.ts';
+import { SettingsTable } from '../apply/settings/settings-table.ts';
+import type { AppliedBatch, Change } from '../apply/tables/change.ts';
 import {
   advance,
   checkKnownLevel,
@@ -17,15 +18,14 @@ import {
   SAVE_POSITION,
   SAVE_PROGRESS,
   UPGRADE_ADVICE,
-} from '../apply/position.ts';
-import { SettingsTable } from '../apply/settings-table.ts';
+} from '../apply/tables/position.ts';
 import {
   DROP_MANIFEST,
   STATE_CONNECTION,
   STATE_FORMAT,
   STATE_WORKER_CONNECTION,
-} from '../apply/state-schema.ts';
-import { hasOldLayout } from '../apply/table-layout.ts';
+} from '../apply/tables/state-schema.ts';
+import { hasOldLayout } from '../apply/tables/table-layout.ts';
 import type { WriteCommand, WriteResult } from '../commands/command.ts';
 import { ERASED_SETTING } from '../commands/registry.ts';
 import { type Version, version } from '../commands/version.ts';
@@ -37,7 +37,7 @@ import { StickyError } from '../files/sticky-error.ts';
 import { decoding, isFull, namingFile, REBUILD_ADVICE, StoreError } from '../files/store-error.ts';
 import { reserveWalIndex, rewriteWal } from '../files/wal-files.ts';
 import { readCommand } from './entry-command.ts';
-import { LargeJobs } from './file-loans.ts';
+import { LargeJobs } from './large-jobs.ts';
 import type { Preview, PreviewOptions } from './preview.ts';
 import { Previewer } from './previewer.ts';
 import { StateCheckpoints } from './state-checkpoints.ts';

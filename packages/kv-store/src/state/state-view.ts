@@ -1,11 +1,11 @@
 import { assert, type LogId } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import { type ErasableVersions, findErasable } from '../apply/erase.ts';
-import { type HiddenPage, readHiddenPage } from '../apply/hidden-rows.ts';
-import { areUndoable, decodeValues, ERASED, type PriorValue } from '../apply/history-changes.ts';
-import { IS_UNDOABLE } from '../apply/kept-values.ts';
-import { RegistryView } from '../apply/registry-view.ts';
-import { decodeRules } from '../apply/rule-table.ts';
+import { areUndoable, decodeValues, ERASED, type PriorValue } from '../apply/history/history-changes.ts';
+import { IS_UNDOABLE } from '../apply/history/kept-values.ts';
+import { RegistryView } from '../apply/hosts/registry-view.ts';
+import { type HiddenPage, readHiddenPage } from '../apply/tables/hidden-rows.ts';
+import { decodeRules } from '../apply/tables/rule-table.ts';
 import type { ChangeKind } from '../commands/command.ts';
 import { OWN_KEYS_LEVEL } from '../commands/feature-level.ts';
 import { isAtOrBelow, rangeBelow } from '../commands/path.ts';

@@ -1,11 +1,11 @@
 import type Database from 'better-sqlite3';
-import { asideTables } from '../apply/aside-tables.ts';
-import { ClientRows } from '../apply/client-rows.ts';
-import { type AccessPrior, EarlierAccess } from '../apply/earlier-access.ts';
-import { decodeValues, type PriorValue } from '../apply/history-changes.ts';
-import { IS_UNDOABLE } from '../apply/kept-values.ts';
-import { firstGrantOf, hostsToRegister } from '../apply/new-hosts.ts';
-import { RegistryView } from '../apply/registry-view.ts';
+import { asideTables } from '../apply/history/aside-tables.ts';
+import { decodeValues, type PriorValue } from '../apply/history/history-changes.ts';
+import { IS_UNDOABLE } from '../apply/history/kept-values.ts';
+import { ClientRows } from '../apply/hosts/client-rows.ts';
+import { type AccessPrior, EarlierAccess } from '../apply/hosts/earlier-access.ts';
+import { firstGrantOf, hostsToRegister } from '../apply/hosts/registration.ts';
+import { RegistryView } from '../apply/hosts/registry-view.ts';
 import { type ChangeKind, isUndo, type Operations } from '../commands/command.ts';
 import { NEXT_GRANTS_LEVEL } from '../commands/feature-level.ts';
 import { type HostGrants, hostNamedBy, hostShownBy } from '../commands/host-model.ts';

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { STATE_LIMITS } from '../../src/apply/command-applier.ts';
-import type { PriorValue } from '../../src/apply/history-changes.ts';
-import { KeptWriter } from '../../src/apply/kept-values.ts';
+import type { PriorValue } from '../../src/apply/history/history-changes.ts';
+import { KeptWriter } from '../../src/apply/history/kept-values.ts';
+import { PriorValues } from '../../src/apply/history/prior-values.ts';
 import { MAX_LOOK_BACK_VERSIONS } from '../../src/apply/preconditions.ts';
-import { PriorValues } from '../../src/apply/prior-values.ts';
 import {
   type ContentCommand,
   type Precondition,

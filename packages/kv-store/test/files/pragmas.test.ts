@@ -2,7 +2,7 @@ import { globSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
 import { expect, onTestFinished, test } from 'vitest';
-import { STATE_FORMAT } from '../../src/apply/state-schema.ts';
+import { STATE_FORMAT } from '../../src/apply/tables/state-schema.ts';
 import { openForWriting } from '../../src/files/database.ts';
 import { type Pragma, SCRATCH_PRAGMAS, setPragmas } from '../../src/files/pragmas.ts';
 import { temporaryDirectory } from '../support/fixtures.ts';

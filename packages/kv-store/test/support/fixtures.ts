@@ -5,7 +5,7 @@ import { type Entry, logIndex, type Membership, nodeId, type Payload, term } fro
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
 import { onTestFinished } from 'vitest';
-import type { AppliedBatch } from '../../src/apply/change.ts';
+import type { AppliedBatch } from '../../src/apply/tables/change.ts';
 import {
   type Command,
   type ContentCommand,

@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type Database from 'better-sqlite3';
-import { decodeRules } from '../../src/apply/rule-table.ts';
+import { decodeRules } from '../../src/apply/tables/rule-table.ts';
 import type { Operations, WriteResult } from '../../src/commands/command.ts';
 import { NEXT_GRANTS_LEVEL } from '../../src/commands/feature-level.ts';
 import { nextGrant } from '../../src/commands/host-model.ts';

@@ -29,7 +29,7 @@ import type { Freshness } from '../read/freshness.ts';
 import type { Replica } from '../replica.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
-import { RateLimiter } from './pace.ts';
+import { RateLimiter } from './rate-limiter.ts';
 
 const BOOT_PATH = '/phone-home';
 const PASSWORD_PATH = /^\/openstack\/(?:latest|\d{4}-\d\d-\d\d)\/password$/;

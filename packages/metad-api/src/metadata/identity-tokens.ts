@@ -23,7 +23,7 @@ import { parseAtOnce } from '../routing/json-body.ts';
 import { type Sessions, TOKEN_NEEDED } from '../sessions/sessions.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
-import { RateLimiter } from './pace.ts';
+import { RateLimiter } from './rate-limiter.ts';
 
 const MAX_BODY_BYTES = 1024;
 const RATE_LIMIT = { burst: 30, intervalMs: 500 };

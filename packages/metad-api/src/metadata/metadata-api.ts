@@ -41,7 +41,7 @@ import type { Question } from '../read/answers.ts';
 import { conditionalAnswer, heldVersion } from '../read/conditional.ts';
 import type { Freshness, FreshnessResult } from '../read/freshness.ts';
 import { problemAnswer } from '../render/render.ts';
-import type { OpenPermits } from '../sessions/open-passes.ts';
+import type { OpenPermits } from '../sessions/open-permits.ts';
 import { EC2_TOKEN_HEADER, type Sessions, TOKEN_NEEDED, TOKEN_PATH } from '../sessions/sessions.ts';
 import type { MetadSettings } from '../settings.ts';
 import { FAVICON } from '../view/mapping.ts';
@@ -53,7 +53,7 @@ import { readEnvelope } from './envelope.ts';
 import { type GuestReports, REPORTS_OFF, reportPartAt } from './guest-reports.ts';
 import type { IdentityTokens } from './identity-tokens.ts';
 import { OpenWait } from './open-wait.ts';
-import type { RecheckedAnswers } from './permitted-answers.ts';
+import type { RecheckedAnswers } from './rechecked-answers.ts';
 import { errorAnswer, Reply, type ReplyContext } from './reply.ts';
 import type { StreamOpener } from './stream-opener.ts';
 

@@ -20,7 +20,7 @@ import { readPreviousVersion } from '../http/query-options.ts';
 import type { Transfers } from '../http/transfers.ts';
 import { IDENTITY_PATH } from '../identity/token-claims.ts';
 import { problemAnswer } from '../render/render.ts';
-import type { OpenPermits } from '../sessions/open-passes.ts';
+import type { OpenPermits } from '../sessions/open-permits.ts';
 import { PERMIT_ENDED, type Permit, type PermitEnd, type Sessions } from '../sessions/sessions.ts';
 import { SELF } from '../view/mapping.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';

@@ -12,7 +12,7 @@ import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { WaitQuery } from '../wait/waiter.ts';
 import { EventStream, type EventStreams } from './event-stream.ts';
-import type { RecheckedAnswers } from './permitted-answers.ts';
+import type { RecheckedAnswers } from './rechecked-answers.ts';
 import type { Reply } from './reply.ts';
 
 const EVENT_STREAM = 'text/event-stream';

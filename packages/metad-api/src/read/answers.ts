@@ -16,9 +16,9 @@ import { SELF } from '../view/mapping.ts';
 import { readGroup, readMetadata } from '../view/metadata-read.ts';
 import { scopeOf } from '../view/scope.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
+import { AnswerAssembler } from './answer-assembler.ts';
 import { AnswerCache, type CachedAnswer, type Content, Fragment } from './answer-cache.ts';
 import { answerKey, MAX_MEMBERS, type Member, membersOf, type Question } from './answer-keys.ts';
-import { AnswerAssembler } from './assembly.ts';
 import { ChangeStamps } from './change-stamps.ts';
 import type { TreeAnswers, TreeQuestion, TreeReadOutcome } from './tree-answers.ts';
 

@@ -2,7 +2,7 @@ import { isMap, isScalar, isSeq, LineCounter, type Node, parseDocument, Scalar, 
 import { FileError } from '../../common/files/file-error.ts';
 import { readUserText } from '../../common/files/user-file.ts';
 import type { RawValue } from '../../common/values/values.ts';
-import { MAY_BE_EMPTY, ORIGINAL_NAMES } from './original.ts';
+import { MAY_BE_EMPTY, ORIGINAL_NAMES } from './original-metad.ts';
 import { describeOpenFile } from './secrets.ts';
 import { SECRET_NAMES, SETTING_NAMES } from './settings.ts';
 import { didYouMean, type GivenValue, type SettingsSource, settingNamed } from './source.ts';

@@ -1,5 +1,5 @@
 import { Command, CommanderError, Option } from 'commander';
-import { MAY_BE_EMPTY, ORIGINAL_NAMES, ORIGINAL_SWITCHES } from './original.ts';
+import { MAY_BE_EMPTY, ORIGINAL_NAMES, ORIGINAL_SWITCHES } from './original-metad.ts';
 import { CONFIG_FLAG, SETTING_NAMES, SETTING_TABLE } from './settings.ts';
 import { didYouMean, type GivenValue, type SettingsSource } from './source.ts';
 

@@ -1,11 +1,11 @@
 import { hasInvitation, withoutTokens } from '../../common/process/hidden-secrets.ts';
 import { PACKAGE_VERSION } from '../../common/process/program.ts';
+import { checkTogether, type TrustSettings } from './derive-config.ts';
 import { readConfigFile } from './file.ts';
 import { type Flags, helpText, readFlags } from './flags.ts';
 import { describeLiteralPaths, describeMissingUnits } from './likely-mistakes.ts';
 import type { NodeConfig } from './node-config.ts';
-import { checkOriginal } from './original.ts';
-import { checkTogether, type TrustSettings } from './rules.ts';
+import { checkOriginal } from './original-metad.ts';
 import { CONFIG_FLAG, SETTING_NAMES, SETTING_TABLE, SETTINGS, variableOf } from './settings.ts';
 import { addSingleTokens } from './single-tokens.ts';
 import { didYouMean, type GivenValue, type SettingsSource } from './source.ts';

@@ -1,10 +1,10 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { isLoopback, parseAddress } from '../../common/values/address.ts';
-import { NOT_YET_VALID } from '../certificates/causes.ts';
+import { NOT_YET_VALID } from '../certificates/refusal-causes.ts';
+import type { TrustSettings } from './derive-config.ts';
 import type { ConfigOutcome } from './load-config.ts';
 import type { NodeConfig } from './node-config.ts';
-import type { TrustSettings } from './rules.ts';
 import { isStrongToken } from './secrets.ts';
 import { PORT_NAMES, type TlsConfig } from './tls.ts';
 import { describeFaults, findTlsFaults } from './tls-faults.ts';

@@ -1,4 +1,5 @@
 import { X509Certificate } from 'node:crypto';
+import { findChain, isRoot, isSignedBy, readCertificates } from '../certificates/chain.ts';
 import {
   type Chain,
   explainChain,
@@ -7,8 +8,7 @@ import {
   explainUsage,
   quoteName,
   type RefusalCause,
-} from '../certificates/causes.ts';
-import { findChain, isRoot, isSignedBy, readCertificates } from '../certificates/chain.ts';
+} from '../certificates/refusal-causes.ts';
 import { tryHandshake } from '../certificates/trial-handshake.ts';
 import { type Certificate, PORT_NAMES, type PortName, type TlsConfig } from './tls.ts';
 

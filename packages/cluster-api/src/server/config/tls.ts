@@ -2,8 +2,8 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { nodeUri, urisOf } from '../../common/certificates/names.ts';
 import { reasonOf } from '../../common/process/reason.ts';
-import { quoteName } from '../certificates/causes.ts';
 import { expiryOf, findChain, readCertificates } from '../certificates/chain.ts';
+import { quoteName } from '../certificates/refusal-causes.ts';
 import { describeOpenFile } from './secrets.ts';
 import type { SettingsCheck } from './settings-check.ts';
 

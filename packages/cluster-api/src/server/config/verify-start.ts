@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { NOT_YET_VALID } from '../certificates/causes.ts';
+import { NOT_YET_VALID } from '../certificates/refusal-causes.ts';
 import { type ConfigOutcome, refusal } from './load-config.ts';
 import type { NodeConfig } from './node-config.ts';
 import { describeFaults, findTlsFaults, type TlsFault } from './tls-faults.ts';

@@ -10,7 +10,7 @@ import { withTokenLists } from '../config/single-tokens.ts';
 import { takeSample } from '../node/consensus/sample.ts';
 import { ReserveFile } from '../node/disk/reserve-file.ts';
 import { refuseQuarantined, restoreIfAsked } from '../node/membership/data-directory.ts';
-import { withLearnerId } from '../node/membership/own-invitation.ts';
+import { withLearnerId } from '../node/membership/learner-files.ts';
 import { metricsText } from '../node/metrics/metric-registry.ts';
 import { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
 import { NodeParts } from './node-parts.ts';

@@ -1,6 +1,6 @@
 import type { Node } from '../node/consensus/node.ts';
 import type { InvitedLearners } from '../node/learners/invited-learners.ts';
-import type { LearnerMembership } from '../node/membership/own-membership.ts';
+import type { LearnerMembership } from '../node/membership/learner-membership.ts';
 
 const TICK_MS = 250;
 

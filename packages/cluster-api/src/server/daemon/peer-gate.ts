@@ -8,14 +8,14 @@ import type { RememberedDisks } from '../node/checks/remembered-disks.ts';
 import { reachesQuorum } from '../node/consensus/members.ts';
 import type { Node } from '../node/consensus/node.ts';
 import type { DiskWatch } from '../node/disk/disk-watch.ts';
-import { admitPeer } from '../node/membership/admission.ts';
+import { admitPeer } from '../node/membership/admit-peer.ts';
 import { setBackMessage } from '../node/membership/data-directory.ts';
 import type { OwnIdentity } from '../node/membership/identity.ts';
 import type { ConsensusMetrics } from '../node/metrics/consensus-metrics.ts';
 import type { Snapshots } from '../node/snapshots/snapshots.ts';
 import type { LinkDirection, PeerEvent, PeerEventLog } from '../peers/events.ts';
 import type { Admission, PeerIdentity, SupportedLevels } from '../peers/handshake/peer-identity.ts';
-import { OtherClusterNodes } from '../peers/strays.ts';
+import { OtherClusterNodes } from '../peers/other-cluster-nodes.ts';
 import type { PeerHandlers, PeerTransport } from '../peers/transport.ts';
 import type { Quarantine } from './quarantine.ts';
 

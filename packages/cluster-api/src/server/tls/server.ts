@@ -4,8 +4,13 @@ import type { SecureContextOptions, TLSSocket, TlsOptions, Server as TlsServer }
 import { badRequest, type Problem } from '@metad/metad-api';
 import { clientNameIn } from '../../common/certificates/names.ts';
 import type { PortTls } from '../config/tls.ts';
-import { AdmittedConnections, handshakeOf, type TlsHandshake, type TlsPolicy } from './admitted.ts';
-import { PresentedCertificates } from './shown-certificate.ts';
+import {
+  AdmittedConnections,
+  handshakeOf,
+  type TlsHandshake,
+  type TlsPolicy,
+} from './admitted-connections.ts';
+import { PresentedCertificates } from './presented-certificate.ts';
 
 /** The first byte of every TLS connection. No HTTP request begins with it. */
 const TLS_HANDSHAKE = 0x16;

@@ -3,9 +3,9 @@ import { CommanderError } from 'commander';
 import { FileError } from '../../common/files/file-error.ts';
 import { withoutSecrets } from '../../common/process/hidden-secrets.ts';
 import { reasonOf } from '../../common/process/reason.ts';
-import { CommandError, EXIT } from './command/command-error.ts';
-import type { ProgramOptions } from './command/manage-command.ts';
-import { withoutControls } from './command/output.ts';
+import { CommandError, EXIT } from './framework/command-error.ts';
+import type { ProgramOptions } from './framework/manage-command.ts';
+import { withoutControls } from './framework/output.ts';
 import { buildProgram } from './program.ts';
 
 /** Runs one `metadctl` command, and returns its exit code: see {@link EXIT}. Prints expected errors, and throws others. */

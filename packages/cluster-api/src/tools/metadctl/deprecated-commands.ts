@@ -20,11 +20,11 @@ import {
 } from '../../server/for-tools.ts';
 import { formatBytes } from '../shared/text.ts';
 import { isDirectory, isUrl } from './backup-targets/backup-target.ts';
-import { backUp } from './backups/backup.ts';
-import { CommandError, EXIT } from './command/command-error.ts';
-import { ContextFile } from './command/context-file.ts';
-import type { ProgramOptions } from './command/manage-command.ts';
-import { formatTable } from './command/output.ts';
+import { backUp } from './backups/backup-to-file.ts';
+import { CommandError, EXIT } from './framework/command-error.ts';
+import { ContextFile } from './framework/context-file.ts';
+import type { ProgramOptions } from './framework/manage-command.ts';
+import { formatTable } from './framework/output.ts';
 
 const DEFAULT_ENDPOINT = 'http://127.0.0.1:21001';
 const PROBE_TIMEOUT_MS = 3_000;

@@ -1,7 +1,7 @@
 import { exitNow } from '../../common/process/exit.ts';
 import { reasonOf } from '../../common/process/reason.ts';
-import { EXIT } from './command/command-error.ts';
 import { runCommandLine } from './command-line.ts';
+import { EXIT } from './framework/command-error.ts';
 
 /** The process of `metadctl`: its output, its signals and its exit code. */
 async function main(args: readonly string[]): Promise<void> {

@@ -8,7 +8,7 @@ import {
   spareVoters,
 } from './cluster-view.ts';
 import { findExpiryFaults } from './expiries.ts';
-import { findInvitedFaults, findRefusedFaults } from './invited.ts';
+import { findInvitedFaults, findRefusedFaults } from './invited-learner-checks.ts';
 import { findBackupFaults } from './last-backup.ts';
 import {
   BAD_DISK,

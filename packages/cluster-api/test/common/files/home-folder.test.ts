@@ -2,7 +2,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { absolutePath } from '../../../src/common/values/values.ts';
-import { ContextFile } from '../../../src/tools/metadctl/command/context-file.ts';
+import { ContextFile } from '../../../src/tools/metadctl/framework/context-file.ts';
 
 test('a user without a home folder has no contexts, and no files there', () => {
   const homedir = vi.spyOn(os, 'homedir').mockImplementation(() => {

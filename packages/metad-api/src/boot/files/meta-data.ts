@@ -1,5 +1,5 @@
 import { badRequest, type Checked, ok, type Refused, refuse } from '../../http/problem.ts';
-import { cachedByContent } from './by-content.ts';
+import { cachedByContent } from './cached-by-content.ts';
 import { isList, isMembers, type Members, textOf, type Value } from './value.ts';
 import { readYaml } from './yaml-file.ts';
 

@@ -1,4 +1,4 @@
-import { cachedByContent } from '../files/by-content.ts';
+import { cachedByContent } from '../files/cached-by-content.ts';
 import { isMembers, type Members, valueAt } from '../files/value.ts';
 import { readYaml } from '../files/yaml-file.ts';
 import { hasDns, joinDns, type Link, type Network } from './link.ts';

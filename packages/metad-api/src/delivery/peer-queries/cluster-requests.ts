@@ -4,7 +4,7 @@ import type { Untracked } from '../request-log/former-records.ts';
 import { ANY_GROUP } from '../request-log/request-log.ts';
 import { MALFORMED_ANSWER, type Members, memberIds, type PagedQuery, queryPages } from './paging.ts';
 import { MAX_CLIENTS_PER_QUERY, type RequestQuery } from './peer-query.ts';
-import { type RequestPage, readRequestPage, type WireClaims } from './request-query.ts';
+import { type RequestPage, readRequestPage, type WireClaims } from './request-page.ts';
 
 /** The latest request of one client for one path, at one node. See `PathEntry`. */
 export interface SeenRequest {

@@ -4,7 +4,7 @@ import { NETWORK_NAME } from '../../http/client-name.ts';
 import { StepMeter, type Steps, stepwise } from '../../steps.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { RECENT_MS } from '../request-log/refusal.ts';
-import { type GuestRow, readGuestPage } from './guest-query.ts';
+import { type GuestRow, readGuestPage } from './guest-page.ts';
 import {
   ANSWER_TOO_LONG,
   MALFORMED_ANSWER,
@@ -15,7 +15,7 @@ import {
   type QueryFailure,
   queryPages,
 } from './paging.ts';
-import { readRequestPage } from './request-query.ts';
+import { readRequestPage } from './request-page.ts';
 
 /**
  * A network is locked out if at least `FEW` of its guests are refused, and these are at least `SHARE` of all, or

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { parseJson } from './parsed.ts';
+import { parseJson } from './parse-json.ts';
 
 // A peer query asks another member of the cluster about its request log, which only that member has. This file has the
 // queries as they travel between nodes. Each is a JSON object with a `kind`. Its answer is one page, also JSON: see

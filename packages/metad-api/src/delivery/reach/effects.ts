@@ -8,7 +8,7 @@ import { LeafReader } from '../../view/leaf-reader.ts';
 import { profileOfGrant } from '../readers/candidates.ts';
 import { PROFILE_LEAVES, type Scan } from '../scan/scans.ts';
 import type { BeforeAndAfter } from './access-state.ts';
-import { grantsDiffer } from './reached.ts';
+import { grantsDiffer } from './reached-clients.ts';
 
 /** The maximum number of changed grants that are compared. */
 const MAX_COMPARED = 20;

@@ -5,12 +5,12 @@ import { type Checked, detailed, type MessageWithDetails, ok } from '../../http/
 import { quote } from '../../render/quote.ts';
 import type { RequestVariables } from '../../routing/context.ts';
 import type { ClusterRequests } from '../peer-queries/cluster-requests.ts';
-import type { DeliveryTracker } from '../peer-queries/observations.ts';
+import type { DeliveryTracker } from '../peer-queries/delivery-tracker.ts';
 import type { Scan, Scans, Work } from '../scan/scans.ts';
 import { AccessState } from './access-state.ts';
 import { type Effects, findEffects } from './effects.ts';
 import { findEmptyTargets } from './empty-targets.ts';
-import { ReachedClients } from './reached.ts';
+import { ReachedClients } from './reached-clients.ts';
 import { RefusedGuests } from './refused-guests.ts';
 import { findShownChanges } from './shown-changes.ts';
 

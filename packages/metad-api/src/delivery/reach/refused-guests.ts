@@ -5,7 +5,7 @@ import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/c
 import { MAX_CLIENTS_PER_QUERY } from '../peer-queries/peer-query.ts';
 import { awaited, PROFILE_LEAVES, type Scan, type Work } from '../scan/scans.ts';
 import type { BeforeAndAfter } from './access-state.ts';
-import type { ReachedClients } from './reached.ts';
+import type { ReachedClients } from './reached-clients.ts';
 import { findNewRefusal, mayRefuseByTokenOrProxy, mayRefuseClient, mayRefuseRange } from './refusals.ts';
 
 /**

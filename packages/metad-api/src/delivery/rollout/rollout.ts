@@ -10,10 +10,10 @@ import { ChangedLeaves } from '../readers/changed-leaves.ts';
 import { UNIDENTIFIED } from '../request-log/client-record.ts';
 import { isRegistered } from '../request-log/request-log.ts';
 import { awaited, PROFILE_LEAVES, type Scan, type Work } from '../scan/scans.ts';
+import { AdmissionCheck } from './admission-check.ts';
 import { AppliedCheck, type AppliedResult } from './applied-check.ts';
 import { DeliveryCheck } from './delivery-check.ts';
 import { Evidence } from './evidence.ts';
-import { AdmissionCheck } from './lockouts.ts';
 import type { Machine } from './machine.ts';
 import type { VersionChange } from './version-change.ts';
 

@@ -3,7 +3,7 @@ import type { Boot } from '../../view/boot-files.ts';
 import { bootAt } from '../../view/cloud-init.ts';
 import { scopeOf } from '../../view/scope.ts';
 import { overlaps } from '../readers/candidates.ts';
-import type { ComparedRequest } from './parts.ts';
+import type { ComparedRequest } from './compared-request.ts';
 import { isDocument, type Past, type PastRequest } from './past.ts';
 import type { Difference, Transition } from './transition.ts';
 

@@ -7,7 +7,7 @@ import { onlySourceOf, scopeOf, sourcesOf } from '../../view/scope.ts';
 import { type DataChanges, ProfileComparison } from '../../wait/profile-comparison.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';
 import { PROFILE_LEAVES } from '../scan/scans.ts';
-import { type ComparedRequest, keysOf, split } from './parts.ts';
+import { type ComparedRequest, keysOf, split } from './compared-request.ts';
 import { isDocument, type Past, type PastRequest } from './past.ts';
 import type { Moment } from './timeline.ts';
 

@@ -4,8 +4,8 @@ import type { HostStanding, StateFilter } from '../../client/delivery-states.ts'
 import { nextTurn, StepMeter, type Steps, stepwise } from '../../steps.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
+import type { DeliveryTracker } from '../peer-queries/delivery-tracker.ts';
 import type { ClusterGuests } from '../peer-queries/guest-counter.ts';
-import type { DeliveryTracker } from '../peer-queries/observations.ts';
 import { MAX_CLIENTS_PER_QUERY } from '../peer-queries/peer-query.ts';
 import { RECENT_MS } from '../request-log/refusal.ts';
 

@@ -1,7 +1,7 @@
 import type { StateView, Version } from '@metad/kv-store';
 import { z } from 'zod';
 import type { ProblemBody } from '../../client/problem-details.ts';
-import type { DeliveryTracker } from '../../delivery/peer-queries/observations.ts';
+import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-tracker.ts';
 import type { Scans } from '../../delivery/scan/scans.ts';
 import type { Callers } from '../../hosts/callers.ts';
 import type { Networks } from '../../hosts/networks.ts';

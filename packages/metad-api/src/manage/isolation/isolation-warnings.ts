@@ -4,14 +4,14 @@ import { hostShownBy } from '@metad/kv-store/internal/host-model';
 import { quote } from '../../render/quote.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
-import { implicitHostOf, StateAfterWrite } from './after-write.ts';
 import { EndedHosts, type Life } from './ended-hosts.ts';
-import { type Gain, gainsIn } from './granted.ts';
+import { type Gain, gainsIn } from './gained-access.ts';
+import { ANY, accessOf, isForeign, showsHost } from './host-visibility.ts';
 import { lostProtection } from './lost-protection.ts';
-import { newMachines } from './own-machines.ts';
-import { ANY, accessOf, isForeign, showsHost } from './reach.ts';
+import { newMachines } from './new-machines.ts';
+import { implicitHostOf, StateAfterWrite } from './state-after-write.ts';
+import { describeOwner, describeRead, describeReader } from './warning-texts.ts';
 import { WideReaders } from './wide-readers.ts';
-import { describeOwner, describeRead, describeReader } from './wording.ts';
 
 const MAX_WARNINGS = 10;
 /** The cost of checking one grant, in the unit of `StepMeter`: leaves. */

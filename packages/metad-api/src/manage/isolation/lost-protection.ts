@@ -11,9 +11,9 @@ import {
 import { NETWORK, readNetwork } from '../../hosts/networks.ts';
 import { quote } from '../../render/quote.ts';
 import { readStandardMode } from '../../sessions/policy.ts';
-import type { StateAfterWrite } from './after-write.ts';
-import { ANY, accessOf, allowedPaths } from './reach.ts';
+import { ANY, accessOf, allowedPaths } from './host-visibility.ts';
 import { findLostRestriction } from './restrictions.ts';
+import type { StateAfterWrite } from './state-after-write.ts';
 
 /** Warns of each restriction that a change drops: a forbidding rule, a required session token, or a maximum lag. */
 export function* lostProtection(

@@ -1,7 +1,7 @@
 import type { Grant } from '@metad/kv-store/internal';
 import { isSameGrant, mappedPaths } from '@metad/kv-store/internal/host-model';
 import { segmentsOf } from '@metad/kv-store/internal/path';
-import { ANY, accessOf, allowedPaths, patternOf } from './reach.ts';
+import { ANY, accessOf, allowedPaths, patternOf } from './host-visibility.ts';
 
 /** The limit for comparing removed forbidding rules with allowing ones. Beyond it, a restriction counts as lost. */
 const MAX_PAIRS = 2000;

@@ -2,7 +2,7 @@ import type { Change, StateView } from '@metad/kv-store';
 import { type Grant, networkNameOf } from '@metad/kv-store/internal';
 import type { Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
-import { ANY, hostsShown, isForeign, type NetworkAndTenant, type Owner } from './reach.ts';
+import { ANY, hostsShown, isForeign, type NetworkAndTenant, type Owner } from './host-visibility.ts';
 
 /** An address or a range that reads data, with the host that has the address, if any. */
 export interface Reader extends NetworkAndTenant {

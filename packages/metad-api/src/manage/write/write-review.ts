@@ -5,7 +5,7 @@ import type { ManageParts } from '../base/common.ts';
 import { isAdministrative } from '../base/permissions.ts';
 import type { Warning } from '../base/warning-list.ts';
 import { warningsOfFiles } from '../hosts/file-warnings.ts';
-import { hasHandover } from '../isolation/own-machines.ts';
+import { hasHandover } from '../isolation/new-machines.ts';
 import { warningsOf } from './warnings.ts';
 
 /** The remarks in the response to a write or its preview. */

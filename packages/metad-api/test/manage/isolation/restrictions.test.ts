@@ -4,7 +4,7 @@ import { type BOOT_FILES, type Grant, narrowest } from '@metad/kv-store/internal
 import fc from 'fast-check';
 import { expect, expectTypeOf, test } from 'vitest';
 import type { BootFile, Grant as ClientGrant, SessionMode } from '../../../src/client/index.ts';
-import { accessOf } from '../../../src/manage/isolation/reach.ts';
+import { accessOf } from '../../../src/manage/isolation/host-visibility.ts';
 import { findLostRestriction } from '../../../src/manage/isolation/restrictions.ts';
 import { ManagePort } from '../../support/manage-port.ts';
 

@@ -19,7 +19,7 @@ import {
   settingOfInvitation,
   stateOf,
 } from '../../node/learners/invitations.ts';
-import { type ReplicatedState, write } from '../../node/learners/replicated.ts';
+import { type ReplicatedState, write } from '../../node/learners/replicated-state.ts';
 import type { VoterLists } from '../../node/learners/voter-lists.ts';
 import { jsonAnswer } from './openraft-json.ts';
 

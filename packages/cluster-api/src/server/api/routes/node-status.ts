@@ -12,7 +12,7 @@ import type { DiskReports } from '../../node/disk/disk-watch.ts';
 import type { SyncProbe } from '../../node/disk/sync-probe.ts';
 import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
 import type { Snapshots } from '../../node/snapshots/snapshots.ts';
-import type { OtherClusterNodes } from '../../peers/strays.ts';
+import type { OtherClusterNodes } from '../../peers/other-cluster-nodes.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 import { droppedLogLines, stuckThreads } from '../../process/vitals.ts';
 import { dueExpiries, readExpiries, type TrackedExpiry } from './expiries.ts';

@@ -7,7 +7,7 @@ import { refuse } from '../calls/problem.ts';
 import { invitedNodes } from '../consensus/members.ts';
 import type { Node } from '../consensus/node.ts';
 import { decideJoin } from './invitations.ts';
-import { type ReplicatedState, write } from './replicated.ts';
+import { type ReplicatedState, write } from './replicated-state.ts';
 
 export interface AdmissionsOptions {
   readonly node: Node;

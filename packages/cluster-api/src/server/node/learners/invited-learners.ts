@@ -6,7 +6,7 @@ import type { Logger } from 'pino';
 import { KeyPair } from '../../invitations/key-pair.ts';
 import type { PeerEvent } from '../../peers/events.ts';
 import type { PeerIdentity } from '../../peers/handshake/peer-identity.ts';
-import type { VoterDecision } from '../../peers/invited/dialogue.ts';
+import type { VoterDecision } from '../../peers/invited/learner-handshake.ts';
 import { LearnerLinks } from '../../peers/invited/learner-links.ts';
 import type { LearnerProof } from '../../peers/wire/call.ts';
 import { problemOf } from '../calls/problem.ts';
@@ -16,7 +16,7 @@ import { Absences } from './absences.ts';
 import { Admissions } from './admissions.ts';
 import { decideJoin, readInvitation, stateOf } from './invitations.ts';
 import { LearnerRights, type RightsOptions } from './learner-rights.ts';
-import type { ReplicatedState } from './replicated.ts';
+import type { ReplicatedState } from './replicated-state.ts';
 import { VoterListKeeper } from './voter-list-keeper.ts';
 import type { VoterLists } from './voter-lists.ts';
 

@@ -12,7 +12,7 @@ import { refuse } from '../calls/problem.ts';
 import type { Node } from '../consensus/node.ts';
 import type { Admissions } from './admissions.ts';
 import { readInvitation } from './invitations.ts';
-import type { ReplicatedState } from './replicated.ts';
+import type { ReplicatedState } from './replicated-state.ts';
 
 export interface RightsOptions {
   readonly node: Pick<

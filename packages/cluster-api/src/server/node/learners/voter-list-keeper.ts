@@ -4,7 +4,7 @@ import type { KeyPair } from '../../invitations/key-pair.ts';
 import { hasKey, signVoterList, type VoterList } from '../../invitations/voter-list.ts';
 import type { Node } from '../consensus/node.ts';
 import { INVITATION_SETTING } from './invitations.ts';
-import { type ReplicatedState, write } from './replicated.ts';
+import { type ReplicatedState, write } from './replicated-state.ts';
 import { addVoterList, type VoterLists } from './voter-lists.ts';
 
 export interface VoterListKeeperOptions {

@@ -4,7 +4,7 @@ import type { NodeConfig } from '../../config/node-config.ts';
 import type { TlsMode } from '../../config/tls.ts';
 import { refuseExistingData, refuseQuarantined } from './data-directory.ts';
 import { describeStart, foundingMembers, refuseOtherNode, waitsToBeAdded } from './identity.ts';
-import { firstVoterList } from './own-invitation.ts';
+import { firstVoterList } from './learner-files.ts';
 
 /**
  * Describes what a node would do with this configuration, for `metad --check`. Changes nothing. Throws the error that would end

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
-import { handshakeOf } from '../../tls/admitted.ts';
+import { handshakeOf } from '../../tls/admitted-connections.ts';
 import type { ClientTls } from '../../tls/connect.ts';
-import { type PresentedCertificate, PresentedCertificates } from '../../tls/shown-certificate.ts';
+import { type PresentedCertificate, PresentedCertificates } from '../../tls/presented-certificate.ts';
 
 /** The credentials with which a link was opened. It may stay open only as long as they are trusted. */
 export interface LinkProof {

@@ -13,6 +13,7 @@ import type { LearnerAcceptor } from '../link-routing.ts';
 import { remoteOf } from '../listener.ts';
 import type { LearnerProof } from '../wire/call.ts';
 import type { DigestMark } from '../wire/frame.ts';
+import { acceptEncrypted, decline, type EncryptedConnection, isFromLearner } from './encrypted-upgrade.ts';
 import {
   CLUSTER_LINE,
   DECISION_LINE,
@@ -22,8 +23,7 @@ import {
   LearnerHandshake,
   VOTER_LINE,
   type VoterDecision,
-} from './dialogue.ts';
-import { acceptEncrypted, decline, type EncryptedConnection, isFromLearner } from './encrypt.ts';
+} from './learner-handshake.ts';
 import { RefusedLearners } from './refused-learners.ts';
 
 export interface LearnerLinksOptions {

@@ -10,9 +10,9 @@ import { PeerLink } from '../link.ts';
 import { LinkRouting } from '../link-routing.ts';
 import type { TcpTransport } from '../tcp-transport.ts';
 import type { IdentifyOutcome, PeerHandlers } from '../transport.ts';
-import { HANDSHAKE_TIMEOUT_MS, INVITED_LINK_PROOF } from './dialogue.ts';
-import { dialEncrypted, type EncryptedConnection } from './encrypt.ts';
-import { type TrustedVoters, type VerifiedVoter, verifyVoter } from './greet-voter.ts';
+import { dialEncrypted, type EncryptedConnection } from './encrypted-upgrade.ts';
+import { HANDSHAKE_TIMEOUT_MS, INVITED_LINK_PROOF } from './learner-handshake.ts';
+import { type TrustedVoters, type VerifiedVoter, verifyVoter } from './verify-voter.ts';
 
 export interface VoterLinksOptions {
   readonly handlers: PeerHandlers;

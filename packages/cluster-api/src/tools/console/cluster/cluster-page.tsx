@@ -6,7 +6,12 @@ import {
   isInvited,
   type Member,
 } from '../../shared/cluster-view.ts';
-import { chooseRows, describeMissingStatus, isUnwell, summarizeInvited } from '../../shared/invited.ts';
+import {
+  chooseRows,
+  describeMissingStatus,
+  isUnwell,
+  summarizeInvited,
+} from '../../shared/invited-learner-checks.ts';
 import { lastBackupOf } from '../../shared/last-backup.ts';
 import { formatBytes, formatSpan, printable } from '../../shared/text.ts';
 import { Badge, Card, Facts, PageHead, Table } from '../parts/layout.tsx';

@@ -1,5 +1,5 @@
 import type { ClusterView } from '../../shared/cluster-view.ts';
-import { readGuestFaults } from '../../shared/guests.ts';
+import { readGuestFaults } from '../../shared/guest-lockouts.ts';
 import { type Finding, testCluster, warningsOf } from '../../shared/health.ts';
 import { printable } from '../../shared/text.ts';
 import { Icon } from '../parts/icon.tsx';

@@ -1,5 +1,5 @@
 import { type ClusterView, hasCaughtUp, isInvited, isStuck, type Member } from '../../shared/cluster-view.ts';
-import { isUnwell } from '../../shared/invited.ts';
+import { isUnwell } from '../../shared/invited-learner-checks.ts';
 import { formatBytes } from '../../shared/text.ts';
 import type { Tone } from '../parts/layout.tsx';
 

@@ -1,6 +1,6 @@
 import type { MetadManageClient, RosterHost } from '@metad/metad-api/client';
 import { orderOf, sortKeyOf } from '@metad/metad-api/internal/host-order';
-import { csvLine } from '../../shared/formulas.ts';
+import { csvLine } from '../../shared/spreadsheet-cells.ts';
 import { explainGuestStatus } from '../delivery/states.ts';
 import type { HostFilter } from '../state/route.ts';
 import { pause } from '../state/session.ts';

@@ -1,6 +1,6 @@
 import type { Warned } from '@metad/metad-api/client';
 import type { Difference } from '../../shared/differences.ts';
-import { detailsOf, type RemedyTexts, textOf, warningTexts } from '../../shared/problems.ts';
+import { detailsOf, type RemedyTexts, textOf, warningTexts } from '../../shared/error-texts.ts';
 
 // The console's own words for what the API says.
 

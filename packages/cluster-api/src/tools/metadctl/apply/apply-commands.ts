@@ -1,8 +1,8 @@
 import { canonicalPath } from '@metad/kv-store';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
-import { collect, parseNetwork } from '../grants/names.ts';
+import { collect, parseNetwork } from '../framework/argument-parsers.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import type { ApplyFlags, InputFlags } from './apply.ts';
 import type { ExportFlags } from './export.ts';
 

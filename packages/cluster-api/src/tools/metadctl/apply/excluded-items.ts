@@ -1,7 +1,7 @@
 import { parentOf } from '@metad/kv-store';
-import { CommandError, EXIT } from '../command/command-error.ts';
 import { matcherOf } from '../data/selection.ts';
-import type { DesiredState } from '../definition/definition.ts';
+import type { DesiredState } from '../desired-state/desired-state.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
 
 // `export --exclude` can leave a value inside a list item out of the files, such as /users/0/password. A list item is
 // stored under its index, and `apply` never touches an excluded value. So if the files reorder the list, the password

@@ -6,15 +6,15 @@ import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { parseTree } from '../../shared/files/parse-tree.ts';
 import { plural, printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import type { ManageSession } from '../command/manage-command.ts';
 import { matcherOf } from '../data/selection.ts';
-import { CLOUD_INIT, DesiredState } from '../definition/definition.ts';
-import { listFolder, UNFINISHED } from '../definition/folder.ts';
-import { addSection } from '../definition/read-sections.ts';
-import { unknownMembers } from '../definition/settings.ts';
-import { type FolderContent, filesOf } from './layout.ts';
-import { type ActualState, readActualState } from './present.ts';
+import { CLOUD_INIT, DesiredState } from '../desired-state/desired-state.ts';
+import { listFolder, UNFINISHED } from '../desired-state/list-folder.ts';
+import { addSection } from '../desired-state/read-sections.ts';
+import { unknownMembers } from '../desired-state/setting-schemas.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+import { type ActualState, readActualState } from './actual-state.ts';
+import { type FolderContent, filesOf } from './export-layout.ts';
 
 export interface ExportFlags {
   readonly exclude?: readonly string[];

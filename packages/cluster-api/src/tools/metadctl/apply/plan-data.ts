@@ -4,12 +4,12 @@ import { type Difference, dataDifference } from '../../shared/differences.ts';
 import { branchesAbove } from '../../shared/files/tree.ts';
 import { findUncovered, type Uncovered } from '../../shared/hidden-values.ts';
 import { deletionOf, mergeOf } from '../../shared/values.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import type { ManageSession } from '../command/manage-command.ts';
 import { matcherOf } from '../data/selection.ts';
-import type { DesiredState } from '../definition/definition.ts';
+import type { DesiredState } from '../desired-state/desired-state.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+import type { ActualState } from './actual-state.ts';
 import { checkExcludedItems } from './excluded-items.ts';
-import type { ActualState } from './present.ts';
 import { ONE_PART, PHASE, type Step, unchanged } from './steps.ts';
 
 // Plans the changes of the data tree for `metadctl apply`. The changes are grouped by their anchor: a branch above

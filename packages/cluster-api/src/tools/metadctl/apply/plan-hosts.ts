@@ -7,13 +7,18 @@ import { fromStored, type Grant, grantForNext, grantOf, isEmpty, NO_GRANT } from
 import { type Client, firstGrant, type Host, hostOf, nameIn } from '../../shared/hosts/host.ts';
 import { type BootChange, planChange, planRemoval } from '../../shared/hosts/host-changes.ts';
 import { targetOf } from '../../shared/values.ts';
-import { EXIT } from '../command/command-error.ts';
-import type { PlannedWrite } from '../command/write.ts';
-import { CLOUD_INIT, type DesiredHost, type DesiredState, mergeGrant } from '../definition/definition.ts';
-import { MAX_REFUSALS, refusalOf } from '../definition/origins.ts';
-import { type HostSettings, settingsOfHost } from '../definition/settings.ts';
+import {
+  CLOUD_INIT,
+  type DesiredHost,
+  type DesiredState,
+  mergeGrant,
+} from '../desired-state/desired-state.ts';
+import { type HostSettings, settingsOfHost } from '../desired-state/setting-schemas.ts';
+import { MAX_REFUSALS, refusalOf } from '../desired-state/source-locations.ts';
+import { EXIT } from '../framework/command-error.ts';
+import type { PlannedWrite } from '../framework/write.ts';
 import { summaryOf } from '../hosts/cloud-init.ts';
-import type { ActualState } from './present.ts';
+import type { ActualState } from './actual-state.ts';
 import { PHASE, type Step, unchanged } from './steps.ts';
 
 export interface HostOptions {

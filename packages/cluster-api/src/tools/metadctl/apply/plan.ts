@@ -3,12 +3,12 @@ import type { BatchCondition, WritePreview, WriteResult } from '@metad/metad-api
 import { type Difference, networkDifferences } from '../../shared/differences.ts';
 import { grantOf, NO_GRANT } from '../../shared/grant.ts';
 import { planRange } from '../../shared/hosts/range-changes.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import type { ManageSession } from '../command/manage-command.ts';
-import { type DesiredState, mergeGrant } from '../definition/definition.ts';
+import { type DesiredState, mergeGrant } from '../desired-state/desired-state.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+import { type ActualState, readActualState, rootsOf } from './actual-state.ts';
 import { planData } from './plan-data.ts';
 import { HostPlanner, stepOf } from './plan-hosts.ts';
-import { type ActualState, readActualState, rootsOf } from './present.ts';
 import { batchOf, fitsOneWrite, followsPart, joined, PHASE, partsOf, type Step } from './steps.ts';
 
 // A plan is the list of writes that take the cluster from its actual state to the desired one. Each write is a part. A

@@ -1,18 +1,18 @@
 import { isAtOrBelow, markHandled } from '@metad/kv-store';
 import type { Warned, WritePreview } from '@metad/metad-api/client';
 import type { Difference } from '../../shared/differences.ts';
+import { detailsOf, operationOf, warningsExcept, withoutOperation } from '../../shared/error-texts.ts';
 import { unplannedDifferences } from '../../shared/previews.ts';
-import { detailsOf, operationOf, warningsExcept, withoutOperation } from '../../shared/problems.ts';
 import { joinReach } from '../../shared/reach.ts';
 import { printable } from '../../shared/text.ts';
-import { EXIT, statusOf } from '../command/command-error.ts';
-import { awaitPreview, type PreviewResult } from '../command/preview.ts';
-import { hideProgress, partProgress } from '../command/progress.ts';
-import { type ReachReport, reachReportOf } from '../command/reach.ts';
-import { NO_UNDO, type WriteFlags } from '../command/write.ts';
-import { CLOUD_INIT, type DesiredState } from '../definition/definition.ts';
-import { MAX_REFUSALS, refusalOf, type SourceLocations } from '../definition/origins.ts';
-import { checkBootFiles } from './boot-review.ts';
+import { CLOUD_INIT, type DesiredState } from '../desired-state/desired-state.ts';
+import { MAX_REFUSALS, refusalOf, type SourceLocations } from '../desired-state/source-locations.ts';
+import { EXIT, statusOf } from '../framework/command-error.ts';
+import { awaitPreview, type PreviewResult } from '../framework/preview.ts';
+import { hideProgress, partProgress } from '../framework/progress.ts';
+import { type ReachReport, reachReportOf } from '../framework/reach.ts';
+import { NO_UNDO, type WriteFlags } from '../framework/write.ts';
+import { checkBootFiles } from './check-boot-files.ts';
 import type { Part, Plan, RefusedStep } from './plan.ts';
 
 export interface PlanPreview {

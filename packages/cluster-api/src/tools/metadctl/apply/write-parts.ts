@@ -1,10 +1,10 @@
 import type { WriteResult } from '@metad/metad-api/client';
 import type { Difference } from '../../shared/differences.ts';
-import { withoutOperation } from '../../shared/problems.ts';
+import { withoutOperation } from '../../shared/error-texts.ts';
 import { plural, printable } from '../../shared/text.ts';
-import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
-import type { ManageSession } from '../command/manage-command.ts';
-import { hideProgress, partProgress } from '../command/progress.ts';
+import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+import { hideProgress, partProgress } from '../framework/progress.ts';
 import type { Plan } from './plan.ts';
 
 /** The command gives up after this many attempts in a row to write one part. */

@@ -4,7 +4,7 @@ import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { StoreError } from '@metad/kv-store';
 import { reasonOf } from '../../../common/process/reason.ts';
-import { CommandError } from '../command/command-error.ts';
+import { CommandError } from '../framework/command-error.ts';
 
 export interface TargetFile {
   readonly name: string;

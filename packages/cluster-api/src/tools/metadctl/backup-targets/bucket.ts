@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { PassThrough, type Readable } from 'node:stream';
 import { StoreError } from '@metad/kv-store';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
 import { type BackupTarget, type TargetFile, withFileErrors, writePrivately } from './backup-target.ts';
 import { describeConnectionError, documentOf, requestS3, S3Refusal, textsIn } from './s3-request.ts';
 import { readS3Settings, type S3Settings } from './s3-settings.ts';

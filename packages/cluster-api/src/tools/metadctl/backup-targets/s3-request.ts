@@ -5,7 +5,7 @@ import { request as httpsRequest } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError } from '../command/command-error.ts';
+import { CommandError } from '../framework/command-error.ts';
 import type { S3Settings } from './s3-settings.ts';
 
 // A minimal S3 client for `Bucket`: signed requests, retries, and the little XML that the responses need. It avoids the

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { readUserBytes } from '../../../common/files/user-file.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
 
 export interface S3Settings {
   /** The URL of the bucket. It ends in `/`. */

@@ -5,19 +5,19 @@ import { removeAbandonedCopies } from '../../../common/backup-streams/temporary-
 import { SETTINGS } from '../../../server/for-tools.ts';
 import { isDirectory, isUrl, withFileErrors } from '../backup-targets/backup-target.ts';
 import { Folder } from '../backup-targets/folder.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { flagParser } from '../command/flag.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { flagParser } from '../framework/flag-parser.ts';
 import {
   type ManageSession,
   manageCommand,
   outputOption,
   type ProgramOptions,
   withClient,
-} from '../command/manage-command.ts';
-import { encrypterFor } from './age.ts';
-import { backUp } from './backup.ts';
+} from '../framework/manage-command.ts';
+import { encrypterFor } from './age-encryption.ts';
+import { backUp } from './backup-to-file.ts';
 import { backUpToTarget } from './backup-to-target.ts';
-import { type BackupSourceFlags, OBJECT_URL, targetAt } from './choose.ts';
+import { type BackupSourceFlags, OBJECT_URL, targetAt } from './find-backup.ts';
 import { type ListFlags, list } from './list.ts';
 import { type RestoreFlags, restore } from './restore.ts';
 import { verify } from './verify.ts';

@@ -3,9 +3,9 @@ import type { BackupRecord, ManagedCluster } from '@metad/metad-api/client';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { formatSpan } from '../../shared/text.ts';
 import type { BackupTarget } from '../backup-targets/backup-target.ts';
-import { CommandError, statusOf } from '../command/command-error.ts';
-import type { ManageSession } from '../command/manage-command.ts';
-import type { Encrypt } from './age.ts';
+import { CommandError, statusOf } from '../framework/command-error.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+import type { Encrypt } from './age-encryption.ts';
 import {
   backupNameOf,
   findExpired,

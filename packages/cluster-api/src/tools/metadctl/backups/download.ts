@@ -6,9 +6,9 @@ import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy
 import { reasonOf } from '../../../common/process/reason.ts';
 import { formatBytes } from '../../shared/text.ts';
 import { withFileErrors, writePrivately } from '../backup-targets/backup-target.ts';
-import { CommandError } from '../command/command-error.ts';
-import { backupLines } from '../command/describe.ts';
-import type { Encrypt } from './age.ts';
+import { CommandError } from '../framework/command-error.ts';
+import type { Encrypt } from './age-encryption.ts';
+import { backupLines } from './describe-content.ts';
 
 /** Writes a backup from a node to a new file, and verifies it. */
 export async function download(body: Readable, file: string): Promise<SnapshotManifest> {

@@ -1,8 +1,8 @@
 import { formatBytes, shortTime } from '../../shared/text.ts';
-import type { ProgramOptions } from '../command/manage-command.ts';
-import { formatDocument, formatTable, type OutputForm } from '../command/output.ts';
+import type { ProgramOptions } from '../framework/manage-command.ts';
+import { formatDocument, formatTable, type OutputForm } from '../framework/output.ts';
 import { isFuture, listBackups, newestOf } from './catalogue.ts';
-import { type BackupSourceFlags, ofCluster, targetAt } from './choose.ts';
+import { type BackupSourceFlags, ofCluster, targetAt } from './find-backup.ts';
 
 export interface ListFlags extends Pick<BackupSourceFlags, 'cluster'> {
   readonly output: OutputForm;

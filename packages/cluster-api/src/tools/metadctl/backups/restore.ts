@@ -1,8 +1,8 @@
 import type { NodeId } from '@metad/raft-core';
 import { inputName } from '../../../common/backup-streams/backup-input.ts';
 import { ONE_RESTORE_ADVICE, restoreFrom } from '../../../server/for-tools.ts';
-import type { ProgramOptions } from '../command/manage-command.ts';
-import { type BackupSourceFlags, inputFinder } from './choose.ts';
+import type { ProgramOptions } from '../framework/manage-command.ts';
+import { type BackupSourceFlags, inputFinder } from './find-backup.ts';
 
 export interface RestoreFlags extends BackupSourceFlags {
   readonly data_dir: string;

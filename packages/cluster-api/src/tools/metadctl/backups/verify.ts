@@ -4,7 +4,8 @@ import { inputName, withBackupFile } from '../../../common/backup-streams/backup
 import { QuarantineError, refuseQuarantined } from '../../../server/for-tools.ts';
 import { formatBytes } from '../../shared/text.ts';
 import { isDirectory } from '../backup-targets/backup-target.ts';
-import { CommandError } from '../command/command-error.ts';
+import { CommandError } from '../framework/command-error.ts';
+import type { ProgramOptions } from '../framework/manage-command.ts';
 import {
   backupLines,
   contentDigest,
@@ -12,9 +13,8 @@ import {
   formatLogId,
   formatMembers,
   table,
-} from '../command/describe.ts';
-import type { ProgramOptions } from '../command/manage-command.ts';
-import { type BackupSourceFlags, inputFinder, isBackupFolder } from './choose.ts';
+} from './describe-content.ts';
+import { type BackupSourceFlags, inputFinder, isBackupFolder } from './find-backup.ts';
 
 /**
  * Reads backups or one data directory completely, and prints what they contain. Several backups must be of the same cluster

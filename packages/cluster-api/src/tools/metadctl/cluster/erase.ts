@@ -5,18 +5,18 @@ import { type Command, Option } from 'commander';
 import { duration, formatMs } from '../../../common/values/values.ts';
 import { isInvited, listNodes, type Member } from '../../shared/cluster-view.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { confirm } from '../command/confirm.ts';
-import { flagParser } from '../command/flag.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { confirm } from '../framework/confirm.ts';
+import { expectLevel } from '../framework/feature-level.ts';
+import { flagParser } from '../framework/flag-parser.ts';
 import {
   type ManageSession,
   manageCommand,
   type ProgramOptions,
   withClient,
-} from '../command/manage-command.ts';
-import { waitUntil } from '../command/progress.ts';
-import { expectLevel } from '../grants/level.ts';
-import { readCluster } from './cluster-view.ts';
+} from '../framework/manage-command.ts';
+import { waitUntil } from '../framework/progress.ts';
+import { readCluster } from './read-cluster.ts';
 
 const WAIT_MS = { standard: 300_000, min: 1000, max: 86_400_000 };
 

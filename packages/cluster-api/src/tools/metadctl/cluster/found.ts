@@ -1,8 +1,8 @@
 import type { ClusterStatus } from '@metad/metad-api/client';
 import type { Command } from 'commander';
-import { CommandError } from '../command/command-error.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
-import { waitUntil } from '../command/progress.ts';
+import { CommandError } from '../framework/command-error.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { waitUntil } from '../framework/progress.ts';
 
 /** How long the members may take to agree on the new cluster. */
 const FOUNDING_PATIENCE_MS = 10_000;

@@ -1,10 +1,10 @@
 import { Command } from 'commander';
-import { readGuestFaults } from '../../shared/guests.ts';
+import { readGuestFaults } from '../../shared/guest-lockouts.ts';
 import { type Finding, findingOf, testCluster, warningsOf } from '../../shared/health.ts';
-import { CommandError } from '../command/command-error.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
-import { formatTable } from '../command/output.ts';
-import { readEndpoints } from './cluster-view.ts';
+import { CommandError } from '../framework/command-error.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { formatTable } from '../framework/output.ts';
+import { readEndpoints } from './read-cluster.ts';
 
 /**
  * `check health`: tests the cluster, and names a remedy for each failed test. The tests are in shared/health.ts, so

@@ -3,14 +3,14 @@ import { readDuration } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError } from 'commander';
 import { isLoopback, parseAddress } from '../../../common/values/address.ts';
 import { formatSpan, printable, shortTime } from '../../shared/text.ts';
-import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
+import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 import {
   type ManageSession,
   manageCommand,
   type ProgramOptions,
   withClient,
-} from '../command/manage-command.ts';
-import { formatTable } from '../command/output.ts';
+} from '../framework/manage-command.ts';
+import { formatTable } from '../framework/output.ts';
 
 interface InviteFlags {
   readonly uses: string;

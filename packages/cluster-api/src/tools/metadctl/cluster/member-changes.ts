@@ -12,11 +12,11 @@ import {
 import { findNonMemberFault } from '../../shared/health.ts';
 import { checkMembers, NOT_CAUGHT_UP, STATUS_HIDDEN } from '../../shared/member-checks.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
-import type { ManageSession } from '../command/manage-command.ts';
-import { hideProgress, showProgress, waitUntil } from '../command/progress.ts';
-import { readCluster } from './cluster-view.ts';
+import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+import { hideProgress, showProgress, waitUntil } from '../framework/progress.ts';
 import { readValidInvitations, refuseInvited } from './invitations.ts';
+import { readCluster } from './read-cluster.ts';
 
 /** How long to wait for a leader, or for a new member that doesn't answer. */
 const PATIENCE_MS = 30_000;

@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { members } from '../../../common/values/values.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
 import {
   type ManageSession,
   manageCommand,
   type ProgramOptions,
   withClient,
-} from '../command/manage-command.ts';
-import { waitUntil } from '../command/progress.ts';
+} from '../framework/manage-command.ts';
+import { waitUntil } from '../framework/progress.ts';
 import { refuseInvited } from './invitations.ts';
 
 const ANSWER_TIMEOUT_MS = 5_000;

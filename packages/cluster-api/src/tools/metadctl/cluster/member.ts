@@ -1,9 +1,9 @@
 import { Command } from 'commander';
 import { SETTINGS } from '../../../server/for-tools.ts';
 import { formatBytes } from '../../shared/text.ts';
-import { flagParser } from '../command/flag.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
-import { hideProgress } from '../command/progress.ts';
+import { flagParser } from '../framework/flag-parser.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { hideProgress } from '../framework/progress.ts';
 import { invitationCommands } from './invitations.ts';
 import { MemberChanges } from './member-changes.ts';
 import { moveCommand } from './member-move.ts';

@@ -5,10 +5,15 @@ import {
   isStuck,
   type Member,
 } from '../../shared/cluster-view.ts';
-import { chooseRows, describeMissingStatus, isUnwell, summarizeInvited } from '../../shared/invited.ts';
+import {
+  chooseRows,
+  describeMissingStatus,
+  isUnwell,
+  summarizeInvited,
+} from '../../shared/invited-learner-checks.ts';
 import { describeBackup, lastBackupOf } from '../../shared/last-backup.ts';
 import { formatBytes, printable } from '../../shared/text.ts';
-import { formatDocument, formatTable, type OutputForm } from '../command/output.ts';
+import { formatDocument, formatTable, type OutputForm } from '../framework/output.ts';
 
 interface StatusOptions {
   readonly output: OutputForm;

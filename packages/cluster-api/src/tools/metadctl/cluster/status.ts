@@ -2,19 +2,19 @@ import { setTimeout } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { hasCaughtUp, isStuck, listNodes } from '../../shared/cluster-view.ts';
 import { findLeaderFault, findNonMemberFault } from '../../shared/health.ts';
-import { isCatchingUp } from '../../shared/invited.ts';
+import { isCatchingUp } from '../../shared/invited-learner-checks.ts';
 import { checkMembers, type Fault, NOT_CAUGHT_UP } from '../../shared/member-checks.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError } from '../command/command-error.ts';
+import { CommandError } from '../framework/command-error.ts';
 import {
   type ManageSession,
   manageCommand,
   type ProgramOptions,
   withClient,
-} from '../command/manage-command.ts';
-import { describeSplit } from '../command/one-cluster.ts';
-import { hideProgress, waitUntil } from '../command/progress.ts';
-import { type EndpointsView, readEndpoints } from './cluster-view.ts';
+} from '../framework/manage-command.ts';
+import { hideProgress, waitUntil } from '../framework/progress.ts';
+import { describeSplit } from '../framework/same-cluster-check.ts';
+import { type EndpointsView, readEndpoints } from './read-cluster.ts';
 import { formatStatus } from './status-output.ts';
 
 const WATCH_MS = 2_000;

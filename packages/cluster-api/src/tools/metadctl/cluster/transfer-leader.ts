@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { SETTINGS } from '../../../server/for-tools.ts';
-import { CommandError } from '../command/command-error.ts';
-import { flagParser } from '../command/flag.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
-import { waitUntil } from '../command/progress.ts';
+import { CommandError } from '../framework/command-error.ts';
+import { flagParser } from '../framework/flag-parser.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { waitUntil } from '../framework/progress.ts';
 
 /** Longer than an election. */
 const PATIENCE_MS = 30_000;

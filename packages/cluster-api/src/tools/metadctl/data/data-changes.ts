@@ -13,9 +13,9 @@ import {
   type PathChange,
   targetOf,
 } from '../../shared/values.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import type { ManageSession } from '../command/manage-command.ts';
-import type { PlannedWrite } from '../command/write.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+import type { PlannedWrite } from '../framework/write.ts';
 import { type Content, valueAbove } from './selection.ts';
 
 // Plans the writes of `put`, `delete` and `edit`. A path can have both a value and values below it. Reads then show

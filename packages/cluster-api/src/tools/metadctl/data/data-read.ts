@@ -2,10 +2,10 @@ import { canonicalPath } from '@metad/kv-store';
 import type { MetadataValue } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { printable } from '../../shared/text.ts';
-import { contentText } from '../command/changes.ts';
-import { CommandError, EXIT, nothingAt } from '../command/command-error.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
-import { formatContent, formatTable, forStream, leavesOf } from '../command/output.ts';
+import { CommandError, EXIT, nothingAt } from '../framework/command-error.ts';
+import { contentText } from '../framework/format-differences.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { formatContent, formatTable, forStream, leavesOf } from '../framework/output.ts';
 import { addressToAsk } from '../hosts/explain.ts';
 
 /** `get`: shows a value or a branch, as it is stored or as a host sees it. */

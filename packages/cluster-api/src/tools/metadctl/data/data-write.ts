@@ -3,10 +3,10 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { Leaves } from '../../shared/files/leaves.ts';
 import { asParsed, type Parsed } from '../../shared/files/tree.ts';
 import { valuesAt } from '../../shared/values.ts';
-import { CommandError, EXIT, nothingAt } from '../command/command-error.ts';
-import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
-import { type PlannedWrite, type WriteFlags, write, writeCommand } from '../command/write.ts';
-import { type FormatFlags, formatOptions, readDocument } from '../files/document-file.ts';
+import { CommandError, EXIT, nothingAt } from '../framework/command-error.ts';
+import { type FormatFlags, formatOptions, readDocument } from '../framework/document-file.ts';
+import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { type PlannedWrite, type WriteFlags, write, writeCommand } from '../framework/write.ts';
 import { describeLeftoverItems, merge, planBlindWrite, planChanges } from './data-changes.ts';
 import { collectFilters, type Filter, isForbidden, select } from './selection.ts';
 

@@ -4,17 +4,17 @@ import type { Diff, DiffQuery, MetadManageClient } from '@metad/metad-api/client
 import { type Command, Option } from 'commander';
 import { differencesIn } from '../../shared/differences.ts';
 import { type Values, valuesAt } from '../../shared/values.ts';
-import { formatDifferences } from '../command/changes.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { ContextFile } from '../command/context-file.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { ContextFile } from '../framework/context-file.ts';
+import { type FormatFlags, formatOptions, readDocument } from '../framework/document-file.ts';
+import { formatDifferences } from '../framework/format-differences.ts';
 import {
   connectionOf,
   type ManageSession,
   manageCommand,
   type ProgramOptions,
   withClient,
-} from '../command/manage-command.ts';
-import { type FormatFlags, formatOptions, readDocument } from '../files/document-file.ts';
+} from '../framework/manage-command.ts';
 import { parseVersion, treeOption } from './history.ts';
 import { readContent } from './selection.ts';
 

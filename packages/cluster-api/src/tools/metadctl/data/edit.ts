@@ -10,10 +10,10 @@ import { readUserText } from '../../../common/files/user-file.ts';
 import { formatYaml } from '../../shared/files/format-yaml.ts';
 import { asParsed, type Parsed } from '../../shared/files/tree.ts';
 import { valuesAt } from '../../shared/values.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { type ProgramOptions, withClient } from '../command/manage-command.ts';
-import { type WriteFlags, write, writeCommand } from '../command/write.ts';
-import { parseDocument, withoutLastBreak } from '../files/document-file.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { parseDocument, withoutLastBreak } from '../framework/document-file.ts';
+import { type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { type WriteFlags, write, writeCommand } from '../framework/write.ts';
 import { planChanges } from './data-changes.ts';
 
 /** `edit`: changes a value or a branch in the user's editor. */

@@ -1,21 +1,21 @@
 import type { HistoryEntry, HistoryOptions, HistoryPage, MetadManageClient } from '@metad/metad-api/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { describeChangedBranches, differencesIn } from '../../shared/differences.ts';
+import { type RemedyTexts, refusalText } from '../../shared/error-texts.ts';
 import { undoDifferences } from '../../shared/previews.ts';
-import { type RemedyTexts, refusalText } from '../../shared/problems.ts';
 import { printable } from '../../shared/text.ts';
-import { formatDifferences, printedChanges } from '../command/changes.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { confirm } from '../command/confirm.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { confirm } from '../framework/confirm.ts';
+import { formatDifferences, printedChanges } from '../framework/format-differences.ts';
 import {
   type ManageSession,
   manageCommand,
   type ProgramOptions,
   withClient,
-} from '../command/manage-command.ts';
-import { awaitPreview } from '../command/preview.ts';
-import { formatReachReport, reachReportOf } from '../command/reach.ts';
-import { joinWarnings, undoAdvice } from '../command/write.ts';
+} from '../framework/manage-command.ts';
+import { awaitPreview } from '../framework/preview.ts';
+import { formatReachReport, reachReportOf } from '../framework/reach.ts';
+import { joinWarnings, undoAdvice } from '../framework/write.ts';
 import { isForbidden } from './selection.ts';
 
 /** How many changes `history` shows for one version. `diff` shows more. */

@@ -2,7 +2,7 @@ import { canonicalPath, isAtOrBelow, joinPath, parentOf, segmentsOf } from '@met
 import type { MetadManageClient } from '@metad/metad-api/client';
 import { InvalidArgumentError } from 'commander';
 import type { Values } from '../../shared/values.ts';
-import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
+import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 
 // Reads the data that a command's path argument refers to. A path may have `*` wildcards, and `--where` narrows their
 // matches.

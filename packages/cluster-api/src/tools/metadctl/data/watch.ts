@@ -4,16 +4,16 @@ import type { Command } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { asParsed } from '../../shared/files/tree.ts';
 import { differencesOf, valuesAt } from '../../shared/values.ts';
-import { formatDifferences } from '../command/changes.ts';
-import { CommandError } from '../command/command-error.ts';
+import { CommandError } from '../framework/command-error.ts';
+import { formatDifferences } from '../framework/format-differences.ts';
 import {
   type ManageSession,
   manageCommand,
   type ProgramOptions,
   withClient,
-} from '../command/manage-command.ts';
-import { formatContent, formatDocument, type OutputForm } from '../command/output.ts';
-import { runProgram } from './program-run.ts';
+} from '../framework/manage-command.ts';
+import { formatContent, formatDocument, type OutputForm } from '../framework/output.ts';
+import { runProgram } from './run-program.ts';
 
 const NOTES = `
 Without COMMAND, the changes are printed. Otherwise COMMAND runs at the start and

@@ -2,8 +2,8 @@ import { canonicalPath } from '@metad/kv-store';
 import type { Reader } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { printable } from '../../shared/text.ts';
-import { type ListEntry, Listing, parseLimit } from '../command/listing.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
+import { type ListEntry, Listing, parseLimit } from '../framework/listing.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 
 const MAX_PAGE_READERS = 1000;
 

@@ -2,15 +2,15 @@ import type { Claim, GuestRequest, GuestRequests, SilentNode } from '@metad/meta
 import { canonicalClient } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError } from 'commander';
 import { ago, printable } from '../../shared/text.ts';
-import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
+import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 import {
   type ManageSession,
   manageCommand,
   type ProgramOptions,
   withClient,
-} from '../command/manage-command.ts';
-import { formatTable } from '../command/output.ts';
-import { selectHost } from '../hosts/host-record.ts';
+} from '../framework/manage-command.ts';
+import { formatTable } from '../framework/output.ts';
+import { selectHost } from '../hosts/find-host.ts';
 
 interface RequestFlags {
   readonly unknown?: true;

@@ -3,17 +3,17 @@ import type { AppliedState, Rollout, RolloutHost } from '@metad/metad-api/client
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { duration, formatMs } from '../../../common/values/values.ts';
 import { ago, printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { flagParser } from '../command/flag.ts';
+import { parseVersion } from '../data/history.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { flagParser } from '../framework/flag-parser.ts';
 import {
   type ManageSession,
   manageCommand,
   type ProgramOptions,
   withClient,
-} from '../command/manage-command.ts';
-import { formatTable } from '../command/output.ts';
-import { hideProgress, showProgress } from '../command/progress.ts';
-import { parseVersion } from '../data/history.ts';
+} from '../framework/manage-command.ts';
+import { formatTable } from '../framework/output.ts';
+import { hideProgress, showProgress } from '../framework/progress.ts';
 import { limitUpTo, warnOfUnreachable } from './requests.ts';
 import { adviceOn } from './rollout-advice.ts';
 

@@ -12,11 +12,11 @@ import { editGrant } from '../../shared/grant-edit.ts';
 import { exists, type Host } from '../../shared/hosts/host.ts';
 import type { BootChange } from '../../shared/hosts/host-changes.ts';
 import { targetOf } from '../../shared/values.ts';
-import { CommandError } from '../command/command-error.ts';
-import type { ManageSession } from '../command/manage-command.ts';
-import { leavesOf } from '../command/output.ts';
-import { parseContent } from '../files/document-file.ts';
-import { needsUpgrade } from '../grants/level.ts';
+import { CommandError } from '../framework/command-error.ts';
+import { parseContent } from '../framework/document-file.ts';
+import { needsUpgrade } from '../framework/feature-level.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+import { leavesOf } from '../framework/output.ts';
 
 // Handles `--cloud-init FOLDER` of `host add` and `host edit`: reads the boot files, such as user-data, and plans their
 // write.

@@ -12,15 +12,15 @@ import {
 import { type Grant, grantOf, isEmpty, targetsOf } from '../../shared/grant.ts';
 import { type Client, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
 import {
   type ManageSession,
   manageCommand,
   type ProgramOptions,
   withClient,
-} from '../command/manage-command.ts';
-import { formatTable } from '../command/output.ts';
-import { HOST_ARGUMENT, type SelectedHost, selectHost } from './host-record.ts';
+} from '../framework/manage-command.ts';
+import { formatTable } from '../framework/output.ts';
+import { HOST_ARGUMENT, type SelectedHost, selectHost } from './find-host.ts';
 
 /** `explain`: what a host sees, and why. */
 export function explainCommand(options: ProgramOptions): Command {

@@ -5,13 +5,13 @@ import { editGrant } from '../../shared/grant-edit.ts';
 import { firstGrant, grantsDiffer, type Host, waitingNetworks } from '../../shared/hosts/host.ts';
 import { planChange } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
-import { type PlannedWrite, writeCommand, writeRetrying } from '../command/write.ts';
-import { collect, parseAddress, parseHostName } from '../grants/names.ts';
+import { collect, parseAddress, parseHostName } from '../framework/argument-parsers.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/write.ts';
 import { type BootFiles, planBoot, readBootFiles, withSeedKey } from './cloud-init.ts';
+import { readHost } from './find-host.ts';
 import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
-import { readHost } from './host-record.ts';
 
 interface Addition {
   readonly name: string;

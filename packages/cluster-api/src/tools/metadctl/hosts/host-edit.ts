@@ -5,14 +5,14 @@ import { editGrant } from '../../shared/grant-edit.ts';
 import { type Client, grantsDiffer, networksAfterMove } from '../../shared/hosts/host.ts';
 import { planChange } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
-import { type PlannedWrite, writeCommand, writeRetrying } from '../command/write.ts';
-import { REMOVE_RULE } from '../grants/grant-edit.ts';
-import { parseAddress } from '../grants/names.ts';
+import { parseAddress } from '../framework/argument-parsers.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/write.ts';
 import { type BootFiles, planBoot, readBootFiles, withSeedKey } from './cloud-init.ts';
+import { HOST_ARGUMENT, type SelectedHost, selectExistingHost } from './find-host.ts';
+import { REMOVE_RULE } from './grant-flags.ts';
 import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
-import { HOST_ARGUMENT, type SelectedHost, selectExistingHost } from './host-record.ts';
 
 interface EditFlags extends HostFlags {
   readonly address?: string;

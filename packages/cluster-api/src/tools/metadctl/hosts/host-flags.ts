@@ -5,13 +5,13 @@ import type { GrantFlags } from '../../shared/grant-edit.ts';
 import { type Client, exists, type Host } from '../../shared/hosts/host.ts';
 import type { Settings } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import type { ManageSession } from '../command/manage-command.ts';
-import type { WriteFlags } from '../command/write.ts';
-import { addGrantOptions, hasLayers } from '../grants/grant-edit.ts';
-import { needsUpgrade } from '../grants/level.ts';
-import { collect, parseNetwork } from '../grants/names.ts';
-import { readOwner } from './host-record.ts';
+import { collect, parseNetwork } from '../framework/argument-parsers.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { needsUpgrade } from '../framework/feature-level.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+import type { WriteFlags } from '../framework/write.ts';
+import { readOwner } from './find-host.ts';
+import { addGrantOptions, hasLayers } from './grant-flags.ts';
 
 /** The options that `host add` and `host edit` share. */
 export interface HostFlags extends WriteFlags, GrantFlags {

@@ -4,18 +4,18 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { grantOf } from '../../shared/grant.ts';
 import { type Client, firstGrant, type Host, hostOf, nameIn } from '../../shared/hosts/host.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { Listing, parseLimit } from '../command/listing.ts';
+import { collect, parseNetwork } from '../framework/argument-parsers.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { needsUpgrade, nullBelowLevel3 } from '../framework/feature-level.ts';
+import { Listing, parseLimit } from '../framework/listing.ts';
 import {
   type ManageSession,
   manageCommand,
   type ProgramOptions,
   withClient,
-} from '../command/manage-command.ts';
-import { GRANT_HEADINGS, grantCells } from '../grants/grant.ts';
-import { needsUpgrade, nullBelowLevel3 } from '../grants/level.ts';
-import { collect, parseNetwork } from '../grants/names.ts';
-import { readMappings } from './host-record.ts';
+} from '../framework/manage-command.ts';
+import { readMappings } from './find-host.ts';
+import { GRANT_HEADINGS, grantCells } from './grant-output.ts';
 import { documentsOf } from './host-show.ts';
 
 /**
@@ -86,7 +86,7 @@ async function listHosts(flags: ListFlags, session: ManageSession): Promise<void
 async function printerFor(flags: ListFlags, session: ManageSession) {
   const { format, column, network } = flags;
   if (format !== undefined) {
-    const printer = await (await import('./host-printers.ts')).hostPrinter(format, column ?? [], session);
+    const printer = await (await import('./host-list-formats.ts')).hostPrinter(format, column ?? [], session);
     // A CSV table lists all addresses of a host, even with `--network`, because `apply` would release those that it
     // omits.
     const only = format === 'csv' ? undefined : network;

@@ -6,11 +6,11 @@ import { nameIn } from '../../shared/hosts/host.ts';
 import { planChange, planRemoval } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { targetOf } from '../../shared/values.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
-import { leavesOf } from '../command/output.ts';
-import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../command/write.ts';
-import { HOST_ARGUMENT, readHost, type SelectedHost, selectExistingHost } from './host-record.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { leavesOf } from '../framework/output.ts';
+import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
+import { HOST_ARGUMENT, readHost, type SelectedHost, selectExistingHost } from './find-host.ts';
 
 interface RemoveFlags extends WriteFlags {
   readonly data?: true;

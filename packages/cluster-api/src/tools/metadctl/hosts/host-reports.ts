@@ -4,19 +4,19 @@ import { addressOf, canonicalClient } from '@metad/metad-api/internal';
 import { type Command, Option } from 'commander';
 import { duration, formatMs } from '../../../common/values/values.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { flagParser } from '../command/flag.ts';
+import { parseNetwork } from '../framework/argument-parsers.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { expectLevel } from '../framework/feature-level.ts';
+import { flagParser } from '../framework/flag-parser.ts';
 import {
   type ManageSession,
   manageCommand,
   type ProgramOptions,
   withClient,
-} from '../command/manage-command.ts';
-import { formatTable } from '../command/output.ts';
-import { waitUntil } from '../command/progress.ts';
-import { expectLevel } from '../grants/level.ts';
-import { parseNetwork } from '../grants/names.ts';
-import { HOST_ARGUMENT, selectExistingHost } from './host-record.ts';
+} from '../framework/manage-command.ts';
+import { formatTable } from '../framework/output.ts';
+import { waitUntil } from '../framework/progress.ts';
+import { HOST_ARGUMENT, selectExistingHost } from './find-host.ts';
 
 const WAIT_MS = { standard: 600_000, min: 1000, max: 86_400_000 };
 

@@ -8,11 +8,11 @@ import {
   manageCommand,
   type ProgramOptions,
   withClient,
-} from '../command/manage-command.ts';
-import { formatTable } from '../command/output.ts';
-import { formatGrant, shownGrant } from '../grants/grant.ts';
-import { HOST_ARGUMENT, selectExistingHost } from './host-record.ts';
-import { formatLastRequest, type LastRequest, readLastRequest } from './last-asked.ts';
+} from '../framework/manage-command.ts';
+import { formatTable } from '../framework/output.ts';
+import { HOST_ARGUMENT, selectExistingHost } from './find-host.ts';
+import { formatGrant, shownGrant } from './grant-output.ts';
+import { formatLastRequest, type LastRequest, readLastRequest } from './last-request.ts';
 
 /** `host show`: everything about one host. */
 export function showCommand(options: ProgramOptions): Command {

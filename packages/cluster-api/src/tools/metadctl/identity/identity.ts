@@ -3,20 +3,20 @@ import type { IdentityState, ManagedKey, SigningAlgorithm } from '@metad/metad-a
 import { noticeMs, readDuration } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError } from 'commander';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { confirm } from '../command/confirm.ts';
-import { Listing } from '../command/listing.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { confirm } from '../framework/confirm.ts';
+import { expectLevel } from '../framework/feature-level.ts';
+import { Listing } from '../framework/listing.ts';
 import {
   type ManageSession,
   manageCommand,
   type ProgramOptions,
   withClient,
-} from '../command/manage-command.ts';
-import { formatTable } from '../command/output.ts';
-import { type WriteFlags, writeCommand } from '../command/write.ts';
-import { expectLevel } from '../grants/level.ts';
+} from '../framework/manage-command.ts';
+import { formatTable } from '../framework/output.ts';
+import { type WriteFlags, writeCommand } from '../framework/write.ts';
 import { exportCommand, IDENTITY_OFF, verifyCommand } from './key-set-commands.ts';
-import { waitForKeys } from './key-wait.ts';
+import { waitForKeys } from './wait-for-keys.ts';
 
 type Settings = NonNullable<IdentityState['settings']>;
 

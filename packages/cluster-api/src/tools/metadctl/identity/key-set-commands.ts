@@ -8,9 +8,9 @@ import type { errors as JoseErrors, JWTVerifyOptions } from 'jose';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
-import { formatTable } from '../command/output.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { formatTable } from '../framework/output.ts';
 
 // `identity export` and `identity verify` use only the public OpenID configuration and key set (JWKS). So they need no
 // credential.

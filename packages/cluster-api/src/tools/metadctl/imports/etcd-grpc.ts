@@ -7,7 +7,7 @@ import {
   tlsOptionsOf,
   unexpected,
   withTimeout,
-} from './download.ts';
+} from './http-client.ts';
 
 // A minimal gRPC client for etcd, used if its JSON gateway refuses the request or is off. etcd takes the common name of
 // a client certificate for the user, but only over gRPC: the gateway refuses such a certificate. The import needs only

@@ -1,9 +1,9 @@
 import { ROOT } from '@metad/kv-store';
 import { NETWORK_NAME } from '@metad/metad-api/internal';
 import { plural } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { hideProgress } from '../command/progress.ts';
-import { AccessDenied, type EtcdClient, parseJson } from './etcd.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { hideProgress } from '../framework/progress.ts';
+import { AccessDenied, type EtcdClient, parseJson } from './etcd-client.ts';
 import type { ImportBuffer } from './import-buffer.ts';
 
 // The original Metad, the Go program that metad replaces, stores everything in etcd. It keeps its data at PREFIX/path.

@@ -1,5 +1,5 @@
-import { CommandError } from '../command/command-error.ts';
-import { type Downloader, unexpected } from './download.ts';
+import { CommandError } from '../framework/command-error.ts';
+import { type Downloader, unexpected } from './http-client.ts';
 import type { ImportBuffer } from './import-buffer.ts';
 
 /** Reads the manage port of the original Metad. Its group becomes `network`. */

@@ -5,8 +5,8 @@ import type { AccessRule } from '@metad/metad-api/client';
 import { canonicalClient, DEFAULT_METAD_SETTINGS } from '@metad/metad-api/internal';
 import { z } from 'zod';
 import { branchesAbove } from '../../shared/files/tree.ts';
-import { CommandError } from '../command/command-error.ts';
-import { DesiredState } from '../definition/definition.ts';
+import { DesiredState } from '../desired-state/desired-state.ts';
+import { CommandError } from '../framework/command-error.ts';
 
 const MAX_KEYS = 2_000_000;
 const MAX_BYTES = 1024 ** 3;

@@ -3,9 +3,9 @@ import { Command, InvalidArgumentError } from 'commander';
 import { MAX_FILE_BYTES } from '../../../common/files/user-file.ts';
 import { size } from '../../../common/values/values.ts';
 import { planCommand } from '../apply/apply-commands.ts';
-import { flagParser } from '../command/flag.ts';
-import { type ProgramOptions, withClient } from '../command/manage-command.ts';
-import { parseNetwork } from '../grants/names.ts';
+import { parseNetwork } from '../framework/argument-parsers.ts';
+import { flagParser } from '../framework/flag-parser.ts';
+import { type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import type { ImportFlags, Source } from './import.ts';
 
 /** `import`: copies the content of another store. Its code is loaded only when the command runs. */

@@ -2,17 +2,17 @@ import { readUserText } from '../../../common/files/user-file.ts';
 import { plural } from '../../shared/text.ts';
 import { apply } from '../apply/apply.ts';
 import { makePlan } from '../apply/plan.ts';
-import { formatDifferences } from '../command/changes.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import type { ManageSession } from '../command/manage-command.ts';
-import type { WriteFlags } from '../command/write.ts';
-import { withoutLastBreak } from '../files/document-file.ts';
-import { downloaderFor, type SourceTlsFlags } from './download.ts';
-import { EtcdClient } from './etcd.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { withoutLastBreak } from '../framework/document-file.ts';
+import { formatDifferences } from '../framework/format-differences.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+import type { WriteFlags } from '../framework/write.ts';
+import { EtcdClient } from './etcd-client.ts';
 import { grpcDownloaderFor } from './etcd-grpc.ts';
 import { readConsul } from './from-consul.ts';
 import { readEtcd } from './from-etcd.ts';
 import { readMetad } from './from-metad.ts';
+import { downloaderFor, type SourceTlsFlags } from './http-client.ts';
 import { ImportBuffer } from './import-buffer.ts';
 
 export interface ImportFlags extends WriteFlags, SourceTlsFlags {

@@ -3,18 +3,18 @@ import { readSeconds } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { networkDifferences } from '../../shared/differences.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { Listing } from '../command/listing.ts';
+import { parseNetwork } from '../framework/argument-parsers.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { expectLevel } from '../framework/feature-level.ts';
+import { Listing } from '../framework/listing.ts';
 import {
   type ManageSession,
   manageCommand,
   type ProgramOptions,
   withClient,
-} from '../command/manage-command.ts';
-import { formatTable } from '../command/output.ts';
-import { type SingleWrite, type WriteFlags, writeCommand, writeRetrying } from '../command/write.ts';
-import { expectLevel } from '../grants/level.ts';
-import { parseNetwork } from '../grants/names.ts';
+} from '../framework/manage-command.ts';
+import { formatTable } from '../framework/output.ts';
+import { type SingleWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
 import { sessionOption } from '../hosts/host-flags.ts';
 import { editProxies, type ProxyFlags, proxyOptions } from './proxies.ts';
 

@@ -1,7 +1,7 @@
 import { isAddressRange, isAmong } from '@metad/metad-api/internal';
 import { InvalidArgumentError, Option } from 'commander';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
 
 export interface ProxyFlags {
   readonly proxies?: readonly string[];

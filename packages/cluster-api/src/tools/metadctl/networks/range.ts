@@ -3,19 +3,19 @@ import { type Grant, grantOf, isEmpty, NO_GRANT } from '../../shared/grant.ts';
 import { editGrant, type GrantFlags } from '../../shared/grant-edit.ts';
 import { planRange, type Range } from '../../shared/hosts/range-changes.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { Listing } from '../command/listing.ts';
+import { parseNetwork, parseRange } from '../framework/argument-parsers.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { expectLevel } from '../framework/feature-level.ts';
+import { Listing } from '../framework/listing.ts';
 import {
   type ManageSession,
   manageCommand,
   type ProgramOptions,
   withClient,
-} from '../command/manage-command.ts';
-import { type WriteFlags, writeCommand, writeRetrying } from '../command/write.ts';
-import { formatGrant, GRANT_HEADINGS, grantCells, shownGrant } from '../grants/grant.ts';
-import { addGrantOptions, REMOVE_RULE } from '../grants/grant-edit.ts';
-import { expectLevel } from '../grants/level.ts';
-import { parseNetwork, parseRange } from '../grants/names.ts';
+} from '../framework/manage-command.ts';
+import { type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
+import { addGrantOptions, REMOVE_RULE } from '../hosts/grant-flags.ts';
+import { formatGrant, GRANT_HEADINGS, grantCells, shownGrant } from '../hosts/grant-output.ts';
 
 const RANGE = ['<range>', 'Such as 10.0.8.0/24, or 10.0.8.0/24@red', parseRange] as const;
 

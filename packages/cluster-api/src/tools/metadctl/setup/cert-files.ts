@@ -14,7 +14,7 @@ import {
 import { dirname, resolve } from 'node:path';
 import type { Credentials } from '../../../common/certificates/sign.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
-import { CommandError } from '../command/command-error.ts';
+import { CommandError } from '../framework/command-error.ts';
 
 /** Where a certificate and its key are, as absolute paths. */
 export interface CredentialFiles {

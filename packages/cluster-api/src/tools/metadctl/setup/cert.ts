@@ -3,8 +3,8 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { CLIENT_NAME_FORM, isClientName } from '../../../common/certificates/names.ts';
 import { isHostName, isWildcard } from '../../../common/values/address.ts';
 import { identifier, integer, path } from '../../../common/values/values.ts';
-import { flagParser } from '../command/flag.ts';
-import type { ProgramOptions } from '../command/manage-command.ts';
+import { flagParser } from '../framework/flag-parser.ts';
+import type { ProgramOptions } from '../framework/manage-command.ts';
 import type { AuthorityFlags, ClientFlags, NodeFlags } from './make-cert.ts';
 
 const AUTHORITY_DAYS = 3650;

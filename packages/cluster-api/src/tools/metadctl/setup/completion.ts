@@ -1,5 +1,5 @@
 import { Argument, Command } from 'commander';
-import type { ProgramOptions } from '../command/manage-command.ts';
+import type { ProgramOptions } from '../framework/manage-command.ts';
 
 /** `completion`: prints the script for tab completion in bash, zsh or fish. */
 export function completionCommand({ print }: ProgramOptions): Command {
@@ -15,7 +15,7 @@ export function completeCommand({ print }: ProgramOptions): Command {
   return new Command('complete')
     .argument('[words...]')
     .action(async (words: readonly string[], _: unknown, command: Command) => {
-      const { complete: find } = await import('./complete.ts');
+      const { complete: find } = await import('./completion-candidates.ts');
       // An error message would destroy the line that the user is typing.
       const found = await find(command.parent ?? command, words).catch(() => []);
       if (found.length > 0) print(found.join('\n'));

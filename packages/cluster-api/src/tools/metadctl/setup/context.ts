@@ -1,15 +1,15 @@
 import { resolve } from 'node:path';
 import { Command } from 'commander';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { type Context, ContextFile } from '../command/context-file.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { type Context, ContextFile } from '../framework/context-file.ts';
 import {
   addConnectionOptions,
   type ConnectionFlags,
   connectionOf,
   outputOption,
   type ProgramOptions,
-} from '../command/manage-command.ts';
-import { formatDocument, formatTable, type OutputForm } from '../command/output.ts';
+} from '../framework/manage-command.ts';
+import { formatDocument, formatTable, type OutputForm } from '../framework/output.ts';
 
 /** `context`: named clusters, so that an operator need not repeat the options for a connection. */
 export function contextCommand({ print }: ProgramOptions): Command {

@@ -1,8 +1,8 @@
 import type { CredentialScopes, ManagedCredential } from '@metad/metad-api/client';
 import { Command, InvalidArgumentError } from 'commander';
 import { shortTime } from '../../shared/text.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
-import { formatTable } from '../command/output.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { formatTable } from '../framework/output.ts';
 
 interface CreateFlags {
   readonly scope: CredentialScopes;

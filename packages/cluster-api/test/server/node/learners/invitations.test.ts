@@ -28,7 +28,7 @@ import {
   firstVoterList,
   SavedVoterList,
   withLearnerId,
-} from '../../../../src/server/node/membership/own-invitation.ts';
+} from '../../../../src/server/node/membership/learner-files.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'metad-invitations-'));
 afterAll(() => rmSync(root, { recursive: true }));

@@ -6,7 +6,7 @@ import { EMPTY_MEMBERSHIP, type LogId, logIndex, nodeId, term, ZERO_LOG_ID } fro
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { loadConfig } from '../../../../src/server/config/load-config.ts';
 import type { NodeConfig } from '../../../../src/server/config/node-config.ts';
-import { admitPeer } from '../../../../src/server/node/membership/admission.ts';
+import { admitPeer } from '../../../../src/server/node/membership/admit-peer.ts';
 import {
   describeIgnoredStart,
   establishIdentity,

@@ -2,8 +2,8 @@ import { MetadError, type WriteResult } from '@metad/metad-api/client';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Part, Plan } from '../../../../src/tools/metadctl/apply/plan.ts';
 import { writeParts } from '../../../../src/tools/metadctl/apply/write-parts.ts';
-import type { ManageSession } from '../../../../src/tools/metadctl/command/manage-command.ts';
-import { partProgress } from '../../../../src/tools/metadctl/command/progress.ts';
+import type { ManageSession } from '../../../../src/tools/metadctl/framework/manage-command.ts';
+import { partProgress } from '../../../../src/tools/metadctl/framework/progress.ts';
 
 const SESSION = { signal: new AbortController().signal } as ManageSession;
 const FAILED = new MetadError('preconditionFailed', 'a condition has failed', { status: 412 });

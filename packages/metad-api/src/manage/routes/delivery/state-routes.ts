@@ -14,11 +14,11 @@ import {
   type StateCounts,
 } from '../../../client/delivery-states.ts';
 import type { ManagedHost } from '../../../client/managed-hosts.ts';
-import { parseJson } from '../../../delivery/peer-queries/parsed.ts';
+import { parseJson } from '../../../delivery/peer-queries/parse-json.ts';
 import { GuestStates } from '../../../delivery/states/guest-states.ts';
 import { findRows, type HostListQuery, needsStates } from '../../../delivery/states/host-page.ts';
 import { addressesIn } from '../../../delivery/states/host-scan.ts';
-import { SharedResult } from '../../../delivery/states/recent.ts';
+import { SharedResult } from '../../../delivery/states/shared-result.ts';
 import { countStates, MAX_TENANTS } from '../../../delivery/states/state-counts.ts';
 import { MAX_NETWORKS } from '../../../hosts/networks.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../http/client-name.ts';

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { FleetStates, RosterHost, RosterPage } from '../../../../src/client/delivery-states.ts';
-import { SharedResult } from '../../../../src/delivery/states/recent.ts';
+import { SharedResult } from '../../../../src/delivery/states/shared-result.ts';
 import { ObservedNode } from '../../../support/observed-nodes.ts';
 import { PROXY, viaProxy } from '../../../support/tenant-node.ts';
 import { ManualClock } from '../../../support/test-node.ts';

@@ -1,0 +1,171 @@
+import { setTimeout } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import type { InvitedStart } from '../../config/node-config.ts';
+import { KeyPair } from '../../invitations/key-pair.ts';
+import type { PeerEvent } from '../../peers/events.ts';
+import { VoterLinks } from '../../peers/invited/voter-links.ts';
+import type { PeerHandlers } from '../../peers/transport.ts';
+import { problemOf } from '../calls/problem.ts';
+import type { Node } from '../consensus/node.ts';
+import { readInvitation, stateOf } from '../learners/invitations.ts';
+import type { ReplicatedState } from '../learners/replicated-state.ts';
+import type { VoterLists } from '../learners/voter-lists.ts';
+import { IdentityError } from './identity.ts';
+import { firstVoterList, openLearnerKey, SavedVoterList } from './learner-files.ts';
+import { SavedRefusal } from './saved-refusal.ts';
+
+export interface LearnerMembershipOptions {
+  readonly start: InvitedStart;
+  readonly dataDir: string;
+  readonly node: Node;
+  readonly state: Omit<ReplicatedState, 'applied'>;
+  readonly voterLists: Pick<VoterLists, 'last'>;
+  readonly handlers: PeerHandlers;
+  /** Null until a leader has sent this node anything. */
+  readonly clusterId: () => string | null;
+  readonly onEvent: (event: PeerEvent) => void;
+  readonly logger: Logger;
+}
+
+/** How long a stopping learner tries to leave. If that fails, the leader removes it later for its absence. */
+const LEAVE_TIMEOUT_MS = 5_000;
+
+/**
+ * All that an invited learner does to become a member, to stay one, and to leave. The voters' side is
+ * `InvitedLearners`.
+ */
+export class LearnerMembership {
+  readonly transport: VoterLinks;
+  readonly #options: LearnerMembershipOptions;
+  readonly #trust: SavedVoterList;
+  readonly #refusal: SavedRefusal;
+  /** The last problem that was logged for each address. */
+  readonly #problems = new Map<string, string>();
+  #loggedRefusal: string | null = null;
+
+  /** Throws an IdentityError or a StoreError. */
+  constructor(options: LearnerMembershipOptions) {
+    const { dataDir, start, clusterId } = options;
+    const { invitation, addresses } = start;
+    this.#options = options;
+    const first = firstVoterList(dataDir, invitation, clusterId());
+    this.#trust = new SavedVoterList(dataDir, first, () => this.transport.reviewLinks());
+    this.#refusal = new SavedRefusal(dataDir);
+    this.transport = new VoterLinks({
+      ...options,
+      trust: this.#trust,
+      key: openLearnerKey(dataDir),
+      invitation: invitation && new KeyPair(invitation.secret),
+      addresses,
+      hasCaughtUp: () => options.node.state.caughtUp,
+      onDial: (addr, problem) => this.#logDial(addr, problem),
+      onRefused: (reason) => this.#takeRefusal(reason),
+    });
+  }
+
+  /** Restores a saved refusal, and watches for the admission that ends it. Call it before the node serves. */
+  start(): void {
+    const { node, logger } = this.#options;
+    node.onState(({ caughtUp }, last) => {
+      if (caughtUp && !last.caughtUp) this.#noteAdmission();
+    });
+    const { reason } = this.#refusal;
+    if (reason === null) return;
+    logger.warn(
+      `the cluster has refused this node before this start, so it serves nothing until it is admitted: ${reason}`,
+    );
+    node.reportRefusal(reason);
+  }
+
+  /**
+   * Follows the voter list in the state, and saves what has changed. Call it a few times a second. Throws a StoreError.
+   */
+  tick(): void {
+    // The signature of this list needs no check, because the state has come from a voter.
+    const { last } = this.#options.voterLists;
+    if (last !== undefined) this.#trust.follow(last);
+    this.#trust.save();
+    this.#refusal.save();
+  }
+
+  async leaveIfAsked(): Promise<void> {
+    const { start, node, state, clusterId, logger } = this.#options;
+    if (!start.leavesOnStop || node.state.isRemoved || clusterId() === null) return;
+    this.#warnOfLeaving();
+    this.transport.stopDialling();
+    const outcome = await Promise.race([
+      state.execute({ type: 'removeLearner', node: node.id }),
+      setTimeout(LEAVE_TIMEOUT_MS, { type: 'unknown', message: 'the leader has not answered' } as const, {
+        ref: false,
+      }),
+    ]);
+    if (outcome.type === 'done') logger.info('left the cluster');
+    else logger.warn(`this node may still be a member: ${problemOf(outcome).message}`);
+  }
+
+  #noteAdmission(): void {
+    this.#setRefusal(null);
+    this.#loggedRefusal = null;
+    this.#warnOfLeaving();
+  }
+
+  /**
+   * With `leave_on_stop`, warns if the learner may be unable to return. It is admitted again only while its invitation
+   * is neither expired nor revoked.
+   */
+  #warnOfLeaving(): void {
+    const { start, node, state, logger } = this.#options;
+    if (!start.leavesOnStop) return;
+    const id = state.membership().membership.nodes.get(node.id)?.invitation;
+    const limit = state.read((stored) => {
+      const invitation = readInvitation(stored, id);
+      if (invitation === null) return null;
+      const status = stateOf(stored, invitation, state.now());
+      if (status === 'expired' || status === 'revoked')
+        return `can't come back with it, because it is ${status}`;
+      return invitation.expiresAt === null
+        ? null
+        : `can come back with it only until ${new Date(invitation.expiresAt).toISOString()}`;
+    });
+    if (limit === null) return;
+    logger.warn(
+      `leave_on_stop: this node has joined by the invitation ${id}. After it has left, it ${limit}; ` +
+        'a later start needs a new invitation. Without leave_on_stop it stays a member when it stops',
+    );
+  }
+
+  #logDial(addr: string, problem: string | null): void {
+    const { logger } = this.#options;
+    if (problem === null) {
+      if (this.#problems.delete(addr)) logger.info(`connected with the voter at ${addr}`);
+    } else if (this.#problems.get(addr) !== problem) {
+      this.#problems.set(addr, problem);
+      logger.warn(`no link with the voter at ${addr}: ${problem}`);
+    }
+  }
+
+  /**
+   * Handles the cluster's refusal. A node that has never joined ends, so that whoever started it sees why. Any other
+   * node stays up to say why it serves nothing.
+   */
+  #takeRefusal(reason: string): void {
+    const { node, clusterId, logger } = this.#options;
+    if (clusterId() === null) {
+      node.fail(new IdentityError(`the cluster refuses this node: ${reason}`));
+      return;
+    }
+    this.#setRefusal(reason);
+    if (this.#loggedRefusal !== reason)
+      logger.error(`the cluster refuses this node, so it serves nothing: ${reason}`);
+    this.#loggedRefusal = reason;
+    node.reportRefusal(reason);
+  }
+
+  #setRefusal(reason: string | null): void {
+    try {
+      this.#refusal.set(reason);
+    } catch (error) {
+      this.#options.node.fail(error);
+    }
+  }
+}

@@ -1,0 +1,149 @@
+import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
+import type {
+  BootFile,
+  ManagedHost,
+  ManagedNetwork,
+  ManagedRange,
+  UnnamedClient,
+} from '@metad/metad-api/client';
+import { valueAbove } from '../data/selection.ts';
+import { needsUpgrade, nullBelowLevel3 } from '../framework/feature-level.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+import { hideProgress, showProgress } from '../framework/progress.ts';
+
+/**
+ * Which parts of the cluster's state to read. `apply` reads only what its files concern, so it needs no other rights.
+ */
+export interface ReadScope {
+  /** Paths of the data, none of which is below another. */
+  readonly roots: readonly string[];
+  readonly hosts: boolean;
+  readonly ranges: boolean;
+  readonly networks: boolean;
+  readonly wantsBootFiles: (host: string) => boolean;
+}
+
+/**
+ * The state that the cluster has, as far as it was read. `apply` compares it with the files, and `export` writes it
+ * out.
+ */
+export interface ActualState {
+  /** The version of the first response. A condition with this version also notices changes made during the reading. */
+  readonly version: number;
+  /** The paths of the data that were read: the requested roots, and the path of any value found above an empty root. */
+  readonly roots: ReadonlySet<string>;
+  readonly values: ReadonlyMap<string, string>;
+  readonly hosts: ReadonlyMap<string, ManagedHost>;
+  /** The addresses that have a mapping or rules, but belong to no host. */
+  readonly unnamed: ReadonlyMap<string, UnnamedClient>;
+  readonly ranges: ReadonlyMap<string, ManagedRange>;
+  readonly networks: ReadonlyMap<string, ManagedNetwork>;
+  readonly bootFiles: ReadonlyMap<string, ReadonlyMap<BootFile, Uint8Array>>;
+}
+
+const PARALLEL_READS = 8;
+/** With more roots than this, reading whole top-level branches is quicker. */
+const MAX_ROOTS = 200;
+
+export async function readActualState(scope: ReadScope, session: ManageSession): Promise<ActualState> {
+  const { client, signal } = session;
+  let version = 0;
+  let count = 0;
+  const hasVersion = Promise.withResolvers<void>();
+  const noteVersion = (): void => {
+    version ||= client.version;
+    if (version > 0) hasVersion.resolve();
+  };
+  const each = async <Item>(items: AsyncIterable<Item>, take: (item: Item) => void): Promise<void> => {
+    for await (const item of items) {
+      if (version === 0) noteVersion();
+      take(item);
+      if (++count % 10_000 === 0) showProgress(`read ${count.toLocaleString('en')} items of the cluster`);
+    }
+    noteVersion();
+  };
+  const byName = async <Item>(
+    isWanted: boolean,
+    items: AsyncIterable<Item>,
+    nameOf: (item: Item) => string,
+  ) => {
+    const found = new Map<string, Item>();
+    if (isWanted && (await nullBelowLevel3(each(items, (item) => found.set(nameOf(item), item)))) === null)
+      throw needsUpgrade('reading hosts, ranges and networks');
+    return found;
+  };
+  const readData = async () => {
+    const values = new Map<string, string>();
+    const roots = new Set(scope.roots);
+    for (const root of scope.roots) {
+      const { size } = values;
+      await each(client.data.leaves(root, { signal }), ([path, value]) => values.set(path, value));
+      for (const [path, value] of values.size === size ? await valueAbove(client, root, signal) : [])
+        if (isAtOrBelow(root, path)) {
+          values.set(path, value);
+          roots.add(path);
+        }
+    }
+    hasVersion.resolve();
+    return { roots, values };
+  };
+  const readRecords = async () => {
+    const hosts = await byName(scope.hosts, client.hosts.list({ signal }), ({ name }) => name);
+    const unnamed = await byName(scope.hosts, client.clients.list({ signal }), ({ address }) => address);
+    const ranges = await byName(scope.ranges, client.ranges.list({ signal }), ({ range }) => range);
+    const networks = await byName(scope.networks, client.networks.list({ signal }), ({ name }) => name);
+    const bootFiles = await readBootFiles(
+      [...hosts.values()].filter(({ name }) => scope.wantsBootFiles(name)),
+      session,
+    );
+    return { hosts, unnamed, ranges, networks, bootFiles };
+  };
+  try {
+    // Data and records are read concurrently: the node builds a page of one while this process parses a page of the
+    // other. The records wait for the first response, so that no page is older than `version`.
+    const [data, records] = await Promise.all([readData(), hasVersion.promise.then(readRecords)]);
+    return { version, ...data, ...records };
+  } finally {
+    hideProgress();
+  }
+}
+
+async function readBootFiles(
+  hosts: ManagedHost[],
+  { client, signal }: ManageSession,
+): Promise<ActualState['bootFiles']> {
+  const found = new Map<string, Map<BootFile, Uint8Array>>();
+  const work = async (): Promise<void> => {
+    for (let host = hosts.pop(); host !== undefined; host = hosts.pop())
+      for (const file of host.files) {
+        const state = await client.hosts.file(host.name, file, { signal });
+        if (state.found) found.set(host.name, (found.get(host.name) ?? new Map()).set(file, state.value));
+      }
+  };
+  await Promise.all(Array.from({ length: PARALLEL_READS }, work));
+  return found;
+}
+
+/** Returns few and small branches that contain all these paths. */
+export function rootsOf(paths: () => Iterable<string>): string[] {
+  const roots = commonBranches(paths(), 2) ?? commonBranches(paths(), 1) ?? [ROOT];
+  return roots.filter((root) => !roots.some((other) => other !== root && isAtOrBelow(root, other)));
+}
+
+/**
+ * Groups the paths by their first `depth` segments, and returns the deepest common branch of each group. Returns null
+ * if there are too many groups.
+ */
+function commonBranches(paths: Iterable<string>, depth: number): string[] | null {
+  const groups = new Map<string, string>();
+  let common: string | undefined;
+  for (const path of paths) {
+    // A shortcut: most paths are in the same branch as the previous one.
+    if (common !== undefined && isAtOrBelow(path, common)) continue;
+    const group = path.split('/', depth + 1).join('/');
+    common = groups.get(group) ?? path;
+    while (!isAtOrBelow(path, common)) common = parentOf(common) ?? ROOT;
+    if (groups.set(group, common).size > MAX_ROOTS) return null;
+  }
+  return [...groups.values()];
+}

@@ -1,0 +1,38 @@
+import { bootWarningsByFile, finish, readMetaData } from '@metad/metad-api/internal';
+import { CLOUD_INIT, type DesiredState } from '../desired-state/desired-state.ts';
+import type { Plan } from './plan.ts';
+
+export interface BootFileFindings {
+  readonly refusals: readonly string[];
+  readonly warnings: readonly string[];
+  /** Whether a warning from the node repeats one of `warnings`. */
+  readonly covers: (warning: string) => boolean;
+}
+
+/**
+ * Checks the boot files (a host's files for cloud-init) that a plan writes. A node runs the same checks, but it does
+ * not know the names of the user's files, and it lists only a few warnings.
+ */
+export function checkBootFiles({ hosts, locations }: DesiredState, { parts }: Plan): BootFileFindings {
+  const changed = new Set(
+    parts.flatMap(({ differences }) => differences.flatMap(({ file }) => file?.host ?? [])),
+  );
+  const [refusals, warnings]: [string[], string[]] = [[], []];
+  const known: string[] = [];
+  for (const host of changed) {
+    const files: ReadonlyMap<string, Buffer> = hosts.get(host)?.cloudInit ?? new Map();
+    const locate = (name: string, text: string) =>
+      locations.locateFile({ folder: `${CLOUD_INIT}/${host}`, name }, text);
+    const read = readMetaData(files.get('meta-data') ?? Buffer.alloc(0));
+    if (read.type === 'problem') refusals.push(locate('meta-data', read.problem.message));
+    for (const [name, texts] of finish(bootWarningsByFile((file) => files.get(file)))) {
+      warnings.push(...texts.map((text) => locate(name, text)));
+      known.push(...texts.flatMap((text) => [text, `${JSON.stringify(host)}: ${text}`]));
+    }
+  }
+  // A response header has only the start of a long warning.
+  const starts = new Set(known.map((text) => text.slice(0, COMPARED_CHARACTERS)));
+  return { refusals, warnings, covers: (warning) => starts.has(warning.slice(0, COMPARED_CHARACTERS)) };
+}
+
+const COMPARED_CHARACTERS = 300;

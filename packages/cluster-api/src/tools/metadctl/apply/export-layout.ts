@@ -1,0 +1,134 @@
+import { isUtf8 } from 'node:buffer';
+import { segmentsOf } from '@metad/kv-store';
+import type { Grant as GrantDocument, ManagedHost } from '@metad/metad-api/client';
+import { formatYaml } from '../../shared/files/format-yaml.ts';
+import { treeOf } from '../../shared/files/tree.ts';
+import { matcherOf } from '../data/selection.ts';
+import { CLOUD_INIT } from '../desired-state/desired-state.ts';
+import { isFileName } from '../desired-state/list-folder.ts';
+import { settingsOfHost } from '../desired-state/setting-schemas.ts';
+import { isHostName } from '../framework/argument-parsers.ts';
+import type { ActualState } from './actual-state.ts';
+
+/** The content of each file, by its path in the folder. */
+export type FolderContent = Map<string, string | Uint8Array>;
+
+type Entry<Value = unknown> = readonly [name: string, value: Value];
+
+/**
+ * The size at which a file is split, far below the limits of the YAML reader. `marks` counts line breaks and YAML
+ * punctuation.
+ */
+const MAX_FILE = { marks: 200_000, characters: 4 * 1024 * 1024 };
+
+/** Divides the cluster's state into the files of `metadctl export`. The same state always gives the same bytes. */
+export function filesOf(actual: ActualState, exclude: readonly string[]): FolderContent {
+  const files: FolderContent = new Map();
+  // This file is written first, so that the run after an interrupted export still finds the exclusions.
+  if (exclude.length > 0) files.set('exclude.yaml', formatYaml(exclude));
+  const addresses: Entry[] = [...actual.unnamed].map(([address, grant]) => [address, grantMembers(grant)]);
+  const hasFile = fileNamesAmong(actual.hosts.keys());
+  const otherHosts: Entry[] = [];
+  for (const host of actual.hosts.values()) {
+    const { name, differs } = host;
+    // A mapping can create a host with a name that the API would refuse. Such a host is exported as its addresses
+    // alone.
+    for (const address of isHostName(name) ? Object.keys(differs) : host.addresses)
+      addresses.push([address, grantMembers(differs[address] ?? host)]);
+    if (!isHostName(name)) continue;
+    const bootFiles = [...(actual.bootFiles.get(name) ?? [])];
+    const inline = hasFile(name)
+      ? []
+      : bootFiles.map(([file, bytes]) => [file, inlineFile(Buffer.from(bytes))]);
+    const isInline = !exclude.includes(CLOUD_INIT) && inline.length === bootFiles.length;
+    const members = { ...hostMembers(host), ...(isInline && { cloudInit: Object.fromEntries(inline) }) };
+    if (!hasFile(name)) otherHosts.push([name, members]);
+    else {
+      files.set(`hosts/${name}.yaml`, formatYaml(members));
+      for (const [file, bytes] of bootFiles) files.set(`${CLOUD_INIT}/${name}/${file}`, bytes);
+    }
+  }
+  const ranges = [...actual.ranges].map(([range, grant]): Entry => [range, grantMembers(grant)]);
+  const networks = [...actual.networks].map(([name, { name: _, ...settings }]): Entry => [name, settings]);
+  for (const [name, entries] of Object.entries({ hosts: otherHosts, addresses, ranges, networks }))
+    addChunks(
+      files,
+      name,
+      entries.sort(([a], [b]) => (a < b ? -1 : 1)),
+      Object.fromEntries,
+    );
+  const isExcluded = matcherOf(exclude);
+  addData(
+    files,
+    [],
+    [...actual.values].filter(([path]) => !isExcluded(path)),
+  );
+  return files;
+}
+
+function hostMembers(host: ManagedHost): object {
+  return { addresses: host.addresses, ...grantMembers(host), ...settingsOfHost(host) };
+}
+
+function grantMembers({ mapping, rules }: GrantDocument): object {
+  return {
+    mapping,
+    rules: rules?.map(({ path, mode }) => (mode === 1 ? { allow: path } : { forbid: path })) ?? null,
+  };
+}
+
+function inlineFile(bytes: Buffer): unknown {
+  return isUtf8(bytes) ? bytes.toString() : { base64: bytes.toString('base64') };
+}
+
+/** Each branch of the first two levels gets a file. Values, and names that no file can have, stay in the file above. */
+function addData(files: FolderContent, names: readonly string[], values: readonly Entry<string>[]): void {
+  const base = `/${names.join('/')}`;
+  const own: Entry<string>[] = [];
+  const branchOf = ([path]: Entry<string>) => segmentsOf(path).slice(0, -1)[names.length] ?? '';
+  const branches = names.length === 2 ? new Map([['', values]]) : Map.groupBy(values, branchOf);
+  const hasFile = fileNamesAmong(branches.keys());
+  // The items of a list stay together.
+  const isList = names.length > 0 && values.some(([path]) => segmentsOf(path)[names.length] === '0');
+  for (const [name, below] of branches)
+    if (hasFile(name) && !(isList && /^\d+$/.test(name))) addData(files, [...names, name], below);
+    else for (const value of below) own.push(value);
+  addChunks(files, ['data', ...names].join('/'), own, (some) => {
+    const tree = treeOf(base, some);
+    // Apply replaces a list whole. So a file with only some of a branch's values must not be written as a list.
+    return Array.isArray(tree) && some.length < values.length ? { ...tree } : tree;
+  });
+}
+
+/**
+ * Returns a function that tests whether a name can have its own file. Names that differ only in case can't, because
+ * macOS and Windows treat them as one file.
+ */
+function fileNamesAmong(names: Iterable<string>): (name: string) => boolean {
+  const alike = Map.groupBy(names, (name) => name.toLowerCase());
+  return (name) => isFileName(name) && alike.get(name.toLowerCase())?.length === 1;
+}
+
+/** Writes the entries to NAME.yaml, and continues in NAME~2.yaml and so on if they are too large for one file. */
+function addChunks<Value>(
+  files: FolderContent,
+  name: string,
+  entries: readonly Entry<Value>[],
+  nest: (some: readonly Entry<Value>[]) => unknown,
+): void {
+  let number = 0;
+  const add = (some: readonly Entry<Value>[]): void => {
+    const text = formatYaml(nest(some));
+    const isLarge =
+      text.length > MAX_FILE.characters || (text.match(/[\n,[{:-]/g)?.length ?? 0) > MAX_FILE.marks;
+    if (!isLarge || some.length === 1) files.set(`${name}${++number === 1 ? '' : `~${number}`}.yaml`, text);
+    else for (const half of [some.slice(0, some.length >> 1), some.slice(some.length >> 1)]) add(half);
+  };
+  let [start, characters] = [0, 0];
+  for (const [at, entry] of entries.entries()) {
+    characters += JSON.stringify(entry).length;
+    if (characters < MAX_FILE.characters / 2 && at < entries.length - 1) continue;
+    add(entries.slice(start, at + 1));
+    [start, characters] = [at + 1, 0];
+  }
+}

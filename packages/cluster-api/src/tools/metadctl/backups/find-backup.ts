@@ -1,0 +1,126 @@
+import { readdirSync } from 'node:fs';
+import type { BackupInput } from '../../../common/backup-streams/backup-input.ts';
+import { QUARANTINE_FILE } from '../../../server/for-tools.ts';
+import { shortTime } from '../../shared/text.ts';
+import { type BackupTarget, isDirectory, isUrl } from '../backup-targets/backup-target.ts';
+import { Bucket } from '../backup-targets/bucket.ts';
+import { Folder } from '../backup-targets/folder.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import type { ProgramOptions } from '../framework/manage-command.ts';
+import { decrypterFor } from './age-encryption.ts';
+import { isFuture, listBackups, newestOf, parseBackupName, type StoredBackup } from './catalogue.ts';
+
+// Resolves the arguments of `restore`, `verify` and `backups`. An argument names either one backup, or a backup target
+// (a folder or an S3 prefix). For `restore` and `verify`, a target stands for its newest backup.
+
+/** The flags of the commands that read backups. */
+export interface BackupSourceFlags {
+  /** Files with private keys of age. */
+  readonly identity?: readonly string[];
+  /** The id of a cluster, or its beginning. */
+  readonly cluster?: string;
+}
+
+/** A URL that ends like this names an object. Any other names a prefix. */
+export const OBJECT_URL = /^(.+:\/\/.+\/)([^/]+\.(?:backup|gz|age))$/;
+
+export function targetAt(text: string, { interruption }: Pick<ProgramOptions, 'interruption'>): BackupTarget {
+  return isUrl(text) ? new Bucket(text, interruption()) : new Folder(text);
+}
+
+/**
+ * Whether a directory is a folder of backups, and not a node's data directory. With any database or quarantine file of
+ * a node, it is a data directory, however damaged it is.
+ */
+export function isBackupFolder(path: string, { identity, cluster }: BackupSourceFlags): boolean {
+  try {
+    const names = readdirSync(path);
+    const isOfNode = (name: string) => name === QUARANTINE_FILE || /^(?:log|state(?:-\d+)?)\.db/.test(name);
+    if (names.some(isOfNode)) return false;
+    return (
+      (identity ?? cluster) !== undefined ||
+      names.some((name) => parseBackupName({ name, bytes: 0 }) !== null)
+    );
+  } catch {
+    return false;
+  }
+}
+
+/** Reads the private keys, and returns a function that finds the backup which an argument stands for. */
+export async function inputFinder(
+  sources: readonly string[],
+  { identity = [], cluster }: BackupSourceFlags,
+  options: ProgramOptions,
+): Promise<(source: string) => Promise<BackupInput>> {
+  if ([...sources, ...identity].filter((path) => path === '-').length > 1) {
+    const content = identity.includes('-') ? 'a backup or a key' : 'one backup';
+    throw new CommandError(`standard input holds ${content}; pass - only once`, EXIT.usage);
+  }
+  const decrypt = identity.length === 0 ? undefined : await decrypterFor(identity);
+  const common = { decrypt, interruption: options.interruption };
+  return async (source) => {
+    const [, parent, object] = (isUrl(source) && OBJECT_URL.exec(source)) || [];
+    const isTarget = isUrl(source) ? object === undefined : isDirectory(source);
+    if (!isTarget && cluster !== undefined)
+      throw new CommandError(
+        `--cluster chooses in a folder or a prefix, and ${source} is neither`,
+        EXIT.usage,
+      );
+    if (!isTarget && !isUrl(source)) return { ...common, path: source };
+    const target = targetAt(parent ?? source, options);
+    const name = object ?? chooseNewest(await listBackups(target), target, cluster).name;
+    // With `--identity`, a backup that metadctl has chosen must be encrypted. Anybody who can write to the target could
+    // plant an unencrypted one, even without the public key.
+    const mustBeEncrypted = isTarget && decrypt !== undefined;
+    return {
+      ...common,
+      mustBeEncrypted,
+      path: target.location + name,
+      open: target.read?.bind(target, name),
+    };
+  };
+}
+
+/** Returns the backups of the clusters whose ids start with `beginning`. */
+export function ofCluster(backups: readonly StoredBackup[], beginning = ''): StoredBackup[] {
+  return backups.filter(({ cluster }) => cluster.startsWith(beginning.toLowerCase()));
+}
+
+const MAX_LISTED_CLUSTERS = 10;
+
+function chooseNewest(
+  all: readonly StoredBackup[],
+  { location }: BackupTarget,
+  cluster: string | undefined,
+): StoredBackup {
+  const now = Date.now();
+  const backups = ofCluster(all, cluster);
+  if (all.length === 0)
+    throw new CommandError(
+      `${location} has no backups with the names that metadctl gives them; name a file to use another`,
+    );
+  if (backups.length === 0)
+    throw new CommandError(
+      `${location} has no backups of the cluster ${cluster}, only of ${listClusters(all)}`,
+    );
+  if (new Set(backups.map((backup) => backup.cluster)).size > 1)
+    throw new CommandError(
+      `${location} has backups of several clusters; choose one with --cluster: ${listClusters(backups)}`,
+    );
+  const newest = newestOf(backups, now);
+  const future = backups.findLast((backup) => isFuture(backup, now));
+  const advice = 'check the clock of this machine, and who can write there. To use it anyway, name it';
+  const fault = `${location}${future?.name} is dated in the future, so it is not chosen; ${advice}`;
+  if (newest === undefined) throw new CommandError(fault);
+  if (future !== undefined) process.stderr.write(`metadctl: warning: ${fault}\n`);
+  return newest;
+}
+
+/** Lists the clusters for a message, starting with the cluster that has the latest backup. */
+function listClusters(backups: readonly StoredBackup[]): string {
+  const clusters = [...Map.groupBy(backups.toReversed(), ({ cluster }) => cluster)];
+  const shown = clusters
+    .slice(0, MAX_LISTED_CLUSTERS)
+    .map(([id, [last]]) => `${id} (last ${shortTime(new Date(last?.time ?? 0).toISOString())})`);
+  return [...shown, ...(clusters.length > shown.length ? ['and more'] : [])].join(', ');
+}

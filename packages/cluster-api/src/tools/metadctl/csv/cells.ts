@@ -1,0 +1,58 @@
+import { addressOf, canonicalClient, readRange } from '@metad/metad-api/internal';
+import { InvalidArgumentError } from 'commander';
+import { unescapeFormula } from '../../shared/spreadsheet-cells.ts';
+import { parseAddress } from '../framework/argument-parsers.ts';
+
+// Interprets single cells of a CSV table of hosts, as spreadsheets and inventory tools write them.
+
+/** Inventories write these for a machine without an address. */
+const NO_ADDRESS = /^(?:[-–—?]+|#?n\/?a|none|null|unknown|dhcp|0\.0\.0\.0)$/i;
+/** One item of a cell that lists several addresses. PowerShell and Python put brackets around a list. */
+const ITEM = /[^\s,;|[\]{}']+/g;
+const WITH_LENGTH = /^([^/@]+)\/(\d{1,3}|\d{1,3}(?:\.\d{1,3}){3})(@.*)?$/;
+
+/** The value of a cell. Spaces around it are invisible in a spreadsheet, so they don't count. */
+export function cellText(cell: string): string {
+  return unescapeFormula(cell.trim()).trim().replaceAll('\r\n', '\n');
+}
+
+/** The key in a host's data for a heading. */
+export function keyOf(heading: string): string {
+  return cellText(heading).replace(/\s+/g, ' ').toLowerCase();
+}
+
+/** Splits a cell into the texts that should be addresses, without checking them. Drops placeholders such as "n/a". */
+export function addressTexts(cell = ''): string[] {
+  return (cellText(cell).match(ITEM) ?? []).filter((text) => !NO_ADDRESS.test(text));
+}
+
+export function hasAddress(cell = ''): boolean {
+  return /[.:]/.test(cell) && addressTexts(cell).some((text) => canonicalClient(bare(text)) !== null);
+}
+
+/** Removes the prefix length or the netmask from an address. */
+export function bare(text: string): string {
+  return text.replace(WITH_LENGTH, '$1$3');
+}
+
+/** Like `parseAddress`, but also takes the address of an interface, such as `10.0.0.11/24`. */
+export function parseInterfaceAddress(text: string): string {
+  const address = parseAddress(bare(text));
+  const length = WITH_LENGTH.exec(text)?.[2];
+  if (length === undefined) return address;
+  const [bits, max] = [bitsOf(length), address.includes(':') ? 128 : 32];
+  if (!(bits <= max)) throw new InvalidArgumentError(`Expected a netmask, or a prefix length up to ${max}.`);
+  // Both addresses of a point-to-point link belong to machines (RFC 3021).
+  const range = `${addressOf(address)}/${bits}`;
+  const read = bits < max - 1 ? readRange(range) : null;
+  if (read?.type === 'ok' && read.value === range)
+    throw new InvalidArgumentError('This is a subnet, not a machine. For a range, use metadctl range set.');
+  return address;
+}
+
+/** Converts a prefix length or a netmask into a number of bits. NaN for an invalid netmask. */
+function bitsOf(length: string): number {
+  if (!length.includes('.')) return Number(length);
+  const digits = length.split('.').map((byte) => Number(byte).toString(2).padStart(8, '0'));
+  return /^(?=.{32}$)(1*)0*$/.exec(digits.join(''))?.[1]?.length ?? Number.NaN;
+}

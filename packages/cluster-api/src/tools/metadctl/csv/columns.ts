@@ -1,0 +1,249 @@
+import { canonicalPath } from '@metad/kv-store';
+import { FileError } from '../../../common/files/file-error.ts';
+import { isHostName } from '../framework/argument-parsers.ts';
+import { addressTexts, bare, cellText, hasAddress, keyOf } from './cells.ts';
+
+// `metadctl apply` reads CSV tables of hosts from many tools, each with its own headings. This file decides which
+// columns hold the names, the addresses and the data.
+
+/** The headings that the user has chosen. */
+export interface ColumnFlags {
+  readonly name_column?: string;
+  readonly name_prefix_column?: readonly string[];
+  readonly address_column?: readonly string[];
+  readonly data_column?: readonly string[];
+}
+
+export interface Row {
+  readonly line: number;
+  readonly cells: readonly string[];
+}
+
+/** A header, and the rows up to the next one. */
+export interface Table {
+  readonly header: Row;
+  readonly rows: readonly Row[];
+}
+
+/** The role of each column, as indexes into a row. */
+export interface Columns {
+  readonly name: number;
+  /** The columns of `--name-prefix-column`. Their cells are put before the name. */
+  readonly prefixes: readonly number[];
+  readonly addresses: readonly number[];
+  readonly data: readonly number[];
+  /**
+   * The data columns that look like further address columns, by their heading and their cells. They cause a warning,
+   * unless the user has chosen the columns.
+   */
+  readonly doubtful: readonly number[];
+}
+
+// Headings are compared by their letters and digits only.
+
+/** Headings for the name of a virtual machine. In a table with one of these, the column `Host` is the hypervisor. */
+const GUEST = /^(?:(?:vm|virtualmachine|guest)(?:name)?|instancename)$/;
+/** A yes or no. A column `VM` with only such cells says whether the machine is virtual, and holds no names. */
+const SWITCH = /^(?:yes|no|true|false|[ynx01])$/i;
+/** Headings for the name of a host, in order of preference. */
+const NAMES = [
+  /^name$/,
+  new RegExp(`^hostname$|${GUEST.source}`),
+  /^(?:(?:server|computer|machine)(?:name)?|instance|(?:device|node|system)name)$/,
+  /^(?:dnsname|fqdn)$/,
+];
+const HOST = /^host$/;
+/** The heading that `host list` writes. Other columns beside it are data, even if they hold addresses. */
+const OWN_ADDRESS = /^address(?:es)?$/;
+const ADDRESS = /^(?:primary|guest|vm|server)?ip(?:s|addr|addr?ess?(?:es?)?)?$/;
+/** Headings of address columns that complement each other: one for each IP version, or numbered ones. */
+const MORE_ADDRESSES = /^(?:(?:primary|secondary)?ip(?:v[46])?(?:addr|address(?:es)?)?|address)\d{0,2}$/;
+
+const MAX_LISTED = 40;
+
+/** Reduces a heading to its letters and digits, in lower case. */
+export function wordOf(heading: string): string {
+  return heading.toLowerCase().replace(/[^\p{L}\p{N}]+/gu, '');
+}
+
+function matching(headings: readonly string[], ...patterns: readonly RegExp[]): number[] {
+  return headings.flatMap((heading, at) => (patterns.some((one) => one.test(wordOf(heading))) ? at : []));
+}
+
+/** Returns -1 if there is no such column. */
+function positionOf(headings: readonly string[], wanted: string): number {
+  const exact = headings.findIndex((heading) => keyOf(heading) === keyOf(wanted));
+  return exact >= 0 ? exact : headings.findIndex((one) => wordOf(one) === (wordOf(wanted) || null));
+}
+
+/** The columns that can have names and addresses, by their headings alone. */
+export function candidatesIn(headings: readonly string[], flags: ColumnFlags) {
+  const chosen = (wanted: readonly string[]) =>
+    wanted.map((one) => positionOf(headings, one)).filter((at) => at >= 0);
+  const { name_column: name, address_column: addresses } = flags;
+  return {
+    names: name === undefined ? matching(headings, ...NAMES, HOST) : chosen([name]),
+    addresses: addresses ? chosen(addresses) : matching(headings, OWN_ADDRESS, ADDRESS, MORE_ADDRESSES),
+  };
+}
+
+export function listOf(headings: readonly string[], positions: readonly number[]): string {
+  const shown = positions.slice(0, MAX_LISTED).map((at) => cellText(headings[at] ?? '').slice(0, 60));
+  const more = positions.length > MAX_LISTED ? ` and ${positions.length - MAX_LISTED} more` : '';
+  return shown.map((heading) => JSON.stringify(heading.replace(/\s+/g, ' '))).join(', ') + more;
+}
+
+/** Decides the meaning of each column, by the flags, the headings and the cells. Throws a FileError instead of guessing. */
+export function chooseColumns(table: Table, flags: ColumnFlags, file: string): Columns {
+  return new ColumnChooser(table, flags, file).choose();
+}
+
+class ColumnChooser {
+  readonly #headings: readonly string[];
+  /** The columns that have a heading. */
+  readonly #all: readonly number[];
+  readonly #rows: readonly Row[];
+  readonly #flags: ColumnFlags;
+  readonly #where: string;
+
+  constructor({ header, rows }: Table, flags: ColumnFlags, file: string) {
+    this.#headings = header.cells;
+    this.#all = header.cells.flatMap((heading, at) => (keyOf(heading) === '' ? [] : at));
+    this.#rows = rows;
+    this.#flags = flags;
+    this.#where = `${file}:${header.line}`;
+  }
+
+  choose(): Columns {
+    const { name_column, name_prefix_column = [], address_column, data_column } = this.#flags;
+    const name = name_column === undefined ? this.#findName() : this.#chosen(name_column);
+    const prefixes = name_prefix_column.map((one) => this.#chosen(one));
+    const addresses = address_column?.map((one) => this.#chosen(one)) ?? this.#findAddresses();
+    const data =
+      data_column?.flatMap((one) => (one === 'none' ? [] : this.#chosen(one))) ??
+      this.#all.filter((at) => at !== name && !addresses.includes(at));
+    const keys = this.#headings.map(keyOf);
+    const alike = Map.groupBy(keys, (key) => key);
+    for (const at of [name, ...prefixes, ...addresses, ...data])
+      if (alike.get(keys[at] ?? '')?.length !== 1)
+        this.#fail(`the column ${JSON.stringify(keys[at])} occurs twice; rename one`);
+    const odd = data.map((at) => keys[at]).find((key) => canonicalPath(`/${key}`) !== `/${key}`);
+    if (odd !== undefined)
+      this.#fail(`the column ${JSON.stringify(odd)} can't be a path; use names such as zone or disk/size`);
+    const others = (address_column ?? data_column) ? [] : candidatesIn(this.#headings, {}).addresses;
+    const doubtful = others.filter((at) => data.includes(at) && this.#hasOtherAddresses(at, addresses));
+    return { name, prefixes, addresses, data, doubtful };
+  }
+
+  #chosen(heading: string): number {
+    const at = positionOf(this.#headings, heading);
+    if (at < 0) this.#fail(`there is no column ${JSON.stringify(heading)}, only ${this.#list(this.#all)}`);
+    return at;
+  }
+
+  #findName(): number {
+    const hasNames = (at: number) =>
+      this.#rows.length === 0 || this.#rows.some((row) => isHostName(textAt(row, at)));
+    const [host] = matching(this.#headings, HOST).filter(hasNames);
+    const isNoSwitch = (at: number) => !this.#rows.every((row) => SWITCH.test(textAt(row, at)));
+    const guests = matching(this.#headings, GUEST);
+    const isUsable = (at: number) => !guests.includes(at) || this.#rows.length === 0 || isNoSwitch(at);
+    const kinds = NAMES.map((kind) => matching(this.#headings, kind).filter(isUsable));
+    // An empty column `Name` must not make guests take the names of their hypervisors.
+    const [decisive] = [...(kinds[0] ?? []), ...guests.filter(isUsable)];
+    const best = kinds.map((columns) => columns.filter(hasNames)).find((columns) => columns.length > 0) ?? [];
+    const isRival =
+      host !== undefined && decisive === undefined && !best.some((at) => this.#isShared(host, at));
+    const rivals = isRival ? [host, ...best] : best;
+    const [first = decisive ?? this.#onlyNameHeading()] = rivals;
+    if (rivals.every((other) => this.#isSameMachine(first, other))) return first;
+    return this.#fail(
+      `${this.#list(rivals)} could each name the hosts; choose one with --name-column HEADING`,
+    );
+  }
+
+  /**
+   * The fallback if no column has valid names: the first filled column with a heading for names. Its rows then get
+   * their own errors.
+   */
+  #onlyNameHeading(): number {
+    const [only] = candidatesIn(this.#headings, {}).names.filter((at) => this.#isFilled(at));
+    return (
+      only ??
+      this.#fail(
+        `found no column with the names of hosts among ${this.#list(this.#all)}; choose one with --name-column HEADING`,
+      )
+    );
+  }
+
+  /** Whether the second column repeats the first, possibly with a domain. */
+  #isSameMachine(short: number, long: number): boolean {
+    return this.#rows.every((row) => isSameName(textAt(row, short), textAt(row, long)));
+  }
+
+  /** Whether one value of the column `host` occurs with different guests. That column then names hypervisors. */
+  #isShared(host: number, guest: number): boolean {
+    const guests = new Map<string, string>();
+    return this.#rows.some((row) => {
+      const [owner, name] = [textAt(row, host), textAt(row, guest)];
+      if (owner === '' || isSameName(owner, name)) return false;
+      return (guests.get(owner) ?? guests.set(owner, name).get(owner)) !== name;
+    });
+  }
+
+  #findAddresses(): number[] {
+    const named = candidatesIn(this.#headings, {}).addresses;
+    if (named.length === 1) return named;
+    // `Address` may be that of the building.
+    const usable = named.filter((at) => this.#hasAddresses(at) || !this.#isFilled(at));
+    if (named.length === 0) {
+      const found = this.#all.filter((at) => this.#hasAddresses(at));
+      const hint = found.length === 0 ? '' : `, although there are some in ${this.#list(found)}`;
+      this.#fail(
+        `found no heading for addresses among ${this.#list(this.#all)}${hint}; choose with --address-column HEADING`,
+      );
+    }
+    if (!usable.some((at) => this.#isFilled(at))) return named;
+    const [own] = matching(this.#headings, OWN_ADDRESS).filter((at) => usable.includes(at));
+    if (own !== undefined) return [own];
+    const general = matching(this.#headings, ADDRESS).filter((at) => this.#hasAddresses(at));
+    const [first = 0, ...others] = general;
+    if (others.some((at) => this.#hasOtherAddresses(at, [first]) || this.#hasOtherAddresses(first, [at])))
+      this.#fail(
+        `${this.#list(general)} have different addresses; choose one or several with --address-column HEADING`,
+      );
+    return usable;
+  }
+
+  #isFilled(at: number): boolean {
+    return this.#rows.some(({ cells }) => addressTexts(cells[at]).length > 0);
+  }
+
+  #hasAddresses(at: number): boolean {
+    return this.#rows.some(({ cells }) => hasAddress(cells[at]));
+  }
+
+  #hasOtherAddresses(at: number, known: readonly number[]): boolean {
+    return this.#rows.some(({ cells }) => {
+      if (!hasAddress(cells[at])) return false;
+      const taken = new Set(known.flatMap((other) => addressTexts(cells[other]).map(bare)));
+      return addressTexts(cells[at]).some((text) => !taken.has(bare(text)) && hasAddress(text));
+    });
+  }
+
+  #list(positions: readonly number[]): string {
+    return listOf(this.#headings, positions);
+  }
+
+  #fail(cause: string): never {
+    throw new FileError(`${this.#where}: ${cause}`);
+  }
+}
+
+export function textAt({ cells }: Row, at: number): string {
+  return cellText(cells[at] ?? '');
+}
+
+function isSameName(short: string, long: string): boolean {
+  return long === '' || `${long}.`.toLowerCase().startsWith(`${short}.`.toLowerCase());
+}

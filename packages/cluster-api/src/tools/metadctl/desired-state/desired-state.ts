@@ -1,0 +1,94 @@
+import { parentOf } from '@metad/kv-store';
+import type { BootFile } from '@metad/metad-api/client';
+import { Leaves } from '../../shared/files/leaves.ts';
+import type { Grant } from '../../shared/grant.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import type { HostSettings, NetworkSettings } from './setting-schemas.ts';
+import { SourceLocations } from './source-locations.ts';
+
+/**
+ * A grant (a mapping and its rules) as the files state it. If they omit one of the two, it stays as it is in the
+ * cluster.
+ */
+export type PartialGrant = { readonly [Part in keyof Grant]?: Grant[Part] | undefined };
+
+export interface DesiredHost extends PartialGrant {
+  readonly addresses?: readonly string[] | undefined;
+  /** The value of `--network`, if the host comes from a table. */
+  readonly network?: string | undefined;
+  readonly settings?: HostSettings | undefined;
+  readonly cloudInit?: ReadonlyMap<BootFile, Buffer> | undefined;
+}
+
+/** The name of the folder with the boot files. In `exclude`, this word stands for all boot files. */
+export const CLOUD_INIT = 'cloud-init';
+
+/**
+ * The state that the cluster should have, according to the files of `apply` or the source of `import`. The readers fill
+ * it in, and `makePlan` compares it with the cluster. Names and addresses are canonical.
+ */
+export class DesiredState {
+  readonly data = new Leaves();
+  readonly hosts = new Map<string, DesiredHost>();
+  /** The grants of addresses that have no host, or that differ from their host. */
+  readonly addresses = new Map<string, PartialGrant>();
+  readonly ranges = new Map<string, PartialGrant>();
+  readonly networks = new Map<string, NetworkSettings>();
+  /** Paths with wildcards, and `cloud-init`. The files say nothing about them, so they are never removed. */
+  readonly exclude: string[] = [];
+  /**
+   * Whether the input is a CSV table. A table can't list ranges, networks or addresses without a host, so `--prune`
+   * leaves those alone.
+   */
+  isTable = false;
+  readonly warnings: string[] = [];
+  readonly locations = new SourceLocations(this.data);
+  /** Lines to print with the plan: how the columns of each table were understood. */
+  readonly columns: string[] = [];
+  /** The hosts that come from a table, which identifies a machine only by its name. */
+  readonly tableHosts = new Set<string>();
+  /**
+   * By name: the hosts that were merged from several rows, which could be different machines. `isPlain` means that the
+   * rows differ only in their addresses.
+   */
+  readonly merges = new Map<string, { readonly warning: string; readonly isPlain: boolean }>();
+  /** Lines to print with the plan: the names that `--fix-names` has changed. */
+  readonly fixedNames: string[] = [];
+  /** The addresses that a table lists for several machines. None of the table's hosts gets them. */
+  readonly shared = new Set<string>();
+  /** By path: the text of a cell before it was trimmed. If the cluster has this value, it already matches the table. */
+  readonly untrimmed = new Map<string, string>();
+  /** By address: the source location (`FILE:LINE`) of a skipped row that lists it. */
+  readonly leftOut = new Map<string, string>();
+  /**
+   * The files and folders that are empty or were skipped. The key is the part of the state that they would define, such
+   * as `/data/roles`, and the value is the reason.
+   */
+  readonly unread = new Map<string, string>();
+
+  /**
+   * Guards a removal by `--prune`. Throws a CommandError if `part` may be missing only because its file is empty or was
+   * skipped. `what` names the removed thing in the message.
+   */
+  expectRead(part: string, what: string): void {
+    for (let up = this.unread.size === 0 ? null : part; up !== null; up = parentOf(up))
+      if (this.unread.has(up))
+        throw new CommandError(
+          printable(
+            `${this.unread.get(up)}, so --prune would remove ${what}; correct that, or move it away if the removal is meant`,
+          ),
+          EXIT.conflict,
+        );
+  }
+
+  get isEmpty(): boolean {
+    const { data, hosts, addresses, ranges, networks } = this;
+    return [data.values, data.lists, hosts, addresses, ranges, networks].every(({ size }) => size === 0);
+  }
+}
+
+/** Returns the existing grant, with the mapping and the rules replaced where the files state them. */
+export function mergeGrant(present: Grant, { mapping, rules }: PartialGrant = {}): Grant {
+  return { mapping: mapping ?? present.mapping, rules: rules === undefined ? present.rules : rules };
+}

@@ -1,0 +1,126 @@
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
+import type { BootFile } from '@metad/metad-api/client';
+import { FileError } from '../../../common/files/file-error.ts';
+import { readUserBytes, readUserText } from '../../../common/files/user-file.ts';
+import { parseTree } from '../../shared/files/parse-tree.ts';
+import { CLOUD_INIT, DesiredState } from './desired-state.ts';
+import { EXTENSION, isKnownName, listFolder, TABLE, UNFINISHED } from './list-folder.ts';
+import { addData, addItem, addSection, SECTIONS } from './read-sections.ts';
+import { addTable, type TableFlags } from './read-table.ts';
+
+const MAX_BYTES = 1024 ** 3;
+const MAX_HIDDEN_WARNINGS = 20;
+
+/** Reads the desired state from a folder with the layout that `export` writes. Throws a FileError. */
+export function readFolder(folder: string, flags: TableFlags): DesiredState {
+  if (existsSync(join(folder, UNFINISHED)))
+    throw new FileError(`the export to ${folder} did not finish; run it again with --force`);
+  const desired = new DesiredState();
+  const { files, empty, hidden } = listFolder(folder);
+  const bootFiles = new Map<string, Map<BootFile, Buffer>>();
+  let bytes = 0;
+  for (const names of files) {
+    const file = join(folder, ...names);
+    const [top = '', host = '', name] = names;
+    if (top === CLOUD_INIT) {
+      const bootFile = BOOT_FILES.find((one) => one === name && names.length === 3);
+      if (bootFile === undefined)
+        throw new FileError(`${file}: expected ${CLOUD_INIT}/HOST/ with ${BOOT_FILES.join(', ')}`);
+      const content = readUserBytes(file);
+      bytes += content.length;
+      bootFiles.set(host, (bootFiles.get(host) ?? new Map()).set(bootFile, content));
+      desired.locations.note(names.join('/'), () => file);
+    } else {
+      const text = readUserText(file);
+      bytes += text.length;
+      const { size } = desired.hosts;
+      if (TABLE.test(top)) addTable(desired, { text, file }, flags);
+      else addFile(desired, names, { text, file });
+      if (TABLE.test(top) ? desired.hosts.size === size : text.trim() === '')
+        desired.unread.set(partOf(names), `${file} is empty`);
+    }
+    if (bytes > MAX_BYTES) throw new FileError(`the files in ${folder} have more than 1 GiB`);
+  }
+  addBootFiles(desired, bootFiles, folder);
+  // A submodule that was not fetched, or a volume that is not mounted, leaves an empty folder.
+  for (const names of empty) desired.unread.set(`/${names.join('/')}`, `${join(folder, ...names)} is empty`);
+  for (const [at, names] of hidden.entries()) {
+    const text = `${join(folder, ...names)} is not read, because its name starts with "." or ends with "~"`;
+    desired.unread.set(partOf(names), text);
+    if (at < MAX_HIDDEN_WARNINGS) desired.warnings.push(text);
+  }
+  const tops = [...new Set(files.map(([top = '']) => top))];
+  noteMisnamed(desired, folder, tops);
+  if (tops.some((top) => TABLE.test(top))) {
+    desired.isTable = tops.every((top) => TABLE.test(top) || /^(?:data|exclude|cloud-init)\b/.test(top));
+    if (bootFiles.size === 0) desired.exclude.push(CLOUD_INIT);
+  }
+  return desired;
+}
+
+/** Returns the part of the desired state that a file defines, such as `/data/roles`. */
+function partOf(names: readonly string[]): string {
+  const path = names.join('/');
+  return TABLE.test(path) ? '/hosts' : `/${path.replace(EXTENSION, '')}`;
+}
+
+function addBootFiles(
+  desired: DesiredState,
+  bootFiles: ReadonlyMap<string, ReadonlyMap<BootFile, Buffer>>,
+  folder: string,
+): void {
+  for (const [name, files] of bootFiles) {
+    const host = desired.hosts.get(name);
+    if (host === undefined)
+      throw new FileError(`${join(folder, CLOUD_INIT, name)}: the files define no such host`);
+    if (host.cloudInit?.size)
+      throw new FileError(`${join(folder, CLOUD_INIT, name)}: the host also has cloudInit; keep one`);
+    desired.hosts.set(name, { ...host, cloudInit: files });
+  }
+}
+
+/**
+ * Warns of top-level names that look like mistakes, such as `Hosts`, `hosts.xlsx` or `cloud_init`, and marks their
+ * section as unread. Otherwise `--prune` would remove what the skipped file was meant to keep.
+ */
+function noteMisnamed({ warnings, unread }: DesiredState, folder: string, read: readonly string[]): void {
+  const stemOf = (text: string) =>
+    text
+      .toLowerCase()
+      .replace(/\..*/, '')
+      .replace(/[-_ ]|[es]+$/g, '');
+  const known = [...SECTIONS, CLOUD_INIT];
+  for (const name of readdirSync(folder)) {
+    if (isKnownName(name) || /^\.|~$/.test(name)) continue;
+    const meant = known.find((one) => stemOf(one) === stemOf(name));
+    if (meant === undefined && !EXTENSION.test(name) && !/\.[ct]sv$/i.test(name)) continue;
+    const text = `${join(folder, name)} is not read`;
+    warnings.push(`${text}; expected the names ${known.join(', ')}, and hosts.csv for a table`);
+    if (meant !== undefined && !read.some((top) => stemOf(top) === stemOf(name)))
+      unread.set(`/${meant}`, text);
+  }
+}
+
+function addFile(
+  desired: DesiredState,
+  names: readonly string[],
+  { text, file }: { readonly text: string; readonly file: string },
+): void {
+  if (!EXTENSION.test(file)) throw new FileError(`${file}: expected a name that ends in .yaml or .json`);
+  const [top, ...keys] = names.map((name, at) =>
+    at === names.length - 1 ? name.replace(EXTENSION, '') : name,
+  );
+  const section = SECTIONS.find((one) => one === top);
+  const parsed = parseTree(text, file);
+  if (section === 'data' && keys.length > 0) {
+    if (parsed.form === 'words' && text.trim().includes('\n'))
+      throw new FileError(`${file}:1: expected lines such as "key: value", with a space after the colon`);
+    if (parsed.form !== 'empty') addData(desired, `/${keys.join('/')}`, parsed);
+  } else if (section !== undefined && keys.length === 0) addSection(desired, section, parsed);
+  else if ((section === 'hosts' || section === 'networks') && keys.length === 1)
+    addItem(desired, section, keys[0] ?? '', parsed);
+  else
+    throw new FileError(`${file}: only data/ can have folders, and only data/, hosts/ and networks/ files`);
+}

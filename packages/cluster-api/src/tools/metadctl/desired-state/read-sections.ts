@@ -1,0 +1,185 @@
+import { canonicalPath, ROOT } from '@metad/kv-store';
+import { BOOT_FILES, dataPathOf } from '@metad/kv-store/internal/host-model';
+import type { AccessRule, BootFile, Mapping } from '@metad/metad-api/client';
+import { InvalidArgumentError } from 'commander';
+import { z } from 'zod';
+import { FileError } from '../../../common/files/file-error.ts';
+import { isMembers, type Parsed, partOf, type Tree } from '../../shared/files/tree.ts';
+import { grantOf } from '../../shared/grant.ts';
+import {
+  parseAddress,
+  parseListedHostName,
+  parseNetwork,
+  parseRange,
+} from '../framework/argument-parsers.ts';
+import { CLOUD_INIT, type DesiredState, type PartialGrant } from './desired-state.ts';
+import { HOST_SETTINGS, listOf, NETWORK_SETTINGS } from './setting-schemas.ts';
+
+// Validates the YAML and JSON files of `apply`, and adds their content to the desired state. A section is a top-level
+// key of a document, or a top-level file or folder of the same name.
+
+export const SECTIONS = ['data', 'hosts', 'addresses', 'ranges', 'networks', 'exclude'] as const;
+export type Section = (typeof SECTIONS)[number];
+
+/** A subtree that the schema passes through, because a function below checks it. */
+const PART = z.custom<Tree>().optional();
+const GRANT = { mapping: PART, rules: PART };
+const FILE = z.union(
+  [
+    z.string().transform((text) => Buffer.from(text)),
+    z.strictObject({ base64: z.base64() }).transform(({ base64 }) => Buffer.from(base64, 'base64')),
+  ],
+  'expected a text, or {base64: …}',
+);
+const HOST = membersOf({
+  addresses: listOf(z.string('expected an IP address'), 256),
+  ...GRANT,
+  ...HOST_SETTINGS,
+  cloudInit: membersOf(Object.fromEntries(BOOT_FILES.map((name) => [name, FILE]))),
+  data: PART,
+});
+const ONLY_GRANT = membersOf(GRANT);
+const NETWORK = membersOf(NETWORK_SETTINGS);
+const PATH = z.string('expected a path').startsWith('/', 'expected a path that starts with "/"');
+const RULE = z.union(
+  [
+    z.strictObject({ allow: PATH }).transform(({ allow }) => ({ path: allow, mode: 1 }) as const),
+    z.strictObject({ forbid: PATH }).transform(({ forbid }) => ({ path: forbid, mode: 0 }) as const),
+    z.strictObject({ path: PATH, mode: z.enum(['0', '1']).transform((mode) => (mode === '1' ? 1 : 0)) }),
+  ],
+  'expected "allow: /PATH" or "forbid: /PATH"',
+);
+const RULES = listOf<AccessRule>(RULE, 200_000);
+const TARGET = z.union(
+  [PATH, z.array(PATH).min(1).max(16)],
+  'expected a path that starts with "/", or a list of 1 to 16',
+);
+const EXCLUDE = listOf(z.union([z.literal(CLOUD_INIT), PATH], `expected a path, or ${CLOUD_INIT}`), 1000);
+
+function membersOf<Shape extends z.ZodRawShape>(shape: Shape) {
+  const expected = `expected ${Object.keys(shape).join(', ')}`;
+  const members = z.strictObject(shape, {
+    error: (issue) =>
+      issue.code === 'unrecognized_keys' ? `unknown key; ${expected}` : `${expected} as keys`,
+  });
+  return z.preprocess((tree) => (tree === '' ? {} : tree), members.partial());
+}
+
+/** Adds a document whose keys are sections. Throws a FileError, like all functions here. */
+export function addSections(desired: DesiredState, document: Parsed): void {
+  const advice = `expected ${SECTIONS.join(', ')} at the top; for plain data, use metadctl put PATH -f FILE`;
+  if (!isMembers(document.tree)) fail(document, advice);
+  for (const key of Object.keys(document.tree)) {
+    const part = partOf(document, key);
+    addSection(desired, SECTIONS.find((one) => one === key) ?? fail(part, advice), part);
+  }
+}
+
+export function addSection(desired: DesiredState, section: Section, part: Parsed): void {
+  if (part.tree === '') return;
+  if (section === 'exclude') desired.exclude.push(...check(EXCLUDE, part));
+  else if (!isMembers(part.tree)) fail(part, `${section}: expected lines such as "NAME: …"`);
+  else if (section === 'data') addData(desired, ROOT, part);
+  else for (const name of Object.keys(part.tree)) addItem(desired, section, name, partOf(part, name));
+}
+
+export function addData({ data, locations }: DesiredState, base: string, part: Parsed): void {
+  data.add(base, part);
+  locations.noteValues(base, part.where);
+}
+
+/** Adds one host, address, range or network. `written` is its name as the file spells it. */
+export function addItem(
+  desired: DesiredState,
+  section: Exclude<Section, 'data' | 'exclude'>,
+  written: string,
+  part: Parsed,
+): void {
+  const add = <Item>(items: Map<string, Item>, parse: (text: string) => string, item: Item): void => {
+    const name = parseName(parse, written, () => part.where([]));
+    if (items.has(name)) fail(part, `${name} occurs twice in ${section}; keep one`);
+    items.set(name, item);
+    desired.locations.note(`${section}/${name}`, part.where);
+  };
+  if (section === 'networks') add(desired.networks, parseNetwork, check(NETWORK, part));
+  else if (section === 'hosts') {
+    const { addresses, mapping: _, rules: __, cloudInit, data, ...settings } = check(HOST, part);
+    const where = (at: number) => () => part.where(['addresses', at]);
+    add(desired.hosts, parseListedHostName, {
+      addresses: addresses && [
+        ...new Set(addresses.map((one, at) => parseName(parseAddress, one, where(at)))),
+      ],
+      ...readGrant(part),
+      settings,
+      cloudInit: cloudInit && new Map(Object.entries(cloudInit) as [BootFile, Buffer][]),
+    });
+    for (const file of Object.keys(cloudInit ?? {}))
+      desired.locations.note(
+        `${CLOUD_INIT}/${written}/${file}`,
+        partOf(partOf(part, 'cloudInit'), file).where,
+      );
+    if (data) addData(desired, dataPathOf(written), partOf(part, 'data'));
+  } else {
+    check(ONLY_GRANT, part);
+    add(desired[section], section === 'ranges' ? parseRange : parseAddress, readGrant(part));
+  }
+}
+
+function readGrant(owner: Parsed): PartialGrant {
+  const has = (key: string) => isMembers(owner.tree) && key in owner.tree;
+  return {
+    mapping: has('mapping')
+      ? grantOf({ mapping: readMapping(partOf(owner, 'mapping')), rules: null }).mapping
+      : undefined,
+    rules: has('rules') ? readRules(partOf(owner, 'rules')) : undefined,
+  };
+}
+
+function readMapping(part: Parsed): Mapping {
+  if (part.tree === '') return {};
+  if (!isMembers(part.tree)) fail(part, 'mapping: expected lines such as "node: /nodes/web-1"');
+  for (const key of Object.keys(part.tree)) {
+    const member = partOf(part, key);
+    if (/^\.{0,2}$|\//.test(key)) fail(member, `the mapping key ${JSON.stringify(key)} must be one name`);
+    if (isMembers(member.tree)) readMapping(member);
+    else check(TARGET, member);
+  }
+  return part.tree as Mapping;
+}
+
+function readRules(part: Parsed): AccessRule[] | null {
+  if (part.tree === '') return null;
+  const rules = new Map<string, AccessRule>();
+  for (const [at, { path: written, mode }] of check(RULES, part).entries()) {
+    const path = canonicalPath(written);
+    if (rules.has(path)) throw new FileError(`${part.where([at])}: ${path} has two rules; keep one`);
+    rules.set(path, { path, mode });
+  }
+  return [...rules.values()];
+}
+
+/** Checks a name with a parser of the command line, and turns its error into a FileError with the source location. */
+export function parseName(parse: (text: string) => string, text: string, where: () => string): string {
+  try {
+    return parse(text);
+  } catch (error) {
+    if (!(error instanceof InvalidArgumentError)) throw error;
+    throw new FileError(`${where()}: ${JSON.stringify(text.slice(0, 80))} is invalid. ${error.message}`);
+  }
+}
+
+function check<Value>(schema: z.ZodType<Value>, { tree, where }: Parsed): Value {
+  const result = schema.safeParse(tree);
+  if (result.success) return result.data;
+  const [issue] = result.error.issues;
+  const keys = [
+    ...(issue?.path ?? []),
+    ...(issue?.code === 'unrecognized_keys' ? issue.keys.slice(0, 1) : []),
+  ];
+  const member = keys.findLast((key) => typeof key === 'string');
+  throw new FileError(`${where(keys)}: ${member === undefined ? '' : `${member}: `}${issue?.message}`);
+}
+
+function fail({ where }: Parsed, cause: string): never {
+  throw new FileError(`${where([])}: ${cause}`);
+}

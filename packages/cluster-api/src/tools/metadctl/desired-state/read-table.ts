@@ -1,0 +1,272 @@
+import { ROOT } from '@metad/kv-store';
+import { dataPathOf, MAX_HOST_ADDRESSES } from '@metad/kv-store/internal';
+import { canonicalClient } from '@metad/metad-api/internal';
+import { FileError } from '../../../common/files/file-error.ts';
+import { unescapeFormula } from '../../shared/spreadsheet-cells.ts';
+import { addressTexts, bare, cellText, keyOf, parseInterfaceAddress } from '../csv/cells.ts';
+import { type ColumnFlags, type Columns, chooseColumns, listOf, type Row } from '../csv/columns.ts';
+import { parseTables } from '../csv/parse-tables.ts';
+import { findRepetitions, type Repetition } from '../csv/repeated-names.ts';
+import { fixName, machineOf, type NamedRow, namePartsOf } from '../csv/row-names.ts';
+import { isHostName, parseListedHostName } from '../framework/argument-parsers.ts';
+import type { DesiredState } from './desired-state.ts';
+import { parseName } from './read-sections.ts';
+
+export interface TableFlags extends ColumnFlags {
+  /** For the addresses without `@NETWORK`, and the hosts without addresses. */
+  readonly network?: string;
+  readonly skip_invalid?: true;
+  readonly fix_names?: true;
+}
+
+/** The limit for each kind of warning. */
+const MAX_WARNINGS = 10;
+const MAX_VALUES = 2_000_000;
+/** A ditto mark, which people write in a spreadsheet for "the same as above". */
+const DITTO = /^(?:["“”〃]|''|-"-)$/;
+
+/** Adds the hosts of a CSV file. Rows of the same machine give one host several addresses. Throws a FileError. */
+export function addTable(
+  desired: DesiredState,
+  { text, file }: { readonly text: string; readonly file: string },
+  flags: TableFlags,
+): void {
+  const tables = parseTables(text, flags, file).map((table) => {
+    const { header } = table;
+    const columns = chooseColumns(table, flags, file);
+    const rows = table.rows.map(({ line, cells }): NamedRow => {
+      const written = namePartsOf({ line, cells }, columns).join('-');
+      return { line, cells, header, columns, name: flags.fix_names ? fixName(written) : written };
+    });
+    return { header, columns, rows };
+  });
+  const reader = new RowReader(desired, file, flags, findRepetitions(tables.flatMap(({ rows }) => rows)));
+  for (const { header, columns, rows } of tables) {
+    reader.begin(header, columns);
+    for (const row of rows) reader.add(row);
+  }
+  reader.finish();
+}
+
+/**
+ * Returns a function that formats a source location. It is made here so that the closure, which is kept, does not hold
+ * on to the row.
+ */
+function locationOf(file: string, line: number): () => string {
+  return () => `${file}:${line}`;
+}
+
+/**
+ * Checks the rows of one CSV file, and adds their hosts and data to the desired state. `begin` starts a table, `add`
+ * takes a row, and `finish` adds the hosts.
+ */
+class RowReader {
+  readonly #desired: DesiredState;
+  readonly #file: string;
+  readonly #flags: TableFlags;
+  readonly #repetitions: ReadonlyMap<string, Repetition>;
+  readonly #hosts = new Map<string, { readonly line: number; readonly addresses: readonly string[] }>();
+  /** By address: the first row that lists it. */
+  readonly #firstRows = new Map<string, { readonly line: number; readonly name: string }>();
+  readonly #warnings = new Map<string, number>();
+  #keys: readonly string[] = [];
+  #columns: Columns = { name: 0, prefixes: [], addresses: [], data: [], doubtful: [] };
+
+  constructor(
+    desired: DesiredState,
+    file: string,
+    flags: TableFlags,
+    repetitions: ReadonlyMap<string, Repetition>,
+  ) {
+    this.#desired = desired;
+    this.#file = file;
+    this.#flags = flags;
+    this.#repetitions = repetitions;
+  }
+
+  begin({ line, cells }: Row, columns: Columns): void {
+    this.#keys = cells.map(keyOf);
+    this.#columns = columns;
+    const { name, prefixes, addresses, data, doubtful } = columns;
+    const where = `${this.#file}:${line}`;
+    this.#desired.columns.push(
+      `${where}: names from ${listOf(cells, [...prefixes, name])}; addresses from ${listOf(cells, addresses)}; ` +
+        (data.length === 0 ? 'no data' : `data from ${listOf(cells, data)}`),
+    );
+    if (doubtful.length > 0)
+      this.#desired.warnings.push(
+        `${where}: the addresses in ${listOf(cells, doubtful)} are only data; choose with --address-column HEADING`,
+      );
+  }
+
+  add(row: NamedRow): void {
+    const { line, cells, name } = row;
+    const texts = this.#columns.addresses
+      .flatMap((at) => addressTexts(cells[at]))
+      .map((text) => this.#inNetwork(text));
+    const addresses = this.#checkOrSkip(row, texts);
+    const listed = texts.flatMap((text) => canonicalClient(bare(text)) ?? []);
+    this.#checkSharedAddresses(row, listed);
+    if (addresses === null) {
+      for (const address of listed) this.#desired.leftOut.set(address, `${this.#file}:${line}`);
+      return;
+    }
+    const earlier = this.#hosts.get(name);
+    this.#hosts.set(name, { line: earlier?.line ?? line, addresses });
+    if (earlier === undefined) this.#explainName(row);
+    this.#addData(name, row);
+  }
+
+  #explainName(row: NamedRow): void {
+    const { name, line, columns } = row;
+    const written = namePartsOf(row, columns).join('-');
+    if (written !== name)
+      this.#desired.fixedNames.push(
+        `${this.#file}:${line}: ${JSON.stringify(written.slice(0, 80))} becomes ${name}`,
+      );
+    const repetition = this.#repetitions.get(name);
+    if (repetition?.type === 'merge')
+      this.#desired.merges.set(name, {
+        warning: `${this.#file}:${repetition.line}: ${repetition.warning}`,
+        isPlain: repetition.isPlain,
+      });
+  }
+
+  #checkOrSkip(row: NamedRow, texts: readonly string[]): string[] | null {
+    try {
+      return this.#check(row, texts);
+    } catch (error) {
+      if (!(error instanceof FileError)) throw error;
+      const message = error.message.replace(/\.$/, '');
+      if (!this.#flags.skip_invalid)
+        throw new FileError(`${message}; to leave out such rows, add --skip-invalid`);
+      this.#warn('are invalid', `${message}; left out this row`);
+      return null;
+    }
+  }
+
+  /** Returns all addresses of the host so far, or null for a row that is no host. Changes nothing but the warnings. */
+  #check(row: NamedRow, texts: readonly string[]): string[] | null {
+    const { line, cells, name } = row;
+    const where = locationOf(this.#file, line);
+    if (cells.length <= Math.max(this.#columns.name, Math.min(...this.#columns.addresses)))
+      this.#fail(line, 'this row has fewer cells than the header; fill or remove it');
+    const withoutHeading = cells.findIndex((cell, at) => !this.#keys[at] && cell.trim() !== '');
+    if (withoutHeading >= 0 && (withoutHeading >= this.#keys.length || this.#flags.data_column === undefined))
+      this.#fail(
+        line,
+        `column ${withoutHeading + 1} has no heading; add one, or put quotes around a cell with a separator`,
+      );
+    // Inventories also list gateways and free addresses, or patch panels and templates.
+    if (name === '' || (texts.length === 0 && !isHostName(name))) {
+      const cause =
+        name === ''
+          ? 'has no name'
+          : `has no address, and ${JSON.stringify(name.slice(0, 80))} is no host name`;
+      this.#warn('are no hosts', `${where()}: left out this row, which ${cause}`);
+      return null;
+    }
+    this.#parseName(row);
+    if (this.#desired.hosts.has(name)) this.#fail(line, `another file defines ${name}, too; keep one`);
+    // If the rows of a name conflict, none of them is used: the first row need not be the machine that has this host in
+    // the cluster.
+    const repetition = this.#repetitions.get(name);
+    if (repetition?.type === 'conflict') {
+      if (!this.#flags.skip_invalid || line === repetition.line)
+        this.#fail(repetition.line, repetition.cause);
+      this.#fail(line, `${name} has rows that conflict, as in line ${repetition.line}`);
+    }
+    const earlier = this.#hosts.get(name);
+    const own = texts.map((text) => parseName(parseInterfaceAddress, text, where));
+    const addresses = [...new Set([...(earlier?.addresses ?? []), ...own])];
+    if (addresses.length > MAX_HOST_ADDRESSES)
+      this.#fail(line, `a host can have ${MAX_HOST_ADDRESSES} addresses`);
+    return addresses;
+  }
+
+  #parseName({ name, line }: NamedRow): void {
+    try {
+      parseName(parseListedHostName, name, locationOf(this.#file, line));
+    } catch (error) {
+      if (!(error instanceof FileError) || fixName(name) === name) throw error;
+      throw new FileError(`${error.message} With --fix-names, it becomes ${fixName(name)}`);
+    }
+  }
+
+  /**
+   * Finds the addresses that the table lists for several machines, also in invalid rows. Any of these machines could
+   * send requests from such an address, so it must not identify one of them.
+   */
+  #checkSharedAddresses(row: NamedRow, addresses: readonly string[]): void {
+    const [name, line] = [machineOf(row), row.line];
+    const { shared } = this.#desired;
+    for (const address of name === '' ? [] : addresses) {
+      const first = this.#firstRows.get(address) ?? { name, line };
+      this.#firstRows.set(address, first);
+      if (first.name === name || shared.has(address)) continue;
+      const cause = `the address ${address} is also in line ${first.line}`;
+      if (!this.#flags.skip_invalid)
+        this.#fail(line, `${cause}; keep one; to give such addresses to no host, add --skip-invalid`);
+      shared.add(address);
+      this.#warn('share an address', `${this.#file}:${line}: ${cause}; no host gets it`);
+    }
+  }
+
+  #inNetwork(text: string): string {
+    const { network } = this.#flags;
+    return network === undefined || text.includes('@') ? text : `${text}@${network}`;
+  }
+
+  #addData(name: string, { line, cells }: Row): void {
+    const { data, untrimmed, locations } = this.#desired;
+    for (const at of this.#columns.data) {
+      const cell = cells[at] ?? '';
+      const value = cellText(cell);
+      const path = `${dataPathOf(name)}/${this.#keys[at]}`;
+      if (value === '' || data.values.get(path) === value) continue;
+      const problem = data.set(path, value);
+      if (problem !== null) this.#fail(line, problem);
+      if (unescapeFormula(cell) !== value) untrimmed.set(path, unescapeFormula(cell));
+      if (DITTO.test(value))
+        this.#warn(
+          'have a ditto mark',
+          `${this.#file}:${line}: ${value} is stored as it is, not as the value above`,
+        );
+    }
+    locations.noteValues(ROOT, locationOf(this.#file, line));
+    if (data.values.size > MAX_VALUES) this.#fail(line, 'a table can have 2,000,000 values; split it');
+  }
+
+  /** Adds the hosts. A host without an address in the table keeps the addresses that a DHCP hook has bound. */
+  finish(): void {
+    const { hosts, warnings, locations, shared, leftOut } = this.#desired;
+    const file = this.#file;
+    for (const address of shared) leftOut.delete(address);
+    for (const [name, { line, addresses: listed }] of this.#hosts) {
+      const addresses = listed.filter((address) => !shared.has(address));
+      hosts.set(name, { network: this.#flags.network, ...(addresses.length > 0 && { addresses }) });
+      this.#desired.tableHosts.add(name);
+      locations.note(`hosts/${name}`, locationOf(file, line));
+      if (addresses.length > 0) continue;
+      if (listed.length === 0 && /^(?:totals?|sum|count)$/i.test(name))
+        this.#fail(line, `"${name}" has no address, and looks like a summary; remove the row`);
+      this.#warn(
+        'have no address',
+        `${file}:${line}: ${name} has no address ${listed.length > 0 ? 'of its own ' : ''}in the table`,
+      );
+    }
+    for (const [kind, count] of this.#warnings)
+      if (count > MAX_WARNINGS)
+        warnings.push(`${file}: … and ${(count - MAX_WARNINGS).toLocaleString('en')} more rows that ${kind}`);
+  }
+
+  #warn(kind: string, text: string): void {
+    const count = (this.#warnings.get(kind) ?? 0) + 1;
+    this.#warnings.set(kind, count);
+    if (count <= MAX_WARNINGS) this.#desired.warnings.push(text);
+  }
+
+  #fail(line: number, cause: string): never {
+    throw new FileError(`${this.#file}:${line}: ${cause}`);
+  }
+}

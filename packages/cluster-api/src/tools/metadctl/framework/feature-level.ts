@@ -1,0 +1,31 @@
+import { CommandError, EXIT, statusOf } from './command-error.ts';
+import type { ManageSession } from './manage-command.ts';
+
+// Hosts, ranges and networks need feature level 3. During a rolling upgrade from release 0.2.0, the cluster is still
+// below that level. These functions detect that, so that a command can fall back or say what to do.
+
+/**
+ * Awaits a list of hosts, ranges or networks. Returns null if the cluster is below feature level 3 (409), or if the
+ * node's release has no such list (404).
+ */
+export async function nullBelowLevel3<T>(listing: Promise<T>): Promise<T | null> {
+  try {
+    return await listing;
+  } catch (error) {
+    if (statusOf(error) === 409 || statusOf(error) === 404) return null;
+    throw error;
+  }
+}
+
+export function needsUpgrade(feature: string): CommandError {
+  return new CommandError(
+    `${feature} needs feature level 3; upgrade all nodes, and check the level with metadctl status`,
+    EXIT.failed,
+  );
+}
+
+/** Throws a CommandError below feature level 3. */
+export async function expectLevel(feature: string, { client, signal }: ManageSession): Promise<void> {
+  if ((await nullBelowLevel3(client.networks.page({ pageSize: 1, signal }))) === null)
+    throw needsUpgrade(feature);
+}

@@ -1,0 +1,292 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import type { ManageConnectionOptions, MetadError, MetadManageClient } from '@metad/metad-api/client';
+import { Command, Option } from 'commander';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { isLoopback, parseAddress } from '../../../common/values/address.ts';
+import { readTokenFile } from '../../../server/for-tools.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from './command-error.ts';
+import { ContextFile } from './context-file.ts';
+import { formatDocument, forStream, OUTPUT_FORMS, type OutputForm, type TextForms } from './output.ts';
+import {
+  type ClusterSplit,
+  type EndpointClient,
+  expectOneCluster,
+  findSplit,
+  probeTimes,
+} from './same-cluster-check.ts';
+
+// The base of every command that talks to a node's manage port. `manageCommand` declares the connection options, and
+// `withClient` turns them into a `ManageSession`: a client and the functions for output.
+
+/** What the commands need from the process. main.ts passes the real streams and signals, and tests pass their own. */
+export interface ProgramOptions {
+  /** Writes one or several lines to standard output. */
+  readonly print: (text: string) => void;
+  /**
+   * Returns a signal that is aborted when the user interrupts the command. Only commands that send requests or make
+   * temporary files need it, to clean up. An interrupt simply ends the others.
+   */
+  readonly interruption: () => AbortSignal;
+  /** Whether the reader of standard output has gone, as `head` does. */
+  readonly isOutputClosed?: () => boolean;
+}
+
+/** What {@link withClient} passes to a command. */
+export interface ManageSession {
+  readonly client: MetadManageClient;
+  /** Returns a separate client for each endpoint, for a request that every node must get. */
+  readonly eachNode: () => EndpointClient[];
+  /** Asks whether the endpoints belong to several clusters. The clients do that by themselves before the first write. */
+  readonly findSplit: () => Promise<ClusterSplit | null>;
+  /** Aborted when the user interrupts the command. */
+  readonly signal: AbortSignal;
+  readonly output: OutputForm;
+  /** Prints a text for people. */
+  readonly print: (text: string) => void;
+  /** Prints a warning to standard error. */
+  readonly warn: (text: string) => void;
+  /** Whether the reader of standard output has gone. A long list may then end early. */
+  readonly isOutputClosed: () => boolean;
+  /** Prints the document in the form of `--output`. `text` makes the forms that are not JSON or YAML. */
+  readonly show: (document: unknown, text: TextForms) => void;
+}
+
+/** The options that say where the manage ports are, and how to use them. */
+export interface ConnectionFlags {
+  readonly endpoints: string;
+  readonly token_file?: string | undefined;
+  readonly ca?: string | undefined;
+  readonly cert?: string | undefined;
+  readonly key?: string | undefined;
+  readonly insecure?: true | undefined;
+}
+
+interface ManageFlags extends ConnectionFlags {
+  readonly context?: string;
+  readonly output: OutputForm;
+}
+
+/**
+ * The time limit of a request. It outlasts an election, but people would not wait as long as programs for a dead node.
+ */
+const PATIENCE_MS = 20_000;
+/** Turns retries off: a call gives up at once if the pause before its next attempt would outlast its time limit. */
+const ONE_ATTEMPT = { firstBackoffMs: 2 * PATIENCE_MS, maxBackoffMs: 2 * PATIENCE_MS };
+const DEFAULT_ENDPOINTS = 'http://127.0.0.1:9611';
+
+/** Makes a command that uses the manage port. Its options can also be given as METADCTL_ variables. */
+export function manageCommand(name: string, description: string): Command {
+  return addConnectionOptions(new Command(name).description(description))
+    .addOption(option('--context <name>', 'Saved connection to use; see metadctl context'))
+    .addOption(outputOption());
+}
+
+export function addConnectionOptions(command: Command): Command {
+  return command
+    .addOption(
+      option('--endpoints <urls>', 'Manage ports of one or several nodes, separated by commas').default(
+        DEFAULT_ENDPOINTS,
+      ),
+    )
+    .addOption(option('--token_file <path>', 'File with the manage token, or with the token of a credential'))
+    .addOption(option('--ca <path>', 'Authorities that sign the certificates of https:// endpoints (PEM)'))
+    .addOption(option('--cert <path>', 'Certificate of this client, instead of a token (PEM)'))
+    .addOption(option('--key <path>', 'Private key of --cert (PEM)'))
+    .addOption(option('--insecure', 'Send the token without encryption to other machines'));
+}
+
+export function outputOption(): Option {
+  return option('-o, --output <form>', 'Form of the output')
+    .choices([...OUTPUT_FORMS])
+    .default('table');
+}
+
+function option(flags: string, help: string): Option {
+  const made = new Option(flags, help);
+  return made.env(`METADCTL_${made.attributeName().toUpperCase()}`);
+}
+
+/** Runs `act` with a client for the command's options, and closes the client. Throws a CommandError. */
+export async function withClient<T>(
+  command: Command,
+  { print: printText, interruption, isOutputClosed = () => false }: ProgramOptions,
+  act: (session: ManageSession) => Promise<T>,
+): Promise<T> {
+  const flags: ManageFlags = command.opts();
+  const options = connectionOf(withContext(flags, command));
+  const { writeMs, statusMs } = probeTimes();
+  // Loading the client takes 30 ms, which only the commands that need it should pay for.
+  const { MetadManageClient: Client, MetadError: ClientError } = await import('@metad/metad-api/client');
+  const clients: MetadManageClient[] = [];
+  const open = (more: Partial<ManageConnectionOptions>): MetadManageClient => {
+    const client = new Client({ ...options, ...more });
+    clients.push(client);
+    return client;
+  };
+  const openEach = (more: Partial<ManageConnectionOptions>): EndpointClient[] =>
+    options.endpoints.map((endpoint) => ({ endpoint, client: open({ ...more, endpoints: [endpoint] }) }));
+  const signal = interruption();
+  const probes = openEach(ONE_ATTEMPT);
+  let check: Promise<void> | undefined;
+  const beforeWrite = (): Promise<void> => {
+    check ??= expectOneCluster(probes, { signal, timeoutMs: writeMs });
+    return check;
+  };
+  try {
+    const { output } = flags;
+    // Tables escape their cells, and may have colours.
+    const print = (text: string) => printText(output === 'table' ? text : forStream(process.stdout, text));
+    const show = (document: unknown, text: TextForms): void => {
+      const formatted = formatDocument(document, output, text);
+      // A script would read an empty line as one result.
+      if (formatted !== '') print(formatted);
+    };
+    return await act({
+      client: open({ beforeWrite }),
+      eachNode: () => openEach({ beforeWrite }),
+      findSplit: () => findSplit(probes, { signal, timeoutMs: statusMs }),
+      signal,
+      output,
+      print,
+      warn: (text) => process.stderr.write(`metadctl: warning: ${printable(text)}\n`),
+      isOutputClosed,
+      show,
+    });
+  } catch (error) {
+    throw error instanceof ClientError ? explain(error) : error;
+  } finally {
+    for (const client of clients) client.close();
+  }
+}
+
+/**
+ * Fills in the connection options from the saved context. Flags override METADCTL_ variables, and variables override
+ * the context. But a context that `--context` names on the command line overrides the variables.
+ */
+function withContext(flags: ManageFlags, command: Command): ConnectionFlags {
+  const file = new ContextFile();
+  const name = flags.context || file.current;
+  if (name === null) return flags;
+  const { endpoints, insecure, ca, ...credential } = file.get(name);
+  const isNamed = command.getOptionValueSource('context') === 'cli';
+  const isGiven = (option: keyof ConnectionFlags): boolean => {
+    const source = command.getOptionValueSource(option);
+    return source === 'cli' || (source === 'env' && !isNamed);
+  };
+  const hasCredential = (['token_file', 'cert', 'key'] as const).some(isGiven);
+  return {
+    ...(isGiven('endpoints') ? flags : { endpoints, insecure: flags.insecure ?? insecure }),
+    ca: isGiven('ca') ? flags.ca : ca,
+    // The credential comes from one source as a whole, because a token from one and a certificate from the other would
+    // conflict.
+    ...pickCredential(hasCredential ? flags : credential),
+  };
+}
+
+function pickCredential({ token_file, cert, key }: Omit<ConnectionFlags, 'endpoints'>) {
+  return { token_file, cert, key };
+}
+
+/** Returns the options of the client. Throws a CommandError if they are invalid, or if a file can't be read. */
+export function connectionOf(flags: ConnectionFlags): ConstructorParameters<typeof MetadManageClient>[0] {
+  const endpoints = flags.endpoints.split(',').map((text) => endpointUrl(text.trim()));
+  const token = flags.token_file === undefined ? null : tokenIn(flags.token_file);
+  const open = endpoints.find(({ protocol, host }) => protocol === 'http:' && !isOwnMachine(host));
+  if (token !== null && open !== undefined && flags.insecure !== true)
+    throw new CommandError(
+      `${open.origin}: the token would be sent unencrypted; use https://, or --insecure`,
+      EXIT.usage,
+    );
+  if ((flags.cert === undefined) !== (flags.key === undefined))
+    throw new CommandError('--cert and --key: set both', EXIT.usage);
+  if (flags.cert !== undefined && endpoints.every(({ protocol }) => protocol === 'http:'))
+    throw new CommandError(
+      '--cert: a certificate needs TLS; write --endpoints https://HOST:PORT',
+      EXIT.usage,
+    );
+  return {
+    endpoints: endpoints.map(({ href }) => href),
+    startAt: 'first',
+    timeoutMs: PATIENCE_MS,
+    ...(token === null ? {} : { token }),
+    author: userName(),
+    tls: {
+      ...(flags.ca === undefined ? {} : { ca: readPem(flags.ca) }),
+      ...(flags.cert === undefined || flags.key === undefined ? {} : readPair(flags.cert, flags.key)),
+    },
+  };
+}
+
+/** The author in the history, unless the client has a credential. */
+function userName(): string | undefined {
+  const { SUDO_USER, USER, LOGNAME } = process.env;
+  return [SUDO_USER, USER, LOGNAME].find((name) => name !== undefined && /^[!-~]{1,128}$/.test(name));
+}
+
+function endpointUrl(text: string): URL {
+  const url = URL.parse(text.includes('://') ? text : `http://${text}`);
+  if (url !== null && /^https?:$/.test(url.protocol)) return url;
+  throw new CommandError(
+    `--endpoints: expected HOST:PORT or http(s)://HOST:PORT, not ${JSON.stringify(text)}`,
+    EXIT.usage,
+  );
+}
+
+function isOwnMachine(host: string): boolean {
+  const address = parseAddress(/:\d+$/.test(host) ? host : `${host}:80`);
+  return address !== null && isLoopback(address);
+}
+
+function tokenIn(file: string): string {
+  const tokens = readTokenFile(file);
+  if (typeof tokens === 'string') throw new CommandError(`--token_file: ${tokens}`);
+  return tokens[0] ?? '';
+}
+
+function readPem(file: string): string {
+  try {
+    return readFileSync(file, 'utf8');
+  } catch (error) {
+    throw new CommandError(`cannot read ${file}: ${reasonOf(error)}`);
+  }
+}
+
+function readPair(certFile: string, keyFile: string): { readonly cert: string; readonly key: string } {
+  const pair = { cert: readPem(certFile), key: readPem(keyFile) };
+  try {
+    if (new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key))) return pair;
+  } catch (error) {
+    throw new CommandError(`--cert and --key: expected PEM files: ${reasonOf(error)}`);
+  }
+  throw new CommandError(`--key: ${keyFile} is not the private key of ${certFile}`);
+}
+
+function explain({ kind, message, status, cause }: MetadError): CommandError {
+  if (status === 401)
+    return new CommandError(
+      'the token or certificate is missing, wrong or expired; pass a valid one with --token_file, or with --cert and --key',
+    );
+  const isForeign = cause instanceof Error && 'code' in cause && UNKNOWN_AUTHORITY.has(cause.code);
+  const advice = isForeign ? '; pass the ca.crt of the cluster with --ca' : '';
+  return new CommandError(printable(message) + advice, EXIT_OF[kind] ?? EXIT.failed);
+}
+
+/** Codes of OpenSSL for a certificate that none of the known authorities has signed. */
+const UNKNOWN_AUTHORITY: ReadonlySet<unknown> = new Set([
+  'DEPTH_ZERO_SELF_SIGNED_CERT',
+  'SELF_SIGNED_CERT_IN_CHAIN',
+  'UNABLE_TO_GET_ISSUER_CERT',
+  'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
+  'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
+]);
+
+const EXIT_OF: Partial<Record<MetadError['kind'], number>> = {
+  notFound: EXIT.notFound,
+  gone: EXIT.notFound,
+  preconditionFailed: EXIT.conflict,
+  keyReused: EXIT.conflict,
+  unavailable: EXIT.unavailable,
+  unknownOutcome: EXIT.unavailable,
+};

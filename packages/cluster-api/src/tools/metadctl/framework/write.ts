@@ -1,0 +1,251 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Batch, BatchOperation, BatchPatch, WritePreview, WriteResult } from '@metad/metad-api/client';
+import type { Command } from 'commander';
+import type { Difference } from '../../shared/differences.ts';
+import { warningsExcept, withoutOperation } from '../../shared/error-texts.ts';
+import { unplannedDifferences } from '../../shared/previews.ts';
+import { describeReach } from '../../shared/reach.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT, statusOf } from './command-error.ts';
+import { confirm } from './confirm.ts';
+import { formatDifferences, printedChanges } from './format-differences.ts';
+import { type ManageSession, manageCommand } from './manage-command.ts';
+import { awaitPreview } from './preview.ts';
+import { effectLines, formatReachReport, type ReachReport, reachReportOf } from './reach.ts';
+
+// The common steps of the commands that change data, hosts, ranges and networks. A command reads the cluster and builds
+// a plan: the differences to show, and one write, usually with conditions. This file lets the node preview the plan,
+// shows it, asks the user if needed, and sends it. `writeRetrying` also plans again if a condition has failed.
+
+/** The options of every command that writes. */
+export interface WriteFlags {
+  readonly dry_run?: true;
+  readonly yes?: true;
+}
+
+interface Plan {
+  readonly differences: readonly Difference[];
+  /** Asks the user even if little is removed. */
+  readonly needsConsent?: boolean;
+  /** The command's own warnings. They are printed together with those of the cluster. */
+  readonly warnings?: readonly string[];
+  /** The reach of the write. It is requested only for a dry run, and before a question to the user. */
+  readonly reachReport?: ReachReport;
+}
+
+export interface PlannedWrite extends Plan {
+  readonly batch: Batch<BatchOperation | BatchPatch>;
+}
+
+/** A write that a batch can't contain. */
+export interface SingleWrite extends Plan {
+  readonly send: () => Promise<WriteResult>;
+  readonly preview: (options: { readonly reach: boolean }) => Promise<WritePreview | null>;
+}
+
+const MAX_SHOWN = { beforeWrite: 20, dryRun: 10_000 };
+/** A removal of more values than this needs the user's consent. */
+const MAX_REMOVED_UNASKED = 100;
+/**
+ * Among concurrent writers, one succeeds in each round. So at least this many commands can change the same thing at
+ * once.
+ */
+const MAX_ATTEMPTS = 100;
+const PAUSE_MS = { first: 10, longest: 500 };
+
+/** Creates a command for the manage port that has `--dry-run` and `--yes`. */
+export function writeCommand(name: string, description: string): Command {
+  return manageCommand(name, description)
+    .option('--dry_run', 'Show the changes, and make none')
+    .option('--yes', 'Make many changes without a question');
+}
+
+/** Shows the changes, asks the user if the plan needs consent, and makes the changes in one write. */
+export async function write(
+  plan: PlannedWrite | SingleWrite,
+  flags: WriteFlags,
+  session: ManageSession,
+): Promise<void> {
+  await confirmAndSend(await withAdvice(withPreview(plan, flags, session)), flags, session);
+}
+
+/**
+ * Lets the node preview the plan, and adds the changes and warnings that only the cluster knows. Throws the error that
+ * the write would throw.
+ */
+async function withPreview(
+  plan: PlannedWrite | SingleWrite,
+  flags: WriteFlags,
+  { client, signal }: ManageSession,
+): Promise<PlannedWrite | SingleWrite> {
+  if (plan.differences.length === 0) return plan;
+  const reach = flags.dry_run || needsQuestion(plan, flags);
+  const asking =
+    'send' in plan ? plan.preview({ reach }) : client.dryRun.batch(plan.batch, { signal, reach });
+  const { preview, warnings } = await awaitPreview(asking, flags);
+  const listed = new Set(plan.differences.map(({ place }) => place));
+  return {
+    ...plan,
+    reachReport: reachReportOf(preview),
+    differences: [...plan.differences, ...(preview === null ? [] : unplannedDifferences(listed, preview))],
+    warnings: [
+      ...(plan.warnings ?? []),
+      ...warnings,
+      ...(flags.dry_run && preview?.undo === false ? [NO_UNDO] : []),
+    ],
+  };
+}
+
+async function confirmAndSend(
+  plan: PlannedWrite | SingleWrite,
+  flags: WriteFlags,
+  session: ManageSession,
+): Promise<void> {
+  const { differences } = plan;
+  showDifferences(plan, flags, session);
+  if (differences.length === 0 || flags.dry_run) return showResult(plan, null, session);
+  const removed = countRemoved(plan);
+  const asks = needsQuestion(plan, flags);
+  if (asks) {
+    const { reachReport = {} } = plan;
+    if (session.output === 'table') for (const line of effectLines(reachReport)) session.print(line);
+    plan.warnings?.forEach(session.warn);
+    const reach = reachReport.reach === undefined ? '' : `${describeReach(reachReport.reach)} `;
+    await confirm(reach + question(differences.length - removed, removed), session.signal);
+  }
+  showResult(plan, await withAdvice(send(plan, session)), session, asks ? plan.warnings : []);
+}
+
+/**
+ * Like `write`, but plans again if somebody else has changed the same things meanwhile. A plan that the user was asked
+ * about is not replaced.
+ */
+export async function writeRetrying(
+  makePlan: () => Promise<PlannedWrite | SingleWrite>,
+  flags: WriteFlags,
+  session: ManageSession,
+): Promise<void> {
+  try {
+    for (let attempt = 1; ; attempt += 1) {
+      if (attempt === MAX_ATTEMPTS) return await write(await makePlan(), flags, session);
+      const plan = await nullIfConditionFails(withPreview(await makePlan(), flags, session));
+      if (plan !== null && (plan.differences.length === 0 || flags.dry_run || needsQuestion(plan, flags)))
+        return await confirmAndSend(plan, flags, session);
+      const result = plan && (await nullIfConditionFails(send(plan, session)));
+      if (plan !== null && result !== null) {
+        showDifferences(plan, flags, session);
+        return showResult(plan, result, session);
+      }
+      const longest = Math.min(PAUSE_MS.first * 2 ** attempt, PAUSE_MS.longest);
+      await sleep(Math.random() * longest, undefined, { signal: session.signal });
+    }
+  } catch (error) {
+    if (!(error instanceof Error) || statusOf(error) === undefined) throw error;
+    // The user has not seen the batch, so the position of an operation means nothing.
+    error.message = withoutOperation(error);
+    throw statusOf(error) === 409 ? new CommandError(printable(error.message), EXIT.conflict) : error;
+  }
+}
+
+async function nullIfConditionFails<T>(asking: Promise<T>): Promise<T | null> {
+  try {
+    return await asking;
+  } catch (error) {
+    if (statusOf(error) === 412) return null;
+    throw error;
+  }
+}
+
+function send(plan: PlannedWrite | SingleWrite, { client, signal }: ManageSession): Promise<WriteResult> {
+  return 'send' in plan ? plan.send() : client.batch(plan.batch, { signal });
+}
+
+function countRemoved({ differences }: Plan): number {
+  return differences.filter(({ to }) => to === null).length;
+}
+
+function needsQuestion(plan: Plan, { yes }: WriteFlags): boolean {
+  return !yes && (plan.needsConsent === true || countRemoved(plan) > MAX_REMOVED_UNASKED);
+}
+
+function showDifferences({ differences }: Plan, flags: WriteFlags, { output, print }: ManageSession): void {
+  const max = flags.dry_run ? MAX_SHOWN.dryRun : MAX_SHOWN.beforeWrite;
+  if (output === 'table' && differences.length > 0) print(formatDifferences(differences, max));
+}
+
+/** `result` is null if nothing was written. The user has seen the warnings in `shown`. */
+function showResult(
+  plan: Plan,
+  result: WriteResult | null,
+  { show, warn }: ManageSession,
+  shown: readonly string[] = [],
+): void {
+  const { differences, reachReport } = plan;
+  const warnings = joinWarnings(plan.warnings ?? [], result === null ? [] : [result]);
+  for (const warning of warnings) if (!shown.includes(warning)) warn(warning);
+  const version = result?.version ?? null;
+  show(
+    {
+      version,
+      changes: printedChanges(differences),
+      ...reachReport,
+      ...(warnings.length > 0 && { warnings }),
+    },
+    { table: () => resultText(plan, result), value: () => String(version ?? '') },
+  );
+}
+
+function resultText({ differences, reachReport = {} }: Plan, result: WriteResult | null): string {
+  if (result === null)
+    return differences.length === 0 ? 'Nothing to change.' : formatReachReport(reachReport);
+  // A write that changed nothing has the version of an earlier one.
+  const mayBeUnchanged = differences.some(({ from }) => from === undefined);
+  return mayBeUnchanged ? 'Done.' : `Done. ${undoAdvice(result)}`;
+}
+
+/**
+ * Joins the warnings of a preview with those of the writes, without duplicates. A write repeats the warnings of its
+ * preview, but its response may truncate them, so they are compared by their start.
+ */
+export function joinWarnings(previewed: readonly string[], results: readonly WriteResult[]): string[] {
+  const isKnown = (written: string) => previewed.some((other) => other.startsWith(written));
+  const hasKnown = results.some(({ warnings = [] }) => warnings.some(isKnown));
+  const written = results.flatMap((result) =>
+    warningsExcept(result, ({ remedy }) => hasKnown && remedy === 'listWarnings'),
+  );
+  return [...new Set([...previewed, ...written.filter((one) => !isKnown(one))])];
+}
+
+export const NO_UNDO = 'this write could not be undone';
+
+export function undoAdvice({ version, isFinal, isUndoBlocked }: WriteResult): string {
+  if (isUndoBlocked) return "Below feature level 4, an undo can't give the address back.";
+  return isFinal
+    ? "This can't be undone, because there was no room to keep the removed content."
+    : `To reverse this, run metadctl undo ${version}.`;
+}
+
+function question(changed: number, removed: number): string {
+  const parts = [
+    ...(changed > 0 ? [`change ${count(changed)}`] : []),
+    ...(removed > 0 ? [`remove ${count(removed)}`] : []),
+  ];
+  const text = parts.join(' and ');
+  return `${text.charAt(0).toUpperCase()}${text.slice(1)}?`;
+}
+
+export function count(values: number): string {
+  return `${values.toLocaleString('en')} ${values === 1 ? 'value' : 'values'}`;
+}
+
+/** Tells the user what a failed condition means. */
+async function withAdvice<T>(writing: Promise<T>): Promise<T> {
+  try {
+    return await writing;
+  } catch (error) {
+    if (error instanceof Error && 'kind' in error && error.kind === 'preconditionFailed')
+      error.message =
+        'somebody else has changed this meanwhile, so nothing was written; run the command again';
+    throw error;
+  }
+}

@@ -1,0 +1,116 @@
+import type { HostListOptions } from '@metad/metad-api/client';
+import { canonicalClient } from '@metad/metad-api/internal';
+import type { Grant, Target } from '../../shared/grant.ts';
+import {
+  type Client,
+  exists,
+  type Host,
+  hostOf,
+  missingHost,
+  nameIn,
+  readAddressWithoutHost,
+} from '../../shared/hosts/host.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { needsUpgrade, nullBelowLevel3 } from '../framework/feature-level.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+
+// Finds the host that a command's argument refers to: by its name, its id or one of its addresses. A client is an
+// address with its grant. Below feature level 3 there are no host records, so a host is put together from the mappings
+// that lead to /nodes/NAME.
+
+/**
+ * The host that an argument refers to. `clients` has only one of its addresses if the argument was an address, and else
+ * all.
+ */
+export interface SelectedHost {
+  readonly host: Host;
+  readonly clients: readonly Client[];
+  readonly isByAddress: boolean;
+}
+
+export const HOST_ARGUMENT = ['<host>', 'Name, address or id'] as const;
+
+/** Finds a host by its name, its id or an address. Throws a CommandError for an unknown name, but not for an address. */
+export async function selectHost(text: string, session: ManageSession): Promise<SelectedHost> {
+  const address = canonicalClient(text);
+  if (address !== null) {
+    const host = await readOwner(address, session);
+    return { host, clients: host.clients.filter((one) => one.address === address), isByAddress: true };
+  }
+  const named = await readHost(text, session);
+  const mayBeId = !exists(named) && !named.isLegacyCluster && text.startsWith('h-');
+  const host = mayBeId ? await findHost({ id: text }, session) : named;
+  if (host !== null && exists(host)) return { host, clients: host.clients, isByAddress: false };
+  throw new CommandError(
+    `no host is called "${printable(text)}"; metadctl host list shows all hosts`,
+    EXIT.notFound,
+  );
+}
+
+/** Like `readNamed`, but also throws for an unknown address. */
+export async function selectExistingHost(text: string, session: ManageSession): Promise<SelectedHost> {
+  const named = await selectHost(text, session);
+  if (exists(named.host)) return named;
+  throw new CommandError(
+    `${text} has neither a mapping nor rules; add it with metadctl host add NAME ${text}`,
+    EXIT.notFound,
+  );
+}
+
+async function findHost(filter: HostListOptions, { client, signal }: ManageSession): Promise<Host | null> {
+  const { items, version } = await client.hosts.page({ ...filter, pageSize: 1, signal });
+  return items[0] === undefined ? null : hostOf(items[0], version);
+}
+
+/** Reads a host by its name. For an unknown name, it returns a host for which `exists` is false. */
+export async function readHost(name: string, session: ManageSession): Promise<Host> {
+  const { client, signal } = session;
+  // This uses the list of hosts, because a read by name returns 404 both for a missing host and on a node whose release
+  // has no hosts.
+  const page = await nullBelowLevel3(client.hosts.page({ prefix: name, pageSize: 1, signal }));
+  if (page === null) return readHostBelowLevel3(name, session);
+  const [record] = page.items;
+  return record?.name === name ? hostOf(record, page.version) : missingHost(name);
+}
+
+/**
+ * Returns the host that has an address. If there is none, as always below feature level 3, the result has only this
+ * address.
+ */
+export async function readOwner(address: string, session: ManageSession): Promise<Host> {
+  const { client, signal } = session;
+  const page = await nullBelowLevel3(client.hosts.page({ address, pageSize: 1, signal }));
+  if (page === null && address.includes('@')) throw needsUpgrade(`the address ${address}`);
+  const record = page?.items[0];
+  if (page !== null && record !== undefined) return hostOf(record, page.version);
+  return readAddressWithoutHost(address, { isLegacyCluster: page === null }, session);
+}
+
+/** Puts a host together from its mappings, for a cluster below feature level 3. */
+async function readHostBelowLevel3(name: string, session: ManageSession): Promise<Host> {
+  const parts: Host[] = [];
+  for (const [address, mapping] of await readMappings(session))
+    if (nameIn(mapping) === name)
+      parts.push(await readAddressWithoutHost(address, { isLegacyCluster: true }, session));
+  return {
+    name,
+    clients: parts.flatMap(({ clients }) => clients),
+    record: null,
+    isLegacyCluster: true,
+    conditions: parts.flatMap(({ conditions }) => conditions),
+  };
+}
+
+/** Downloads the mappings of the default network, by address. Below feature level 3 there is no index of names. */
+export async function readMappings({
+  client,
+  signal,
+}: ManageSession): Promise<Map<string, Grant['mapping']>> {
+  const mappings = new Map<string, Map<string, Target>>();
+  for await (const [path, target] of client.mapping.leaves('/', { signal })) {
+    const [, address = '', key = ''] = /^\/([^/]+)(.*)$/s.exec(path) ?? [];
+    mappings.set(address, (mappings.get(address) ?? new Map<string, Target>()).set(key, target));
+  }
+  return mappings;
+}

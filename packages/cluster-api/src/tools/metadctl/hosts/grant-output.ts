@@ -1,0 +1,31 @@
+import type { Grant } from '../../shared/grant.ts';
+import { printable, ruleText } from '../../shared/text.ts';
+import { formatTable } from '../framework/output.ts';
+
+/** Formats a grant as indented lines: the keys of its mapping, and then its rules. */
+export function formatGrant({ mapping, rules }: Grant): string[] {
+  const keys = [...mapping].map(([key, target]) => [
+    `  /self${printable(key)}`,
+    printable([target].flat().join(',')),
+  ]);
+  const allowed =
+    rules === null
+      ? ['no rules: it may read what its mapping shows']
+      : rules.length === 0
+        ? ['an empty list of rules: it may read nothing']
+        : rules.map(ruleText);
+  return [...(keys.length === 0 ? [] : [formatTable(keys)]), ...allowed.map((line) => `  ${line}`)];
+}
+
+export const GRANT_HEADINGS = ['RULES', 'KEYS IN /self'];
+
+/** The cells below `GRANT_HEADINGS`. */
+export function grantCells({ mapping, rules }: Grant): string[] {
+  const keys = [...mapping.keys()].map((key) => printable(key.slice(1)));
+  return [String(rules?.length ?? '-'), keys.join(' ') || '-'];
+}
+
+/** The members of a grant in JSON and YAML output. */
+export function shownGrant({ mapping, rules }: Grant): object {
+  return { mapping: Object.fromEntries(mapping), rules };
+}

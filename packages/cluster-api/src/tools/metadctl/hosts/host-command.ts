@@ -1,0 +1,142 @@
+import type { BatchOperation, WriteResult } from '@metad/metad-api/client';
+import { Command } from 'commander';
+import { differencesIn } from '../../shared/differences.ts';
+import { refusalText } from '../../shared/error-texts.ts';
+import { printable } from '../../shared/text.ts';
+import { parseAddress } from '../framework/argument-parsers.ts';
+import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { expectLevel } from '../framework/feature-level.ts';
+import { formatDifferences, printedChanges } from '../framework/format-differences.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../framework/manage-command.ts';
+import { awaitPreview } from '../framework/preview.ts';
+import { formatReachReport, reachReportOf } from '../framework/reach.ts';
+import { addCommand } from './host-add.ts';
+import { editCommand } from './host-edit.ts';
+import { TAKE_OVER } from './host-flags.ts';
+import { listCommand } from './host-list.ts';
+import { removeCommand } from './host-remove.ts';
+import { REPORT_COMMANDS } from './host-reports.ts';
+import { showCommand } from './host-show.ts';
+
+/** `host`: the machines that read metadata. */
+export function hostCommand(options: ProgramOptions): Command {
+  const host = new Command('host').description('Manage the hosts that read metadata.').helpCommand(false);
+  for (const make of [
+    addCommand,
+    listCommand,
+    showCommand,
+    editCommand,
+    removeCommand,
+    bindCommand,
+    releaseCommand,
+    ...REPORT_COMMANDS,
+  ])
+    host.addCommand(make(options));
+  return host;
+}
+
+// `bind` and `release` send one write and read nothing, because the scope `addresses` allows no more.
+
+interface AddressFlags {
+  readonly take_over?: true;
+  readonly dry_run?: true;
+}
+
+function addressCommand(name: string, description: string): Command {
+  return manageCommand(name, description)
+    .argument('<host>', 'Name of the host')
+    .argument('<address>', 'ADDRESS or ADDRESS@NETWORK', parseAddress)
+    .option('--dry_run', 'Show the changes, and make none');
+}
+
+function bindCommand(options: ProgramOptions): Command {
+  return addressCommand(
+    'bind',
+    'Give a host an address, as a DHCP hook does. The scope "addresses" is enough.',
+  )
+    .option(...TAKE_OVER)
+    .action((name: string, address: string, flags: AddressFlags, command: Command) =>
+      withClient(command, options, (session) => {
+        const takeOver = flags.take_over ?? false;
+        if (flags.dry_run)
+          return dryRun('host bind', { put: targetFor(name, address), value: { takeOver } }, session);
+        const binding = session.client.hosts.bind(name, address, {
+          takeOver: flags.take_over,
+          signal: session.signal,
+        });
+        return report('host bind', binding, `${printable(name)} has ${address}.`, session);
+      }),
+    );
+}
+
+function releaseCommand(options: ProgramOptions): Command {
+  return addressCommand('release', 'Take an address from a host, if it still has it. The host stays.').action(
+    (name: string, address: string, flags: AddressFlags, command: Command) =>
+      withClient(command, options, (session) => {
+        if (flags.dry_run) return dryRun('host release', { delete: targetFor(name, address) }, session);
+        const release = session.client.hosts.release(name, address, { signal: session.signal });
+        return report('host release', release, `${printable(name)} does not have ${address} now.`, session);
+      }),
+  );
+}
+
+function targetFor(name: string, address: string): string {
+  return `/v1/hosts/${encodeURIComponent(name.toWellFormed())}/addresses/${encodeURIComponent(address)}`;
+}
+
+async function dryRun(command: string, operation: BatchOperation, session: ManageSession): Promise<void> {
+  const asking = session.client.dryRun.batch({ do: [operation] }, { signal: session.signal, reach: true });
+  const { preview, warnings } = await withAdvice(command, awaitPreview(asking, { dry_run: true }), session);
+  const changes = differencesIn(preview?.changes ?? [], preview?.records);
+  const reachReport = reachReportOf(preview);
+  const listed =
+    changes.length === 0 ? '' : `${formatDifferences(changes)}\n${formatReachReport(reachReport)}`.trimEnd();
+  warnings.forEach(session.warn);
+  session.show(
+    {
+      version: null,
+      changes: printedChanges(changes),
+      ...reachReport,
+      ...(warnings.length > 0 && { warnings }),
+    },
+    {
+      table: () => listed || (preview === null ? '' : 'No change that this credential can read.'),
+      value: () => '',
+    },
+  );
+}
+
+async function report(
+  command: string,
+  writing: Promise<WriteResult>,
+  text: string,
+  session: ManageSession,
+): Promise<void> {
+  const { version, warnings = [] } = await withAdvice(command, writing, session);
+  warnings.forEach(session.warn);
+  session.show(
+    { version, ...(warnings.length > 0 && { warnings }) },
+    { table: () => text, value: () => String(version) },
+  );
+}
+
+/** Turns a 404 or 409 of `bind` or `release` into a CommandError that says what to do. */
+function withAdvice<T>(command: string, asking: Promise<T>, session: ManageSession): Promise<T> {
+  return asking.catch(async (error: unknown) => {
+    const status = statusOf(error);
+    if (!(error instanceof Error) || (status !== 404 && status !== 409)) throw error;
+    // A cluster below feature level 3 answers with the same statuses, so that cause is checked first.
+    await expectLevel(command, session).catch((other: unknown) => {
+      if (statusOf(other) !== 403) throw other;
+    });
+    const message = printable(
+      refusalText(error, { takeOver: 'release it first, or take it over (--take-over)' }),
+    );
+    throw new CommandError(message, status === 404 ? EXIT.notFound : EXIT.conflict);
+  });
+}

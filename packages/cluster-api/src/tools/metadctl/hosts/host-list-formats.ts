@@ -1,0 +1,166 @@
+import { segmentsOf } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
+import { stringify } from 'csv-stringify/sync';
+import { formatYaml } from '../../shared/files/format-yaml.ts';
+import { escapeFormula } from '../../shared/spreadsheet-cells.ts';
+import { cellText, keyOf } from '../csv/cells.ts';
+import { isHostName } from '../framework/argument-parsers.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+import { withoutControls } from '../framework/output.ts';
+
+// The formats of `host list --format`: a CSV table that `apply` can read back, and an Ansible inventory.
+
+/** A host with the addresses to list. */
+export interface ListedHost {
+  readonly name: string;
+  readonly addresses: readonly string[];
+}
+
+/** Prints the hosts page by page, for another program. */
+export interface HostPrinter {
+  add(hosts: readonly ListedHost[]): void;
+  end(): void;
+}
+
+/** The values for `--column`: by host, then by column. */
+type Cells = ReadonlyMap<string, ReadonlyMap<string, string>>;
+
+/**
+ * Reads the values of the columns, and returns the printer. `columns` are paths below `/nodes/NAME`, without the first
+ * slash.
+ */
+export async function hostPrinter(
+  format: 'csv' | 'ansible',
+  columns: readonly string[],
+  session: ManageSession,
+): Promise<HostPrinter> {
+  const cells = await readCells(columns, session);
+  return format === 'csv' ? csvPrinter(columns, cells, session) : inventoryPrinter(columns, cells, session);
+}
+
+async function readCells(columns: readonly string[], { client, signal }: ManageSession): Promise<Cells> {
+  const cells = new Map<string, Map<string, string>>();
+  if (columns.length === 0) return cells;
+  for await (const [path, value] of client.data.leaves('/nodes', { signal })) {
+    const [, name = '', ...keys] = segmentsOf(path);
+    const column = keys.join('/');
+    if (columns.includes(column)) cells.set(name, (cells.get(name) ?? new Map()).set(column, value));
+  }
+  return cells;
+}
+
+/** One row for each address, as `apply` reads it. */
+function csvPrinter(columns: readonly string[], cells: Cells, { print, warn }: ManageSession): HostPrinter {
+  for (const column of columns) {
+    if (['name', 'address'].includes(keyOf(column)))
+      warn(`apply refuses a table with a second column ${column}`);
+    else if (column !== keyOf(column))
+      warn(`apply would store the column ${column} as another key, ${keyOf(column)}`);
+    const isExact = (value = '') => cellText(escapeFormula(value)) === value;
+    const [name] = [...cells].find(([, values]) => !isExact(values.get(column))) ?? [];
+    if (name !== undefined)
+      warn(
+        `the ${column} of ${name} has white space that apply drops if it writes the value; metadctl export keeps it`,
+      );
+  }
+  const printRows = (rows: string[][]): void => {
+    // Some spreadsheets also split at semicolons and tabs.
+    const safe = rows.map((row) => row.map(escapeFormula));
+    const text = stringify(safe, { quoted_match: /[;\t\r]|^\s|\s$/, eof: false });
+    if (rows.length > 0) print(process.stdout.isTTY ? withoutControls(text) : text);
+  };
+  printRows([['name', 'address', ...columns]]);
+  return {
+    add: (hosts) =>
+      printRows(
+        hosts.flatMap(({ name, addresses }) =>
+          (addresses.length > 0 ? addresses : ['']).map((address) => [
+            name,
+            address,
+            ...columns.map((column) => cells.get(name)?.get(column) ?? ''),
+          ]),
+        ),
+      ),
+    end: () => undefined,
+  };
+}
+
+/**
+ * Turns each text into a unique identifier. Ansible allows only ASCII letters, digits and `_` in variables and groups.
+ */
+function identifiersOf(
+  prefix: string,
+  texts: readonly string[],
+  warn: ManageSession['warn'],
+): Map<string, string> {
+  const alike = Map.groupBy(texts, (text) => text.replace(/\W/g, '_'));
+  const taken = new Set(alike.keys());
+  const names = new Map<string, string>();
+  for (const [plain, group] of alike)
+    for (const text of group) {
+      let name = plain;
+      if (group.length > 1 && text !== plain) {
+        name = text.replace(/\W/gu, (sign) => `_${sign.codePointAt(0)?.toString(16)}_`);
+        while (taken.has(name)) name += '_';
+        taken.add(name);
+        warn(`several names would become ${prefix}${plain}, so ${JSON.stringify(text)} is ${prefix}${name}`);
+      }
+      names.set(text, prefix + name);
+    }
+  return names;
+}
+
+/**
+ * Quotes a value for the inventory. The tag `!unsafe` keeps Ansible from running a template, or from taking text for a
+ * list. But from ansible-core 2.19 on, the tag also cancels the quotes, so that `NO` is false. So only texts with a
+ * bracket or `#jinja2` get the tag: none of them is a YAML number, date or boolean.
+ */
+function ansibleText(value: string): string {
+  const quoted = formatYaml(value, { isQuoted: true }).trimEnd();
+  return /[{[]|#jinja2/.test(value) ? `!unsafe ${quoted}` : quoted;
+}
+
+/** A YAML inventory with a group for each network. */
+function inventoryPrinter(
+  columns: readonly string[],
+  cells: Cells,
+  { print, warn }: ManageSession,
+): HostPrinter {
+  const groups = new Map<string, Set<string>>();
+  // Without the prefix, a column such as ansible_connection would steer Ansible.
+  const variables = identifiersOf('metad_', columns, warn);
+  const variable = ([column, value]: readonly [string, string]) =>
+    `      ${variables.get(column)}: ${ansibleText(value)}`;
+  print('all:\n  hosts:');
+  return {
+    add(hosts) {
+      const lines = hosts.flatMap(({ name, addresses: [first, ...others] }) => {
+        if (first === undefined) return [];
+        if (!isHostName(name)) {
+          warn(`left out ${JSON.stringify(name)}: Ansible could take this name for a pattern`);
+          return [];
+        }
+        for (const group of [first, ...others].map(networkNameOf))
+          groups.set(group, (groups.get(group) ?? new Set()).add(name));
+        return [
+          `    "${name}":`,
+          `      ansible_host: "${first.split('@')[0]}"`,
+          ...[...(cells.get(name) ?? [])].map(variable),
+        ];
+      });
+      if (lines.length > 0) print(lines.join('\n'));
+    },
+    end() {
+      if (groups.size > 0) print('  children:');
+      const identifiers = identifiersOf('network_', [...groups.keys()], warn);
+      for (const [group, names] of groups)
+        print(
+          [
+            `    ${identifiers.get(group)}:`,
+            '      hosts:',
+            ...[...names].map((name) => `        "${name}":`),
+          ].join('\n'),
+        );
+    },
+  };
+}

@@ -1,0 +1,55 @@
+import type { GuestRequest } from '@metad/metad-api/client';
+import type { Host } from '../../shared/hosts/host.ts';
+import { ago } from '../../shared/text.ts';
+import { statusOf } from '../framework/command-error.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+
+/** Many requests are read, because an open long poll may be older than many finished requests. */
+const MAX_REQUESTS = 500;
+
+/** The line "last asked" of `host show`, from the request log. An open request takes precedence over the latest one. */
+export interface LastRequest {
+  readonly request: GuestRequest | null;
+  /** Whether requests may be missing, because a node is unreachable or has lost some. */
+  readonly hasGaps: boolean;
+}
+
+/**
+ * Reads a host's last request. Returns null if the node's release has no request log, or if the host has several
+ * addresses and no record, as below feature level 3.
+ */
+export async function readLastRequest(
+  { record, clients }: Host,
+  session: ManageSession,
+): Promise<LastRequest | null> {
+  const { client, signal } = session;
+  if (record === null && clients.length > 1) return null;
+  const who = record === null ? { address: clients[0]?.address } : { host: record.name };
+  try {
+    const {
+      requests,
+      silent: unreachable,
+      gaps,
+    } = await client.audience.requests({
+      ...who,
+      limit: MAX_REQUESTS,
+      signal,
+    });
+    const own = requests.filter(
+      (one) => one.identified && (one.host === (record?.name ?? null) || one.waiting),
+    );
+    return {
+      request: own.find(({ waiting }) => waiting) ?? own[0] ?? null,
+      hasGaps: unreachable.length + gaps.length > 0,
+    };
+  } catch (error) {
+    if (statusOf(error) === 404) return null;
+    throw error;
+  }
+}
+
+export function formatLastRequest({ request, hasGaps }: LastRequest): string {
+  if (request === null) return hasGaps ? 'unknown' : 'never';
+  const { time, node, path, status, waiting, kind } = request;
+  return `${ago(time)} at node ${node}, for ${path}: ${waiting ? `its ${kind} is open` : status}`;
+}

@@ -1,0 +1,130 @@
+import type { Command, Option } from 'commander';
+import { printable } from '../../shared/text.ts';
+import { ContextFile } from '../framework/context-file.ts';
+import { type ManageSession, manageCommand, withClient } from '../framework/manage-command.ts';
+
+// Finds the candidates for tab completion. The shell scripts in completion.ts get them through the hidden command
+// `metadctl complete`. Commands and options come from the program, and paths, hosts, ranges and networks from the
+// cluster.
+
+/** This answer tells the shell script to complete file names by itself. */
+const FILES = ':files';
+
+/** Longer than a node on another continent needs, and short enough for a user who waits at the prompt. */
+const TIME_LIMIT_MS = 1_500;
+const MAX_NAMES = 1_000;
+
+/** Returns the completions of the last word of a command line, or only `:files`. */
+export async function complete(program: Command, words: readonly string[]): Promise<readonly string[]> {
+  const current = words.at(-1) ?? '';
+  const earlier = words.slice(0, -1);
+  const { command, operands, open } = locate(program, earlier);
+  const candidates = (): readonly string[] | Promise<readonly string[]> => {
+    if (open !== null) {
+      const stored = storedNames(/<(.*)>/.exec(open.flags)?.[1], current, earlier);
+      return open.argChoices ?? stored ?? namesFor(open.long === '--context' ? 'context' : open.flags);
+    }
+    const help = command.createHelp();
+    if (current.startsWith('-')) return help.visibleOptions(command).flatMap(({ long }) => long ?? []);
+    if (command.commands.length > 0) return help.visibleCommands(command).map((one) => one.name());
+    const { registeredArguments: expected } = command;
+    const argument = expected[operands] ?? expected.findLast(({ variadic }) => variadic);
+    if (argument === undefined) return [];
+    const kind = argument.name().toLowerCase();
+    if (argument.argChoices !== undefined || !takesEndpoints(command))
+      return argument.argChoices ?? namesFor(kind);
+    return kind === 'path'
+      ? pathsFrom(current, earlier)
+      : (storedNames(kind, current, earlier) ?? namesFor(kind));
+  };
+  const found = await candidates();
+  return found[0] === FILES ? found : found.filter((word) => word.startsWith(current));
+}
+
+/** Where the word to complete stands in the command line. */
+interface Position {
+  readonly command: Command;
+  /** Number of arguments before the current word. */
+  readonly operands: number;
+  /** The option whose value is the current word. */
+  readonly open: Option | null;
+}
+
+function locate(program: Command, words: readonly string[]): Position {
+  let command = program;
+  let operands = 0;
+  let open: Option | null = null;
+  for (const word of words) {
+    if (open !== null) {
+      open = null;
+    } else if (word.startsWith('-') && word !== '-') {
+      const option = command.options.find(({ long, short }) => word === long || word === short);
+      open = option?.required ? option : null;
+    } else {
+      const next = command.commands.find((one) => one.name() === word || one.aliases().includes(word));
+      if (next === undefined) operands += 1;
+      else command = next;
+    }
+  }
+  return { command, operands, open };
+}
+
+function takesEndpoints({ options }: Command): boolean {
+  return options.some(({ long }) => long === '--endpoints');
+}
+
+/** Returns the local candidates for an argument or an option, by its name: the contexts, `:files`, or nothing. */
+function namesFor(description: string): readonly string[] {
+  if (/^context$/i.test(description)) return [...new ContextFile().contexts.keys()];
+  return /path|file|dir|folder/i.test(description) ? [FILES] : [];
+}
+
+/** Asks the cluster for its hosts, ranges or networks. Null for any other kind of value. */
+function storedNames(
+  kind: string | undefined,
+  prefix: string,
+  earlier: readonly string[],
+): Promise<readonly string[]> | null {
+  if (kind !== 'host' && kind !== 'range' && kind !== 'network') return null;
+  return ask(earlier, async ({ client, signal }) => {
+    const options = { pageSize: MAX_NAMES, consistency: 'local', signal } as const;
+    if (kind === 'range') return (await client.ranges.page(options)).items.map(({ range }) => range);
+    const page = await (kind === 'host'
+      ? client.hosts.page({ ...options, prefix })
+      : client.networks.page(options));
+    // A mapping can give a host any name, also one with control characters.
+    return page.items.map(({ name }) => name).filter((name) => name === printable(name));
+  });
+}
+
+/** Asks the cluster for the names that continue a path. */
+function pathsFrom(current: string, earlier: readonly string[]): Promise<readonly string[]> {
+  const end = current.lastIndexOf('/') + 1;
+  const parent = current.slice(0, end) || '/';
+  return ask(earlier, async ({ client, signal }) => {
+    const found: string[] = [];
+    const options = { prefix: current.slice(end), consistency: 'local', signal } as const;
+    for await (const name of client.data.names(parent, options))
+      if (found.push(`${parent}${name}`) === MAX_NAMES) break;
+    return found;
+  });
+}
+
+/** Runs `read` against the cluster that the earlier words of the command line, the variables or the context name. */
+async function ask(
+  earlier: readonly string[],
+  read: (session: ManageSession) => Promise<readonly string[]>,
+): Promise<readonly string[]> {
+  let found: readonly string[] = [];
+  const signal = AbortSignal.timeout(TIME_LIMIT_MS);
+  await manageCommand('names', '')
+    .allowUnknownOption()
+    .allowExcessArguments()
+    .exitOverride()
+    .configureOutput({ writeErr: () => undefined })
+    .action(async (_: unknown, command: Command) => {
+      found = await withClient(command, { print: () => undefined, interruption: () => signal }, read);
+    })
+    .parseAsync([...earlier], { from: 'user' });
+  return found;
+}

@@ -1,0 +1,122 @@
+import {
+  lstatSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buildSnapshot, Store } from '@metad/kv-store';
+import { MetadManageClient } from '@metad/metad-api/client';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { waitFor } from '../../../../../../test/wait-for.ts';
+import { backUp } from '../../../../src/tools/metadctl/backups/backup-to-file.ts';
+
+// The node sends damaged or incomplete backups. Only a complete one may be stored under the requested name.
+
+let dir: string;
+let file: string;
+let whole: Buffer;
+const interrupt = new AbortController();
+
+beforeEach(() => {
+  dir = mkdtempSync(join(tmpdir(), 'metad-backup-'));
+  file = join(dir, 'metad.backup');
+  const source = join(dir, 'source');
+  const store = Store.open(join(dir, 'store'));
+  buildSnapshot({ stateFile: store.stateFile, to: source, cluster: 'test' });
+  store.close();
+  whole = readFileSync(source);
+  rmSync(source);
+  rmSync(join(dir, 'store'), { recursive: true });
+});
+
+afterEach(() => rmSync(dir, { recursive: true }));
+
+/** Starts a server in place of a manage port. */
+async function port(listener: RequestListener): Promise<URL> {
+  const server = createServer(listener);
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => {
+    server.closeAllConnections();
+    server.close();
+  });
+  return new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+}
+
+async function run(url: URL, signal = interrupt.signal, replaces = false): Promise<void> {
+  const client = new MetadManageClient({ endpoints: [url.href] });
+  try {
+    await backUp(client.cluster, { file, replaces, local: false, signal, print: () => undefined });
+  } finally {
+    client.close();
+  }
+}
+
+test('a complete backup is stored', async () => {
+  await run(await port((_, response) => response.end(whole)));
+  expect(readFileSync(file).equals(whole)).toBe(true);
+  expect(readdirSync(dir)).toEqual(['metad.backup']);
+});
+
+test('a link or a file with the temporary name is replaced, not written to', async () => {
+  const url = await port((_, response) => response.end(whole));
+  const victim = join(dir, 'victim');
+  writeFileSync(victim, 'precious', { mode: 0o644 });
+  symlinkSync(victim, `${file}.part`);
+  await run(url);
+  expect(readFileSync(victim, 'utf8')).toBe('precious');
+  expect(lstatSync(file).isFile()).toBe(true);
+  writeFileSync(`${file}.part`, 'left behind', { mode: 0o644 });
+  await run(url, interrupt.signal, true);
+  expect(readFileSync(file).equals(whole)).toBe(true);
+  expect(lstatSync(file).mode & 0o777).toBe(0o600);
+});
+
+test('a damaged backup is not stored, and an existing file stays', async () => {
+  writeFileSync(file, 'the last one');
+  const changed = Buffer.from(whole);
+  changed[whole.length - 7] = (whole.at(-7) ?? 0) ^ 1;
+  const url = await port((_, response) => response.end(changed));
+  await expect(run(url, interrupt.signal, true)).rejects.toThrow(/is damaged/);
+  expect(readFileSync(file, 'utf8')).toBe('the last one');
+  expect(readdirSync(dir)).toEqual(['metad.backup']);
+});
+
+test('an incomplete backup is not stored', async () => {
+  const url = await port((_, response) => {
+    response.writeHead(200, { 'Content-Length': whole.length });
+    response.write(whole.subarray(0, 5000), () => response.destroy());
+  });
+  await expect(run(url)).rejects.toThrow(/sent an incomplete backup: /);
+  expect(readdirSync(dir)).toEqual([]);
+});
+
+test('after an interrupt no file is left', async () => {
+  const user = new AbortController();
+  const url = await port((_, response) => {
+    response.writeHead(200, { 'Content-Length': whole.length });
+    response.write(whole.subarray(0, 5000));
+  });
+  const running = run(url, user.signal);
+  const ended = expect(running).rejects.toThrow('operation was aborted');
+  await waitFor(() => expect(readdirSync(dir)).toEqual(['metad.backup.part']));
+  user.abort();
+  await ended;
+  expect(readdirSync(dir)).toEqual([]);
+});
+
+test.each([
+  [503, '{"message":"another backup"}', /answered 503: another backup$/],
+  [400, '{"message":"no such thing"}', /^no such thing$/],
+  [404, 'not here', /answered 404$/],
+])('an answer with status %i is reported with its reason', async (status, text, reason) => {
+  const url = await port((_, response) => response.writeHead(status).end(text));
+  await expect(run(url)).rejects.toThrow(reason);
+  expect(readdirSync(dir)).toEqual([]);
+});

@@ -1,0 +1,146 @@
+import type Database from 'better-sqlite3';
+import type { TreeCommand } from '../../commands/combine-commands.ts';
+import { hostNamedBy } from '../../commands/host-model.ts';
+import { ROOT, rangeBelow } from '../../commands/path.ts';
+import { clientAt, type Grant, networkAt, networkNameOf } from '../../commands/registry.ts';
+import type { Leaf } from '../../commands/state-content.ts';
+import type { Version } from '../../commands/version.ts';
+import { decodeRules } from '../tables/rule-table.ts';
+
+/** Reads the stored mappings and rules by client. Must run inside a transaction. */
+export class ClientRows {
+  readonly #statements: ReturnType<typeof prepareStatements>;
+
+  constructor(db: Database.Database) {
+    this.#statements = prepareStatements(db);
+  }
+
+  /** The stored mapping and rules of a client. Includes hidden values of the mapping. */
+  grant(client: string): Grant {
+    const { from, to } = rangeBelow(`/${client}`);
+    const rules = this.#statements.rules.get(client);
+    return {
+      mapping: this.#statements.leaves
+        .all(from, to)
+        .map(([path, value]) => [path.slice(from.length - 1), value]),
+      rules: rules === undefined ? null : decodeRules(rules),
+    };
+  }
+
+  /** Whether the client has a mapping or rules. */
+  has(client: string): boolean {
+    const { from, to } = rangeBelow(`/${client}`);
+    return this.#statements.has.get(from, to, client) === 1;
+  }
+
+  /**
+   * The host that the client's key `node` leads to, and the version that set the key. Null outside the default network.
+   */
+  named(client: string): { readonly host: string; readonly since: Version } | null {
+    const row = client.includes('@') ? undefined : this.#statements.leaf.get(`/${client}/node`);
+    const host = row && hostNamedBy(row.value);
+    return row && host ? { host, since: row.version } : null;
+  }
+
+  /** All clients that have, or had until this write, a mapping, rules or a host. Reads every row. */
+  all(): string[] {
+    return this.#statements.all.all();
+  }
+
+  /** The networks that have mappings. Reads every row. */
+  networks(): Set<string> {
+    return new Set(this.#statements.mapped.all().map(networkNameOf));
+  }
+
+  /** Whether the mappings or the rules have more rows than this. */
+  exceed(rows: number): boolean {
+    return this.#statements.exceed.get(rows, rows) === 1;
+  }
+
+  /**
+   * Rewrites commands on the mappings: the path of a whole network (see `networkPath`) becomes the paths of its
+   * clients.
+   */
+  withinNetworks(commands: readonly TreeCommand[]): readonly TreeCommand[] {
+    if (!commands.some(clearsNetwork)) return commands;
+    const stored = this.#statements.mapped.all();
+    const networks = new Set<string>();
+    const kept: TreeCommand[] = [];
+    const survives = ([path]: Leaf) => !networks.has(networkNameOf(path.split('/', 2)[1] ?? ''));
+    // Goes backwards, as clearing a network also removes the keys that earlier commands have set in it.
+    for (const command of commands.toReversed()) {
+      const cleared = clearedBy(command);
+      if (command.type === 'deleteValue') kept.push(command);
+      if ('leaves' in command)
+        kept.push({ type: 'merge', tree: 'mapping', leaves: command.leaves.filter(survives) });
+      kept.push({
+        type: 'delete',
+        tree: 'mapping',
+        paths: cleared.filter((path) => networkAt(path) === null),
+      });
+      for (const network of cleared.map(networkAt)) if (network !== null) networks.add(network);
+    }
+    const paths = stored
+      .filter((client) => networks.has(networkNameOf(client)))
+      .map((client) => `/${client}`);
+    return [
+      { type: 'delete', tree: 'mapping', paths: paths.length === stored.length ? [ROOT] : paths },
+      ...kept.reverse(),
+    ];
+  }
+}
+
+/** The paths below which a command removes everything. */
+export function clearedBy(command: TreeCommand): readonly string[] {
+  if (command.type === 'delete') return command.paths;
+  if (command.type !== 'replace') return [];
+  const network = networkAt(command.path);
+  if (network === null) return [command.path];
+  // The replacement of a network also replaces the clients of other networks for which it has leaves.
+  const foreign = command.leaves
+    .map(([path]) => clientAt(path))
+    .filter((one) => networkNameOf(one) !== network);
+  return [command.path, ...new Set(foreign.map((client) => `/${client}`))];
+}
+
+export function clearsNetwork(command: TreeCommand): boolean {
+  return (command.type === 'replace' ? [command.path] : clearedBy(command)).some(
+    (path) => networkAt(path) !== null,
+  );
+}
+
+/** `clientAt` as an SQL expression. */
+export function clientSql(path: string): string {
+  return `substr(${path}, 2, instr(substr(${path}, 2) || '/', '/') - 1)`;
+}
+
+function prepareStatements(db: Database.Database) {
+  const mapped = `SELECT DISTINCT ${clientSql('path')} FROM mapping`;
+  return {
+    leaves: db
+      .prepare<[from: string, to: string], Leaf>(
+        'SELECT path, value FROM mapping WHERE path >= ? AND path < ? ORDER BY path',
+      )
+      .raw(),
+    leaf: db.prepare<[path: string], { readonly value: string; readonly version: Version }>(
+      'SELECT value, version FROM mapping WHERE path = ? AND hidden = 0',
+    ),
+    rules: db.prepare<[client: string], string>('SELECT rules FROM rules WHERE host = ?').pluck(),
+    has: db
+      .prepare<[from: string, to: string, client: string], 0 | 1>(
+        'SELECT EXISTS (SELECT 1 FROM mapping WHERE path >= ? AND path < ?) OR EXISTS (SELECT 1 FROM rules WHERE host = ?)',
+      )
+      .pluck(),
+    mapped: db.prepare<[], string>(`${mapped} ORDER BY 1`).pluck(),
+    all: db
+      .prepare<[], string>(
+        `${mapped} UNION SELECT host FROM rules UNION SELECT name FROM registry WHERE kind IN ('address', 'unnamed') ORDER BY 1`,
+      )
+      .pluck(),
+    exceed: db
+      .prepare<[number, number], 0 | 1>(
+        'SELECT (SELECT 1 FROM mapping LIMIT 1 OFFSET ?) IS 1 OR (SELECT 1 FROM rules LIMIT 1 OFFSET ?) IS 1',
+      )
+      .pluck(),
+  };
+}

@@ -1,0 +1,62 @@
+import type { ChangeKind } from '../../commands/command.ts';
+import type { HostGrants } from '../../commands/host-model.ts';
+import { clientAt, type Grant, type HostRecord } from '../../commands/registry.ts';
+import { decodeRules } from '../tables/rule-table.ts';
+import type { ClientRows } from './client-rows.ts';
+import type { RegistryView } from './registry-view.ts';
+
+/**
+ * The old value of a row that decides access: any row except data and boot files. `before` is null if there was no row.
+ */
+export type AccessPrior = readonly [kind: ChangeKind, name: string, before: string | null];
+
+/**
+ * Reads mappings, rules and records as they were at an earlier version, by laying old values (`priors`) over the
+ * present rows. Without old values it reads the present state.
+ */
+export class EarlierAccess {
+  readonly #rows: ClientRows;
+  readonly #registry: RegistryView;
+  readonly #keys = new Map<string, [key: string, value: string | null][]>();
+  readonly #others = new Map<string, string | null>();
+
+  constructor(rows: ClientRows, registry: RegistryView, priors: Iterable<AccessPrior> = []) {
+    this.#rows = rows;
+    this.#registry = registry;
+    for (const [kind, name, before] of priors) {
+      if (kind !== 'mapping') {
+        this.#others.set(`${kind} ${name}`, before);
+        continue;
+      }
+      const client = clientAt(name);
+      const keys = this.#keys.get(client) ?? [];
+      keys.push([name.slice(client.length + 1), before]);
+      this.#keys.set(client, keys);
+    }
+  }
+
+  record(kind: 'host' | 'session' | 'range' | 'network', name: string): string | null {
+    const before = this.#others.get(`${kind} ${name}`);
+    return before === undefined ? (this.#registry.row(kind, name)?.value ?? null) : before;
+  }
+
+  host(name: string): HostRecord | null {
+    return JSON.parse(this.record('host', name) ?? 'null');
+  }
+
+  grant(client: string): Grant {
+    const present = this.#rows.grant(client);
+    const mapping = new Map(present.mapping);
+    for (const [key, value] of this.#keys.get(client) ?? []) {
+      if (value === null) mapping.delete(key);
+      else mapping.set(key, value);
+    }
+    const rules = this.#others.get(`rules ${client}`);
+    if (rules === undefined) return { mapping: [...mapping], rules: present.rules };
+    return { mapping: [...mapping], rules: rules === null ? null : decodeRules(rules) };
+  }
+
+  grantsOf({ addresses, parked, next = [] }: HostRecord): HostGrants {
+    return { addresses: addresses.map((address) => [address, this.grant(address)]), parked, next };
+  }
+}

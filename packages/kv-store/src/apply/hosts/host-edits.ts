@@ -1,0 +1,240 @@
+import { hash } from 'node:crypto';
+import { NO_GRANT } from '../../commands/host-model.ts';
+import {
+  type Binding,
+  DEFAULT_NETWORK,
+  type HostRecord,
+  MAX_HOST_ADDRESSES,
+  networkNameOf,
+} from '../../commands/registry.ts';
+import type { Version } from '../../commands/version.ts';
+import type { Recording } from '../history/prior-values.ts';
+import type { ChangedRows } from '../tables/change.ts';
+import type { ClientRows } from './client-rows.ts';
+import type { RecordEdits } from './record-edits.ts';
+import { type IndexKind, indexName } from './registry-view.ts';
+
+/**
+ * Changes hosts during one write, together with the owners of their addresses and their indexes.
+ *
+ * A registered host is one that a host command has put. Mappings make hosts, too: a free address of the default network
+ * whose key `node` leads to `/nodes/NAME` belongs to the host NAME. Such a host follows its mappings and has no
+ * history, until a host command registers it.
+ */
+export class HostEdits {
+  readonly records: RecordEdits;
+  readonly rows: ClientRows;
+  /** The clients whose owner a host command has decided, whatever their mappings say. */
+  readonly settled = new Set<string>();
+  readonly #version: Version;
+  readonly #seed: string;
+  /** Set during an undo. It restores the records of registered hosts, so all their addresses count as `settled`. */
+  isUndoing = false;
+  #ids = 0;
+
+  /** `seed` is the source of new ids. It must be equal on all nodes, and differ from the seed of every other entry. */
+  constructor(
+    records: RecordEdits,
+    rows: ClientRows,
+    at: { readonly version: Version; readonly seed: string },
+  ) {
+    this.records = records;
+    this.rows = rows;
+    this.#version = at.version;
+    this.#seed = at.seed;
+    records.discard();
+  }
+
+  host(name: string): HostRecord | null {
+    return JSON.parse(this.records.get('host', name) ?? 'null');
+  }
+
+  binding(client: string): Binding | null {
+    return JSON.parse(this.records.get('address', client) ?? 'null');
+  }
+
+  /**
+   * Returns a new id in hexadecimal digits. It is a hash of the seed, so it is equal on all nodes and never repeats.
+   * The sender can't choose ids, because a retry of its request must be the same command.
+   */
+  unique(length: number): string {
+    this.#ids += 1;
+    return hash('sha256', `${this.#seed} ${this.#ids}`).slice(0, length);
+  }
+
+  /** The record of a new host, with new ids. */
+  newLife(): HostRecord {
+    const digits = this.unique(41);
+    const [id, instanceId] = [`h-${digits.slice(0, 24)}`, `i-${digits.slice(24)}`];
+    return {
+      id,
+      born: this.#version,
+      isRegistered: false,
+      followsSeed: true,
+      instanceId,
+      tenant: '',
+      addresses: [],
+      networks: [],
+      parked: null,
+    };
+  }
+
+  /** Sets or removes a host. Its new addresses must be free. Changes no mapping and no rules. */
+  save(name: string, host: HostRecord | null): void {
+    const present = this.host(name);
+    const [before, after] = [new Set(present?.addresses), new Set(host?.addresses)];
+    for (const client of before) if (!after.has(client)) this.#bind(client, null);
+    for (const client of after) if (!before.has(client)) this.bind(client, name);
+    const born = present !== null && present.id === host?.id ? present.born : this.#version;
+    this.records.record('host', name, host && JSON.stringify({ ...host, born }));
+  }
+
+  /** Gives the address to the host, with a new address lease. The host's record must have the address. */
+  bind(client: string, host: string): void {
+    this.#bind(client, { host, since: this.#version, tenure: this.unique(16), bindsTokens: true });
+  }
+
+  /** Frees a client for the host `name`, if its present owner is another host that is not registered. */
+  takeFromMapped(client: string, name: string): void {
+    const owner = this.binding(client)?.host ?? name;
+    const host = owner === name ? null : this.host(owner);
+    if (host === null || host.isRegistered) return;
+    const addresses = host.addresses.filter((one) => one !== client);
+    this.#derive(owner, addresses.length === 0 ? null : { ...host, addresses });
+    this.#bind(client, null);
+  }
+
+  /** Updates the owners of these clients from their stored mappings and rules, which may have changed. */
+  follow(clients: readonly string[]): void {
+    const left = new Set<string>();
+    for (const client of clients) {
+      if (this.#staysRegistered(client)) continue;
+      const binding = this.binding(client);
+      const owner = binding && this.host(binding.host);
+      const named = this.rows.named(client);
+      if (binding !== null && owner !== null) {
+        if (named?.host === binding.host) continue;
+        this.#derive(binding.host, { ...owner, addresses: owner.addresses.filter((one) => one !== client) });
+        left.add(binding.host);
+      }
+      const isAdopted = named !== null && this.#adopt(named.host, client);
+      // The address keeps its lease: for a client of the Metad API a new target is an ordinary change, and its waits go
+      // on.
+      const lease = () => ({
+        tenure: binding?.tenure ?? this.unique(16),
+        bindsTokens: binding?.bindsTokens ?? false,
+      });
+      this.#bind(client, isAdopted ? { ...named, ...lease() } : null);
+    }
+    // Hosts without an address are removed last, as a host that moves to another address lives on.
+    for (const name of left) if (this.host(name)?.addresses.length === 0) this.#derive(name, null);
+    for (const name of new Set(clients.map((client) => this.binding(client)?.host)))
+      if (name !== undefined) this.#followSeed(name);
+  }
+
+  /** Writes the records and their indexes. `clients` are those whose mappings or rules have changed. */
+  finish(clients: readonly string[], recording: Recording): NonNullable<ChangedRows['records']> | null {
+    const [hosts, owned, networks] = [new Set<string>(), new Set<string>(), new Set<string>()];
+    const changed = this.records.changed();
+    for (const { kind, name, stored, value } of changed) {
+      if (kind === 'address') owned.add(name);
+      else if (kind === 'network') networks.add(name);
+      else if (kind === 'range') networks.add(networkNameOf(name));
+      else hosts.add(name.split('/', 1)[0] ?? name);
+      if (kind === 'host') this.#reindex(name, stored, value);
+    }
+    for (const name of hosts) for (const client of this.host(name)?.addresses ?? []) owned.add(client);
+    for (const client of new Set([...clients, ...owned])) {
+      const binding = this.binding(client);
+      if (binding !== null) hosts.add(binding.host);
+      const hasRows = this.rows.has(client);
+      this.records.mark('unnamed', client, binding === null && hasRows);
+      // Only an address that had an owner can be marked already.
+      if (!hasRows || this.records.wasStored('address', client))
+        this.records.mark('empty', client, binding !== null && !hasRows);
+    }
+    this.records.flush(recording, hosts);
+    return changed.length === 0 ? null : { clients: [...owned], networks: [...networks] };
+  }
+
+  /**
+   * Replaces `follow` and `finish` for a registration. Its addresses were free and have a grant now, so only hosts need
+   * indexes.
+   */
+  finishNew(recording: Recording): NonNullable<ChangedRows['records']> {
+    const clients: string[] = [];
+    for (const { kind, name, value } of this.records.changed()) {
+      if (kind === 'address') clients.push(name);
+      else if (kind === 'host') this.#reindex(name, null, value);
+    }
+    // `finish` does this too. So both give the same rows, even if the state wrongly has such an index row.
+    for (const client of clients) this.records.mark('unnamed', client, false);
+    this.records.flush(recording, new Set());
+    return { clients, networks: [] };
+  }
+
+  /**
+   * Whether a registered host keeps the client. Releases the address in two cases. It has lost both its mapping and its
+   * rules, which is how programs of the Metad API remove a machine. Or its key `node` now leads to another host, whose
+   * machine must not get this host's boot files.
+   */
+  #staysRegistered(client: string): boolean {
+    const name = this.binding(client)?.host;
+    const host = name === undefined ? null : this.host(name);
+    if (name === undefined || !host?.isRegistered) return false;
+    if (this.isUndoing || this.settled.has(client)) return true;
+    const named = this.rows.named(client);
+    const isReassigned = named?.since === this.#version && named.host !== name;
+    if (!isReassigned && (this.rows.has(client) || this.records.stored.row('empty', client))) return true;
+    const addresses = host.addresses.filter((one) => one !== client);
+    this.save(name, { ...host, addresses, parked: addresses.length === 0 ? NO_GRANT : null });
+    return false;
+  }
+
+  /**
+   * Stores the instance id of the `cloud-init` branch that the host's mapping now leads to, for the index. So the index
+   * has that id as of the last write to the host or its mappings. A write of data changes no index.
+   */
+  #followSeed(name: string): void {
+    const host = this.host(name);
+    if (host === null) return;
+    const instanceId = this.records.stored.instanceIdOf(host);
+    if (instanceId !== host.instanceId) this.#derive(name, { ...host, instanceId });
+  }
+
+  /**
+   * Adds a mapped client to a host, and returns whether it did. A registered host refuses: that would hand out its boot
+   * files.
+   */
+  #adopt(name: string, client: string): boolean {
+    const host = this.host(name) ?? { ...this.newLife(), networks: [DEFAULT_NETWORK] };
+    if (host.isRegistered || host.addresses.length >= MAX_HOST_ADDRESSES) return false;
+    this.#derive(name, { ...host, addresses: [...host.addresses, client] });
+    return true;
+  }
+
+  /** Sets or removes a host's record without history, as the change follows from the mappings. */
+  #derive(name: string, host: HostRecord | null): void {
+    this.records.set('host', name, host && JSON.stringify(host));
+  }
+
+  #bind(client: string, binding: Binding | null): void {
+    this.records.set('address', client, binding && JSON.stringify(binding));
+  }
+
+  #reindex(name: string, before: string | null, after: string | null): void {
+    for (const [kind, row] of indexRows(name, before)) this.records.mark(kind, row, false);
+    for (const [kind, row] of indexRows(name, after)) this.records.mark(kind, row, true);
+  }
+}
+
+function indexRows(name: string, text: string | null): (readonly [IndexKind, string])[] {
+  if (text === null) return [];
+  const { id, instanceId, networks, identity }: HostRecord = JSON.parse(text);
+  return [
+    ['id', indexName(id, name)],
+    ['instance', indexName(instanceId, name)],
+    ...networks.map((network) => ['member', indexName(network, name)] as const),
+    ...(identity === undefined ? [] : [['identity', name] as const]),
+  ];
+}

@@ -1,0 +1,327 @@
+import { unreachable } from '@metad/raft-core';
+import type { ContentCommand, WriteCommand } from '../../commands/command.ts';
+import { isRegistryCommand } from '../../commands/command-table.ts';
+import { NEXT_GRANTS_LEVEL } from '../../commands/feature-level.ts';
+import { type HostGrants, NO_GRANT, narrowest, nextGrant, unruledGrant } from '../../commands/host-model.ts';
+import {
+  CLIENT_MODE_SETTING,
+  DEFAULT_NETWORK,
+  type Grant,
+  type HostConflict,
+  type HostRecord,
+  MAX_HOST_ADDRESSES,
+  MAX_HOST_CHARACTERS,
+  MAX_HOST_ROWS,
+  networkNameOf,
+  type PutHost,
+  type RegistryCommand,
+  SESSION_STAMP_SETTING,
+} from '../../commands/registry.ts';
+import type { SettingsTable } from '../settings/settings-table.ts';
+import type { HostEdits } from './host-edits.ts';
+import { findGuardedHost, needsAdmin } from './identity-guard.ts';
+import { leftNetworks, nextGrants, sortedGrant, withParts } from './next-grants.ts';
+import { PlannedGrants } from './planned-grants.ts';
+
+type HostChange = Omit<PutHost, 'type' | 'name' | 'creates' | 'takesOver'> & { readonly takesOver?: boolean };
+
+/**
+ * Turns the registry commands of one write into edits of records, and into ordinary commands on the mappings, rules and
+ * settings of each address. The plan is made in memory. So a conflict, such as a taken address, refuses the whole write
+ * before a row changes.
+ */
+export class HostPlan {
+  readonly #hosts: HostEdits;
+  readonly #grants: PlannedGrants;
+  readonly #storedSettings: SettingsTable;
+  readonly #settings = new Map<string, string>();
+  /** The names of the files of each host for which this write has set them. */
+  readonly #files = new Map<string, readonly string[]>();
+  readonly #size = { rows: 0, characters: 0 };
+  readonly #keepsNextGrants: boolean;
+
+  constructor(hosts: HostEdits, settings: SettingsTable, featureLevel: number) {
+    this.#keepsNextGrants = featureLevel >= NEXT_GRANTS_LEVEL;
+    this.#hosts = hosts;
+    this.#grants = new PlannedGrants(hosts.rows);
+    this.#storedSettings = settings;
+  }
+
+  /** Returns the commands to apply in place of the operations. Changes no row. */
+  expand(
+    operations: readonly ContentCommand[],
+    { isByAdmin }: Pick<WriteCommand, 'isByAdmin'>,
+  ): readonly ContentCommand[] | HostConflict {
+    for (const operation of operations) {
+      if (!isRegistryCommand(operation)) {
+        this.#grants.commands.push(operation);
+        continue;
+      }
+      const conflict = this.#plan(operation);
+      if (conflict !== null) return conflict;
+    }
+    const guarded = isByAdmin ? null : findGuardedHost(this.#hosts, this.#grants);
+    if (guarded !== null) return needsAdmin(guarded);
+    return [...this.#grants.commands, { type: 'setSettings', settings: [...this.#settings] }];
+  }
+
+  #plan(command: RegistryCommand): HostConflict | null {
+    const { records } = this.#hosts;
+    switch (command.type) {
+      case 'putHost':
+        return this.#put(command);
+      case 'bindAddress':
+        return this.#bind(command);
+      case 'releaseAddress':
+        return this.#release(command.name, command.address);
+      case 'deleteHost':
+        return this.#delete(command.name);
+      case 'setNextGrant':
+        return this.#setNext(command);
+      case 'setRange':
+        records.record('range', command.name, command.grant && JSON.stringify(sortedGrant(command.grant)));
+        return null;
+      case 'setNetwork':
+        records.record('network', command.name, command.value || null);
+        return null;
+      case 'initSettings':
+        if (command.settings.every(([name]) => this.#setting(name) === ''))
+          for (const [name, value] of command.settings) this.#settings.set(name, value);
+        return null;
+      // CommandApplier applies these without a plan.
+      case 'addReport':
+      case 'deleteReport':
+      case 'erase':
+      case 'recordBackup':
+      case 'setIssuer':
+      case 'addKey':
+      case 'retireKeys':
+      case 'redateKeys':
+      case 'withdrawKey':
+        return null;
+      default:
+        return unreachable(command);
+    }
+  }
+
+  #put(command: PutHost): HostConflict | null {
+    const { name, addresses } = command;
+    const found = this.#hosts.host(name);
+    if (found === null && !command.creates) return { cause: 'noHost', host: name, address: '' };
+    const host = found ?? { ...this.#hosts.newLife(), parked: unruledGrant(name) };
+    // A host that moves out of a network must not be bound there again by that network's DHCP hook.
+    const left = new Set(addresses?.length ? host.addresses.map(networkNameOf) : []);
+    if (this.#keepsNextGrants) for (const network of leftNetworks(host, addresses ?? [])) left.add(network);
+    const isNowhere = found === null && !addresses?.length;
+    const networks =
+      command.networks ?? (isNowhere ? [DEFAULT_NETWORK] : host.networks.filter((one) => !left.has(one)));
+    return this.#change(name, host, { ...command, networks });
+  }
+
+  #bind({
+    name,
+    address,
+    takesOver,
+    addsNetwork,
+  }: Extract<RegistryCommand, { type: 'bindAddress' }>): HostConflict | null {
+    const host = this.#hosts.host(name);
+    if (host === null) return { cause: 'noHost', host: name, address };
+    if (host.addresses.includes(address)) return null;
+    if (!addsNetwork && !host.networks.includes(networkNameOf(address)))
+      return { cause: 'foreignNetwork', host: name, address };
+    return this.#change(name, host, { addresses: [...host.addresses, address], takesOver });
+  }
+
+  #release(name: string, address: string): HostConflict | null {
+    const host = this.#hosts.host(name);
+    if (!host?.addresses.includes(address)) return null;
+    return this.#change(name, host, { addresses: host.addresses.filter((one) => one !== address) });
+  }
+
+  #setNext({
+    name,
+    network,
+    grant,
+  }: Extract<RegistryCommand, { type: 'setNextGrant' }>): HostConflict | null {
+    const host = this.#hosts.host(name);
+    if (!host?.isRegistered || !host.networks.includes(network)) return null;
+    if (!this.#fitsLimits(grant)) return { cause: 'tooManyRows', host: name, address: '' };
+    const next = new Map(host.next).set(network, sortedGrant(grant));
+    this.#hosts.save(name, { ...host, next: [...next].sort(([a], [b]) => (a < b ? -1 : 1)) });
+    return null;
+  }
+
+  #delete(name: string): HostConflict | null {
+    const host = this.#hosts.host(name);
+    if (host === null) return null;
+    const conflict = this.#change(name, host, { addresses: [], files: [], session: null });
+    this.#hosts.save(name, null);
+    return conflict;
+  }
+
+  /** Plans any change of one host, and registers the host. All commands on a host's addresses end here. */
+  #change(name: string, host: HostRecord, change: HostChange): HostConflict | null {
+    const addresses = change.addresses ?? host.addresses;
+    const networks = [
+      ...new Set([...(change.networks ?? host.networks), ...addresses.map(networkNameOf)]),
+    ].sort();
+    if (Math.max(addresses.length, networks.length) > MAX_HOST_ADDRESSES)
+      return { cause: 'tooManyAddresses', host: name, address: '' };
+    const added = addresses.filter((one) => !host.addresses.includes(one));
+    const removed = host.addresses.filter((one) => !addresses.includes(one));
+    for (const address of added) {
+      const conflict = this.#free(address, change.takesOver ?? false);
+      if (conflict !== null) return conflict;
+    }
+    const isMoving = added.length + removed.length > 0 || addresses.length === 0 || host.next !== undefined;
+    const grants = this.#keepsNextGrants && isMoving ? this.#grantsOf(host, change) : null;
+    const grantFor = (address: string): Grant =>
+      grants === null ? this.#copyFor(address, host, change) : nextGrant(grants, networkNameOf(address));
+    const last = grants && (grants.parked ?? narrowest(grants.addresses.map(([, grant]) => grant)));
+    const parked = addresses.length === 0 ? sortedGrant(last ?? grantFor('')) : null;
+    const next = grants === null ? [] : nextGrants(grants, { addresses, networks });
+    if (!next.every(() => this.#fitsLimits(change))) return { cause: 'tooManyRows', host: name, address: '' };
+    for (const address of addresses) {
+      const grant = added.includes(address) ? grantFor(address) : change;
+      if (!this.#fitsLimits(grant)) return { cause: 'tooManyRows', host: name, address };
+      this.#grants.set(address, grant);
+      if (grant.mapping !== undefined || grant.rules !== undefined) this.#hosts.settled.add(address);
+    }
+    for (const address of removed) this.#grants.set(address, NO_GRANT);
+    this.#moveModes(name, host, { added, removed, session: change.session });
+    const instanceId = change.instanceId ?? this.#presentInstanceId(name, host);
+    if (change.files !== undefined) this.#setFiles(name, change.files);
+    const identity = change.identity === undefined ? host.identity : (change.identity ?? undefined);
+    // Neutron finds a host by its instance id. So a write of data must not decide which machine gets an identity.
+    const followsSeed =
+      host.followsSeed && change.instanceId === undefined && !change.files?.length && identity === undefined;
+    const tenant = change.tenant ?? host.tenant;
+    this.#hosts.save(name, {
+      ...host,
+      isRegistered: true,
+      instanceId,
+      followsSeed,
+      tenant,
+      addresses,
+      networks,
+      parked,
+      identity,
+      next: next.length === 0 ? undefined : next,
+    });
+    return null;
+  }
+
+  /**
+   * Makes an address available. If it has an owner, a mapping or rules, that is a conflict unless `takesOver` is set.
+   */
+  #free(address: string, takesOver: boolean): HostConflict | null {
+    const owner = this.#hosts.binding(address)?.host;
+    if (owner !== undefined)
+      return takesOver ? this.#release(owner, address) : { cause: 'taken', host: owner, address };
+    const { mapping, rules } = this.#grants.get(address);
+    if (mapping.length === 0 && rules === null) return null;
+    this.#setMode(address, '');
+    return takesOver ? null : { cause: 'taken', host: '', address };
+  }
+
+  /** The grants before the change of addresses, with the parts that the change gives to the whole host. */
+  #grantsOf({ addresses, parked, next = [] }: HostRecord, change: HostChange): HostGrants {
+    return {
+      addresses: addresses.map((address) => [address, withParts(this.#grants.get(address), change)]),
+      parked: parked && withParts(parked, change),
+      next: next.map(([network, grant]) => [network, withParts(grant, change)]),
+    };
+  }
+
+  /** The grant of a new address below `NEXT_GRANTS_LEVEL`: a copy of the grant of one other address, or the parked grant. */
+  #copyFor(address: string, host: HostRecord, change: HostChange): Grant {
+    const model = modelFor(address, host.addresses);
+    return withParts(model === undefined ? (host.parked ?? NO_GRANT) : this.#grants.get(model), change);
+  }
+
+  /**
+   * Counts a grant, and returns whether the write stays within its limits. Each address gets a copy, which can make
+   * many rows.
+   */
+  #fitsLimits({ mapping = [], rules }: HostChange): boolean {
+    const size = this.#size;
+    size.rows += mapping.length + (rules?.length ?? 0);
+    for (const [key, value] of mapping) size.characters += key.length + value.length;
+    for (const { path } of rules ?? []) size.characters += path.length;
+    return size.rows <= MAX_HOST_ROWS && size.characters <= MAX_HOST_CHARACTERS;
+  }
+
+  /**
+   * The instance id that the host's machine has now. A machine that boots from a branch of the data has the id in that
+   * branch. If it got another id, cloud-init would set the machine up again.
+   */
+  #presentInstanceId(name: string, host: HostRecord): string {
+    const { stored } = this.#hosts.records;
+    const own = host.addresses.filter((address) => stored.binding(address)?.host === name);
+    return (host.followsSeed ? stored.seededInstanceId(own) : undefined) ?? host.instanceId;
+  }
+
+  #filesOf(host: string): readonly string[] {
+    return this.#files.get(host) ?? this.#hosts.records.stored.files(host).map(({ name }) => name);
+  }
+
+  #setFiles(host: string, files: NonNullable<PutHost['files']>): void {
+    const { records } = this.#hosts;
+    for (const name of this.#filesOf(host)) records.record('file', `${host}/${name}`, null);
+    for (const [name, base64] of files) records.record('file', `${host}/${name}`, base64);
+    this.#files.set(
+      host,
+      files.map(([name]) => name),
+    );
+  }
+
+  /**
+   * Carries session modes that were set by address over to the host's new addresses. A mode that all its addresses
+   * share becomes the mode of the host.
+   */
+  #moveModes(
+    name: string,
+    { addresses }: HostRecord,
+    {
+      added,
+      removed,
+      session,
+    }: {
+      readonly added: readonly string[];
+      readonly removed: readonly string[];
+      readonly session: PutHost['session'];
+    },
+  ): void {
+    if (added.length + removed.length === 0 && session === undefined) return;
+    const { records } = this.#hosts;
+    const modeOf = (address: string | undefined) =>
+      address === undefined ? '' : this.#setting(CLIENT_MODE_SETTING + address);
+    const first = modeOf(addresses[0]);
+    const isCommon = first !== '' && addresses.every((address) => modeOf(address) === first);
+    // Without history: settings have no undo, so an undo must leave the host with this mode.
+    if (isCommon) records.set('session', name, first);
+    if (session !== undefined) records.record('session', name, session);
+    if (isCommon || session !== undefined) for (const address of addresses) this.#setMode(address, '');
+    for (const address of added) {
+      const mode = modeOf(modelFor(address, [...removed, ...addresses]));
+      if (mode !== '' || records.get('session', name) !== null) this.#setMode(address, mode);
+    }
+    for (const address of removed) this.#setMode(address, '');
+  }
+
+  #setMode(address: string, mode: string): void {
+    if (this.#setting(CLIENT_MODE_SETTING + address) === mode) return;
+    this.#settings
+      .set(CLIENT_MODE_SETTING + address, mode)
+      .set(SESSION_STAMP_SETTING, this.#hosts.unique(32));
+  }
+
+  #setting(name: string): string {
+    return this.#settings.get(name) ?? this.#storedSettings.get(name);
+  }
+}
+
+/** The address that a new one is copied from: the first one in its network, or else the first one. */
+function modelFor(address: string, others: readonly string[]): string | undefined {
+  return others.find((one) => networkNameOf(one) === networkNameOf(address)) ?? others[0];
+}

@@ -1,0 +1,84 @@
+import type { ContentCommand } from '../../commands/command.ts';
+import { isAtOrBelow, ROOT } from '../../commands/path.ts';
+import { clientAt, type Grant, networkAt, networkNameOf } from '../../commands/registry.ts';
+import { type ClientRows, clearedBy } from './client-rows.ts';
+
+interface PlannedGrant {
+  readonly mapping: Map<string, string>;
+  rules: Grant['rules'];
+}
+
+/** The mappings and rules as the commands of a write leave them, before any row changes. */
+export class PlannedGrants {
+  readonly commands: ContentCommand[] = [];
+  readonly #rows: ClientRows;
+  readonly #clients = new Map<string, PlannedGrant>();
+  readonly #clearedNetworks = new Set<string>();
+  /** The number of `commands` that `#clients` reflects. The others are evaluated only when `get` needs their result. */
+  #followed = 0;
+
+  constructor(rows: ClientRows) {
+    this.#rows = rows;
+  }
+
+  get(client: string): Grant {
+    for (const command of this.commands.slice(this.#followed)) this.#follow(command);
+    this.#followed = this.commands.length;
+    const { mapping, rules } = this.#of(client);
+    return { mapping: [...mapping], rules };
+  }
+
+  /** Adds the commands that replace a client's mapping, its rules, or both. An undefined part stays. */
+  set(
+    client: string,
+    { mapping, rules }: { readonly [part in keyof Grant]?: Grant[part] | undefined },
+  ): void {
+    const path = `/${client}`;
+    if (mapping !== undefined)
+      this.commands.push({
+        type: 'replace',
+        tree: 'mapping',
+        path,
+        leaves: mapping.map(([key, value]) => [path + key, value]),
+      });
+    if (rules === null) this.commands.push({ type: 'deleteRules', hosts: [client] });
+    else if (rules !== undefined) this.commands.push({ type: 'setRules', rules: [[client, rules]] });
+  }
+
+  #follow(command: ContentCommand): void {
+    if (command.type === 'setRules')
+      for (const [client, rules] of command.rules) this.#of(client).rules = rules;
+    if (command.type === 'deleteRules') for (const client of command.hosts) this.#of(client).rules = null;
+    if (!('tree' in command) || command.tree !== 'mapping') return;
+    for (const path of clearedBy(command)) this.#clear(path);
+    if (command.type === 'deleteValue') this.#of(clientAt(command.path)).mapping.delete(keyAt(command.path));
+    for (const [path, value] of 'leaves' in command ? command.leaves : [])
+      this.#of(clientAt(path)).mapping.set(keyAt(path), value);
+  }
+
+  #clear(path: string): void {
+    const network = networkAt(path);
+    if (network === null) {
+      const [{ mapping }, cleared] = [this.#of(clientAt(path)), keyAt(path)];
+      for (const key of mapping.keys()) if (isAtOrBelow(key, cleared)) mapping.delete(key);
+      return;
+    }
+    this.#clearedNetworks.add(network);
+    for (const [client, { mapping }] of this.#clients) if (networkNameOf(client) === network) mapping.clear();
+  }
+
+  #of(client: string): PlannedGrant {
+    let planned = this.#clients.get(client);
+    if (planned === undefined) {
+      const { mapping, rules } = this.#rows.grant(client);
+      planned = { mapping: new Map(this.#clearedNetworks.has(networkNameOf(client)) ? [] : mapping), rules };
+      this.#clients.set(client, planned);
+    }
+    return planned;
+  }
+}
+
+/** The part of a mapping's path after the client. */
+function keyAt(path: string): string {
+  return path.slice(clientAt(path).length + 1) || ROOT;
+}

@@ -1,0 +1,124 @@
+import type Database from 'better-sqlite3';
+import { isRecordKind, type RecordKind } from '../../commands/registry.ts';
+import type { Recording } from '../history/prior-values.ts';
+import { RowInserter } from '../tables/row-inserter.ts';
+import { type IndexKind, RegistryView, type RowKind } from './registry-view.ts';
+import { ReportTable } from './report-table.ts';
+
+/** The change of one row, from `stored` to `value`. Null means that there is no row. */
+interface Edit {
+  readonly kind: RowKind;
+  readonly name: string;
+  readonly stored: string | null;
+  value: string | null;
+  /** The value that an undo restores; undefined if the change has no history. */
+  prior?: string | null;
+}
+
+/** Collects the changes that one write makes to the table `registry`, so that the write can still be refused. */
+export class RecordEdits {
+  /** Reads the rows as they were before this write. Does not show the collected changes. */
+  readonly stored: RegistryView;
+  readonly reports: ReportTable;
+  /**
+   * In the order of their first use, even a read. The history lists the records in this order, so it must be equal on
+   * all nodes.
+   */
+  #edits: Edit[] = [];
+  /** By kind, then by name: a key made of both would have to be copied and hashed for each look-up. */
+  readonly #byName = new Map<RowKind, Map<string, Edit>>();
+  readonly #added: RowInserter<[kind: string, name: string, version: number, touched: number, value: string]>;
+  readonly #update: Database.Statement<
+    [version: number, touched: number, value: string, kind: string, name: string]
+  >;
+  readonly #remove: Database.Statement<[kind: string, name: string]>;
+  readonly #touch: Database.Statement<[version: number, host: string]>;
+
+  constructor(db: Database.Database) {
+    this.stored = new RegistryView(db);
+    this.reports = new ReportTable(db);
+    this.#added = new RowInserter(db, 'INSERT OR IGNORE INTO registry (kind, name, version, touched, value)');
+    this.#update = db.prepare(
+      'UPDATE registry SET version = ?, touched = ?, value = ? WHERE kind = ? AND name = ?',
+    );
+    this.#remove = db.prepare('DELETE FROM registry WHERE kind = ? AND name = ?');
+    this.#touch = db.prepare("UPDATE registry SET touched = ? WHERE kind = 'host' AND name = ?");
+  }
+
+  get(kind: RowKind, name: string): string | null {
+    return this.#editOf(kind, name).value;
+  }
+
+  /** Whether the row existed before this write. */
+  wasStored(kind: RowKind, name: string): boolean {
+    return this.#editOf(kind, name).stored !== null;
+  }
+
+  /** Changes a row without history. */
+  set(kind: RowKind, name: string, value: string | null): void {
+    this.#editOf(kind, name).value = value;
+  }
+
+  /** Changes a row with history. The history gets the value that the row had at the first such call. */
+  record(kind: RecordKind, name: string, value: string | null): void {
+    const edit = this.#editOf(kind, name);
+    if (edit.prior === undefined) edit.prior = edit.value;
+    edit.value = value;
+  }
+
+  /**
+   * Adds or removes an index row, which has no value. An added row may be missing until `flush`: don't remove it
+   * earlier.
+   */
+  mark(kind: IndexKind, name: string, isPresent: boolean): void {
+    if (isPresent) this.#added.add(kind, name, 0, 0, '');
+    else this.#remove.run(kind, name);
+  }
+
+  /** The rows that differ from the stored ones. */
+  changed(): readonly Readonly<Edit>[] {
+    return this.#edits.filter(({ stored, value }) => stored !== value);
+  }
+
+  /**
+   * Writes the rows. `hosts` are those of which any part has changed. The history gets their records even if the
+   * records are unchanged, so that an undo knows which life, with which addresses, the version was about.
+   */
+  flush({ version, prior }: Recording, hosts: ReadonlySet<string>): void {
+    for (const { kind, name, stored, value, prior: before } of this.#edits) {
+      const isTouched = kind === 'host' && value !== null && hosts.has(name);
+      if (before !== undefined && isRecordKind(kind) && (before !== value || isTouched))
+        prior?.note(value === null ? [kind, name, before, 1] : [kind, name, before]);
+      if (value === stored) {
+        if (isTouched) this.#touch.run(version, name);
+      } else if (value === null) this.#remove.run(kind, name);
+      else if (stored === null) this.#added.add(kind, name, version, version, value);
+      else this.#update.run(version, version, value, kind, name);
+      if (kind === 'host' && stored !== null && value !== stored) this.reports.dropOutdated(name);
+    }
+    this.#added.flush();
+    this.discard();
+  }
+
+  discard(): void {
+    this.#edits = [];
+    this.#byName.clear();
+    this.#added.discard();
+  }
+
+  #editOf(kind: RowKind, name: string): Edit {
+    let edits = this.#byName.get(kind);
+    if (edits === undefined) {
+      edits = new Map();
+      this.#byName.set(kind, edits);
+    }
+    let edit = edits.get(name);
+    if (edit === undefined) {
+      const stored = this.stored.row(kind, name)?.value ?? null;
+      edit = { kind, name, stored, value: stored };
+      edits.set(name, edit);
+      this.#edits.push(edit);
+    }
+    return edit;
+  }
+}

@@ -1,0 +1,251 @@
+import type Database from 'better-sqlite3';
+import { canonicalPath, isAtOrBelow } from '../../commands/path.ts';
+import {
+  type Binding,
+  type Grant,
+  type HostRecord,
+  type RecordKind,
+  type Report,
+  SESSION_MODES,
+  type SessionMode,
+  targetsOf,
+} from '../../commands/registry.ts';
+import type { Version } from '../../commands/version.ts';
+
+/**
+ * The kinds of index rows in the table `registry`. They follow from the records, mappings and rules, and have no
+ * history.
+ *
+ * - `address`: the Binding of a client.
+ * - `id`, `instance`, `member`: the hosts by id, by instance id and by network; see `indexName`.
+ * - `unnamed`: the clients that have a mapping or rules, but no host.
+ * - `empty`: the clients that have a host, but neither a mapping nor rules.
+ * - `identity`: the hosts that have an identity.
+ */
+export type IndexKind = 'address' | 'id' | 'instance' | 'member' | 'unnamed' | 'empty' | 'identity';
+export type RowKind = RecordKind | IndexKind | 'report';
+
+export interface RecordRow {
+  readonly value: string;
+  /** The version that set the value. */
+  readonly version: Version;
+  /**
+   * The version of the last change. For a host this includes its files, its session mode, and the grants of its
+   * addresses.
+   */
+  readonly touched: Version;
+}
+
+export interface RecordPage {
+  /** Only names that start with this. */
+  readonly prefix?: string | undefined;
+  /** The last name of the page before. */
+  readonly after?: string | undefined;
+  readonly limit: number;
+}
+
+/** The number of names in a page, and the last of them. */
+export interface PageSpan {
+  readonly count: number;
+  readonly last: string | null;
+}
+
+/** The name of a row that leads from an id, an instance id or a network to a host. */
+export function indexName(key: string, host: string): string {
+  return `${encodeURIComponent(key)}/${host}`;
+}
+
+/** Reads hosts, ranges and networks. Every look-up uses the primary key. Must run inside a transaction. */
+export class RegistryView {
+  readonly #statements: ReturnType<typeof prepareStatements>;
+
+  constructor(db: Database.Database) {
+    this.#statements = prepareStatements(db);
+  }
+
+  row(kind: RowKind, name: string): RecordRow | undefined {
+    return this.#statements.row.get(kind, name);
+  }
+
+  /** A page of the names of one kind, in byte order. */
+  names(kind: RowKind, { prefix = '', after, limit }: RecordPage): string[] {
+    const from = after === undefined ? prefix : `${after}\0`;
+    return this.#statements.names.all(kind, prefix, from, `${prefix}\u{10ffff}`, limit);
+  }
+
+  /** Counts the names of a page without reading them. `last` is null if there are none. */
+  span(kind: RowKind, { prefix = '', after, limit }: RecordPage): PageSpan {
+    const from = after === undefined ? prefix : `${after}\0`;
+    return this.#statements.span.get(kind, prefix, from, `${prefix}\u{10ffff}`, limit) as PageSpan;
+  }
+
+  /**
+   * The hosts of a page, up to `last`, that contain `text` in their name or in an address. `text` must be lower case.
+   */
+  hostsWith(text: string, page: Omit<RecordPage, 'limit'> & { readonly last: string }): string[] {
+    const { prefix = '', after, last } = page;
+    const from = after === undefined ? prefix : `${after}\0`;
+    return this.#statements.hostsWith.all({ text, prefix, from, last });
+  }
+
+  /**
+   * The hosts after `after`, up to `last`. `tenant` and the lower-case `text` are rough filters, so the caller must
+   * check again: a host passes if its record contains the tenant anywhere, and its name or its record contains the
+   * text.
+   */
+  hostRecords(
+    { after, last }: { readonly after: string; readonly last: string },
+    { text = '', tenant }: { readonly text?: string | undefined; readonly tenant?: string | undefined } = {},
+  ): [name: string, host: HostRecord][] {
+    const [escaped, quoted] = [
+      JSON.stringify(text).slice(1, -1),
+      tenant === undefined ? '' : JSON.stringify(tenant),
+    ];
+    return this.#statements.hostRecords
+      .all({ after, last, text, escaped, quoted })
+      .map(([name, value]) => [name, JSON.parse(value)]);
+  }
+
+  /** The names of the hosts with this id, with this instance id, or in this network. */
+  hostsBy(
+    index: 'id' | 'instance' | 'member',
+    key: string,
+    { prefix = '', after, limit }: RecordPage,
+  ): string[] {
+    const start = indexName(key, '');
+    const page = { prefix: start + prefix, after: after === undefined ? after : start + after, limit };
+    return this.names(index, page).map((name) => name.slice(start.length));
+  }
+
+  host(name: string): HostRecord | undefined {
+    return this.#parsed('host', name);
+  }
+
+  binding(client: string): Binding | undefined {
+    return this.#parsed('address', client);
+  }
+
+  range(name: string): Grant | undefined {
+    return this.#parsed('range', name);
+  }
+
+  /** The session mode that a host has for all its addresses. */
+  session(host: string): SessionMode | undefined {
+    const value = this.row('session', host)?.value;
+    return SESSION_MODES.find((mode) => mode === value);
+  }
+
+  /** The boot files of a host, without their content. */
+  files(host: string): { readonly name: string; readonly version: Version }[] {
+    return this.#statements.files
+      .all(`${host}/`, `${host}0`)
+      .map(([name, version]) => ({ name: name.slice(host.length + 1), version }));
+  }
+
+  file(host: string, name: string): Buffer | undefined {
+    const row = this.row('file', `${host}/${name}`);
+    return row && Buffer.from(row.value, 'base64');
+  }
+
+  /**
+   * The report of a host, if it has the host's present ids. A write of data can change the instance id and leave an old
+   * report.
+   */
+  report(name: string): Report | undefined {
+    const report = this.#parsed<Report>('report', name);
+    const host = report && this.host(name);
+    return host && host.id === report?.id && this.instanceIdOf(host) === report.instanceId
+      ? report
+      : undefined;
+  }
+
+  /** The present instance id of a stored host. */
+  instanceIdOf(host: HostRecord): string {
+    return (host.followsSeed ? this.seededInstanceId(host.addresses) : undefined) ?? host.instanceId;
+  }
+
+  /**
+   * The first instance id in the seeds of these clients. A seed is the branch of the data that the key `cloud-init`
+   * leads to.
+   */
+  seededInstanceId(clients: readonly string[]): string | undefined {
+    const { seedKey, leaf } = this.#statements;
+    for (const client of clients) {
+      const whole = `/${client}${SEED_KEY}${INSTANCE_ID}`;
+      const [key, target] = seedKey.get({ key: `/${client}${SEED_KEY}`, whole }) ?? [];
+      if (key === undefined || target === undefined) continue;
+      for (const layer of targetsOf(target).toReversed()) {
+        const found = leaf.get(canonicalPath(layer + whole.slice(key.length)));
+        if (found !== undefined) return found;
+      }
+    }
+    return undefined;
+  }
+
+  #parsed<T>(kind: RowKind, name: string): T | undefined {
+    const value = this.#statements.value.get(kind, name);
+    return value === undefined ? undefined : JSON.parse(value);
+  }
+}
+
+const SEED_KEY = '/cloud-init';
+const INSTANCE_ID = '/meta-data/instance-id';
+
+/** Whether `seededInstanceId` could find anything for a client with this mapping. */
+export function mapsSeed(mapping: Grant['mapping']): boolean {
+  return mapping.some(([key]) => isAtOrBelow(key, SEED_KEY));
+}
+
+function prepareStatements(db: Database.Database) {
+  return {
+    row: db.prepare<[kind: string, name: string], RecordRow>(
+      'SELECT value, version, touched FROM registry WHERE kind = ? AND name = ?',
+    ),
+    value: db
+      .prepare<[kind: string, name: string], string>('SELECT value FROM registry WHERE kind = ? AND name = ?')
+      .pluck(),
+    // Without the plus and the cast, SQLite looks at these parameters, and so compiles the statement again for each
+    // run.
+    names: db
+      .prepare<[kind: string, prefix: string, from: string, to: string, limit: number], string>(
+        'SELECT name FROM registry WHERE kind = +? AND name >= max(?, ?) AND name < ? ORDER BY name LIMIT CAST(? AS INTEGER)',
+      )
+      .pluck(),
+    span: db.prepare<[kind: string, prefix: string, from: string, to: string, limit: number], PageSpan>(
+      `SELECT count(*) AS count, max(name) AS last FROM
+         (SELECT name FROM registry WHERE kind = +? AND name >= max(?, ?) AND name < ? ORDER BY name LIMIT CAST(? AS INTEGER))`,
+    ),
+    // Addresses are stored in lower case. Searching the whole record first avoids parsing most rows.
+    hostsWith: db
+      .prepare<{ text: string; prefix: string; from: string; last: string }, string>(
+        `SELECT name FROM registry AS host WHERE kind = 'host' AND name >= max(:prefix, :from) AND name <= :last
+           AND (instr(lower(name), :text) OR (instr(host.value, :text) AND EXISTS
+             (SELECT 1 FROM json_each(host.value, '$.addresses') AS address WHERE instr(address.value, :text))))
+         ORDER BY name`,
+      )
+      .pluck(),
+    hostRecords: db
+      .prepare<
+        Record<'after' | 'last' | 'text' | 'escaped' | 'quoted', string>,
+        [name: string, value: string]
+      >(
+        `SELECT name, value FROM registry WHERE kind = 'host' AND name > +:after AND name <= +:last AND instr(value, :quoted)
+           AND (instr(lower(name), :text) OR instr(lower(value), :escaped))
+         ORDER BY name`,
+      )
+      .raw(),
+    files: db
+      .prepare<[from: string, to: string], [name: string, version: Version]>(
+        "SELECT name, version FROM registry WHERE kind = 'file' AND name >= ? AND name < ? ORDER BY name",
+      )
+      .raw(),
+    // `cloud-init` may be a key of the mapping, or a group of keys. At most one key on the way to the id is not hidden.
+    seedKey: db
+      .prepare<{ key: string; whole: string }, [path: string, target: string]>(
+        `SELECT path, value FROM mapping WHERE path BETWEEN :key AND :whole AND hidden = 0
+           AND instr(:whole || '/', path || '/') = 1`,
+      )
+      .raw(),
+    leaf: db.prepare<[path: string], string>('SELECT value FROM data WHERE path = ? AND hidden = 0').pluck(),
+  };
+}

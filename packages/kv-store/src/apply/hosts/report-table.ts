@@ -1,0 +1,42 @@
+import type Database from 'better-sqlite3';
+import type { Report, ReportCommand } from '../../commands/registry.ts';
+import { RegistryView } from './registry-view.ts';
+
+/**
+ * The writing side of the guests' reports: one row of the registry for each host. A report makes no version. So guests
+ * can't push an operator's changes out of the history, and they invalidate no cache. Must run inside a transaction.
+ */
+export class ReportTable {
+  readonly #stored: RegistryView;
+  readonly #set: Database.Statement<[host: string, value: string]>;
+  readonly #remove: Database.Statement<[host: string]>;
+
+  constructor(db: Database.Database) {
+    this.#stored = new RegistryView(db);
+    this.#set = db.prepare(
+      "INSERT OR REPLACE INTO registry (kind, name, version, touched, value) VALUES ('report', ?, 0, 0, ?)",
+    );
+    this.#remove = db.prepare("DELETE FROM registry WHERE kind = 'report' AND name = ?");
+  }
+
+  apply(command: ReportCommand, time: number): void {
+    if (command.type === 'deleteReport') {
+      this.#remove.run(command.name);
+      return;
+    }
+    const { address, tenure: leaseId, instanceId, part, value } = command;
+    const binding = this.#stored.binding(address);
+    if (binding?.tenure !== leaseId) return;
+    const host = this.#stored.host(binding.host);
+    if (host === undefined || this.#stored.instanceIdOf(host) !== instanceId) return;
+    const before = this.#stored.report(binding.host);
+    if (before?.[part] !== undefined) return;
+    const report: Report = { id: host.id, instanceId, ...before, [part]: { time, address, value } };
+    this.#set.run(binding.host, JSON.stringify(report));
+  }
+
+  /** Removes the report of a host that has ended or has another instance id. An undo must not bring it back. */
+  dropOutdated(host: string): void {
+    if (this.#stored.report(host) === undefined) this.#remove.run(host);
+  }
+}

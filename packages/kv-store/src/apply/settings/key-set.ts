@@ -1,0 +1,119 @@
+import { unreachable } from '@metad/raft-core';
+import {
+  ISSUER_SETTING,
+  type Issuer,
+  type IssuerCommand,
+  keyExpiry,
+  MAX_NODE_KEYS,
+  SIGNING_KEY_SETTING,
+  type SigningKey,
+} from '../../commands/issuer.ts';
+import type { Setting } from '../../commands/state-content.ts';
+import { redatedKeys } from './key-dates.ts';
+
+/** The issuer and the public keys in the state. */
+export interface KeySet {
+  /** Null: identity is off, and there are no keys. */
+  readonly issuer: Issuer | null;
+  /** May include expired keys, which the next change removes. */
+  readonly keys: readonly SigningKey[];
+}
+
+export interface SettingsReader {
+  setting(name: string): string | undefined;
+  settings(prefix: string): readonly Setting[];
+}
+
+/** The time of the write, in milliseconds since 1970, and the voters at its entry. */
+interface KeyContext {
+  readonly time: number;
+  readonly voters: ReadonlySet<number>;
+}
+
+export function readKeySet(stored: SettingsReader): KeySet {
+  const issuer = stored.setting(ISSUER_SETTING);
+  if (issuer === undefined) return { issuer: null, keys: [] };
+  return {
+    issuer: JSON.parse(issuer),
+    keys: stored.settings(SIGNING_KEY_SETTING).map(([, key]) => JSON.parse(key)),
+  };
+}
+
+/** Returns the settings to write for a command on the issuer. They also remove the keys that have expired. */
+export function settingsAfter(before: KeySet, command: IssuerCommand, context: KeyContext): Setting[] {
+  const issuer = command.type === 'setIssuer' ? command.issuer : before.issuer;
+  const redated = command.type === 'redateKeys' ? redatedKeys(before.keys, context.time) : null;
+  const present = (redated ?? before.keys).filter((key) => keyExpiry(key) > context.time);
+  const keys = issuer === null ? [] : keysAfter({ issuer, keys: present }, command, context);
+  // The last value of a name counts.
+  const settings = new Map([
+    ...withdrawals(before.keys),
+    ...keys.map((key): Setting => [SIGNING_KEY_SETTING + key.id, JSON.stringify(key)]),
+  ]);
+  return [[ISSUER_SETTING, issuer === null ? '' : JSON.stringify(issuer)], ...settings];
+}
+
+/** The settings that remove these keys. */
+export function withdrawals(keys: readonly SigningKey[]): Setting[] {
+  return keys.map(({ id }) => [SIGNING_KEY_SETTING + id, '']);
+}
+
+function keysAfter(
+  { issuer, keys }: KeySet & { readonly issuer: Issuer },
+  command: IssuerCommand,
+  { time, voters }: KeyContext,
+): readonly SigningKey[] {
+  switch (command.type) {
+    case 'setIssuer':
+      return keys.map((key) => underIssuer(key, issuer, time));
+    case 'addKey': {
+      const { id, node, algorithm, publicKey, follows } = command;
+      const own = keys.filter((key) => key.node === node);
+      const isWanted = voters.has(node) && issuer.algorithms.includes(algorithm);
+      if (!isWanted || own.length >= MAX_NODE_KEYS || keys.some((key) => key.id === id)) return keys;
+      const start = Math.max(time, own.find((key) => key.id === follows)?.signsUntil ?? time);
+      const signsUntil = start + issuer.rotationSeconds * 1000;
+      const isReplaced = (key: SigningKey) =>
+        key.node === node && key.algorithm === algorithm && key.id !== follows && key.signsUntil >= start;
+      return [
+        ...keys.map((key) => (isReplaced(key) ? endingBy(key, time) : key)),
+        {
+          id,
+          node,
+          algorithm,
+          publicKey,
+          published: time,
+          signsUntil,
+          lifetimeSeconds: issuer.lifetimeSeconds,
+        },
+      ];
+    }
+    case 'retireKeys':
+      return keys.map((key) => endingBy(key, time + command.afterSeconds * 1000));
+    case 'redateKeys':
+      return keys;
+    case 'withdrawKey':
+      return keys.filter(({ id }) => command.id !== '' && id !== command.id);
+    default:
+      return unreachable(command);
+  }
+}
+
+/**
+ * Adapts a key to new settings of the issuer. A key that still signs must outlive longer tokens, and obey a shorter
+ * rotation.
+ */
+function underIssuer(key: SigningKey, issuer: Issuer, time: number): SigningKey {
+  if (key.signsUntil <= time) return key;
+  if (!issuer.algorithms.includes(key.algorithm)) return endingBy(key, time);
+  const lifetimeSeconds = Math.max(key.lifetimeSeconds, issuer.lifetimeSeconds);
+  // A key is published at most half a period before it begins, so unchanged settings end no key early.
+  return endingBy({ ...key, lifetimeSeconds }, time + issuer.rotationSeconds * 1500);
+}
+
+/** Makes a key stop signing at `time` at the latest. A key that is ended early never gets its former dates back. */
+function endingBy(key: SigningKey, time: number): SigningKey {
+  if (key.signsUntil <= time) return key;
+  const { former: _, ...ended } = key;
+  return { ...ended, signsUntil: time };
+}

@@ -1,0 +1,53 @@
+import type Database from 'better-sqlite3';
+import type { ContentCommand } from '../../commands/command.ts';
+import type { Setting } from '../../commands/state-content.ts';
+import { type KeySet, readKeySet, type SettingsReader } from './key-set.ts';
+
+export type SettingsCommand = Extract<ContentCommand, { readonly type: 'setSettings' }>;
+
+/** The writing side of the settings that all nodes share. Must run inside a transaction. */
+export class SettingsTable {
+  readonly #get: Database.Statement<[name: string], string>;
+  readonly #range: Database.Statement<[from: string, to: string], Setting>;
+  readonly #set: Database.Statement<[name: string, value: string]>;
+  readonly #remove: Database.Statement<[name: string]>;
+
+  constructor(db: Database.Database) {
+    this.#get = db.prepare<[name: string], string>('SELECT value FROM settings WHERE name = ?').pluck();
+    this.#range = db
+      .prepare<[from: string, to: string], Setting>(
+        'SELECT name, value FROM settings WHERE name >= ? AND name < ? ORDER BY name',
+      )
+      .raw();
+    this.#set = db.prepare('INSERT OR REPLACE INTO settings (name, value) VALUES (?, ?)');
+    this.#remove = db.prepare('DELETE FROM settings WHERE name = ?');
+  }
+
+  /** The value of a setting; empty if it is not set. */
+  get(name: string): string {
+    return this.#get.get(name) ?? '';
+  }
+
+  get reader(): SettingsReader {
+    return {
+      setting: (name) => this.#get.get(name),
+      settings: (prefix) => this.#range.all(prefix, `${prefix}\u{10ffff}`),
+    };
+  }
+
+  keySet(): KeySet {
+    return readKeySet(this.reader);
+  }
+
+  /** Applies commands in order. Returns whether any setting changed. */
+  apply(commands: readonly SettingsCommand[]): boolean {
+    let hasChanged = false;
+    for (const [name, value] of commands.flatMap(({ settings }) => settings)) {
+      if (this.get(name) === value) continue;
+      if (value === '') this.#remove.run(name);
+      else this.#set.run(name, value);
+      hasChanged = true;
+    }
+    return hasChanged;
+  }
+}

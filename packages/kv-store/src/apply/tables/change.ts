@@ -1,0 +1,92 @@
+import type { LogId } from '@metad/raft-core';
+import { clientAt } from '../../commands/registry.ts';
+import type { Version } from '../../commands/version.ts';
+
+/**
+ * What one command changed, for waiting readers. It has names and no values: an affected reader reads again. A
+ * command that changes nothing makes no version and no Change.
+ */
+export type Change =
+  | ({ readonly type: 'data'; readonly version: Version } & ChangedLeaves)
+  /** The client addresses whose mappings changed. */
+  | { readonly type: 'mapping'; readonly version: Version; readonly hosts: readonly string[] }
+  /** The client addresses whose rules changed. */
+  | { readonly type: 'rules'; readonly version: Version; readonly hosts: readonly string[] }
+  /** The clients that got or lost a host, or whose host, its boot files or its session mode changed. */
+  | { readonly type: 'owner'; readonly version: Version; readonly hosts: readonly string[] }
+  /** The names of the networks whose settings or ranges changed. */
+  | { readonly type: 'network'; readonly version: Version; readonly hosts: readonly string[] }
+  /** Anything may have changed: a snapshot was installed, or there are too many names. */
+  | { readonly type: 'reset'; readonly version: Version };
+
+/**
+ * All leaves that appeared, disappeared or changed their value, each once. Includes leaves that a new leaf below them
+ * hides, and leaves that are no longer hidden. Does not include hidden values.
+ */
+export interface ChangedLeaves {
+  /** Those that appeared come first. */
+  readonly paths: readonly string[];
+  /** The number of paths that appeared. */
+  readonly appeared: number;
+}
+
+/** Everything that a batch of entries changed, in log order, for the readers on this node. */
+export interface AppliedBatch {
+  readonly applied: LogId;
+  readonly version: Version;
+  readonly changes: readonly Change[];
+  /** Set if a snapshot was installed: every StateDatabase must be reopened with this file. */
+  readonly stateFile?: string;
+}
+
+/** The changed leaves of one tree, or `many` if there are more than `LargeLimits.names`. */
+export type TreeChange = ChangedLeaves | 'many';
+
+/** The changed rows of each kind; null if there are none. */
+export interface ChangedRows {
+  readonly data: TreeChange | null;
+  readonly mapping: TreeChange | null;
+  /** The clients whose rules changed. */
+  readonly rules: readonly string[] | null;
+  /** Whether settings changed, which concern no reader of the trees. */
+  readonly hasNewSettings?: boolean;
+  /** Null or absent if no record changed. */
+  readonly records?: { readonly clients: readonly string[]; readonly networks: readonly string[] } | null;
+}
+
+/**
+ * Returns one Change for each kind of changed rows. Its list of names is empty if only hidden values or settings
+ * changed.
+ */
+export function changesOf(
+  { data, mapping, rules, hasNewSettings = false, records }: ChangedRows,
+  next: Version,
+): Change[] {
+  if (data === 'many' || mapping === 'many') return [{ type: 'reset', version: next }];
+  const changes: Change[] = [];
+  if (data !== null) changes.push({ type: 'data', version: next, ...data });
+  if (hasNewSettings) changes.push({ type: 'data', version: next, paths: [], appeared: 0 });
+  if (mapping !== null) changes.push({ type: 'mapping', version: next, hosts: hostsOf(mapping) });
+  if (rules !== null) changes.push({ type: 'rules', version: next, hosts: rules });
+  if (records) changes.push({ type: 'owner', version: next, hosts: records.clients });
+  if (records?.networks.length) changes.push({ type: 'network', version: next, hosts: records.networks });
+  return changes;
+}
+
+/** The clients that changed leaves of the mapping tree belong to, without duplicates. */
+export function hostsOf({ paths }: ChangedLeaves): string[] {
+  return [...new Set(paths.map(clientAt))];
+}
+
+/** Combines two changes of the same tree. */
+export function joinChanges(one: TreeChange | null, other: TreeChange | null): TreeChange | null {
+  if (one === null || other === null) return one ?? other;
+  if (one === 'many' || other === 'many') return 'many';
+  // `one` came first, so it says whether a leaf existed before both.
+  const appeared = new Set(one.paths.slice(0, one.appeared));
+  const shown = new Set(one.paths.slice(one.appeared));
+  for (const [i, path] of other.paths.entries()) {
+    if (!appeared.has(path) && !shown.has(path)) (i < other.appeared ? appeared : shown).add(path);
+  }
+  return { paths: [...appeared, ...shown], appeared: appeared.size };
+}

@@ -1,0 +1,198 @@
+import type Database from 'better-sqlite3';
+import { ROOT, rangeBelow } from '../../commands/path.ts';
+import type { TreeName } from '../../commands/state-content.ts';
+import type { Version } from '../../commands/version.ts';
+import { asideTable, asideTables } from '../history/aside-tables.ts';
+import type { KeptWriter } from '../history/kept-values.ts';
+import { treeTable } from './state-schema.ts';
+
+/** All nodes must have the same limits, or their rows would differ. */
+export interface LargeLimits {
+  /** A change of more rows or bytes is large: the node applies it in a worker thread. */
+  readonly rows: number;
+  readonly bytes: number;
+  /** Maximum number of changed leaves that readers get the names of. */
+  readonly names: number;
+}
+
+export const LARGE_LIMITS: LargeLimits = { rows: 10_000, bytes: 8 * 1024 * 1024, names: 100_000 };
+
+export interface RowSum {
+  readonly rows: number;
+  /** Length of their texts. */
+  readonly bytes: number;
+}
+
+/** `from` is inclusive, `to` is exclusive. */
+interface Range {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** Rows that `putBack` has restored. */
+export interface RestoredRows {
+  /** All paths; null if there are more than `LargeLimits.names`. */
+  readonly paths: readonly string[] | null;
+  /** Paths that were hidden. The rows below them may not exist any more. */
+  readonly hidden: readonly string[];
+  /** Paths that had the same value right before. */
+  readonly unchanged: ReadonlySet<string>;
+}
+
+export interface LargeRecording {
+  readonly version: Version;
+  /** Counts the removed rows; null if they are not kept. */
+  readonly keptWriter: KeptWriter | null;
+}
+
+/**
+ * Removes any number of rows of one tree, and restores them, without handling them one by one. Removed rows are kept in
+ * a table of their own, the aside table. If most rows of the tree are removed, the tree's table itself becomes the
+ * aside table, and the few others are moved to a new one. So deleting everything moves no row. The caller must update
+ * `hidden`.
+ */
+export class LargeEdits {
+  readonly #db: Database.Database;
+  readonly #tree: TreeName;
+  readonly #limits: LargeLimits;
+  readonly #measure: Database.Statement<[from: string, to: string, maxRows: number], RowSum>;
+
+  constructor(db: Database.Database, tree: TreeName, limits: LargeLimits) {
+    this.#db = db;
+    this.#tree = tree;
+    this.#limits = limits;
+    // With a bare parameter as its limit, SQLite would compile the statement again for each call.
+    this.#measure = db.prepare(
+      `SELECT count(*) AS rows, coalesce(sum(bytes), 0) AS bytes FROM (
+         SELECT octet_length(path) + octet_length(value) AS bytes FROM ${tree} WHERE path >= ? AND path < ?
+         LIMIT CAST(? AS INTEGER))`,
+    );
+  }
+
+  /** Measures at most `maxRows` rows below a path. */
+  measure(path: string, maxRows: number): RowSum {
+    return this.#measureRange(rangeBelow(path), maxRows);
+  }
+
+  /**
+   * Removes all rows below the paths, except the paths in `except`. Returns the removed leaves that were not hidden;
+   * null if there are more than `LargeLimits.names`.
+   */
+  removeBelow(
+    paths: readonly string[],
+    except: ReadonlySet<string>,
+    { version, keptWriter }: LargeRecording,
+  ): readonly string[] | null {
+    const db = this.#db;
+    const ranges = disjoint(paths.map(rangeBelow));
+    const shown = this.#shownIn(ranges, except);
+    const sums = ranges.map((range) => this.#measureRange(range, Number.MAX_SAFE_INTEGER));
+    const isKept = keptWriter !== null && sums.every(({ rows, bytes }) => keptWriter.reserve(rows, bytes));
+    const removedRows = sums.reduce((sum, { rows }) => sum + rows, 0);
+    db.exec('CREATE TEMP TABLE spared (path TEXT PRIMARY KEY) WITHOUT ROWID');
+    const spare = db.prepare<[string]>('INSERT OR IGNORE INTO spared (path) VALUES (?)');
+    for (const path of except) spare.run(path);
+    const aside = asideTable(this.#tree, version);
+    if (this.#countRows(this.#tree) < 2 * removedRows) {
+      db.exec(`ALTER TABLE ${this.#tree} RENAME TO ${aside}; ${treeTable(this.#tree)}`);
+      this.#move(gapsBetween(ranges), aside, this.#tree);
+      this.#moveSpared(aside);
+    } else if (isKept) {
+      db.exec(treeTable(this.#tree, aside));
+      this.#move(ranges, this.#tree, aside);
+      this.#moveSpared(aside);
+    } else {
+      // Does not copy the rows, as there may be no space for that.
+      this.#remove(ranges, this.#tree, 'AND path NOT IN (SELECT path FROM spared)');
+    }
+    db.exec('DROP TABLE spared');
+    if (!isKept) db.exec(`DROP TABLE IF EXISTS ${aside}`);
+    return shown;
+  }
+
+  /** Whether there is an aside table of this version. */
+  hasAside(removedBy: Version): boolean {
+    return asideTables(this.#db, removedBy).some(({ tree }) => tree === this.#tree);
+  }
+
+  /** Restores the rows that a version removed, unchanged. They replace present rows with the same path. */
+  putBack(removedBy: Version): RestoredRows {
+    const aside = asideTable(this.#tree, removedBy);
+    const isSmaller = this.#countRows(this.#tree) < this.#countRows(aside);
+    const [from, to] = isSmaller ? [this.#tree, aside] : [aside, this.#tree];
+    const select = (rest: string) => this.#db.prepare<[], string>(`SELECT path FROM ${rest}`).pluck().all();
+    const paths = select(`${aside} ORDER BY path LIMIT ${this.#limits.names + 1}`);
+    const returned = {
+      paths: paths.length > this.#limits.names ? null : paths,
+      hidden: select(`${aside} WHERE hidden = 1 ORDER BY path`),
+      // CROSS JOIN makes SQLite scan the first table, which is the smaller one.
+      unchanged: new Set(select(`${from} AS a CROSS JOIN ${to} AS b USING (path) WHERE a.value = b.value`)),
+    };
+    this.#db.exec(
+      `INSERT OR ${isSmaller ? 'IGNORE' : 'REPLACE'} INTO ${to} SELECT * FROM ${from}; DROP TABLE ${from}`,
+    );
+    if (isSmaller) this.#db.exec(`ALTER TABLE ${aside} RENAME TO ${this.#tree}`);
+    return returned;
+  }
+
+  #shownIn(ranges: readonly Range[], except: ReadonlySet<string>): readonly string[] | null {
+    const rows = `SELECT path FROM ${this.#tree} WHERE path >= ? AND path < ? AND hidden = 0`;
+    const statement = this.#db.prepare<[string, string], string>(rows).pluck();
+    const found: string[] = [];
+    for (const { from, to } of ranges) {
+      for (const path of statement.iterate(from, to)) {
+        if (except.has(path)) continue;
+        if (found.length === this.#limits.names) return null;
+        found.push(path);
+      }
+    }
+    return found;
+  }
+
+  #measureRange({ from, to }: Range, maxRows: number): RowSum {
+    return this.#measure.get(from, to, maxRows) ?? { rows: 0, bytes: 0 };
+  }
+
+  #countRows(table: string): number {
+    return this.#db.prepare<[], number>(`SELECT count(*) FROM ${table}`).pluck().get() ?? 0;
+  }
+
+  #move(ranges: readonly Range[], from: string, to: string): void {
+    const rows = `INSERT INTO ${to} SELECT * FROM ${from} WHERE path >= ? AND path < ?`;
+    const insert = this.#db.prepare<[string, string]>(rows);
+    for (const range of ranges) insert.run(range.from, range.to);
+    this.#remove(ranges, from);
+  }
+
+  #remove(ranges: readonly Range[], table: string, condition = ''): void {
+    const rows = `DELETE FROM ${table} WHERE path >= ? AND path < ? ${condition}`;
+    const remove = this.#db.prepare<[string, string]>(rows);
+    for (const { from, to } of ranges) remove.run(from, to);
+  }
+
+  #moveSpared(aside: string): void {
+    const spared = `FROM ${aside} WHERE path IN (SELECT path FROM spared)`;
+    this.#db.exec(`INSERT INTO ${this.#tree} SELECT * ${spared}; DELETE ${spared}`);
+  }
+}
+
+/** All paths except the root, which has no row. */
+const EVERYTHING: Range = rangeBelow(ROOT);
+
+/** Sorts ranges, and drops those that are inside another one. */
+function disjoint(ranges: readonly Range[]): Range[] {
+  const found: Range[] = [];
+  const sorted = [...ranges].sort((a, b) => Buffer.compare(Buffer.from(a.from), Buffer.from(b.from)));
+  for (const range of sorted) {
+    const last = found.at(-1);
+    if (last === undefined || Buffer.compare(Buffer.from(range.from), Buffer.from(last.to)) >= 0)
+      found.push(range);
+  }
+  return found;
+}
+
+function gapsBetween(ranges: readonly Range[]): Range[] {
+  const starts = [EVERYTHING.from, ...ranges.map(({ to }) => to)];
+  const ends = [...ranges.map(({ from }) => from), EVERYTHING.to];
+  return starts.map((from, i) => ({ from, to: ends[i] ?? EVERYTHING.to }));
+}

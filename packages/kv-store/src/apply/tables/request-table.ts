@@ -1,0 +1,152 @@
+import { createHash } from 'node:crypto';
+import type Database from 'better-sqlite3';
+import { isUndo, type WriteCommand } from '../../commands/command.ts';
+import { contentOf } from '../../commands/command-codec.ts';
+import { CORRECTED_TIME_LEVEL } from '../../commands/feature-level.ts';
+import { type Version, version } from '../../commands/version.ts';
+
+/** How long idempotency keys are kept. All nodes must have the same limits, or their rows would differ. */
+export interface RequestLimits {
+  /** The age is measured by the times that the leaders stamp into writes. */
+  readonly maxAgeMs: number;
+  readonly maxRequests: number;
+}
+
+export const REQUEST_LIMITS: RequestLimits = { maxAgeMs: 24 * 60 * 60 * 1000, maxRequests: 100_000 };
+
+/** Old requests are removed each time this many new ones were added. */
+const trimInterval = 64;
+
+/**
+ * The newest rows, this many, are not trimmed by age: the state's time may be wrongly ahead, and be corrected later.
+ */
+const spareRequests = 10_000;
+
+/** Size of a row without its key, which is in an index as well. */
+const rowBytes = 80;
+
+interface RequestRow {
+  readonly number: number;
+  readonly digest: Buffer;
+  readonly version: number;
+  readonly time: number;
+}
+
+/**
+ * The requests with an idempotency key that were applied, so that none is applied twice. They are numbered in the order
+ * of their application. Their times decrease only where a clock was corrected. Must run inside a transaction.
+ */
+export class RequestTable {
+  readonly #limits: RequestLimits;
+  readonly #statements: ReturnType<typeof prepareStatements>;
+  #last: number;
+  #bytes: number;
+
+  constructor(db: Database.Database, limits: RequestLimits) {
+    this.#limits = limits;
+    this.#statements = prepareStatements(db);
+    this.#last = this.#statements.last.get() ?? 0;
+    this.#bytes = this.#statements.bytes.get(Number.MAX_SAFE_INTEGER) ?? 0;
+  }
+
+  /** Approximate size of the rows. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Finds an earlier request with the key of this write. `isSame`: it had the same content. Null if there is none. */
+  find(write: WriteCommand, time: number): { readonly isSame: boolean; readonly version: Version } | null {
+    const row = this.#rowOf(write.idempotencyKey, time);
+    return row && { isSame: row.digest.equals(digestOf(write)), version: version(row.version) };
+  }
+
+  /** Whether `find` would find this key. */
+  has(idempotencyKey: string, time: number): boolean {
+    return this.#rowOf(idempotencyKey, time) !== null;
+  }
+
+  add(
+    write: WriteCommand,
+    result: { readonly version: Version; readonly time: number },
+    featureLevel: number,
+  ): void {
+    this.#last += 1;
+    const { idempotencyKey } = write;
+    // An expired request may still have the key.
+    this.#bytes -= this.#statements.remove.get(idempotencyKey) ?? 0;
+    this.#statements.add.run(this.#last, idempotencyKey, digestOf(write), result.version, result.time);
+    this.#bytes += bytesOf(idempotencyKey.length);
+    if (this.#last % trimInterval === 0) this.#trim(result.time, featureLevel);
+  }
+
+  /**
+   * Removes the digests of the requests that ended at these versions. A retry of one is then refused, not applied
+   * again.
+   */
+  forgetContent(versions: readonly Version[]): void {
+    this.#statements.forget.run(JSON.stringify(versions));
+  }
+
+  #rowOf(idempotencyKey: string, time: number): RequestRow | null {
+    const row = this.#statements.find.get(idempotencyKey);
+    const oldest = time - this.#limits.maxAgeMs;
+    if (row === undefined || row.time < oldest) return null;
+    // A request from the future has a wrong time. It keeps that time, but expires as soon as any later request does.
+    return row.time > time && this.#statements.laterBefore.get(row.number, oldest) !== undefined ? null : row;
+  }
+
+  #trim(time: number, featureLevel: number): void {
+    const { maxAgeMs, maxRequests } = this.#limits;
+    const youngEnough = this.#statements.firstSince.get(time - maxAgeMs) ?? 0;
+    const firstSpare = this.#last + 1 - (featureLevel >= CORRECTED_TIME_LEVEL ? spareRequests : 0);
+    const first = Math.max(Math.min(youngEnough, firstSpare), this.#last - maxRequests + trimInterval);
+    this.#bytes -= this.#statements.bytes.get(first) ?? 0;
+    this.#statements.removeBefore.run(first);
+  }
+}
+
+function bytesOf(keyBytes: number): number {
+  return rowBytes + 2 * keyBytes;
+}
+
+/**
+ * A hash of the preconditions and operations, whoever sends them and when. Leaves out `initSettings`, which a retry may
+ * change.
+ */
+function digestOf(write: WriteCommand): Buffer {
+  const operations = isUndo(write.operations)
+    ? write.operations
+    : write.operations.filter(({ type }) => type !== 'initSettings');
+  return createHash('sha256')
+    .update(JSON.stringify(contentOf({ ...write, operations })))
+    .digest();
+}
+
+function prepareStatements(db: Database.Database) {
+  const bytes = `${rowBytes} + 2 * length(key)`;
+  return {
+    last: db.prepare<[], number>('SELECT number FROM requests ORDER BY number DESC LIMIT 1').pluck(),
+    bytes: db
+      .prepare<[before: number], number>(`SELECT coalesce(sum(${bytes}), 0) FROM requests WHERE number < ?`)
+      .pluck(),
+    find: db.prepare<[key: string], RequestRow>(
+      'SELECT number, digest, version, time FROM requests WHERE key = ?',
+    ),
+    remove: db
+      .prepare<[key: string], number>(`DELETE FROM requests WHERE key = ? RETURNING ${bytes}`)
+      .pluck(),
+    add: db.prepare<[number: number, key: string, digest: Buffer, version: number, time: number]>(
+      'INSERT INTO requests (number, key, digest, version, time) VALUES (?, ?, ?, ?, ?)',
+    ),
+    firstSince: db
+      .prepare<[time: number], number>('SELECT number FROM requests WHERE time >= ? ORDER BY number LIMIT 1')
+      .pluck(),
+    laterBefore: db.prepare<[number: number, time: number]>(
+      'SELECT 1 FROM requests WHERE number > ? AND time < ? LIMIT 1',
+    ),
+    forget: db.prepare<[versions: string]>(
+      "UPDATE requests SET digest = x'' WHERE version IN (SELECT value FROM json_each(?))",
+    ),
+    removeBefore: db.prepare<[number: number]>('DELETE FROM requests WHERE number < ?'),
+  };
+}

@@ -1,0 +1,376 @@
+import type Database from 'better-sqlite3';
+import { combineCommands, type NetChange, type TreeCommand } from '../../commands/combine-commands.ts';
+import { isAtOrBelow, parentOf, ROOT, rangeBelow } from '../../commands/path.ts';
+import type { Leaf, TreeName } from '../../commands/state-content.ts';
+import type { Version } from '../../commands/version.ts';
+import type { PriorValues, Recording } from '../history/prior-values.ts';
+import type { ChangedLeaves, TreeChange } from './change.ts';
+import { LargeEdits, type LargeLimits, type RestoredRows } from './large-edits.ts';
+import { RowInserter } from './row-inserter.ts';
+
+/** The change of one row. Has no old value, as all old values together may not fit in memory: see PriorValues. */
+interface Edit {
+  /** The old `hidden` of the row; undefined if there was no row. */
+  readonly before: number | undefined;
+  /** The new value; undefined if the row is removed. */
+  readonly value: string | undefined;
+}
+
+type Edits = Map<string, Edit>;
+
+/** Rows whose `hidden` has changed, with the new value. */
+type HiddenChanges = readonly (readonly [path: string, hidden: 0 | 1])[];
+
+/**
+ * The writing side of one tree. Each path with a value has a row, in byte order. A path can have a value and other
+ * paths below it; then its value is hidden. The column `hidden` says so, and a listing is therefore one range scan. The
+ * cost of a command depends on the rows that it names or removes and on the depth of their paths, not on the size of
+ * the tree. Must run inside a transaction.
+ */
+export class Tree {
+  readonly #name: TreeName;
+  readonly #limits: LargeLimits;
+  readonly #statements: ReturnType<typeof prepareStatements>;
+  readonly #large: LargeEdits;
+  readonly #added: RowInserter<[path: string, hidden: number, value: string, version: number]>;
+
+  constructor(db: Database.Database, table: TreeName, limits: LargeLimits) {
+    this.#name = table;
+    this.#limits = limits;
+    this.#statements = prepareStatements(db, table);
+    this.#large = new LargeEdits(db, table, limits);
+    this.#added = new RowInserter(db, `INSERT OR FAIL INTO ${table} (path, hidden, value, version)`);
+  }
+
+  /** Whether the commands change more rows or bytes than LargeLimits. */
+  isLarge(commands: readonly TreeCommand[]): boolean {
+    if (commands.length === 0) return false;
+    const { cleared, leaves } = combineCommands(commands);
+    let rows = leaves.length;
+    let bytes = 0;
+    for (const path of cleared) {
+      if (rows > this.#limits.rows || bytes > this.#limits.bytes) return true;
+      const sum = this.#large.measure(path, this.#limits.rows + 1);
+      rows += sum.rows;
+      bytes += sum.bytes;
+    }
+    return rows > this.#limits.rows || bytes > this.#limits.bytes;
+  }
+
+  /**
+   * Applies commands in order, as one change: a row that has its old value in the end is not written. Returns null if
+   * nothing has changed.
+   */
+  apply(commands: readonly TreeCommand[], recording: Recording): TreeChange | null {
+    const netChange = combineCommands(commands);
+    const { version, prior } = recording;
+    const branches = this.#newBranches(netChange);
+    if (branches !== null) return this.#addBranches(branches, netChange.leaves, recording);
+    const isLarge = (prior === null || prior.takesMany) && this.#removesMany(netChange);
+    if (isLarge) return this.#applyLarge(netChange, recording);
+    const edits = this.#plan(netChange, prior);
+    if (edits.size === 0) return null;
+    const clearsOnly = netChange.leaves.length === 0 && netChange.removed.length === 0;
+    const removesAny = netChange.cleared.length > 0 || netChange.removed.length > 0;
+    if (prior !== null && removesAny) this.#noteRemoved(edits, prior);
+    if (clearsOnly) for (const path of netChange.cleared) this.#removeWithBelow(path);
+    else this.#write(edits, version);
+    const stale = clearsOnly ? this.#nearestAbove(netChange.cleared) : this.#findStale(edits);
+    return this.#refreshEdited(edits, stale, version);
+  }
+
+  /**
+   * Restores the rows that a version has removed with `#applyLarge`. They are all at or below `area`. Returns null if
+   * there are none.
+   */
+  putBack(removedBy: Version, area: string, { version, prior }: Recording): TreeChange | null {
+    if (!this.#large.hasAside(removedBy)) return null;
+    prior?.keepNothing();
+    const { from, to } = rangeBelow(area);
+    const present = new Map(
+      this.#statements.rowsBetween.all(from, to).map(({ path, hidden }) => [path, hidden]),
+    );
+    const own = this.#statements.hidden.get(area);
+    if (own !== undefined) present.set(area, own);
+    const restored = this.#large.putBack(removedBy);
+    const around = [area, ...present.keys(), ...restored.hidden];
+    const stale = this.#nearestAbove(around);
+    for (const path of around) if (this.#statements.hidden.get(path) !== undefined) stale.add(path);
+    const hiddenChanges = this.#refreshHidden(stale, version);
+    // Restored mappings must count as new when an older version is undone, as they could expose its data.
+    if (this.#name === 'mapping') this.#statements.touchAll.run(version);
+    return restored.paths === null
+      ? 'many'
+      : this.#changedBy({ ...restored, paths: restored.paths }, present, hiddenChanges);
+  }
+
+  /**
+   * The changed leaves after rows were restored. `present` has the rows that were there before, with their `hidden`.
+   */
+  #changedBy(
+    { paths, unchanged }: RestoredRows & { readonly paths: readonly string[] },
+    present: ReadonlyMap<string, 0 | 1>,
+    hiddenChanges: HiddenChanges,
+  ): ChangedLeaves {
+    const appeared: string[] = [];
+    const shown: string[] = [];
+    const restored = new Set(paths);
+    for (const path of paths) {
+      const isShown = this.#statements.hidden.get(path) === 0;
+      if (present.get(path) !== 0) {
+        if (isShown) appeared.push(path);
+      } else if (!isShown || !unchanged.has(path)) shown.push(path);
+    }
+    for (const [path, hidden] of hiddenChanges)
+      if (!restored.has(path)) (hidden === 0 ? appeared : shown).push(path);
+    return { paths: [...appeared, ...shown], appeared: appeared.length };
+  }
+
+  /** Whether there is no row at or below the path. */
+  #isFree(path: string): boolean {
+    const { from, to } = rangeBelow(path);
+    return this.#statements.isFree.get(path, from, to) === 1;
+  }
+
+  /** The branches that a change fills, if it does nothing else and they have no rows yet; else null. */
+  #newBranches({ cleared, removed, leaves }: NetChange): string[] | null {
+    // For one merged value, checking its branch would save nothing.
+    if (removed.length > 0 || leaves.length < (cleared.length === 0 ? 2 : 1)) return null;
+    if (!cleared.every((path) => this.#isFree(path))) return null;
+    const branches = new Set(cleared);
+    let last = cleared[0];
+    for (const [path] of leaves) {
+      if (last !== undefined && path !== last && isAtOrBelow(path, last)) continue;
+      const parent = parentOf(path) ?? ROOT;
+      let above: string | null = parent;
+      while (above !== null && !branches.has(above)) above = parentOf(above);
+      if (above === null && !this.#isFree(parent)) return null;
+      last = above ?? parent;
+      branches.add(last);
+    }
+    return [...branches];
+  }
+
+  /**
+   * Inserts the leaves of empty branches, without a look-up for each row. Every registration of a host with data runs
+   * this.
+   */
+  #addBranches(branches: string[], leaves: readonly Leaf[], { version, prior }: Recording): ChangedLeaves {
+    const parents = new Set<string>();
+    let last: string | null = null;
+    for (const [path] of leaves) {
+      const parent = parentOf(path);
+      if (parent === last) continue;
+      last = parent;
+      for (let at = parent; at !== null && !parents.has(at); at = parentOf(at)) parents.add(at);
+    }
+    const appeared: string[] = [];
+    this.#added.discard();
+    for (const [path, value] of leaves) {
+      const isHidden = parents.has(path);
+      prior?.note([this.#name, path, null]);
+      this.#added.add(path, Number(isHidden), value, version);
+      if (!isHidden) appeared.push(path);
+    }
+    this.#added.flush();
+    const covered = this.#refreshHidden(this.#nearestAbove(branches), version).map(([path]) => path);
+    return { paths: [...appeared, ...covered], appeared: appeared.length };
+  }
+
+  /** Whether many more rows are removed than set. The number of set rows is limited by the size of the command. */
+  #removesMany({ cleared, leaves }: NetChange): boolean {
+    let left = this.#limits.rows + leaves.length;
+    return cleared.some((path) => {
+      left -= this.#large.measure(path, left + 1).rows;
+      return left < 0;
+    });
+  }
+
+  /**
+   * Applies a very large removal. Only the rows that the commands name are handled one by one; LargeEdits removes the
+   * others.
+   */
+  #applyLarge({ cleared, removed, leaves }: NetChange, { version, prior }: Recording): TreeChange {
+    const named = new Set([...cleared, ...removed, ...leaves.map(([path]) => path)]);
+    const edits = this.#plan({ cleared: [], removed: [...cleared, ...removed], leaves }, prior);
+    if (prior !== null) this.#noteRemoved(edits, prior);
+    const keptWriter = prior?.noteMany() ?? null;
+    const removedLeaves = this.#large.removeBelow(cleared, named, { version, keptWriter });
+    this.#write(edits, version);
+    const stale = this.#findStale(edits);
+    for (const path of this.#nearestAbove([...named])) stale.add(path);
+    // Also if the value is unchanged, as the rows below it may be removed.
+    for (const [path] of leaves) stale.add(path);
+    const { paths, appeared } = this.#refreshEdited(edits, stale, version);
+    return removedLeaves === null ? 'many' : { paths: [...paths, ...removedLeaves], appeared };
+  }
+
+  /** The rows that really change. Writes nothing. */
+  #plan({ cleared, removed, leaves }: NetChange, prior: PriorValues | null): Edits {
+    const edits: Edits = new Map();
+    for (const path of cleared) this.#planClear(edits, path);
+    for (const path of removed) this.#planRemoval(edits, path);
+    for (const leaf of leaves) this.#planSet(edits, leaf, prior);
+    return edits;
+  }
+
+  #planSet(edits: Edits, [path, value]: Leaf, prior: PriorValues | null): void {
+    const { compare, compareOnly } = this.#statements;
+    const row = (prior?.takesValues ? compare : compareOnly).get(value, path);
+    if (row !== undefined && row[1] === null) {
+      edits.delete(path);
+      return;
+    }
+    edits.set(path, { before: row?.[0], value });
+    prior?.note([this.#name, path, row === undefined ? null : row[1]]);
+  }
+
+  #planRemoval(edits: Edits, path: string): void {
+    const before = this.#statements.hidden.get(path);
+    if (before !== undefined) edits.set(path, { before, value: undefined });
+  }
+
+  #planClear(edits: Edits, path: string): void {
+    this.#planRemoval(edits, path);
+    const { from, to } = rangeBelow(path);
+    for (const row of this.#statements.rowsBetween.iterate(from, to)) {
+      edits.set(row.path, { before: row.hidden, value: undefined });
+    }
+  }
+
+  /** Notes the old values of removed rows. `#planSet` has noted those of the others. */
+  #noteRemoved(edits: Edits, prior: PriorValues): void {
+    for (const [path, { value }] of edits) {
+      if (!prior.isOpen) return;
+      if (value !== undefined) continue;
+      const before = prior.takesValues ? this.#statements.value.get(path) : undefined;
+      prior.note([this.#name, path, before ?? null, 1]);
+    }
+  }
+
+  #write(edits: Edits, version: Version): void {
+    for (const [path, { value }] of edits) {
+      if (value === undefined) this.#statements.remove.run(path);
+      else this.#statements.set.run(path, value, version);
+    }
+  }
+
+  #removeWithBelow(path: string): void {
+    const { from, to } = rangeBelow(path);
+    this.#statements.remove.run(path);
+    this.#statements.removeBetween.run(from, to);
+  }
+
+  /** Updates `hidden` after the values were written. Returns the changed leaves. */
+  #refreshEdited(edits: Edits, stale: Set<string>, version: Version): ChangedLeaves {
+    const appeared: string[] = [];
+    const shown: string[] = [];
+    for (const [path, { before, value }] of edits) {
+      const hidden = stale.delete(path) ? this.#hasRowsBelow(path) : (before ?? 0);
+      if (value !== undefined && hidden !== (before ?? 0))
+        this.#statements.setHidden.run(hidden, version, path);
+      if (before === 0) shown.push(path);
+      else if (value !== undefined && hidden === 0) appeared.push(path);
+    }
+    for (const [path, hidden] of this.#refreshHidden(stale, version))
+      (hidden === 0 ? appeared : shown).push(path);
+    return { paths: [...appeared, ...shown], appeared: appeared.length };
+  }
+
+  /** Updates `hidden` of existing rows. Returns those where it was wrong. */
+  #refreshHidden(paths: ReadonlySet<string>, version: Version): HiddenChanges {
+    const hiddenChanges: [string, 0 | 1][] = [];
+    for (const path of paths) {
+      const hidden = this.#hasRowsBelow(path);
+      if (this.#statements.hidden.get(path) === hidden) continue;
+      this.#statements.setHidden.run(hidden, version, path);
+      hiddenChanges.push([path, hidden]);
+    }
+    return hiddenChanges;
+  }
+
+  /**
+   * The rows whose `hidden` may be wrong: each new row, and the nearest row above each added or removed path. Rows
+   * further up have that nearest row below them, so they stay hidden.
+   */
+  #findStale(edits: Edits): Set<string> {
+    const stale = new Set<string>();
+    const walked = new Set<string>();
+    for (const [path, { before, value }] of edits) {
+      if (before !== undefined && value !== undefined) continue;
+      if (value !== undefined) stale.add(path);
+      this.#addNearestAbove(path, stale, walked);
+    }
+    return stale;
+  }
+
+  /** The nearest row above each path. After a deletion of these paths, only their `hidden` may be wrong. */
+  #nearestAbove(paths: readonly string[]): Set<string> {
+    const nearest = new Set<string>();
+    const walked = new Set<string>();
+    for (const path of paths) this.#addNearestAbove(path, nearest, walked);
+    return nearest;
+  }
+
+  /** Adds the nearest row above `path`, unless an earlier walk has passed the same paths. */
+  #addNearestAbove(path: string, found: Set<string>, walked: Set<string>): void {
+    for (let above = parentOf(path); above !== null && above !== ROOT; above = parentOf(above)) {
+      if (walked.has(above)) return;
+      walked.add(above);
+      if (this.#statements.hidden.get(above) !== undefined) {
+        found.add(above);
+        return;
+      }
+    }
+  }
+
+  #hasRowsBelow(path: string): 0 | 1 {
+    const { from, to } = rangeBelow(path);
+    return this.#statements.anyBetween.get(from, to) === undefined ? 0 : 1;
+  }
+}
+
+/** `otherValue` is null if the row has the given value. */
+type ComparedRow = [hidden: 0 | 1, otherValue: string | null];
+
+function prepareStatements(db: Database.Database, table: TreeName) {
+  return {
+    hidden: db.prepare<[path: string], 0 | 1>(`SELECT hidden FROM ${table} WHERE path = ?`).pluck(),
+    value: db.prepare<[path: string], string>(`SELECT value FROM ${table} WHERE path = ?`).pluck(),
+    compare: db
+      .prepare<[value: string, path: string], ComparedRow>(
+        `SELECT hidden, nullif(value, ?) FROM ${table} WHERE path = ?`,
+      )
+      .raw(),
+    // Does not return the value, which may be long.
+    compareOnly: db
+      .prepare<[value: string, path: string], ComparedRow>(
+        `SELECT hidden, iif(value = ?, NULL, '') FROM ${table} WHERE path = ?`,
+      )
+      .raw(),
+    rowsBetween: db.prepare<[from: string, to: string], { readonly path: string; readonly hidden: 0 | 1 }>(
+      `SELECT path, hidden FROM ${table} WHERE path >= ? AND path < ?`,
+    ),
+    touchAll: db.prepare<[version: number]>(`UPDATE ${table} SET version = ?`),
+    anyBetween: db.prepare<[from: string, to: string], unknown>(
+      `SELECT 1 FROM ${table} WHERE path >= ? AND path < ? LIMIT 1`,
+    ),
+    isFree: db
+      .prepare<[path: string, from: string, to: string], 0 | 1>(
+        `SELECT NOT EXISTS (SELECT 1 FROM ${table} WHERE path = ?)
+           AND NOT EXISTS (SELECT 1 FROM ${table} WHERE path >= ? AND path < ?)`,
+      )
+      .pluck(),
+    set: db.prepare<[path: string, value: string, version: number]>(
+      `INSERT INTO ${table} (path, hidden, value, version) VALUES (?, 0, ?, ?)
+       ON CONFLICT (path) DO UPDATE SET value = excluded.value, version = excluded.version`,
+    ),
+    setHidden: db.prepare<[hidden: number, version: number, path: string]>(
+      `UPDATE ${table} SET hidden = ?, version = ? WHERE path = ?`,
+    ),
+    remove: db.prepare<[path: string]>(`DELETE FROM ${table} WHERE path = ?`),
+    removeBetween: db.prepare<[from: string, to: string]>(
+      `DELETE FROM ${table} WHERE path >= ? AND path < ?`,
+    ),
+  };
+}

@@ -1,0 +1,276 @@
+import type Database from 'better-sqlite3';
+import type { ChangeKind, Obstacle, UndoCommand, WriteCommand } from '../../commands/command.ts';
+import { NEXT_GRANTS_LEVEL } from '../../commands/feature-level.ts';
+import {
+  canonicalPath,
+  isAtOrBelow,
+  joinPath,
+  parentOf,
+  ROOT,
+  rangeBelow,
+  segmentsOf,
+} from '../../commands/path.ts';
+import { type Grant, type HostConflict, targetsOf } from '../../commands/registry.ts';
+import type { AccessRule, TreeName } from '../../commands/state-content.ts';
+import type { Version } from '../../commands/version.ts';
+import { asideTables } from '../history/aside-tables.ts';
+import type { Position } from '../tables/position.ts';
+import { decodeRules } from '../tables/rule-table.ts';
+import { HostExposure } from './host-exposure.ts';
+import type { RegistryUndo } from './registry-undo.ts';
+
+/**
+ * The result if nothing forbids an undo. Has, for each tree, the deepest path above all changes of the version, or
+ * null.
+ */
+export interface UndoAreas {
+  readonly type: 'clear';
+  readonly data: string | null;
+  readonly mapping: string | null;
+}
+
+/**
+ * Finds the reasons to refuse an undo: later writes changed the same paths, or newer rules or mappings could show the
+ * restored data. The client can override both. Reads the present rows in the smallest branch (the area) that has all
+ * restored values, and not each restored value, as there may be a million. Must run inside `Undo.withKept`.
+ */
+export class UndoConflicts {
+  readonly #db: Database.Database;
+  readonly #statements: ReturnType<typeof prepareStatements>;
+
+  readonly #registry: RegistryUndo;
+  readonly #exposure: HostExposure;
+
+  constructor(db: Database.Database, registry: RegistryUndo) {
+    this.#registry = registry;
+    this.#exposure = new HostExposure(db);
+    this.#db = db;
+    this.#statements = prepareStatements(db);
+  }
+
+  /** Returns the first reason to refuse that the command does not override, or else the areas to restore. */
+  check(
+    undo: UndoCommand,
+    { versionFloor, featureLevel }: Pick<Position, 'versionFloor' | 'featureLevel'>,
+    write: Pick<WriteCommand, 'isByAdmin'>,
+  ): HostConflict | Obstacle | UndoAreas {
+    const { version, overwrites, exposes } = undo;
+    const others = asideTables(this.#db, version).map(
+      ({ tree, table }) => `UNION ALL SELECT ${version}, '${tree}', path, 1, value FROM main.${table}`,
+    );
+    // The view replaces the table of the same name, so that all statements include the aside tables.
+    this.#db.exec(`CREATE TEMP VIEW kept AS
+      SELECT version, kind, name, removed, before FROM main.kept ${others.join(' ')}`);
+    try {
+      const refusal = this.#registry.check(undo, write, featureLevel);
+      if (refusal !== null) return refusal;
+      const undone = { version, floor: versionFloor };
+      const changed = overwrites ? null : this.#findLaterChange(undone);
+      if (changed !== null) return { type: 'overwrites', ...changed };
+      const host = exposes ? null : this.#findExposed(version, featureLevel);
+      if (host !== null) return { type: 'exposes', host };
+      return {
+        type: 'clear',
+        data: this.#areaOf(version, 'data'),
+        mapping: this.#areaOf(version, 'mapping'),
+      };
+    } finally {
+      this.#db.exec('DROP VIEW temp.kept');
+    }
+  }
+
+  /** The deepest path that has all changes of the version in a tree at or below it; null if there are none. */
+  #areaOf(version: Version, tree: TreeName): string | null {
+    const { first, last } = this.#statements;
+    const areas = [this.#areaFrom(version, tree, [first.get(version, tree), last.get(version, tree)])];
+    // One query for each table: for the view SQLite would sort all names.
+    for (const { table } of asideTables(this.#db, version).filter((aside) => aside.tree === tree)) {
+      const end = (which: 'min' | 'max') =>
+        this.#db.prepare<[], string>(`SELECT ${which}(path) FROM main.${table}`).pluck().get();
+      areas.push(this.#areaFrom(version, tree, [end('min'), end('max')]));
+    }
+    return areas.reduce((one, other) =>
+      one === null || other === null ? (one ?? other) : commonAncestor(one, other),
+    );
+  }
+
+  /** The deepest path that has all paths from the first to the last at or below it. */
+  #areaFrom(
+    version: Version,
+    tree: TreeName,
+    [first, last]: readonly [string | null | undefined, string | null | undefined],
+  ): string | null {
+    if (first == null || last == null) return null;
+    // In byte order `/a-b` is between `/a` and `/a/b`.
+    const below = rangeBelow(first).from;
+    const isWhole = this.#statements.between.get(version, tree, first, below) === undefined;
+    return commonAncestor(isWhole ? first : (parentOf(first) ?? ROOT), last);
+  }
+
+  #findLaterChange(undone: Undone): { readonly kind: ChangeKind; readonly name: string } | null {
+    for (const tree of ['data', 'mapping'] as const) {
+      const path = this.#findLaterRow(undone, tree);
+      if (path !== null) return { kind: tree, name: path };
+    }
+    const host = this.#statements.changedRules.get(undone.version);
+    return host === undefined ? null : { kind: 'rules', name: host };
+  }
+
+  /**
+   * Finds a path that changed after the version. That is a later row at a restored path, or above or below it, as one
+   * of the two would hide the other. Or it is a path that the version set and that was removed later.
+   */
+  #findLaterRow({ version, floor }: Undone, tree: TreeName): string | null {
+    const area = this.#areaOf(version, tree);
+    if (area === null) return null;
+    const { rowAt, rowsBelow, missing } = this.#statements[tree];
+    // Rows that an undo has moved back are new, but have old versions: then all rows must be checked.
+    const since = floor > version ? -1 : version;
+    for (let at: string | null = area; at !== null; at = parentOf(at)) {
+      const row = rowAt.get(at, since);
+      if (row !== undefined && this.#isLater(row, version, tree)) return at;
+    }
+    const { from, to } = rangeBelow(area);
+    for (const row of rowsBelow.iterate(from, to, since))
+      if (this.#isLater(row, version, tree)) return row[0];
+    return missing.get(version) ?? null;
+  }
+
+  #isLater([path, setBy]: Row, version: Version, tree: TreeName): boolean {
+    const { removedAt, hasValue } = this.#statements;
+    const removed = removedAt.get(version, tree, path);
+    if (setBy <= version) return removed === 1 || (removed === 0 && setBy < version);
+    if (removed !== undefined || this.#restoresBelow(version, tree, path)) return true;
+    for (let at = parentOf(path); at !== null; at = parentOf(at)) {
+      if (hasValue.get(version, tree, at) !== undefined) return true;
+    }
+    return false;
+  }
+
+  #restoresBelow(version: Version, tree: TreeName, path: string): boolean {
+    const { from, to } = rangeBelow(path);
+    return this.#statements.hasValueBetween.get(version, tree, from, to) !== undefined;
+  }
+
+  /** Finds a range, client or host that got access to the restored data after the version. */
+  #findExposed(version: Version, featureLevel: number): string | null {
+    const { rulesSince, rulesOf, freedSince, targets, rangesSince } = this.#statements;
+    const restores = (path: string) =>
+      this.#statements.hasValue.get(version, 'data', path) !== undefined ||
+      this.#restoresBelow(version, 'data', path);
+    const shows = (target: string) => targetsOf(target).some((layer) => restores(canonicalPath(layer)));
+    const allows = ({ path, mode }: AccessRule) => mode === 1 && restores(fixedPart(path));
+    const grants = ({ mapping, rules }: Grant) =>
+      rules?.some(allows) ?? mapping.some(([, target]) => shows(target));
+    for (const [range, text] of rangesSince.iterate({ version })) if (grants(JSON.parse(text))) return range;
+    for (const [host, rules] of rulesSince.iterate(version)) {
+      if (decodeRules(rules).some(allows)) return host;
+    }
+    // A client without rules may read the targets of its mapping.
+    const freed = new Set(freedSince.all({ version }));
+    for (const [path, target, setBy] of targets.iterate()) {
+      const [host = ''] = segmentsOf(path);
+      const isNew = setBy > version || freed.has(host);
+      if (isNew && rulesOf.get(host) === undefined && shows(target)) return host;
+    }
+    return featureLevel >= NEXT_GRANTS_LEVEL ? this.#exposure.findReader(version, grants) : null;
+  }
+}
+
+interface Undone {
+  readonly version: Version;
+  /** See `Position.versionFloor`. */
+  readonly floor: Version;
+}
+
+type Row = [path: string, version: number];
+
+function commonAncestor(one: string, other: string): string {
+  let path = one;
+  while (!isAtOrBelow(other, path)) path = parentOf(path) ?? ROOT;
+  return path;
+}
+
+/** The part of a rule's path before the first wildcard. */
+function fixedPart(path: string): string {
+  const names = segmentsOf(path);
+  const wildcard = names.indexOf('*');
+  return wildcard === -1 ? path : joinPath(ROOT, `/${names.slice(0, wildcard).join('/')}`);
+}
+
+function prepareStatements(db: Database.Database) {
+  const own = 'FROM main.kept WHERE version = ? AND kind = ?';
+  const kept = 'FROM kept WHERE version = ? AND kind = ?';
+  type Scope = [version: number, kind: string];
+  return {
+    data: prepareTree(db, 'data'),
+    mapping: prepareTree(db, 'mapping'),
+    first: db.prepare<Scope, string>(`SELECT name ${own} ORDER BY name LIMIT 1`).pluck(),
+    last: db.prepare<Scope, string>(`SELECT name ${own} ORDER BY name DESC LIMIT 1`).pluck(),
+    between: db.prepare<[...Scope, after: string, before: string], 1>(
+      `SELECT 1 ${kept} AND name > ? AND name < ? LIMIT 1`,
+    ),
+    removedAt: db.prepare<[...Scope, name: string], 0 | 1>(`SELECT removed ${kept} AND name = ?`).pluck(),
+    hasValue: db.prepare<[...Scope, name: string], 1>(`SELECT 1 ${kept} AND name = ? AND before IS NOT NULL`),
+    hasValueBetween: db.prepare<[...Scope, from: string, to: string], 1>(
+      `SELECT 1 ${kept} AND name >= ? AND name < ? AND before IS NOT NULL LIMIT 1`,
+    ),
+    changedRules: db
+      .prepare<[version: number], string>(
+        `SELECT name FROM kept LEFT JOIN rules ON host = name WHERE kept.version = ? AND kind = 'rules'
+           AND iif(removed = 1, host IS NOT NULL, rules.version IS NOT kept.version) LIMIT 1`,
+      )
+      .pluck(),
+    rulesSince: db
+      .prepare<[version: number], [host: string, rules: string]>(
+        'SELECT host, rules FROM rules WHERE version > ? ORDER BY host',
+      )
+      .raw(),
+    // The clients of a removed range get a wider one, so then all ranges count as new.
+    rangesSince: db
+      .prepare<{ version: number }, [range: string, grant: string]>(
+        `SELECT name, value FROM registry WHERE kind = 'range' AND (version > :version OR EXISTS (
+           SELECT 1 FROM undo JOIN main.kept ON kept.version = undo.version AND kind = 'range' AND removed = 1
+           WHERE undo.version > :version)) ORDER BY name`,
+      )
+      .raw(),
+    rulesOf: db.prepare<[host: string], 1>('SELECT 1 FROM rules WHERE host = ?'),
+    // Clients that may have lost their rules later. Only the history has versions of which nothing is kept: those of
+    // the first feature level, and those written while the state was at its quota.
+    freedSince: db
+      .prepare<{ version: number }, string>(
+        `SELECT name FROM undo JOIN kept ON kept.version = undo.version AND kind = 'rules' AND removed = 1
+         WHERE undo.version > :version
+         UNION SELECT value ->> 1 FROM history, json_each(changes)
+         WHERE version > :version AND instr(changes, '["rules",') AND value ->> 0 = 'rules'`,
+      )
+      .pluck(),
+    targets: db
+      .prepare<[], [path: string, target: string, version: number]>(
+        'SELECT path, value, version FROM mapping WHERE hidden = 0 ORDER BY path',
+      )
+      .raw(),
+  };
+}
+
+function prepareTree(db: Database.Database, table: TreeName) {
+  return {
+    rowAt: db
+      .prepare<[path: string, since: number], Row>(
+        `SELECT path, version FROM ${table} WHERE path = ? AND version > ?`,
+      )
+      .raw(),
+    rowsBelow: db
+      .prepare<[from: string, to: string, since: number], Row>(
+        `SELECT path, version FROM ${table} WHERE path >= ? AND path < ? AND version > ?`,
+      )
+      .raw(),
+    // A path that the version set, and that was removed later.
+    missing: db
+      .prepare<[version: number], string>(
+        `SELECT name FROM kept WHERE version = ? AND kind = '${table}' AND removed = 0
+           AND NOT EXISTS (SELECT 1 FROM ${table} WHERE path = name) LIMIT 1`,
+      )
+      .pluck(),
+  };
+}

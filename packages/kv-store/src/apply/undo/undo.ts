@@ -1,0 +1,88 @@
+import type Database from 'better-sqlite3';
+import type { TreeCommand } from '../../commands/combine-commands.ts';
+import type { Leaf, TreeName } from '../../commands/state-content.ts';
+import type { Version } from '../../commands/version.ts';
+import { areUndoable, decodeValues } from '../history/history-changes.ts';
+import { IS_UNDOABLE } from '../history/kept-values.ts';
+import type { LargeLimits } from '../tables/large-edits.ts';
+import { decodeRules, type RuleCommand } from '../tables/rule-table.ts';
+
+/** Makes commands that restore the values which a version replaced. Must run inside a transaction. */
+export class Undo {
+  readonly #limits: LargeLimits;
+  readonly #statements: ReturnType<typeof prepareStatements>;
+
+  constructor(db: Database.Database, limits: LargeLimits) {
+    this.#limits = limits;
+    this.#statements = prepareStatements(db);
+  }
+
+  /**
+   * Runs `act` while the table `kept` has the old values of the version. For a version that removed nothing, they are
+   * copied there from the history. Returns null if the values are not known any more.
+   */
+  withKept<T>(version: Version, act: () => T): T | null {
+    const { expired, changes, add, removeAll } = this.#statements;
+    const isExpired = expired.get(version);
+    if (isExpired === 1) return null;
+    if (isExpired === 0) return act();
+    const text = changes.get(version) ?? null;
+    const values = text === null ? null : decodeValues(text);
+    if (values === null || !areUndoable(values)) return null;
+    for (const [kind, name, before, removed = 0] of values) add.run(version, kind, name, removed, before);
+    const result = act();
+    removeAll.run(version);
+    return result;
+  }
+
+  /** Commands that restore the values of one tree, in parts of limited size. */
+  *treeCommands(version: Version, tree: TreeName): Generator<readonly TreeCommand[]> {
+    for (let after = ''; ; ) {
+      const created: string[] = [];
+      const leaves: Leaf[] = [];
+      let bytes = 0;
+      for (const [path, before] of this.#statements.valuesAfter.iterate(version, tree, after)) {
+        if (before === null) created.push(path);
+        else leaves.push([path, before]);
+        after = path;
+        bytes += before?.length ?? 0;
+        if (created.length + leaves.length >= this.#limits.rows || bytes > this.#limits.bytes) break;
+      }
+      if (created.length + leaves.length === 0) return;
+      yield [
+        ...created.map((path): TreeCommand => ({ type: 'deleteValue', tree, path })),
+        { type: 'merge', tree, leaves },
+      ];
+    }
+  }
+
+  ruleCommands(version: Version): RuleCommand[] {
+    return this.#statements.valuesAfter
+      .all(version, 'rules', '')
+      .map(([host, before]) =>
+        before === null
+          ? { type: 'deleteRules', hosts: [host] }
+          : { type: 'setRules', rules: [[host, decodeRules(before)]] },
+      );
+  }
+}
+
+function prepareStatements(db: Database.Database) {
+  return {
+    expired: db
+      .prepare<[version: number], 0 | 1>(`SELECT NOT ${IS_UNDOABLE} FROM undo WHERE version = ?`)
+      .pluck(),
+    changes: db
+      .prepare<[version: number], string | null>('SELECT changes FROM history WHERE version = ?')
+      .pluck(),
+    add: db.prepare<[version: number, kind: string, name: string, removed: number, before: string | null]>(
+      'INSERT INTO kept (version, kind, name, removed, before) VALUES (?, ?, ?, ?, ?)',
+    ),
+    removeAll: db.prepare<[version: number]>('DELETE FROM kept WHERE version = ?'),
+    valuesAfter: db
+      .prepare<[version: number, kind: string, after: string], [name: string, before: string | null]>(
+        `SELECT name, before FROM kept WHERE version = ? AND kind = ? AND name > ? ORDER BY name`,
+      )
+      .raw(),
+  };
+}

@@ -1,0 +1,79 @@
+import { z } from 'zod';
+import { REFUSAL_CAUSES } from '../../client/delivery-guests.ts';
+import { StepMeter, type Steps } from '../../steps.ts';
+import type { GuestStatusTracker } from '../request-log/guest-status.ts';
+import { type GuestStatus, NEVER } from '../request-log/refusal.ts';
+import type { RequestLog } from '../request-log/request-log.ts';
+import { parseJson } from './parse-json.ts';
+import { COUNT, NAME } from './peer-query.ts';
+
+// The answer to a peer query of the kind `guests`: when this node last served and refused each registered address.
+
+/**
+ * The maximum number of guests in a page. Even with the longest names, a page is smaller than the 256 KiB that a
+ * learner may send.
+ */
+const PAGE_GUESTS = 1500;
+/**
+ * A cursor is the serial number of a record. The cursors from here on are for addresses that have lost their mapping
+ * and rules.
+ */
+const UNREGISTERED_FROM = 2 ** 40;
+/** The work of writing one guest, of classifying it again from the state, and of skipping it, in leaves. */
+const GUEST_LEAVES = 1;
+const CLASSIFYING_LEAVES = 16;
+const SKIPPED_LEAVES = 0.02;
+
+const GUEST = z.tuple([
+  NAME, // client
+  COUNT.nullable(), // ms since it was served
+  z.tuple([z.enum(REFUSAL_CAUSES), COUNT]).nullable(), // a lasting refusal after that, with its age in ms
+  z.literal(true).optional(), // its last claim for some path is a failure
+]);
+export type GuestRow = z.output<typeof GUEST>;
+
+const ANSWER = z.object({ guests: z.array(GUEST).max(PAGE_GUESTS), next: COUNT.nullable() });
+export type GuestPage = z.output<typeof ANSWER>;
+
+/** Returns null if the text is no valid page of guests. */
+export function readGuestPage(text: string): GuestPage | null {
+  return parseJson(ANSWER, text);
+}
+
+/** Returns the page of this node's guests that begins at the cursor `from`. */
+export function* listGuests(from: number, log: RequestLog, statuses: GuestStatusTracker): Steps<GuestPage> {
+  const meter = new StepMeter();
+  const guests: GuestRow[] = [];
+  const add = (client: string, { servedAt, refusal }: GuestStatus, hasFailed: boolean, now: number): void => {
+    const refusedAt = refusal?.lastingAt(now) ?? NEVER;
+    const isRefused = refusal !== null && refusedAt !== NEVER && refusedAt >= servedAt;
+    if (!isRefused && servedAt === NEVER) return;
+    const guest: GuestRow = [
+      client,
+      servedAt === NEVER ? null : now - servedAt,
+      isRefused ? [refusal.cause, now - refusedAt] : null,
+    ];
+    if (hasFailed) guest.push(true);
+    guests.push(guest);
+  };
+  for (const { client, serial, revision } of from < UNREGISTERED_FROM ? log.records() : []) {
+    if (serial < from) {
+      if (meter.isFullWith(SKIPPED_LEAVES, 0)) yield;
+      continue;
+    }
+    if (guests.length === PAGE_GUESTS) return { guests, next: serial };
+    const record = log.find(client);
+    const now = log.now();
+    if (record?.category.type === 'registered')
+      add(client, { servedAt: record.lastServed(now), refusal: record.refusal }, record.hasFailed, now);
+    if (meter.isFullWith(record?.revision === revision ? GUEST_LEAVES : CLASSIFYING_LEAVES, 0)) yield;
+  }
+  for (const { client, serial, until, servedAt, refusal } of statuses.unregistered()) {
+    const cursor = UNREGISTERED_FROM + serial;
+    const isWanted = cursor >= from && until > log.now();
+    if (isWanted && guests.length === PAGE_GUESTS) return { guests, next: cursor };
+    if (isWanted) add(client, { servedAt, refusal }, false, log.now());
+    if (meter.isFullWith(isWanted ? GUEST_LEAVES : SKIPPED_LEAVES, 0)) yield;
+  }
+  return { guests, next: null };
+}

@@ -1,0 +1,63 @@
+import { type AccessChange, type Grant, networkNameOf } from '@metad/kv-store/internal';
+import { nextGrant } from '@metad/kv-store/internal/host-model';
+import { allowedPaths, hostsShown } from './host-visibility.ts';
+import type { Reader } from './wide-readers.ts';
+
+/** A reader with its grant before and after a write. `before` is null for a new reader. */
+interface GrantChange extends Reader {
+  readonly before: Grant | null;
+  readonly after: Grant;
+}
+
+/** A reader, and the other hosts of whose data it can read more after a write than before. */
+export interface Gain {
+  readonly reader: Reader;
+  readonly hosts: readonly string[];
+}
+
+/** Returns one item for each reader that a change concerns. Its `hosts` are empty if the reader gains nothing. */
+export function gainsIn(change: AccessChange): Gain[] {
+  return grantChangesIn(change).map((reader) => ({ reader, hosts: newlyShown(reader) }));
+}
+
+function grantChangesIn(change: AccessChange): GrantChange[] {
+  if (change.type === 'client' || change.type === 'range') {
+    const { name, before, after } = change;
+    return after === null
+      ? []
+      : [{ name, host: null, network: networkNameOf(name), tenant: '', before, after }];
+  }
+  if (change.type !== 'host' || change.after === null) return [];
+  const { name: host, after } = change;
+  const { id, tenant } = after;
+  const before = change.before?.id === id && change.before.tenant === tenant ? change.before : null;
+  const had = new Map(before?.addresses);
+  const present = after.addresses.map(([name, grant]): GrantChange => {
+    return { name, host, network: networkNameOf(name), tenant, before: had.get(name) ?? null, after: grant };
+  });
+  // In a network where the host has no address, the grant of its next address counts.
+  const waiting = after.networks.filter((network) => !present.some((one) => one.network === network));
+  return [
+    ...present,
+    ...waiting.map((network): GrantChange => {
+      const old = before?.networks.includes(network) ? nextGrant(before, network) : null;
+      return { name: '', host, network, tenant, before: old, after: nextGrant(after, network) };
+    }),
+  ];
+}
+
+function newlyShown({ host, before, after }: GrantChange): string[] {
+  if (before === null) return hostsShown(after, host);
+  const old = new Set(allowedPaths(before));
+  // An unchanged allowing rule can show more too, if a forbidding rule has overruled it so far.
+  const wasHidden = before.rules?.some(({ mode }) => mode === 0)
+    ? formerlyHiddenHosts(before, after, host)
+    : [];
+  const paths = allowedPaths(after).filter((path) => !old.has(path));
+  return [...hostsShown(after, host, paths), ...wasHidden];
+}
+
+function formerlyHiddenHosts(before: Grant, after: Grant, own: string | null): string[] {
+  const shown = new Set(hostsShown(before, own));
+  return hostsShown(after, own).filter((name) => !shown.has(name));
+}

@@ -1,0 +1,47 @@
+import type { AccessChange } from '@metad/kv-store/internal';
+import { dataPathOf, isSameGrant, NO_GRANT } from '@metad/kv-store/internal/host-model';
+import { quote } from '../../render/quote.ts';
+import type { StateAfterWrite } from './state-after-write.ts';
+import { describeNetworks, describeOwner } from './warning-texts.ts';
+
+/**
+ * Warns if machines of another network or tenant come to count as a host, and so can read its data and boot files. That
+ * happens if the host takes an address from another tenant, gets another network or tenant, or gets older values back.
+ */
+export function* newMachines(change: AccessChange, state: StateAfterWrite): Iterable<string> {
+  if (change.type === 'restored') {
+    const { name, after } = change;
+    yield `this lets the host ${quote(name)} (${describeOwner(after)}) read values at ${quote(dataPathOf(name))} that are older than its last change`;
+  }
+  if (change.type !== 'host' || change.after === null) return;
+  const { name, before, after } = change;
+  for (const [address] of after.addresses) {
+    const { id = after.id, tenant = '' } = state.formerOwner(address) ?? {};
+    if (id === after.id || tenant === '' || tenant === after.tenant) continue;
+    yield `this lets a machine of the tenant ${quote(tenant)} read the data and boot files of the host ${quote(name)} ` +
+      `for as long as it uses ${address}; disconnect it`;
+  }
+  if (before?.id !== after.id) return;
+  const added = after.networks.filter((network) => !before.networks.includes(network));
+  const exists = `the host ${quote(name)} exists (${describeOwner(before)})`;
+  if (added.length > 0)
+    yield `${exists}; this lets the ${describeNetworks(added)} read its data and boot files`;
+  // Giving a host its first tenant is harmless, unless the write also adds an address.
+  const hasNewMachine = after.addresses.some(([address]) => state.formerOwner(address) !== before);
+  if (before.tenant === after.tenant || (before.tenant === '' && !hasNewMachine)) return;
+  const tenant = after.tenant === '' ? 'any tenant' : `the tenant ${quote(after.tenant)}`;
+  yield `${exists}; this lets ${tenant} read its data and boot files`;
+}
+
+/** Whether one write takes an address from a registered host, and gives it to another host or gives it its own grant. */
+export function hasHandover(changes: readonly AccessChange[]): boolean {
+  const hosts = changes.filter((change) => change.type === 'host');
+  const owners = new Map(
+    hosts.flatMap(({ before }) => before?.addresses.map(([one]) => [one, before.id] as const) ?? []),
+  );
+  return changes.some((change) => {
+    if (change.type === 'client') return owners.has(change.name) && !isSameGrant(change.after, NO_GRANT);
+    const after = change.type === 'host' ? change.after : null;
+    return after?.addresses.some(([address]) => (owners.get(address) ?? after.id) !== after.id);
+  });
+}
