@@ -134,6 +134,16 @@ export const SOURCE_RULES: readonly Rule[] = [
     ),
   },
   {
+    name: "a file of routes ties its JSON schemas to the client's types, or says why not",
+    breaches: (files) =>
+      sourcesThat(files, ({ path, text }) => !path.endsWith('/deprecated.ts') && hasUntiedSchemas(text)),
+    refuses: eachAt(
+      'packages/metad-api/src/manage/routes/disk-routes.ts',
+      "createRoute({ responses: { 200: response('The disk', documentContent(z.object({ bytes }))) } });",
+      'createRoute({ request: { body: jsonBody(DISK) } });',
+    ),
+  },
+  {
     name: 'the sources exit only through exitNow, because process.exit can hang',
     breaches: (files) => hits(sourcesIn(files), [/\bprocess\.exit\b/g]),
     exceptions: ['packages/cluster-api/src/common/process/exit.ts: process.exit'],
@@ -169,6 +179,12 @@ export const TEST_RULES: readonly Rule[] = [
     ),
   },
 ];
+
+function hasUntiedSchemas(text: string): boolean {
+  const hasJson = /\b(?:documentContent|contentOf|jsonBody)\(|'application\/json':/.test(text);
+  const isTied = /\bsatisfies (?:Wide)?(?:Shape|Schema)Of<|Not tied: /.test(text);
+  return text.includes('createRoute(') && hasJson && !isTied;
+}
 
 function sourcesThat(files: readonly File[], isWrong: (file: File) => boolean): string[] {
   return sourcesIn(files)

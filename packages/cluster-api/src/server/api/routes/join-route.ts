@@ -35,7 +35,7 @@ const REQUEST_ID = 'x-metad-requestid';
 /**
  * `POST /join`: adds the node that sends the request, like `POST /add-learner`. The node signs the request with the cluster
  * token instead of sending the token, because the address that it uses may be wrong. Only signed headers count.
- * The typed client has no method for this route: only `JoinLoop` calls it.
+ * Not tied: the typed client has no method for this route: only `JoinLoop` calls it.
  */
 export function joinRoute(app: PortApp, { clusterToken, router, hasCredentials }: JoinDeps): void {
   // Refuses browsers, which send an Origin header with each POST. A joining node may use any host name for this node.

@@ -70,7 +70,7 @@ export const READ_QUERY = z.object({ consistency: CONSISTENCY.default('lineariza
 
 /**
  * The KV API: all values of the tree as a flat list of keys.
- * The typed client has no methods for these routes, so their schemas are tied to none of its types.
+ * Not tied: the typed client has no methods for these routes.
  */
 export function kvRoutes(app: PortApp, deps: KvDeps): void {
   writeRoute(app, deps);
