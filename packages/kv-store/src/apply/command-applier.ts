@@ -1,4 +1,4 @@
-import { type Membership, voters } from '@metad/raft-core';
+import { type Membership, unreachable, voters } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import type { TreeCommand } from '../commands/combine-commands.ts';
 import {
@@ -471,6 +471,7 @@ function byKind(operations: readonly ContentCommand[]) {
     if (operation.type === 'setRules' || operation.type === 'deleteRules') found.rules.push(operation);
     else if (operation.type === 'setSettings') found.settings.push(operation);
     else if ('tree' in operation) found[operation.tree].push(operation);
+    else if (!isRegistryCommand(operation)) unreachable(operation);
   }
   return found;
 }
