@@ -38,11 +38,11 @@ beforeAll(async () => {
   await startLearner(cluster, LEARNER, { flags: FLAGS });
   await untilHighestLevel(cluster);
   await startInvited(cluster, INVITED, { flags: FLAGS, network });
-  // A later roster would make a version that no write explains.
+  // A later voter list would make a version that no write explains.
   const saved = join(cluster.node(INVITED).dataDir, 'voters.json');
   await waitUntil(
     () => JSON.parse(readFileSync(saved, 'utf8')).voters.length === 3,
-    'a roster with all voters',
+    'a voter list with all voters',
   );
   await cluster.metadata(INVITED, '/?consistency=linearizable', '192.0.2.1');
 });

@@ -49,7 +49,7 @@ export function expectMoved(last: readonly string[] = [], { hosts }: Sight, name
   ).toEqual([]);
 }
 
-/** Knows whose each secret is, and what the operators have been told. It judges only by what machines read. */
+/** Knows whose each secret is, and what the operators have been told. It decides only by what machines read. */
 export class Secrets {
   readonly #owners = new Map<string, Host>();
   /** `SECRET PLACE` for each network and tenant that may have the secret, or `HOST PLACE` for all secrets of a name. */

@@ -5,7 +5,7 @@ import { readYaml } from '../../packages/metad-api/src/boot/files/yaml-file.ts';
 import { CLOUD_CONFIGS } from '../../packages/metad-api/test/support/cloud-configs.ts';
 import { sh } from './shell.ts';
 
-// PyYAML, the parser of cloud-init, judges the same user-data as we do.
+// PyYAML, the parser of cloud-init, checks the same user-data as we do.
 
 const PYTHON = '/var/cache/metad-tests/pyyaml';
 /** cloud-init adds one tag to the safe loader. */

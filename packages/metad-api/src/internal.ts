@@ -16,6 +16,7 @@ export { readRange } from './hosts/range.ts';
 export { isStoredReport } from './hosts/report-body.ts';
 export { readReporter } from './hosts/reporter.ts';
 export { accountOfPeer } from './http/api-request.ts';
+export { type BudgetAccount, budgetAccountAt } from './http/budget.ts';
 export { addressOf, canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from './http/client-name.ts';
 export { readExpiry } from './http/expiry.ts';
 export { isAddressRange } from './http/ip-address.ts';
@@ -36,6 +37,7 @@ export {
 } from './identity/token-claims.ts';
 export { HEALTH, UP } from './manage/routes/node-routes.ts';
 export { WRITE_HEADERS } from './manage/write/write.ts';
+export type { BudgetAccounts } from './metadata/budget-accounts.ts';
 export { clusterTimeOf, type PeerQueryOutcome } from './replica.ts';
 export { addRoute } from './routing/add-route.ts';
 export type { RequestVariables } from './routing/context.ts';

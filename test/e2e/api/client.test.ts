@@ -246,8 +246,8 @@ describe('the client library', () => {
       });
       const counted = swaps.reduce((sum, { done }) => sum + done, 0);
       expect(counted).toBe(3 * rounds);
-      expect(await writer('judge').data.get('/race/counter')).toMatchObject({ value: String(counted) });
-      const page = await writer('judge').history('/race/counter', { limit: 1000 });
+      expect(await writer('reader').data.get('/race/counter')).toMatchObject({ value: String(counted) });
+      const page = await writer('reader').history('/race/counter', { limit: 1000 });
       expect(page.changes).toHaveLength(counted + 1);
     });
 

@@ -4,7 +4,7 @@ import { metadctl } from '../../harness/metadctl.ts';
 import { sendRaw } from '../../harness/raw-socket.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 
-// What health, the metrics and the logs say of guests and of the calendar, on three voters and an invited learner.
+// What health, the metrics and the logs say of guests and of expiries, on three voters and an invited learner.
 
 const LEARNER = 11;
 /** By host: the node that it asks. Operators ask node 1. */

@@ -201,7 +201,7 @@ test('a request from before a new owner gets no token of either', async () => {
   expect(await issuer.claims()).toMatchObject({ name: 'next' });
 });
 
-test('a voter judges a forwarded request by itself, after its own read barrier', async () => {
+test('a voter checks a forwarded request by itself, after its own read barrier', async () => {
   const issuer = await LocalIssuer.open();
   issuer.asked = 4;
   expect(await issuer.signingNode()).toBe(1);

@@ -40,7 +40,7 @@ beforeAll(async () => {
   invitation = await waitUntil(async () => {
     const made = await manage().cluster.invite({ uses: null });
     return made.addresses.length === VOTERS.length && made.invitation;
-  }, 'a roster with all voters');
+  }, 'a voter list with all voters');
   voterWith.leader = await cluster.leader();
   voterWith.follower = (voterWith.leader % 3) + 1;
   [learner, other] = [new TestLearner(invitation), new TestLearner(invitation)];

@@ -30,7 +30,7 @@ function newKey(): KeyPair {
   return new KeyPair(newSecret());
 }
 
-function rosterOf(serial: number, key: KeyPair, cluster = 'ours'): VoterList {
+function voterListOf(serial: number, key: KeyPair, cluster = 'ours'): VoterList {
   return { cluster, serial, voters: [{ id: nodeId(1), addr: '127.0.0.1:1', key: key.publicKey }] };
 }
 
@@ -71,7 +71,7 @@ async function expectDistrust(learner: TestLearner, ...served: Parameters<typeof
 
 /** Asks a true voter for its proof, as a server in the middle would. */
 async function relayed(): Promise<Proof> {
-  const connection = await learnerWith(rosterOf(1, first)).dial((await serve(by(first))).addr);
+  const connection = await learnerWith(voterListOf(1, first)).dial((await serve(by(first))).addr);
   const dialogue = new LearnerHandshake(connection, 4096);
   dialogue.send(CLUSTER_LINE, { cluster: 'ours', serial: 1 });
   const answer = await dialogue.receive(VOTER_LINE).finally(() => connection.socket.destroy());
@@ -88,34 +88,34 @@ test.for<[string, Prove]>([
   ["a voter's proof for another role", (dialogue) => dialogue.prove('learner', first)],
   ["a voter's proof from another connection", relayed],
 ])('a server with %s hears nothing of the learner', ([, prove]) =>
-  expectDistrust(learnerWith(rosterOf(1, first)), prove),
+  expectDistrust(learnerWith(voterListOf(1, first)), prove),
 );
 
 test.for<[string, SignedVoterList]>([
-  ['that it has signed itself', signVoterList(rosterOf(6, stranger), stranger)],
+  ['that it has signed itself', signVoterList(voterListOf(6, stranger), stranger)],
   [
     'that names a voter as its signer',
-    { ...signVoterList(rosterOf(6, stranger), stranger), signer: first.publicKey },
+    { ...signVoterList(voterListOf(6, stranger), stranger), signer: first.publicKey },
   ],
   [
     'with other voters than were signed',
-    { ...signVoterList(rosterOf(6, second), first), ...rosterOf(6, stranger) },
+    { ...signVoterList(voterListOf(6, second), first), ...voterListOf(6, stranger) },
   ],
-  ['with another serial than was signed', { ...signVoterList(rosterOf(4, stranger), first), serial: 6 }],
-  ['of another cluster', signVoterList(rosterOf(6, stranger, 'theirs'), first)],
-  ['from the past', signVoterList(rosterOf(4, stranger), first)],
-  ['with the same serial', signVoterList(rosterOf(5, stranger), first)],
-])('a roster %s is not followed', async ([, offered]) => {
-  const learner = learnerWith(rosterOf(5, first));
+  ['with another serial than was signed', { ...signVoterList(voterListOf(4, stranger), first), serial: 6 }],
+  ['of another cluster', signVoterList(voterListOf(6, stranger, 'theirs'), first)],
+  ['from the past', signVoterList(voterListOf(4, stranger), first)],
+  ['with the same serial', signVoterList(voterListOf(5, stranger), first)],
+])('a voter list %s is not followed', async ([, offered]) => {
+  const learner = learnerWith(voterListOf(5, first));
   await expectDistrust(learner, by(stranger), [offered]);
-  expect(learner.voterList).toEqual(rosterOf(5, first));
+  expect(learner.voterList).toEqual(voterListOf(5, first));
 });
 
-test('a learner follows the rosters to a new voter, and then distrusts the removed one', async () => {
-  const learner = learnerWith(rosterOf(1, first));
-  const { addr, heard } = await serve(by(second), [signVoterList(rosterOf(2, second), first)]);
+test('a learner follows the voter lists to a new voter, and then distrusts the removed one', async () => {
+  const learner = learnerWith(voterListOf(1, first));
+  const { addr, heard } = await serve(by(second), [signVoterList(voterListOf(2, second), first)]);
   expect(await learner.verdictOf(addr)).toEqual({ type: 'admitted' });
   expect(await heard).toMatchObject({ proof: { key: learner.key.publicKey } });
   await expectDistrust(learner, by(first));
-  await expectDistrust(learner, by(first), [signVoterList(rosterOf(3, first), first)]);
+  await expectDistrust(learner, by(first), [signVoterList(voterListOf(3, first), first)]);
 });

@@ -108,7 +108,7 @@ async function reporter() {
 }
 
 /** No API shows it, but a learner has it in its copy of the state. */
-function tenureOf(address: string): string {
+function leaseIdOf(address: string): string {
   const state = new Database(join(cluster.node(1).dataDir, 'state.db'), { readonly: true });
   const query = `SELECT value ->> 'tenure' AS tenure FROM registry WHERE name = '${address}' AND tenure NOTNULL`;
   const tenure = state.prepare(query).pluck().get();
@@ -118,7 +118,7 @@ function tenureOf(address: string): string {
 
 async function newReport(network = '') {
   const { name, address } = await newHost(network);
-  const tenure = tenureOf(address);
+  const tenure = leaseIdOf(address);
   return { type: 'addReport', address, tenure, instanceId: name, part: 'password', value: PASSWORD } as const;
 }
 

@@ -52,13 +52,13 @@ export class TestLearner implements TrustedVoters {
   levels = LEVELS;
 
   constructor(invitation: string) {
-    const { secret, roster } = readInvitation(invitation);
+    const { secret, roster: voterList } = readInvitation(invitation);
     this.invitation = new KeyPair(secret);
-    this.voterList = roster;
+    this.voterList = voterList;
   }
 
-  follow(roster: VoterList): void {
-    this.voterList = roster;
+  follow(voterList: VoterList): void {
+    this.voterList = voterList;
   }
 
   dial(addr: string): Promise<EncryptedConnection> {

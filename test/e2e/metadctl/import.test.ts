@@ -88,7 +88,7 @@ test('everything in a Consul export is imported or listed', async () => {
 });
 
 test('rules decide as in the original, and invalid ones allow nothing', () => {
-  const cargo = new ImportBuffer();
+  const buffer = new ImportBuffer();
   const rules = [
     ['/', 1],
     ['/a', 1],
@@ -97,14 +97,14 @@ test('rules decide as in the original, and invalid ones allow nothing', () => {
     ['/c', -1],
     ['/c/d', 0],
   ];
-  cargo.addRules(
+  buffer.addRules(
     'default',
     '10.0.0.1',
     rules.map(([Path, Mode]) => ({ Path, Mode })),
   );
-  cargo.addRules('default', '10.0.0.2', 'damaged');
-  cargo.addRules('default', 'web', []);
-  const { addresses, warnings } = cargo.finish();
+  buffer.addRules('default', '10.0.0.2', 'damaged');
+  buffer.addRules('default', 'web', []);
+  const { addresses, warnings } = buffer.finish();
   const texts = [...addresses.values()].map((grant) =>
     grant.rules?.map(({ path, mode }) => `${path} ${mode}`),
   );

@@ -117,7 +117,7 @@ describe('a link', async () => {
       type: 'certificate',
       ca: TRUSTED,
       certificate: own && { cert: pem(own), key: keyOf(own) },
-      judge: () => null,
+      checkNames: () => null,
     }) as const;
 
   test.for([

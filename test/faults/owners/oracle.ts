@@ -50,7 +50,7 @@ export interface Address {
 export function findViolations(address: Address, staleAfterMs: number): string[] {
   const { ip, network, isStrict, handovers, sightings } = address;
   const firstShown = new Map<Grant, Handover>();
-  const judge = ({ kind, secret, version, isMarked, sentAt, grants }: Sighting): string | null => {
+  const findViolation = ({ kind, secret, version, isMarked, sentAt, grants }: Sighting): string | null => {
     const index = handovers.findLastIndex((handover) => handover.version <= version);
     const [shown, next] = [handovers[index], handovers[index + 1]];
     const mayBeEnd = secret === null && kind !== 'read';
@@ -67,7 +67,7 @@ export function findViolations(address: Address, staleAfterMs: number): string[]
     return null;
   };
   return sightings.flatMap((sighting) => {
-    const violation = judge(sighting);
+    const violation = findViolation(sighting);
     return violation === null ? [] : [`${ip}@${network}: ${violation}: ${JSON.stringify(sighting)}`];
   });
 }

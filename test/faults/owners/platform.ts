@@ -5,7 +5,7 @@ import { send, versionOf } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import type { Address } from './oracle.ts';
 
-const MAX_TENURE_MS = 100;
+const MAX_LEASE_MS = 100;
 const WAYS = ['takeover', 'remove and add', 'release and bind'] as const;
 
 /** What the writers and the guests of a test share. */
@@ -71,6 +71,6 @@ export async function changeOwners(run: Run, { ip, network, needsToken, handover
     }
     run.count(way);
     run.count('new owners');
-    await sleep(randomInt(MAX_TENURE_MS));
+    await sleep(randomInt(MAX_LEASE_MS));
   }
 }

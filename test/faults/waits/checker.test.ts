@@ -33,7 +33,7 @@ function view(version: number, seen: string, wokenFrom: number | null = null): O
 }
 
 /** Returns the problems of a history that ends at version `until`. */
-function judge(
+function findProblems(
   until: number,
   writes: readonly RecordedWrite[],
   observations: readonly Observation[],
@@ -49,7 +49,7 @@ describe('a correct history', () => {
   test('has no problems', () => {
     const writes = [...BEGUN, written(put('secret', 's'), 3), written(put('x', '2'), 4)];
     const seen = [view(1, MISSING), view(2, '{"x":"1"}', 1), view(3, '{"x":"1"}'), view(4, '{"x":"2"}', 3)];
-    expect(judge(4, writes, seen)).toEqual([]);
+    expect(findProblems(4, writes, seen)).toEqual([]);
   });
 
   test('may contain writes of unknown result at any fitting version', () => {
@@ -59,12 +59,12 @@ describe('a correct history', () => {
       written(put('y', '1'), null),
       written(put('x', '4'), 5),
     ];
-    expect(judge(5, writes, [view(3, '{"x":"1","y":"1"}'), view(4, '{"x":"2","y":"1"}')])).toEqual([]);
-    expect(judge(5, writes, [view(3, '{"x":"2"}'), view(4, '{"x":"2","y":"1"}')])).toEqual([]);
+    expect(findProblems(5, writes, [view(3, '{"x":"1","y":"1"}'), view(4, '{"x":"2","y":"1"}')])).toEqual([]);
+    expect(findProblems(5, writes, [view(3, '{"x":"2"}'), view(4, '{"x":"2","y":"1"}')])).toEqual([]);
   });
 
   test('contains writes that change nothing, with the current version', () => {
-    expect(judge(2, [...BEGUN, written({ type: 'deleteKey', path: '/none' }, 2)], [])).toEqual([]);
+    expect(findProblems(2, [...BEGUN, written({ type: 'deleteKey', path: '/none' }, 2)], [])).toEqual([]);
   });
 });
 
@@ -83,31 +83,33 @@ describe('a wrong history:', () => {
     ],
     ['a client sees a version that no write made', [view(4, '{"x":"1"}')], /no write made version 4/],
   ])('%s', ([, observations, message]) => {
-    const problems = judge(3, [...BEGUN, written(put('secret', 's'), 3)], observations);
+    const problems = findProblems(3, [...BEGUN, written(put('secret', 's'), 3)], observations);
     expect(problems.join('\n')).toMatch(message);
   });
 
   test('an acknowledged write is missing', () => {
     const writes = [...BEGUN, written(put('x', '2'), 3)];
-    expect(judge(3, writes, [view(3, '{"x":"1"}')]).join('\n')).toMatch(/but it is {"x":"2"}/);
-    expect(judge(2, writes, []).join('\n')).toMatch(/version 3 is not between 0 and 2/);
+    expect(findProblems(3, writes, [view(3, '{"x":"1"}')]).join('\n')).toMatch(/but it is {"x":"2"}/);
+    expect(findProblems(2, writes, []).join('\n')).toMatch(/version 3 is not between 0 and 2/);
   });
 
   test('two writes have the same version', () => {
     const writes = [...BEGUN, written(put('x', '2'), 3), written(put('y', '2'), 3)];
-    expect(judge(3, writes, []).join('\n')).toMatch(/the same version was given to/);
+    expect(findProblems(3, writes, []).join('\n')).toMatch(/the same version was given to/);
   });
 
   test('a version was known before its write was sent', () => {
-    expect(judge(3, [...BEGUN, written(put('x', '2'), 3, 3)], []).join('\n')).toMatch(
+    expect(findProblems(3, [...BEGUN, written(put('x', '2'), 3, 3)], []).join('\n')).toMatch(
       /known before it was sent/,
     );
   });
 
   test('a refused write was applied, or a write was applied twice', () => {
     const refused = { ...written(put('y', '1'), null), reason: 'node 1: 503' };
-    expect(judge(3, BEGUN, [], [refused]).join('\n')).toMatch(/it was refused \(node 1: 503\), but applied/);
+    expect(findProblems(3, BEGUN, [], [refused]).join('\n')).toMatch(
+      /it was refused \(node 1: 503\), but applied/,
+    );
     const again = [...BEGUN, written({ type: 'delete', tree: 'data', path: '/a/x' }, 3)];
-    expect(judge(4, again, []).join('\n')).toMatch(/it was applied twice/);
+    expect(findProblems(4, again, []).join('\n')).toMatch(/it was applied twice/);
   });
 });

@@ -98,7 +98,7 @@ export class Checker {
       return [...new Set(problems), ...this.#suspicions({ ...known, open }, { writes, refused })];
     }
     this.#open = open.filter((write) => !used.has(write));
-    return observations.flatMap((observation) => this.judge(observation));
+    return observations.flatMap((observation) => this.checkObservation(observation));
   }
 
   /** Returns the writes that made the versions, or null if every choice has a contradiction. */
@@ -131,7 +131,7 @@ export class Checker {
   }
 
   /** Returns the problem of an observation at a known version. Counts the reason for which its wait ended. */
-  judge(observation: Observation): readonly string[] {
+  checkObservation(observation: Observation): readonly string[] {
     if (observation.version > this.version) return [`no write made version ${observation.version}`];
     const problem = this.#contradiction(observation);
     if (problem !== null) return [problem];

@@ -142,7 +142,7 @@ export class WaitLoop {
 
   async #calm(): Promise<void> {
     for (const client of this.#clients) client.setCalm(true);
-    this.#judge(await this.#agreedVersion());
+    this.#checkUpTo(await this.#agreedVersion());
     await this.#everybodyKnows();
     for (let probe = 0; probe < PROBES_PER_ROUND; probe += 1) {
       await this.#probe();
@@ -163,11 +163,11 @@ export class WaitLoop {
     const outcomes = await Promise.all(writes);
     for (const outcome of outcomes) this.tally.probes[outcome] += 1;
     const areCertain = outcomes.every((outcome) => outcome !== 'unknown');
-    this.#judge(areCertain ? recording.newest : await this.#agreedVersion());
+    this.#checkUpTo(areCertain ? recording.newest : await this.#agreedVersion());
   }
 
   /** Checks everything up to this version. No writes may be in progress. */
-  #judge(version: number): void {
+  #checkUpTo(version: number): void {
     const recording = this.#recording;
     const observations = recording.takeObservations();
     this.tally.observations += observations.length;
@@ -195,7 +195,7 @@ export class WaitLoop {
     this.tally.observations += late.length;
     this.#expectNone([
       ...this.#recording.problems,
-      ...late.flatMap((observation) => this.#checker.judge(observation)),
+      ...late.flatMap((observation) => this.#checker.checkObservation(observation)),
     ]);
   }
 

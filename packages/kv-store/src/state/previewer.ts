@@ -73,7 +73,7 @@ export class Previewer {
       characters += (before?.length ?? 0) + (after?.length ?? 0);
       if (characters > MAX_CHARACTERS) return { changes, isTruncated: true };
     }
-    const isWhole = listed !== undefined || (priors.length > 0 && !effects.hasAsideTables(version));
+    const isWhole = listed !== undefined || (priors.length > 0 && !effects.hasTables(version));
     return { changes, isTruncated: !isWhole || priors.length > MAX_CHANGES };
   }
 }

@@ -111,7 +111,7 @@ export class VersionEffects {
    * some.
    */
   keptPage(version: Version, kind: ChangeKind, page: { readonly after: string; readonly limit: number }) {
-    if (this.#statements.isWhole.get(version) !== 1 || this.hasAsideTables(version)) return null;
+    if (this.#statements.isWhole.get(version) !== 1 || this.hasTables(version)) return null;
     return this.#statements.keptPage.all(version, kind, page.after, page.limit);
   }
 
@@ -121,7 +121,7 @@ export class VersionEffects {
   }
 
   /** Whether the version was a very large deletion, whose old values are in aside tables. */
-  hasAsideTables(version: Version): boolean {
+  hasTables(version: Version): boolean {
     return asideTables(this.#db, version).length > 0;
   }
 

@@ -115,7 +115,7 @@ export class Fleet {
       cursor,
       limit: pageSize,
     };
-    return expectDocument(await this.#read('roster', query, options), isRosterPage, 'a page of the roster');
+    return expectDocument(await this.#read('roster', query, options), isHostListPage, 'a page of the roster');
   }
 
   async #read(route: string, query: Query, options: ManageReadOptions): Promise<unknown> {
@@ -143,6 +143,6 @@ function isStates(found: unknown): found is FleetStates {
   );
 }
 
-function isRosterPage(found: unknown): found is RosterPage {
+function isHostListPage(found: unknown): found is RosterPage {
   return isRecord(found) && isList(found.hosts, isHost) && isList(found.silent, isRecord);
 }

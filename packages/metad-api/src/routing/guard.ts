@@ -25,7 +25,7 @@ export interface GuardOptions {
   readonly tokens: () => readonly string[];
   /** Whether a host name, in lower case, belongs to this node. Not called for IP addresses and `localhost`. */
   readonly isOwnName: (name: string) => boolean;
-  /** Returns the owner of the credential in this setting of the state, or null. See `StoredCredentials`. */
+  /** Returns the owner of the credential in this setting of the state, or null. See `storedCredentials`. */
   readonly findCredential?: (setting: string) => Identity | null;
   /** Whether the state has any credential. If so, a port without a token of its own is not open to everybody. */
   readonly hasCredentials?: () => boolean;

@@ -34,11 +34,11 @@ export async function reviewWrite(
     readonly warnings: readonly string[];
     readonly mayReadRules: boolean;
   },
-  { isolationWarnings: crossings, feed }: ManageParts,
+  { isolationWarnings, feed }: ManageParts,
 ): Promise<WriteReview> {
   const { operations, access, mayReadRules } = write;
   if (!isAdministrative(operations)) return { warnings: write.warnings, isUndoBlocked: false };
-  const isolation = access.length === 0 ? [] : await inTurns(crossings.describe(access, operations));
+  const isolation = access.length === 0 ? [] : await inTurns(isolationWarnings.describe(access, operations));
   return {
     warnings: [
       ...(mayReadRules || isolation.length === 0 ? isolation : [SHOWS_MORE]),

@@ -1,13 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import {
-  Budget,
-  type Claimant,
-  type Claimants,
-  claimantAt,
-  type Problem,
-  type Share,
-} from '@metad/metad-api';
+import { Budget, type Problem, type Share } from '@metad/metad-api';
+import { type BudgetAccount, type BudgetAccounts, budgetAccountAt } from '@metad/metad-api/internal';
 import { SocketTable } from './socket-table.ts';
 
 /** Part of a port's connections for refused clients. They get the reason as an answer, so they need a connection. */
@@ -71,21 +65,21 @@ const LINKED = Number.POSITIVE_INFINITY;
  * The budget account of all links to other nodes. Several nodes can have the same IP address, so they have no limit per
  * address.
  */
-const PEERS: Claimant = { name: 'peers', rank: 'proxy' };
+const PEERS: BudgetAccount = { name: 'peers', rank: 'proxy' };
 
 /** Limits the connections of one port: in total, and per client. */
 export class Connections {
   readonly budget: Budget;
   readonly pipelined = new PipelinedRequests();
   readonly #maxRefused: number;
-  readonly #accountOf: Claimants['ofConnection'];
+  readonly #accountOf: BudgetAccounts['ofConnection'];
   readonly #counted = new SocketTable<Counted>();
   /** Connections over a limit, oldest first. Their first request is answered with the problem. */
   readonly #refused = new Map<Socket, Problem>();
   #lastSweep = Number.NEGATIVE_INFINITY;
 
   /** `max` includes refused connections. `accountOf` returns the budget account that is charged for a connection. */
-  constructor(max: number, accountOf: Claimants['ofConnection'] = claimantAt) {
+  constructor(max: number, accountOf: BudgetAccounts['ofConnection'] = budgetAccountAt) {
     this.#accountOf = accountOf;
     this.#maxRefused = Math.min(Math.ceil(max * REFUSED_PART), MAX_REFUSED);
     this.budget = new Budget({ things: 'connections', limit: max - this.#maxRefused });

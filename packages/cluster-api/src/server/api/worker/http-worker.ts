@@ -1,13 +1,8 @@
 import type { RequestListener } from 'node:http';
 import { type MessagePort, workerData } from 'node:worker_threads';
 import { isFull, StateDatabase, StoreError } from '@metad/kv-store';
-import {
-  type Claimants,
-  claimantAt,
-  createMetadApps,
-  findServingProblem,
-  type MetadApps,
-} from '@metad/metad-api';
+import { createMetadApps, findServingProblem, type MetadApps } from '@metad/metad-api';
+import { type BudgetAccounts, budgetAccountAt } from '@metad/metad-api/internal';
 import { saveCompiledCode } from '../../../common/process/program.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { cacheSizes } from '../../config/cache-sizes.ts';
@@ -68,7 +63,7 @@ interface Service {
   /** The metadata API for each network that has a listener. */
   readonly networks: ReadonlyMap<string, RequestListener>;
   readonly manage: RequestListener;
-  readonly accounts: Claimants;
+  readonly accounts: BudgetAccounts;
   readonly noteMalformed: MetadApps['noteMalformed'];
   readonly receive: (message: ToHttp) => void;
 }
@@ -81,7 +76,7 @@ async function run(data: WorkerData): Promise<void> {
   let service: Service | null = null;
   const { metadata, manage } = config.limits.connections;
   const accountOf = (address: string, network?: string) =>
-    service?.accounts.ofConnection(address, network) ?? claimantAt(address);
+    service?.accounts.ofConnection(address, network) ?? budgetAccountAt(address);
   const ports: Ports = {
     open: { metadata: [], manage: [] },
     connections: { metadata: new Connections(metadata, accountOf), manage: new Connections(manage) },

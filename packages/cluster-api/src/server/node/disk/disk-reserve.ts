@@ -1,5 +1,6 @@
 import { statfsSync } from 'node:fs';
-import { type FileRoom, type Store, unlessFull } from '@metad/kv-store';
+import { type Store, unlessFull } from '@metad/kv-store';
+import type { FileSpace } from '@metad/kv-store/internal';
 import { ReserveFile } from './reserve-file.ts';
 
 /** The free space on a node's disk when it was last checked. */
@@ -107,8 +108,8 @@ export class DiskReserve {
 export interface MeasuredSpace {
   readonly freeBytes: number;
   readonly reserveBytes: number;
-  readonly log: FileRoom;
-  readonly state: FileRoom;
+  readonly log: FileSpace;
+  readonly state: FileSpace;
 }
 
 /** Calculates from the measured space how much may still be written, and how urgent the lack of space is. */

@@ -48,7 +48,7 @@ export async function selectHost(text: string, session: ManageSession): Promise<
   );
 }
 
-/** Like `readNamed`, but also throws for an unknown address. */
+/** Like `selectHost`, but also throws for an unknown address. */
 export async function selectExistingHost(text: string, session: ManageSession): Promise<SelectedHost> {
   const named = await selectHost(text, session);
   if (exists(named.host)) return named;

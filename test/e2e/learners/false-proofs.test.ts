@@ -13,7 +13,7 @@ import { waitUntil } from '../../harness/wait-until.ts';
 import { LEVELS, TestLearner } from './test-learner.ts';
 import { stateOfVoters } from './voter-state.ts';
 
-// A voter judges what a learner says in the handshake.
+// A voter checks what a learner says in the handshake.
 
 const CLOSED = 'the connection was closed during the handshake';
 
@@ -86,7 +86,7 @@ describe('nothing changes', () => {
     before = await stateOfVoters(cluster, [1]);
   });
   afterEach(async () => {
-    // Claims are judged in order, so an earlier one has had its effect after this refusal.
+    // Proofs are checked in order, so an earlier one has had its effect after this refusal.
     const stranger = Object.assign(new TestLearner(invitation), { invitation: null });
     expect(await stranger.verdictOf(addr())).toMatchObject({ type: 'final' });
     expect(await stateOfVoters(cluster, [1])).toEqual(before);
