@@ -122,7 +122,8 @@ const OVERHEAD_BYTES = 200;
  * the client's profile.
  *
  * A write never searches the cache. It only updates `ChangeStamps`, and each use of an entry checks the stamps. So
- * entries outlive the writes that don't concern them.
+ * entries outlive the writes that don't concern them. `answer-cache.test.ts` compares cached with uncached responses
+ * under random writes.
  *
  * The first read fills the cache, although a booting guest never repeats it. Waiting for a second read saves no
  * measurable time.

@@ -12,7 +12,7 @@ import type { WaitQuery } from './waiter.ts';
  *
  * So a handover must count as a change, even if the content is the same before and after it: the client may believe the
  * 404. Waits, streams and `If-None-Match` all check this through `Waiters`. It needs no memory of the 404, so it works
- * on any node.
+ * on any node. The tests' `followers.ts` has a client of each kind, which the model tests compare with plain reads.
  */
 export function mayFollowHandover(
   { host, namedBy }: WaitQuery,

@@ -21,7 +21,10 @@ export interface WaitOptions {
   readonly since: Version | null;
   /** `Infinity` for no time-out. */
   readonly timeoutMs: number;
-  /** The answer to a change is delayed by a random part of this time, so that many waiting clients spread out. */
+  /**
+   * The answer to a change is delayed by a random part of this time, so that many waiting clients spread out. That
+   * holds only for a change during the wait: an answer that is due when the request arrives is not delayed.
+   */
   readonly jitterMs: number;
 }
 

@@ -51,6 +51,7 @@ const MAX_NOTIFIED_PER_TURN = 64;
  * difference.
  *
  * When it is unknown what changed, the wait ends. An unnecessary answer is harmless; a missing one is not.
+ * `waiters.model.test.ts` checks both directions with random commands, against `naive-view.ts`.
  */
 export class Waiters {
   readonly #feed: ChangeFeed;

@@ -10,7 +10,12 @@ import { type Entry, entryBytes, type Ready } from '@metad/raft-core';
 import type { DiskAccess } from '../disk/disk-watch.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 
-/** Writes and applies the entries of a Ready, measures the time, and reports each applied batch. */
+/**
+ * Writes and applies the entries of a Ready, measures the time, and reports each applied batch.
+ *
+ * Writing the log and applying ordinary entries are synchronous calls on the data directory. So a disk that stalls in
+ * one of them blocks the consensus thread: a node is no better than its disk.
+ */
 export class Storage {
   readonly #store: Store;
   readonly #metrics: ConsensusMetrics;

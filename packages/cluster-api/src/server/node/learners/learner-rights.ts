@@ -34,6 +34,9 @@ const MAX_READS_PER_SECOND = 10_000;
  * snapshots, ask for read indexes, and leave. If its invitation allows, it may also pass on guests' reports and
  * requests for identity tokens. Anything else closes the link, is refused, or is ignored.
  *
+ * Voters ask a learner for its status and about its request log, but it can't ask them: this class has neither `status`
+ * nor `answerPeerQuery`.
+ *
  * The link has checked the sender and the receiver of each message.
  */
 export class LearnerRights implements LinkHandlers {
