@@ -31,8 +31,8 @@ export { CONFIGURATION_PATH, KEY_SET_PATH, keysInLine, noticeMs } from './identi
 export { spacedBarriers } from './identity/spaced-barriers.ts';
 export {
   readTokenClaims,
+  type SigningRequest,
   type TokenClaims,
-  type TokenOrder,
   type TokenSigner,
 } from './identity/token-claims.ts';
 export { HEALTH, UP } from './manage/routes/node-routes.ts';

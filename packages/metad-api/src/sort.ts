@@ -36,7 +36,7 @@ export function* sorted<T>(items: readonly T[], compare: Compare<T>): Steps<read
       runs.push(items.slice(start, i));
       start = i;
     }
-    if (meter.isFullWith(1, 0)) yield;
+    if (meter.shouldYieldAfter(1)) yield;
   }
   if (start === 0) return items;
   runs.push(items.slice(start));
@@ -72,7 +72,7 @@ function* merge<T>(
     if (next === a) i += 1;
     else j += 1;
     merged.push(next);
-    if (meter.isFullWith(1, 0)) yield;
+    if (meter.shouldYieldAfter(1)) yield;
   }
   return merged;
 }

@@ -31,8 +31,11 @@ export class StepMeter {
     return this.#fullSteps + Math.max(this.#leaves / MAX_STEP_LEAVES, this.#characters / MAX_STEP_CHARACTERS);
   }
 
-  /** Adds work to the current step. Returns true, and starts the next step, if this one is full. */
-  isFullWith(leaves: number, characters: number): boolean {
+  /**
+   * Adds work to the current step. Returns true, and starts the next step, if this one is full. The unit of work is the time
+   * to read one leaf, about a microsecond. So callers give any other work as a number of leaves, too.
+   */
+  shouldYieldAfter(leaves: number, characters = 0): boolean {
     this.#leaves += leaves;
     this.#characters += characters;
     if (this.#leaves < MAX_STEP_LEAVES && this.#characters < MAX_STEP_CHARACTERS) return false;

@@ -16,6 +16,11 @@ import type { AccessRule, Leaf } from './state-content.ts';
 
 export { dataPathOf, type Grant, hasLayers, MAX_HOST_ADDRESSES, networkNameOf, targetsOf };
 
+/** The `mode` of a rule that allows reading. */
+export const ALLOW = 1;
+/** The `mode` of a rule that forbids reading. */
+export const FORBID = 0;
+
 /** The form of a host's name. A name must also not be an IP address, which this pattern does not check. */
 export const HOST_NAME = /^(?=.*\w)[\w.-]{1,253}$/;
 
@@ -51,7 +56,7 @@ export function unruledGrant(name: string): Grant {
  * The first grant of a host from `metadctl host add` or the console. A later key needs a rule, which these tools add.
  */
 export function ruledGrant(name: string): Grant {
-  return { ...unruledGrant(name), rules: [{ path: dataPathOf(name), mode: 1 }] };
+  return { ...unruledGrant(name), rules: [{ path: dataPathOf(name), mode: ALLOW }] };
 }
 
 /** All grants of a host. There is at least one. */
@@ -87,8 +92,8 @@ export function narrowest(grants: readonly Grant[]): Grant {
   const lists = grants.map(modesOf);
   const rules: AccessRule[] = [];
   for (const path of new Set(lists.flatMap((modes) => [...modes.keys()]))) {
-    if (lists.some((modes) => modes.get(path) === 0)) rules.push({ path, mode: 0 });
-    else if (lists.every((modes) => modes.has(path))) rules.push({ path, mode: 1 });
+    if (lists.some((modes) => modes.get(path) === FORBID)) rules.push({ path, mode: FORBID });
+    else if (lists.every((modes) => modes.has(path))) rules.push({ path, mode: ALLOW });
   }
   return { mapping, rules };
 }

@@ -6,7 +6,7 @@ import {
   MAX_UNPACKED_BYTES,
   unpackedText,
 } from './files/user-data.ts';
-import { isList, isMembers, keyOf, type Members, textOf } from './files/value.ts';
+import { isList, isYamlMap, keyOf, textOf, type YamlMap } from './files/value.ts';
 import { translateNetwork } from './network/translation.ts';
 import { ec2Warnings } from './views/ec2.ts';
 import { isBlank, openStackWarnings } from './views/openstack.ts';
@@ -86,7 +86,7 @@ function* checkMetaData(bytes: Buffer): Iterable<string> {
   yield* openStackWarnings(members);
 }
 
-function* checkKeys(metaData: Members): Iterable<string> {
+function* checkKeys(metaData: YamlMap): Iterable<string> {
   const keys = publicKeysIn(metaData);
   if (keys.size === MAX_PUBLIC_KEYS)
     yield `public-keys: EC2 and OpenStack get only the first ${MAX_PUBLIC_KEYS}`;
@@ -95,7 +95,7 @@ function* checkKeys(metaData: Members): Iterable<string> {
   if (wrong !== undefined)
     yield `${keyOf('public-keys', wrong)}: expected a public key such as "ssh-ed25519 AAAA…"`;
   const given = metaData.get('public-keys');
-  if ((isList(given) || isMembers(given)) && [...given.values()].some(isMembers))
+  if ((isList(given) || isYamlMap(given)) && [...given.values()].some(isYamlMap))
     yield 'public-keys: under NoCloud, cloud-init takes only a text, a list of keys, or a map of keys or lists';
 }
 

@@ -1,6 +1,6 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { type Few, itemsOf, withItem, withoutItem } from '../few.ts';
+import { type CompactSet, itemsOf, withItem, withoutItem } from '../compact-set.ts';
 import type { BodySource } from './api-request.ts';
 
 const CASE_BIT = 0x20;
@@ -112,7 +112,7 @@ export function dropRest(incoming: IncomingMessage): void {
   incoming.resume();
 }
 
-const closeListeners = new WeakMap<Socket, Few<() => void>>();
+const closeListeners = new WeakMap<Socket, CompactSet<() => void>>();
 
 /**
  * Calls `listener` when the connection closes, or at once if it is closed. Returns a function that removes the listener.
@@ -134,7 +134,7 @@ export function onSocketClose(socket: Socket, listener: () => void): () => void 
   return () => closeListeners.set(socket, withoutItem(listenersOf(socket), listener));
 }
 
-function listenersOf(socket: Socket): Few<() => void> {
+function listenersOf(socket: Socket): CompactSet<() => void> {
   return closeListeners.get(socket) ?? null;
 }
 

@@ -8,7 +8,7 @@ import { type Checked, ok, type Problem, REASSIGNED, refuse } from '../http/prob
 export const IDENTITY_PATH = '/identity/token';
 
 /** A host's request for an identity token, as a node hands it to its signer or forwards it to a voter. */
-export interface TokenOrder {
+export interface SigningRequest {
   /** `ADDRESS` or `ADDRESS@NETWORK`. */
   readonly client: string;
   /**
@@ -22,7 +22,7 @@ export interface TokenOrder {
 /** Signs tokens, or lets a voter do that. `cluster-api` implements it. */
 export interface TokenSigner {
   /** Returns a JWT. The caller must have passed a read barrier since the request arrived. */
-  sign(order: TokenOrder): Promise<Checked<string>>;
+  sign(order: SigningRequest): Promise<Checked<string>>;
 }
 
 /** The JWT claims of an identity token. */
@@ -49,7 +49,7 @@ export const NO_IDENTITY: Problem = {
  */
 export function readTokenClaims(
   view: StateView,
-  { client, tenure: leaseId, audience }: TokenOrder,
+  { client, tenure: leaseId, audience }: SigningRequest,
   { issuer, now }: { readonly issuer: Issuer; readonly now: number },
 ): Checked<TokenClaims> {
   const registry = view.registry();

@@ -87,7 +87,7 @@ export function* renderRuleSets(ruleSets: RuleSets, form: Form): Generator<strin
     if (isText) lines.push(...textLines(ruleLeaves(host, rules)));
     else writeRules(host, rules, writer);
     const characters = rules.reduce((sum, { path }) => sum + path.length, host.length);
-    if (meter.isFullWith(1 + rules.length, characters)) yield take();
+    if (meter.shouldYieldAfter(1 + rules.length, characters)) yield take();
   }
   if (!isText) writer.endObject();
   yield take();

@@ -10,7 +10,7 @@ export function* textLines(leaves: readonly Leaf[]): Generator<string> {
   let text = '';
   for (const [path, value] of leaves) {
     text += `${path}\t${value}\n`;
-    if (!meter.isFullWith(1, path.length + value.length)) continue;
+    if (!meter.shouldYieldAfter(1, path.length + value.length)) continue;
     yield text;
     text = '';
   }
@@ -36,7 +36,7 @@ export function* writeTree(tree: Tree, writer: DocumentWriter, { hasFrame = true
     if (!objects.holds(path)) objects.moveTo(path.slice(0, path.lastIndexOf('/') + 1));
     writer.name(path.slice(objects.path.length));
     writer.scalar(value);
-    if (meter.isFullWith(1, path.length + value.length)) yield writer.take();
+    if (meter.shouldYieldAfter(1, path.length + value.length)) yield writer.take();
   }
   objects.moveTo('/');
   if (hasFrame) writer.endObject();

@@ -32,7 +32,7 @@ function* parse(tokens: Tokens): Steps<JsonValue> {
   for (;;) {
     const start = tokens.at;
     const opened = readMember(tokens, parent);
-    if (meter.isFullWith(1, tokens.at - start)) yield;
+    if (meter.shouldYieldAfter(1, tokens.at - start)) yield;
     if (opened !== null) {
       outer.push(parent);
       parent = opened;

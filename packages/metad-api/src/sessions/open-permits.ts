@@ -1,6 +1,6 @@
 import type { Change } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
-import { Groups } from '../few.ts';
+import { Groups } from '../compact-set.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import type { SessionPolicy } from './policy.ts';

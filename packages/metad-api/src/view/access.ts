@@ -1,6 +1,7 @@
 // The console also runs this file, in a browser, to preview a change of rules. So it must not import Node.js modules.
 
 import type { AccessRule } from '@metad/kv-store';
+import { ALLOW } from '@metad/kv-store/internal/host-model';
 import { joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/path';
 
 /** An access rule, or a target of a mapping, which allows its path. It applies to its path and everything below it. */
@@ -48,7 +49,7 @@ export class Access {
   static ofRules(rules: readonly AccessRule[]): Access {
     const access = new Access();
     for (const [index, { path, mode }] of rules.entries()) {
-      access.#add({ path, allows: mode === 1, index }, '*');
+      access.#add({ path, allows: mode === ALLOW, index }, '*');
     }
     return access;
   }

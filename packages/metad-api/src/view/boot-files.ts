@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { dataPathOf, type HostRecord, networkNameOf, type RegistryView } from '@metad/kv-store/internal';
 import { readMetaData, VALUE_WEIGHT, weigh } from '../boot/files/meta-data.ts';
-import { type Members, NO_MEMBERS } from '../boot/files/value.ts';
+import { EMPTY_MAP, type YamlMap } from '../boot/files/value.ts';
 import { findInSeed } from '../boot/views/find.ts';
 import type { HostFacts, Seed } from '../boot/views/seed.ts';
 import { addressOf } from '../http/client-name.ts';
@@ -81,8 +81,8 @@ export function readBootFile(
   return typeof found === 'string' ? Buffer.from(found) : found;
 }
 
-function membersIn(metaData: Buffer | undefined): Members {
-  if (metaData === undefined) return NO_MEMBERS;
+function membersIn(metaData: Buffer | undefined): YamlMap {
+  if (metaData === undefined) return EMPTY_MAP;
   const read = readMetaData(metaData);
   // This can't happen, as writes are checked. Fail anyway: with the defaults, the machine would boot without its SSH
   // keys.

@@ -1,4 +1,4 @@
-import { isMembers, NO_MEMBERS, type Value } from '../boot/files/value.ts';
+import { EMPTY_MAP, isYamlMap, type Value } from '../boot/files/value.ts';
 import { findInSeed } from '../boot/views/find.ts';
 import { documentOf, MISSING, type ReadResult } from '../render/read-result.ts';
 import type { Boot } from './boot-files.ts';
@@ -44,6 +44,6 @@ export function findSourceFile(seed: ReadResult, path: string): ReadResult {
     const text = branch.get(name);
     return typeof text === 'string' ? Buffer.from(text) : undefined;
   };
-  const found = findInSeed({ metaData: isMembers(metaData) ? metaData : NO_MEMBERS, file, host: null }, path);
+  const found = findInSeed({ metaData: isYamlMap(metaData) ? metaData : EMPTY_MAP, file, host: null }, path);
   return found === null ? MISSING : { type: 'leaf', value: found.toString() };
 }

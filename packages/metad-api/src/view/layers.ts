@@ -143,7 +143,7 @@ class Merge {
   *#take(leaves: readonly Leaf[] = []): Steps<void> {
     for (const leaf of leaves) {
       this.leaves.push(leaf);
-      if (this.#meter.isFullWith(1, 0)) yield;
+      if (this.#meter.shouldYieldAfter(1)) yield;
     }
   }
 
@@ -157,7 +157,7 @@ class Merge {
       if (known === undefined) byName.set(name, [leaf]);
       else known.push(leaf);
       // This costs a fraction of reading the leaf.
-      if (this.#meter.isFullWith(0.25, 0)) yield;
+      if (this.#meter.shouldYieldAfter(0.25)) yield;
     }
     return { byName, shape: byName.has('') ? 'value' : names.shape };
   }

@@ -89,7 +89,7 @@ export class LeafReader {
         if (!this.#countValue(value)) break;
         taken.push([as === null ? leaf : as + leaf.slice(start), value]);
       }
-      if (this.#meter.isFullWith(QUERY_COST_LEAVES + page.length, characters)) yield;
+      if (this.#meter.shouldYieldAfter(QUERY_COST_LEAVES + page.length, characters)) yield;
       if (isFound || page.length < limit) return taken;
       const last = page.at(-1)?.[0] ?? path;
       const closed = takes === null || takes(last) ? null : closedBranch?.(last);

@@ -30,7 +30,7 @@ export function* classifyLayerChanges(
 ): Steps<{ readonly effect: Effect }> {
   const meter = new StepMeter();
   for (const { targets, below } of sources) {
-    if (meter.isFullWith((targets.length * existed.size) / PATH_CHECKS_PER_LEAF, 0)) yield;
+    if (meter.shouldYieldAfter((targets.length * existed.size) / PATH_CHECKS_PER_LEAF)) yield;
     const [was, is] = [new Layers(earlier, access, targets), new Layers(present, access, targets)];
     for (const { leaf, layer, path } of layerPositionsOf([...existed.keys()], targets)) {
       // A leaf beside the requested path matters only if it changes how the layers combine above that path.

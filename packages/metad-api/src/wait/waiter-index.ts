@@ -1,6 +1,6 @@
 import { parentOf } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
-import { type Few, Groups, itemsOf, withItem, withoutItem } from '../few.ts';
+import { type CompactSet, Groups, itemsOf, withItem, withoutItem } from '../compact-set.ts';
 import { type ClientProfile, followsRanges } from '../view/client-profiles.ts';
 import { type QueryScope, scopeKey, scopeOf } from '../view/scope.ts';
 
@@ -20,7 +20,7 @@ export interface WaiterGroup<W extends object> {
   /** See `scopeKey`. */
   readonly key: object | string;
   readonly scope: QueryScope;
-  waiters: Few<W>;
+  waiters: CompactSet<W>;
 }
 
 /**

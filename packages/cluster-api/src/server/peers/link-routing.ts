@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type { PeerQueryOutcome, TokenOrder } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
 import type { Message, NodeId } from '@metad/raft-core';
 import type { PeerIdentity } from './handshake/peer-identity.ts';
 import type { PeerLink } from './link.ts';
@@ -43,7 +43,7 @@ export abstract class LinkRouting {
     );
   }
 
-  signToken(to: NodeId, order: TokenOrder, timeoutMs: number): Promise<TokenOutcome> {
+  signToken(to: NodeId, order: SigningRequest, timeoutMs: number): Promise<TokenOutcome> {
     return this.linkTo(to)?.signToken(order, timeoutMs) ?? Promise.resolve(unsigned(noLink(to)));
   }
 

@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { HOSTS_LEVEL, PEER_QUERY_LEVEL, WireError } from '@metad/kv-store/internal';
-import type { PeerQueryOutcome, TokenOrder } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
 import type { Message, NodeId } from '@metad/raft-core';
 import type { LinkDirection, PeerEvent } from './events.ts';
 import type { LinkProof } from './handshake/link-proof.ts';
@@ -154,7 +154,7 @@ export class PeerLink {
   }
 
   /** Asks the peer to sign an identity token. */
-  signToken(order: TokenOrder, timeoutMs: number): Promise<TokenOutcome> {
+  signToken(order: SigningRequest, timeoutMs: number): Promise<TokenOutcome> {
     const hasCapacity = this.#tokenCalls.size < this.#options.limits.maxCallsPerLink && this.#hasCapacity(1);
     if (!this.#canSend() || !hasCapacity || this.peer.levels.known < HOSTS_LEVEL)
       return Promise.resolve(unsigned(`node ${this.peer.node} can't be asked for a token`));
@@ -428,7 +428,7 @@ export class PeerLink {
   }
 
   /** Answers a token call. The answer may be dropped: the peer then asks another voter. */
-  async #answerTokenCall(id: number, order: TokenOrder): Promise<void> {
+  async #answerTokenCall(id: number, order: SigningRequest): Promise<void> {
     const { handlers, limits } = this.#options;
     this.#signing += 1;
     const signed = this.#signing <= limits.maxCallsPerLink ? await handlers.signToken?.(order) : undefined;

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type { PeerQueryOutcome, TokenOrder } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
 import { assert, type LogId, type NodeId, type NodeRecord, ZERO_LOG_ID } from '@metad/raft-core';
 import type { DialOutcome } from './dial.ts';
 import { type DialResult, PeerDialer } from './dialer.ts';
@@ -58,7 +58,7 @@ export interface TcpTransport extends PeerTransport {
   /** Whether an open link still uses an earlier token or certificate of this node. */
   hasOutdatedLinks(): boolean;
   /** Asks a voter to sign an identity token. */
-  signToken(to: NodeId, order: TokenOrder, timeoutMs: number): Promise<TokenOutcome>;
+  signToken(to: NodeId, order: SigningRequest, timeoutMs: number): Promise<TokenOutcome>;
   /** Sends a peer query: a question about the request log of a member. */
   queryPeer(to: NodeId, question: string, timeoutMs: number): Promise<PeerQueryOutcome>;
   /** How long this node has had no link with a member. Null if it has one, and for an invited learner. */

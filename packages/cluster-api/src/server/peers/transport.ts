@@ -1,4 +1,4 @@
-import type { PeerQueryOutcome, TokenOrder } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
 import type { LogId, Message, NodeId, NodeRecord } from '@metad/raft-core';
 import type { LinkDirection } from './events.ts';
 import type { Admission, PeerIdentity } from './handshake/peer-identity.ts';
@@ -30,7 +30,7 @@ export interface PeerHandlers {
   /** Carries out a call that another node has forwarded. Never rejects. */
   call(call: Call, from: PeerIdentity): Promise<CallOutcome>;
   /** Signs an identity token for a peer. Never rejects. Default: refuses. */
-  signToken?(order: TokenOrder): Promise<TokenOutcome>;
+  signToken?(order: SigningRequest): Promise<TokenOutcome>;
   /**
    * Returns this node's status as JSON. Only an invited learner has this handler. Never rejects. Default: no answer.
    */

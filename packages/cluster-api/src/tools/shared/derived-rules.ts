@@ -3,6 +3,7 @@
 // it as derived, but the order of rules has no meaning. So a rule counts as derived if it comes after the rule that it
 // can be derived from. In a rule, `mode` 1 allows and 0 forbids.
 
+import { ALLOW, FORBID } from '@metad/kv-store/internal/host-model';
 import { segmentsOf } from '@metad/kv-store/internal/path';
 import type { AccessRule } from '@metad/metad-api/client';
 import { overruledPart } from '@metad/metad-api/internal/access';
@@ -18,7 +19,7 @@ export function ownRules(rules: readonly AccessRule[]): AccessRule[] {
   const partsOf = overruledParts(rules);
   const derivable = new Set<string>();
   return rules.filter(({ path, mode }) => {
-    if (mode === 1) return true;
+    if (mode === ALLOW) return true;
     for (const part of partsOf(path)) derivable.add(part);
     return !derivable.has(path);
   });
@@ -28,16 +29,16 @@ export function ownRules(rules: readonly AccessRule[]): AccessRule[] {
 export function withDerivedRules(own: readonly AccessRule[]): AccessRule[] {
   // A derived rule has more exact names than its origin. So in this order, no rule looks derived.
   const rank = ({ path, mode }: AccessRule) =>
-    mode === 1 ? Number.MAX_SAFE_INTEGER : segmentsOf(path).filter((name) => name !== '*').length;
+    mode === ALLOW ? Number.MAX_SAFE_INTEGER : segmentsOf(path).filter((name) => name !== '*').length;
   const rules = ownRules(own).length === own.length ? [...own] : own.toSorted((a, b) => rank(b) - rank(a));
   const partsOf = overruledParts(own);
   const paths = new Set(own.map(({ path }) => path));
   // The loop also visits the rules that it adds, as an allowing rule can beat those too.
   for (const { path, mode } of rules) {
-    for (const part of mode === 1 ? [] : partsOf(path)) {
+    for (const part of mode === ALLOW ? [] : partsOf(path)) {
       if (paths.has(part) || rules.length >= own.length + MAX_DERIVED) continue;
       paths.add(part);
-      rules.push({ path: part, mode: 0 });
+      rules.push({ path: part, mode: FORBID });
     }
   }
   return rules;
@@ -45,7 +46,7 @@ export function withDerivedRules(own: readonly AccessRule[]): AccessRule[] {
 
 /** Returns a function that lists the paths at which these allowing rules beat a forbidding rule. */
 function overruledParts(rules: readonly AccessRule[]): (forbidden: string) => string[] {
-  const allowing = rules.filter(({ mode }) => mode === 1);
+  const allowing = rules.filter(({ mode }) => mode === ALLOW);
   return (forbidden) =>
     forbidden.includes('*')
       ? allowing.flatMap(({ path }) => overruledPart({ forbidden, allowed: path }) ?? [])

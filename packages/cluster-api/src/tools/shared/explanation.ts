@@ -1,3 +1,4 @@
+import { ALLOW } from '@metad/kv-store/internal/host-model';
 import { isAtOrBelow } from '@metad/kv-store/internal/path';
 import type { ExplainedLeaf, Refusal } from '@metad/metad-api/client';
 import { type Grant, targetsOf } from './grant.ts';
@@ -13,7 +14,7 @@ export const MAX_VALUES = 1000;
 export function allowedOutsideSelf({ mapping, rules }: Grant): string[] {
   const targets = targetsOf({ mapping });
   const allowed = (rules ?? [])
-    .filter(({ mode }) => mode === 1)
+    .filter(({ mode }) => mode === ALLOW)
     .map(({ path }) => path.replace(/\/\*(\/.*)?$/, '') || '/');
   return [...new Set(allowed)].filter(
     (path) =>

@@ -1,3 +1,4 @@
+import { ALLOW } from '@metad/kv-store/internal/host-model';
 import { canonicalPath, isAtOrBelow } from '@metad/kv-store/internal/path';
 import type { AccessRule } from '@metad/metad-api/client';
 import { ownRules, withDerivedRules } from './derived-rules.ts';
@@ -35,13 +36,13 @@ export function editGrant(grant: Grant, flags: GrantFlags): Grant {
   const before = new Set(targetsOf(grant).map(canonicalPath));
   const after = new Set(targetsOf({ mapping }).map(canonicalPath));
   const given = [...new Map(path).values()].flatMap((target) => target ?? []).map(canonicalPath);
-  const current = ownRules(grant.rules ?? [...before].map((target) => ({ path: target, mode: 1 })));
+  const current = ownRules(grant.rules ?? [...before].map((target) => ({ path: target, mode: ALLOW })));
   const unruled = given.filter((target) => !current.some((rule) => rule.path === target));
   const added = new Map<string, AccessRule['mode']>([
     ...[...unruled, ...allow].map((allowed) => [allowed, 1] as const),
     ...forbid.map((forbidden) => [forbidden, 0] as const),
   ]);
-  const isLost = (rule: AccessRule) => rule.mode === 1 && before.has(rule.path) && !after.has(rule.path);
+  const isLost = (rule: AccessRule) => rule.mode === ALLOW && before.has(rule.path) && !after.has(rule.path);
   const kept = current.filter((rule) =>
     added.has(rule.path) ? added.get(rule.path) === rule.mode : !isLost(rule),
   );

@@ -1,3 +1,4 @@
+import { ALLOW } from '@metad/kv-store/internal/host-model';
 import type { AccessRule } from '@metad/metad-api/client';
 
 /** Replaces characters that could change the terminal or break the line. */
@@ -8,7 +9,7 @@ export function printable(text: string): string {
 }
 
 export function ruleText({ path, mode }: AccessRule): string {
-  return `${mode === 1 ? 'allow' : 'forbid'} ${printable(path)}`;
+  return `${mode === ALLOW ? 'allow' : 'forbid'} ${printable(path)}`;
 }
 
 export function formatBytes(bytes: number): string {

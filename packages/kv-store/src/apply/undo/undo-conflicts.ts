@@ -1,6 +1,7 @@
 import type Database from 'better-sqlite3';
 import type { ChangeKind, Obstacle, UndoCommand, WriteCommand } from '../../commands/command.ts';
 import { NEXT_GRANTS_LEVEL } from '../../commands/feature-level.ts';
+import { ALLOW } from '../../commands/host-model.ts';
 import {
   canonicalPath,
   isAtOrBelow,
@@ -159,7 +160,7 @@ export class UndoConflicts {
       this.#statements.hasValue.get(version, 'data', path) !== undefined ||
       this.#restoresBelow(version, 'data', path);
     const shows = (target: string) => targetsOf(target).some((layer) => restores(canonicalPath(layer)));
-    const allows = ({ path, mode }: AccessRule) => mode === 1 && restores(fixedPart(path));
+    const allows = ({ path, mode }: AccessRule) => mode === ALLOW && restores(fixedPart(path));
     const grants = ({ mapping, rules }: Grant) =>
       rules?.some(allows) ?? mapping.some(([, target]) => shows(target));
     for (const [range, text] of rangesSince.iterate({ version })) if (grants(JSON.parse(text))) return range;

@@ -1,6 +1,6 @@
 import { badRequest, type Checked, ok, type Refused, refuse } from '../../http/problem.ts';
 import { cachedByContent } from './cached-by-content.ts';
-import { isList, isMembers, type Members, textOf, type Value } from './value.ts';
+import { isList, isYamlMap, textOf, type Value, type YamlMap } from './value.ts';
 import { readYaml } from './yaml-file.ts';
 
 /** Stored files are parsed again when they are served, so this limit must never shrink. */
@@ -9,7 +9,7 @@ const MAX_TOKENS = 4000;
 /** The boot file `meta-data`. */
 export interface MetaData {
   readonly instanceId: string | null;
-  readonly members: Members;
+  readonly members: YamlMap;
   /** Keys that occur twice in a map. */
   readonly repeated: readonly string[];
   /** Whether the file has forms that only PyYAML allows. Releases up to 0.3.0 can't read it. */
@@ -27,7 +27,7 @@ function parse(bytes: Buffer): Checked<MetaData> {
   const file = readYaml(bytes, MAX_TOKENS);
   if (file.type !== 'read') return invalid(file.reason);
   const { value: members, repeated, isLoose, oddSpace } = file;
-  if (!isMembers(members))
+  if (!isYamlMap(members))
     return invalid(oddSpace ?? 'must be YAML with lines such as "local-hostname: web-1"');
   const instanceId = textOf(members.get('instance-id')) ?? null;
   if (instanceId === null && members.has('instance-id'))
@@ -46,7 +46,7 @@ export const VALUE_WEIGHT = 128;
  * strings are counted with the file.
  */
 export function weigh(value: Value): number {
-  const parts = isMembers(value) ? [...value.values()] : isList(value) ? value : [];
+  const parts = isYamlMap(value) ? [...value.values()] : isList(value) ? value : [];
   return parts.reduce((sum: number, part) => sum + weigh(part), VALUE_WEIGHT);
 }
 
@@ -54,9 +54,9 @@ export function weigh(value: Value): number {
  * Returns the SSH keys in `public-keys`, by name. cloud-init takes a text with a key in each line, a list, or a map of
  * texts or lists. Names are unique, and have no `=` and no space: agents split EC2's listing there.
  */
-export function publicKeysIn(metaData: Members): ReadonlyMap<string, string> {
+export function publicKeysIn(metaData: YamlMap): ReadonlyMap<string, string> {
   const given = metaData.get('public-keys') ?? [];
-  const groups = isMembers(given) ? given : linesIn(given).map((key, i) => [String(i), key] as const);
+  const groups = isYamlMap(given) ? given : linesIn(given).map((key, i) => [String(i), key] as const);
   const keys = new Map<string, string>();
   for (const [group, value] of groups) {
     const stem = group.slice(0, MAX_NAME_CHARACTERS).replace(/[\s\p{C}=/]|^$/gu, '_');
@@ -75,7 +75,7 @@ const MAX_NAME_CHARACTERS = 100;
 export const MAX_PUBLIC_KEYS = 1000;
 
 function linesIn(value: Value): string[] {
-  if (isMembers(value) || isList(value)) return [...value.values()].flatMap(linesIn);
+  if (isYamlMap(value) || isList(value)) return [...value.values()].flatMap(linesIn);
   const lines = (textOf(value) ?? '').split(/[\r\n]+/, 2 * MAX_PUBLIC_KEYS).map((line) => line.trim());
   return lines.filter((line) => line !== '' && !line.startsWith('#'));
 }

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { gunzipSync } from 'node:zlib';
-import { isMembers } from './value.ts';
+import { isYamlMap } from './value.ts';
 import { readYaml } from './yaml-file.ts';
 
 // `user-data` and `vendor-data` are served unchanged. Their content matters only for warnings and a few defaults.
@@ -74,7 +74,7 @@ function findConfigFault(content: Buffer): string | null {
   const file = readYaml(content, MAX_CHECKED_TOKENS);
   if (file.type !== 'read') return file.type === 'invalid' ? file.reason : null;
   if (file.oddSpace !== null) return file.oddSpace;
-  if (!isMembers(file.value)) return 'must have lines such as "packages: [nginx]" after #cloud-config';
+  if (!isYamlMap(file.value)) return 'must have lines such as "packages: [nginx]" after #cloud-config';
   const [repeated] = file.repeated;
   return (
     file.findCloudInitFault() ??

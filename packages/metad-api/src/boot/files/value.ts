@@ -11,12 +11,12 @@ export class Literal {
 }
 
 /** A value in a parsed YAML file: a scalar, a list or a map. */
-export type Value = string | Literal | readonly Value[] | Members;
-export type Members = ReadonlyMap<string, Value>;
+export type Value = string | Literal | readonly Value[] | YamlMap;
+export type YamlMap = ReadonlyMap<string, Value>;
 
-export const NO_MEMBERS: Members = new Map();
+export const EMPTY_MAP: YamlMap = new Map();
 
-export function isMembers(value: Value | undefined): value is Members {
+export function isYamlMap(value: Value | undefined): value is YamlMap {
   return value instanceof Map;
 }
 
@@ -25,7 +25,7 @@ export function isList(value: Value | undefined): value is readonly Value[] {
 }
 
 /** Makes a map from an object, and leaves out undefined members. */
-export function membersOf(members: Readonly<Record<string, Value | undefined>>): Members {
+export function yamlMapOf(members: Readonly<Record<string, Value | undefined>>): YamlMap {
   return new Map(Object.entries(members).filter((entry): entry is [string, Value] => entry[1] !== undefined));
 }
 
@@ -35,7 +35,7 @@ export function textOf(value: Value | undefined): string | undefined {
 }
 
 export function valueAt(value: Value | undefined, ...names: readonly string[]): Value | undefined {
-  return names.reduce((at, name) => (isMembers(at) ? at.get(name) : undefined), value);
+  return names.reduce((at, name) => (isYamlMap(at) ? at.get(name) : undefined), value);
 }
 
 /** Types an unquoted scalar as cloud-init's parser does, which follows YAML 1.1. Dates stay text. */
@@ -63,7 +63,7 @@ function numberOf(digits: string): string | null {
 export function jsonOf(value: Value): string {
   if (value instanceof Literal) return value.json;
   if (isList(value)) return `[${value.map(jsonOf).join()}]`;
-  if (isMembers(value))
+  if (isYamlMap(value))
     return `{${[...value].map(([name, one]) => `${jsonOf(name)}:${jsonOf(one)}`).join()}}`;
   return JSON.stringify(value).replace(
     /[\x7f-\x9f\u2028\u2029\ufffe\uffff]/g,

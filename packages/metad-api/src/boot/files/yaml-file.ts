@@ -14,7 +14,7 @@ import {
 } from 'yaml';
 import { findPyYamlFault, lineOf } from './pyyaml-faults.ts';
 import { inStrictForm } from './pyyaml-forms.ts';
-import { isList, isMembers, keyOf, NO_MEMBERS, plainValue, quoted, textOf, type Value } from './value.ts';
+import { EMPTY_MAP, isList, isYamlMap, keyOf, plainValue, quoted, textOf, type Value } from './value.ts';
 
 // Stored files are parsed again when they are served, so these limits must never shrink.
 const MAX_BYTES = 64 * 1024;
@@ -72,13 +72,13 @@ export function readYaml(bytes: Buffer, maxTokens: number): YamlFile {
   const values = new ValueCollector(document, maxTokens / 2);
   const value = values.read(document.contents, '', 0);
   if (values.failure !== null) return values.failure;
-  const isEmpty = !isList(value) && !isMembers(value) && textOf(value) === undefined;
+  const isEmpty = !isList(value) && !isYamlMap(value) && textOf(value) === undefined;
   const findCloudInitFault = () =>
     isUtf8(bytes) ? findPyYamlFault(document, parsed.text) : 'is UTF-16 text; save it as UTF-8';
   const { oddSpace } = parsed;
   return {
     type: 'read',
-    value: isEmpty ? NO_MEMBERS : value,
+    value: isEmpty ? EMPTY_MAP : value,
     repeated: values.repeated,
     isLoose: loose !== null,
     oddSpace,
@@ -167,7 +167,7 @@ class ValueCollector {
       this.#characters += name.length;
       const value = this.read(pair.value, keyOf(parent, name), depth);
       const layers = isList(value) ? value : [value];
-      if (name === '<<' && key.type === 'PLAIN' && layers.every(isMembers)) {
+      if (name === '<<' && key.type === 'PLAIN' && layers.every(isYamlMap)) {
         for (const layer of layers.toReversed()) for (const member of layer) merged.set(...member);
         continue;
       }

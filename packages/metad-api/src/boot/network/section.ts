@@ -1,13 +1,13 @@
 import {
+  EMPTY_MAP,
   isList,
-  isMembers,
+  isYamlMap,
   keyOf,
   Literal,
-  type Members,
-  NO_MEMBERS,
   quoted,
   textOf,
   type Value,
+  type YamlMap,
 } from '../files/value.ts';
 import { type Address, parseAddress } from './addresses.ts';
 
@@ -144,9 +144,9 @@ export class Field {
   }
 
   section(): Section {
-    const { key, value = NO_MEMBERS, findings } = this;
-    if (!isMembers(value)) findings.fault(key, 'expected a map');
-    return new Section(key, isMembers(value) ? value : NO_MEMBERS, findings);
+    const { key, value = EMPTY_MAP, findings } = this;
+    if (!isYamlMap(value)) findings.fault(key, 'expected a map');
+    return new Section(key, isYamlMap(value) ? value : EMPTY_MAP, findings);
   }
 }
 
@@ -154,10 +154,10 @@ export class Field {
 export class Section {
   readonly key: string;
   readonly findings: Findings;
-  readonly #members: Members;
+  readonly #members: YamlMap;
   readonly #unread: Set<string>;
 
-  constructor(key: string, members: Members, findings: Findings) {
+  constructor(key: string, members: YamlMap, findings: Findings) {
     this.key = key;
     this.findings = findings;
     this.#members = members;

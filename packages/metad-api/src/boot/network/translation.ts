@@ -1,5 +1,5 @@
 import { cachedByContent } from '../files/cached-by-content.ts';
-import { isMembers, type Members, valueAt } from '../files/value.ts';
+import { isYamlMap, valueAt, type YamlMap } from '../files/value.ts';
 import { readYaml } from '../files/yaml-file.ts';
 import { hasDns, joinDns, type Link, type Network } from './link.ts';
 import { novaLinks } from './nova-links.ts';
@@ -38,7 +38,7 @@ function translate(bytes: Buffer): Translation {
   let networkData: string | undefined;
   if (file.type === 'tooLarge') gaps.push(`the file ${file.reason}; ${USES_DHCP}`);
   else if (file.type !== 'read') faults.push(`the file ${file.reason}`);
-  else if (!isMembers(file.value))
+  else if (!isYamlMap(file.value))
     faults.push(`the file ${file.oddSpace ?? 'must be YAML with lines such as "version: 2"'}`);
   else if (file.value.size > 0) {
     const fault = file.findCloudInitFault() ?? file.oddSpace;
@@ -49,7 +49,7 @@ function translate(bytes: Buffer): Translation {
   return { networkData, faults, gaps };
 }
 
-function translateRoot(members: Members, findings: Findings): string | undefined {
+function translateRoot(members: YamlMap, findings: Findings): string | undefined {
   const outer = new Section('', members, findings);
   const root = outer.has('network') ? outer.get('network').section() : outer;
   if (root !== outer)

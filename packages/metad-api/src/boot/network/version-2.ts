@@ -1,4 +1,4 @@
-import { isMembers, jsonOf, textOf } from '../files/value.ts';
+import { isYamlMap, jsonOf, textOf } from '../files/value.ts';
 import { bitsOf, defaultDestination, parseAddress, parsePrefix } from './addresses.ts';
 import { readBondOptions } from './bond-options.ts';
 import {
@@ -51,7 +51,7 @@ export function readVersion2(root: Section): Network {
   readRenderer(root);
   for (const [name, { key, value }] of root.rest()) {
     if (!UNTRANSLATED_KINDS.has(name)) warnOfUnknown(key, root.findings);
-    else if (!isMembers(value) || value.size > 0) root.findings.drop(key);
+    else if (!isYamlMap(value) || value.size > 0) root.findings.drop(key);
   }
   return { links, dns: NO_DNS };
 }
@@ -148,7 +148,7 @@ function warnOfUnknown(key: string, findings: Findings): void {
 function readAddress(field: Field): Addressing['addresses'][number] | undefined {
   const { key, value, findings } = field;
   // An address with a label or a lifetime is the only key of a map.
-  const [withOptions] = isMembers(value) ? field.section().rest() : [];
+  const [withOptions] = isYamlMap(value) ? field.section().rest() : [];
   withOptions?.[1].section().finish({ lifetime: 'forever' });
   const written = withOptions === undefined ? field : new Field(key, withOptions[0], findings);
   const prefix = written.parse('an address such as 10.0.0.5/24', parsePrefix);

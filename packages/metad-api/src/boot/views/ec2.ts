@@ -1,15 +1,15 @@
 import { publicKeysIn } from '../files/meta-data.ts';
 import {
+  EMPTY_MAP,
   isList,
-  isMembers,
+  isYamlMap,
   jsonOf,
   keyOf,
-  type Members,
-  membersOf,
-  NO_MEMBERS,
   textOf,
   type Value,
   valueAt,
+  type YamlMap,
+  yamlMapOf,
 } from '../files/value.ts';
 import { type Entry, type Folder, folder, instanceFactsOf, type Seed } from './seed.ts';
 
@@ -26,7 +26,7 @@ export function ec2Files(seed: Seed): Folder {
   });
 }
 
-function metaDataFiles(seed: Seed): { readonly metaData: Members; readonly files: Folder } {
+function metaDataFiles(seed: Seed): { readonly metaData: YamlMap; readonly files: Folder } {
   const metaData = withDefaults(seed);
   const keys = [...publicKeysIn(metaData)].map(
     ([name, key], i) => [`${i}=${name}`, folder({ 'openssh-key': key })] as const,
@@ -38,33 +38,33 @@ function metaDataFiles(seed: Seed): { readonly metaData: Members; readonly files
  * Adds the host's defaults to `meta-data`. cloud-init makes a request for each value, so there are defaults only for
  * values that some agent needs.
  */
-function withDefaults(seed: Seed): Members {
+function withDefaults(seed: Seed): YamlMap {
   const { metaData, host } = seed;
   if (host === null) return metaData;
   const { instanceId, hostname, zone, region } = instanceFactsOf(seed);
   const placement = metaData.get('placement');
-  const defaults = membersOf({
+  const defaults = yamlMapOf({
     'ami-launch-index': '0',
     hostname,
     'instance-type': 'standard',
     ipv6: host.ipv6 || undefined,
     'local-ipv4': host.ipv4 || undefined,
   });
-  const decided = membersOf({
+  const decided = yamlMapOf({
     'instance-id': instanceId,
     'local-hostname': hostname,
     placement: new Map([
-      ...(isMembers(placement) ? placement : NO_MEMBERS),
-      ...membersOf({ 'availability-zone': zone, region }),
+      ...(isYamlMap(placement) ? placement : EMPTY_MAP),
+      ...yamlMapOf({ 'availability-zone': zone, region }),
     ]),
   });
   return new Map([...defaults, ...metaData, ...decided]);
 }
 
-function identityDocument({ host }: Seed, metaData: Members): string {
+function identityDocument({ host }: Seed, metaData: YamlMap): string {
   const text = (...names: string[]) => textOf(valueAt(metaData, ...names));
   return jsonOf(
-    membersOf({
+    yamlMapOf({
       accountId: host?.tenant || undefined,
       availabilityZone: text('placement', 'availability-zone'),
       imageId: text('ami-id'),
@@ -80,7 +80,7 @@ function identityDocument({ host }: Seed, metaData: Members): string {
  * Converts a map to a folder. A key with slashes becomes subfolders. As in the data tree, a folder hides a value with
  * the same name.
  */
-function folderOf(members: Members): Map<string, Entry> {
+function folderOf(members: YamlMap): Map<string, Entry> {
   const root = new Map<string, Entry>();
   for (const [key, value] of members) {
     if (!isListable(key)) continue;
@@ -101,7 +101,7 @@ function subfolder(parent: Map<string, Entry>, name: string): Map<string, Entry>
 
 /** Converts a value to a file or a folder. EC2 has only text: cloud-init takes a value with a line break for a list. */
 function entryOf(value: Value): Entry {
-  if (isMembers(value)) return folderOf(value);
+  if (isYamlMap(value)) return folderOf(value);
   if (!isList(value)) return textOf(value) ?? '';
   const lines = value.map(textOf);
   if (lines.some((line) => line === undefined || /[\r\n]/.test(line)))
@@ -122,16 +122,16 @@ function isListable(key: string): boolean {
 }
 
 /** Names the keys that this view leaves out, or that break its consumers. */
-export function* ec2Warnings(metaData: Members): Iterable<string> {
+export function* ec2Warnings(metaData: YamlMap): Iterable<string> {
   yield* unlistedIn(new Map([...metaData].filter(([name]) => name !== 'public-keys')), '');
-  if (isMembers(metaData.get('network')) && !isMembers(valueAt(metaData, 'network', 'interfaces', 'macs')))
+  if (isYamlMap(metaData.get('network')) && !isYamlMap(valueAt(metaData, 'network', 'interfaces', 'macs')))
     yield "network: cloud-init's EC2 source fails unless this key has interfaces.macs; rename it";
-  if (metaData.has('placement') && !isMembers(metaData.get('placement')))
+  if (metaData.has('placement') && !isYamlMap(metaData.get('placement')))
     yield 'placement: EC2 leaves it out, because it must be a map such as {availability-zone: a}';
 }
 
 function* unlistedIn(value: Value, parent: string): Iterable<string> {
-  if (!isMembers(value) && !isList(value)) return;
+  if (!isYamlMap(value) && !isList(value)) return;
   for (const [name, member] of value.entries()) {
     const key = keyOf(parent, name);
     if (isListable(String(name))) yield* unlistedIn(member, key);

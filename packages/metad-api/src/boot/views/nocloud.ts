@@ -1,6 +1,6 @@
 import { publicKeysIn } from '../files/meta-data.ts';
 import { isTalosConfig } from '../files/user-data.ts';
-import { isMembers, jsonOf, type Members } from '../files/value.ts';
+import { isYamlMap, jsonOf, type YamlMap } from '../files/value.ts';
 import { type Folder, folder, instanceFactsOf, type Seed } from './seed.ts';
 
 /**
@@ -16,12 +16,12 @@ export function noCloudFiles(seed: Seed): Folder {
   });
 }
 
-function metaDataOf(seed: Seed): Members {
+function metaDataOf(seed: Seed): YamlMap {
   const members = new Map(seed.metaData);
   if (seed.host === null) {
     // A branch stores lists as maps, and cloud-init skips a map inside the map of keys.
     const keys = members.get('public-keys');
-    if (isMembers(keys) && [...keys.values()].some(isMembers))
+    if (isYamlMap(keys) && [...keys.values()].some(isYamlMap))
       members.set('public-keys', publicKeysIn(members));
     return members;
   }

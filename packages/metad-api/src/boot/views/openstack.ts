@@ -2,14 +2,14 @@ import { publicKeysIn } from '../files/meta-data.ts';
 import { unpackedText } from '../files/user-data.ts';
 import {
   isList,
-  isMembers,
+  isYamlMap,
   jsonOf,
   Literal,
-  type Members,
-  membersOf,
   textOf,
   type Value,
   valueAt,
+  type YamlMap,
+  yamlMapOf,
 } from '../files/value.ts';
 import { NO_NETWORK, translateNetwork } from '../network/translation.ts';
 import { type Folder, folder, instanceFactsOf, type Seed } from './seed.ts';
@@ -45,7 +45,7 @@ export function openStackFiles(seed: Seed, asked: string | undefined): Folder {
     user_data: () => seed.file('user-data') ?? '',
     'vendor_data.json': () => {
       const text = unpackedText(seed.file('vendor-data') ?? Buffer.alloc(0));
-      return jsonOf(membersOf({ 'cloud-init': text || undefined }));
+      return jsonOf(yamlMapOf({ 'cloud-init': text || undefined }));
     },
     'vendor_data2.json': '{}',
   });
@@ -75,7 +75,7 @@ const RESERVED = new Map<string, (value: Value) => boolean>([
   ['files', () => false],
   ['network_config', () => false],
   ['uuid', () => false],
-  ['meta', isMembers],
+  ['meta', isYamlMap],
   [
     'random_seed',
     (value) => typeof value === 'string' && Buffer.from(value, 'base64').toString('base64') === value,
@@ -91,17 +91,17 @@ function fits([name, value]: readonly [string, Value]): boolean {
   return RESERVED.get(name)?.(value) ?? true;
 }
 
-function metaDataOf(seed: Seed): Members {
+function metaDataOf(seed: Seed): YamlMap {
   const { metaData, host } = seed;
   const { instanceId, hostname, zone } = instanceFactsOf(seed);
   const keys = publicKeysIn(metaData);
-  const decided = membersOf({ uuid: instanceId, hostname, public_keys: keys, availability_zone: zone });
-  const defaults = membersOf({
+  const decided = yamlMapOf({ uuid: instanceId, hostname, public_keys: keys, availability_zone: zone });
+  const defaults = yamlMapOf({
     uuid: instanceId,
     hostname,
     name: hostname,
     ...(host && {
-      keys: [...keys].map(([name, data]) => membersOf({ name, type: 'ssh', data })),
+      keys: [...keys].map(([name, data]) => yamlMapOf({ name, type: 'ssh', data })),
       launch_index: new Literal('0'),
       project_id: host.tenant || undefined,
       devices: [],
@@ -113,7 +113,7 @@ function metaDataOf(seed: Seed): Members {
 }
 
 /** Names the keys that this view leaves out. */
-export function openStackWarnings(metaData: Members): string[] {
+export function openStackWarnings(metaData: YamlMap): string[] {
   return [...metaData]
     .filter((member) => !fits(member))
     .map(

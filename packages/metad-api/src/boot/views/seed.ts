@@ -1,4 +1,4 @@
-import { type Members, textOf, valueAt } from '../files/value.ts';
+import { textOf, valueAt, type YamlMap } from '../files/value.ts';
 
 /**
  * The input from which each view makes the files of one cloud-init data source: the boot files of a host, or the branch
@@ -7,7 +7,7 @@ import { type Members, textOf, valueAt } from '../files/value.ts';
  * Only the user's bytes are stored. The views are made when they are read, so a better translation needs no migration.
  */
 export interface Seed {
-  readonly metaData: Members;
+  readonly metaData: YamlMap;
   /** Undefined for a missing file. */
   file(name: string): Buffer | undefined;
   /**
@@ -16,7 +16,7 @@ export interface Seed {
    */
   readonly host: HostFacts | null;
   /** The EC2 view may cache here what it has made of `metaData` and `host`, for the guest's next requests. */
-  readonly cache?: { ec2?: { readonly metaData: Members; readonly files: Folder } };
+  readonly cache?: { ec2?: { readonly metaData: YamlMap; readonly files: Folder } };
 }
 
 /** The parts of a host's record that guests see. */

@@ -147,7 +147,7 @@ function* countByNetwork(guests: ReadonlyMap<string, GuestTimes>, now: number): 
   const meter = new StepMeter();
   const tallies = new Map<string, Map<RefusalCause | 'served', number>>();
   for (const [client, { servedAt, refusedAt, cause }] of guests) {
-    if (meter.isFullWith(0.25, 0)) yield;
+    if (meter.shouldYieldAfter(0.25)) yield;
     const isRefused = refusedAt > servedAt && servedAt > -Infinity;
     const state = isRefused ? cause : now - servedAt < RECENT_MS ? 'served' : null;
     if (state === null) continue;
@@ -159,7 +159,7 @@ function* countByNetwork(guests: ReadonlyMap<string, GuestTimes>, now: number): 
   }
   const networks: NetworkGuests[] = [];
   for (const [network, tally] of tallies) {
-    if (meter.isFullWith(1, 0)) yield;
+    if (meter.shouldYieldAfter(1)) yield;
     networks.push(describe(network, tally));
   }
   return networks.sort(

@@ -58,7 +58,7 @@ export function* listGuests(from: number, log: RequestLog, statuses: GuestStatus
   };
   for (const { client, serial, revision } of from < UNREGISTERED_FROM ? log.records() : []) {
     if (serial < from) {
-      if (meter.isFullWith(SKIPPED_LEAVES, 0)) yield;
+      if (meter.shouldYieldAfter(SKIPPED_LEAVES)) yield;
       continue;
     }
     if (guests.length === PAGE_GUESTS) return { guests, next: serial };
@@ -66,14 +66,14 @@ export function* listGuests(from: number, log: RequestLog, statuses: GuestStatus
     const now = log.now();
     if (record?.category.type === 'registered')
       add(client, { servedAt: record.lastServed(now), refusal: record.refusal }, record.hasFailed, now);
-    if (meter.isFullWith(record?.revision === revision ? GUEST_LEAVES : CLASSIFYING_LEAVES, 0)) yield;
+    if (meter.shouldYieldAfter(record?.revision === revision ? GUEST_LEAVES : CLASSIFYING_LEAVES)) yield;
   }
   for (const { client, serial, until, servedAt, refusal } of statuses.unregistered()) {
     const cursor = UNREGISTERED_FROM + serial;
     const isWanted = cursor >= from && until > log.now();
     if (isWanted && guests.length === PAGE_GUESTS) return { guests, next: cursor };
     if (isWanted) add(client, { servedAt, refusal }, false, log.now());
-    if (meter.isFullWith(isWanted ? GUEST_LEAVES : SKIPPED_LEAVES, 0)) yield;
+    if (meter.shouldYieldAfter(isWanted ? GUEST_LEAVES : SKIPPED_LEAVES)) yield;
   }
   return { guests, next: null };
 }

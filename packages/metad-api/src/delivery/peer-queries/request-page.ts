@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { CLAIM_STEPS, claimedVersion } from '../../client/claim.ts';
-import { itemsOf } from '../../few.ts';
+import { itemsOf } from '../../compact-set.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
 import {
   type Claims,
@@ -124,14 +124,14 @@ function* fill(page: Page, query: RequestQuery, log: RequestLog): Steps<number |
       // A client whose proxy is refused has a record without requests.
       const hasAsked = record !== null && (record.size > 0 || record.forgotten !== null);
       if (hasAsked && !page.maybeAdd(record)) return at;
-      if (meter.isFullWith(RECORD_LEAVES, 0)) yield;
+      if (meter.shouldYieldAfter(RECORD_LEAVES)) yield;
     }
     for (const [i, machine] of query.machines?.entries() ?? []) {
       const at = query.clients.length + i;
       // A page may end between the records of one machine. The next page then repeats some, which does no harm.
       for (const record of at < from ? [] : log.former.of(machine)) {
         if (!page.maybeAdd(record, { machine })) return at;
-        if (meter.isFullWith(RECORD_LEAVES, 0)) yield;
+        if (meter.shouldYieldAfter(RECORD_LEAVES)) yield;
       }
     }
     return null;
@@ -139,7 +139,7 @@ function* fill(page: Page, query: RequestQuery, log: RequestLog): Steps<number |
   for (const { client, serial } of log.records()) {
     const record = serial < from ? null : log.find(client);
     if (record !== null && record.category.type !== 'registered' && !page.maybeAdd(record)) return serial;
-    if (meter.isFullWith(record === null ? 0.1 : RECORD_LEAVES, 0)) yield;
+    if (meter.shouldYieldAfter(record === null ? 0.1 : RECORD_LEAVES)) yield;
   }
   return null;
 }
@@ -159,7 +159,7 @@ function* fillLatest(
     oldest = found[limit]?.time ?? oldest;
   };
   for (const { client } of log.records()) {
-    if (meter.isFullWith(1, 0)) yield;
+    if (meter.shouldYieldAfter(1)) yield;
     const record = log.find(client);
     if (record === null || (ofNobody && record.category.type !== 'nobody')) continue;
     for (const entry of record.entries().slice(0, ofNobody ? 1 : undefined))

@@ -56,18 +56,18 @@ export class AccessState {
       if (kind === 'host' || kind === 'file') after.#records.set(`${kind} ${path}`, text);
       if (kind === 'file' && text !== null) after.#newFiles.add(path.slice(0, path.indexOf('/')));
       if (kind === 'host' && text !== null) after.changedInstances.set(JSON.parse(text).instanceId, path);
-      if (meter.isFullWith(kind === 'host' ? QUERY_COST_LEAVES : 1, 0)) yield;
+      if (meter.shouldYieldAfter(kind === 'host' ? QUERY_COST_LEAVES : 1)) yield;
     }
     // An address may leave one host and join another, and the changes come in any order. So first release all
     // addresses.
     for (const change of preview.access) {
       for (const [client] of change.type === 'host' ? (change.before?.addresses ?? []) : [])
         after.changedClients.set(client, { host: null, grant: NO_GRANT });
-      if (meter.isFullWith(1, 0)) yield;
+      if (meter.shouldYieldAfter(1)) yield;
     }
     for (const change of preview.access) {
       after.#take(change);
-      if (meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
+      if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
     }
     return { before, after };
   }

@@ -52,7 +52,7 @@ export function* findEffects(scan: Scan, states: BeforeAndAfter, { access }: Pre
         if ([gains, losses].some(({ count, exact }) => count > 0 || !exact))
           effects.push({ ...who, gains, losses });
       }
-      if (scan.meter.isFullWith(PROFILE_LEAVES, 0)) yield;
+      if (scan.meter.shouldYieldAfter(PROFILE_LEAVES)) yield;
     }
   }
   return { effects, effectsTruncated: false };

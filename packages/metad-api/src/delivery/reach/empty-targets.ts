@@ -29,7 +29,7 @@ export function* findEmptyTargets(scan: Scan, { access, changes, isTruncated }: 
       yield* reader.read({ tree: 'data', path, as: null, takes: null, until });
       if (!isFilled && empty.push(path) === MAX_TARGETS) return empty;
     }
-    if (scan.meter.isFullWith(4 * QUERY_COST_LEAVES, 0)) yield;
+    if (scan.meter.shouldYieldAfter(4 * QUERY_COST_LEAVES)) yield;
   }
   return empty;
 }

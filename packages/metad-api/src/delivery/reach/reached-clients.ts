@@ -35,7 +35,7 @@ export class ReachedClients {
       if (change.type === 'host' && this.#isNoticed(change)) this.hosts.add(change.name);
       if (change.type === 'client' && grantsDiffer(change.before, change.after)) this.#addClient(change.name);
       if (change.type === 'range' && grantsDiffer(change.before, change.after)) this.ranges.add(change.name);
-      if (this.#scan.meter.isFullWith(4 * QUERY_COST_LEAVES, 0)) yield;
+      if (this.#scan.meter.shouldYieldAfter(4 * QUERY_COST_LEAVES)) yield;
     }
     for (const { kind, path } of changes)
       if (kind === 'file') this.hosts.add(path.slice(0, path.indexOf('/')));
@@ -69,7 +69,7 @@ export class ReachedClients {
       const isFree = before.hostOf(client) === null && after.hostOf(client) === null;
       const hasOtherSettings = isFree && this.#hasOtherSettings({ client, host: null });
       if (hasOtherSettings && before.grantSourceOf(client) !== null) this.addresses.add(client);
-      if (this.#scan.meter.isFullWith(8 * QUERY_COST_LEAVES, 0)) yield;
+      if (this.#scan.meter.shouldYieldAfter(8 * QUERY_COST_LEAVES)) yield;
     }
   }
 
@@ -93,7 +93,7 @@ export class ReachedClients {
 
   *#addReader(client: string): Steps<boolean> {
     this.#addClient(client);
-    if (this.#scan.meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
+    if (this.#scan.meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
     return true;
   }
 
@@ -154,7 +154,7 @@ export class ReachedClients {
       const page = read({ after, limit: PAGE_NAMES });
       for (const name of page) {
         visit(name);
-        if (meter.isFullWith(4 * QUERY_COST_LEAVES, 0)) yield;
+        if (meter.shouldYieldAfter(4 * QUERY_COST_LEAVES)) yield;
       }
       after = page[PAGE_NAMES - 1];
     }

@@ -55,7 +55,7 @@ export class RefusedGuests {
     const ranges = new Set<string>();
     for (const range of reached.ranges) {
       if (mayRefuseRange(this.#states, range)) ranges.add(range);
-      if (this.#scan.meter.isFullWith(4 * PROFILE_LEAVES, 0)) yield;
+      if (this.#scan.meter.shouldYieldAfter(4 * PROFILE_LEAVES)) yield;
     }
     if (ranges.size > 0) yield* this.#checkRanges(ranges);
     if (clients.length + ranges.size > 0) this.#noteLosses(ranges);
@@ -84,12 +84,12 @@ export class RefusedGuests {
     const clients = new Set([...after.changedClients.keys(), ...addresses]);
     for (const host of hosts) {
       for (const client of before.host(host)?.addresses ?? []) clients.add(client);
-      if (meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
+      if (meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
     }
     const atRisk: string[] = [];
     for (const client of clients) {
       if (mayRefuseClient(this.#states, client)) atRisk.push(client);
-      if (meter.isFullWith(PROFILE_LEAVES, 0)) yield;
+      if (meter.shouldYieldAfter(PROFILE_LEAVES)) yield;
     }
     return atRisk;
   }
@@ -105,7 +105,7 @@ export class RefusedGuests {
       const isClient = canonicalClient(client) === client;
       if (isClient && [before, after].some((state) => ranges.has(state.grantSourceOf(client)?.range ?? '')))
         yield* this.#checkClient(client, known);
-      if (this.#scan.meter.isFullWith(4 * PROFILE_LEAVES, 0)) yield;
+      if (this.#scan.meter.shouldYieldAfter(4 * PROFILE_LEAVES)) yield;
     }
   }
 
@@ -113,12 +113,12 @@ export class RefusedGuests {
   *#checkClient(client: string, known: SeenClient | undefined): Steps<void> {
     if (known === undefined) return;
     const { view, meter } = this.#scan;
-    if (meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
+    if (meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
     const { host = null, since = 0 } = view.registry().binding(client) ?? {};
     const guest = host ?? client;
     if (this.#guests.has(guest)) return;
     for (const request of this.#admitted(known, since)) {
-      if (meter.isFullWith(4 * PROFILE_LEAVES, 0)) yield;
+      if (meter.shouldYieldAfter(4 * PROFILE_LEAVES)) yield;
       const reason = findNewRefusal(this.#states, request);
       if (reason !== null) return this.#add(guest, reason, request);
       if (request.tokenAndProxy === null && mayRefuseByTokenOrProxy(this.#states, { client, host }))

@@ -21,7 +21,7 @@ export function* findShownChanges(scan: Scan, preview: Preview, operations: Oper
     const paths = [...written.keys(), ...named];
     for (const branch of above) {
       if (view.value('data', branch) !== undefined) paths.push(branch);
-      if (meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
+      if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
     }
     return paths;
   }
@@ -37,7 +37,7 @@ export function* findShownChanges(scan: Scan, preview: Preview, operations: Oper
     const isShown =
       after !== null && !filled.has(path) && !(yield* hasRowBelow(scan, path, (row) => !written.has(row)));
     if ((wasShown ? before : null) !== (isShown ? after : null)) paths.push(path);
-    if (meter.isFullWith(QUERY_COST_LEAVES, before?.length ?? 0)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST_LEAVES, before?.length ?? 0)) yield;
   }
   return paths;
 }
@@ -48,7 +48,7 @@ function* branchesAbove({ meter }: Scan, paths: Iterable<string>): Steps<Set<str
   for (const path of paths) {
     for (let up = parentOf(path); up !== null && up !== ROOT && !branches.has(up); up = parentOf(up))
       branches.add(up);
-    if (meter.isFullWith(1, 0)) yield;
+    if (meter.shouldYieldAfter(1)) yield;
   }
   return branches;
 }
@@ -57,7 +57,7 @@ function* branchesAbove({ meter }: Scan, paths: Iterable<string>): Steps<Set<str
 function* hasRowBelow({ view, meter }: Scan, path: string, counts: (row: string) => boolean): Steps<boolean> {
   for (let after = `${path}/`; ; ) {
     const [row = '', value = ''] = view.values('data', { after, limit: 1 })[0] ?? [];
-    if (meter.isFullWith(QUERY_COST_LEAVES, value.length)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST_LEAVES, value.length)) yield;
     if (!row.startsWith(`${path}/`)) return false;
     if (counts(row)) return true;
     after = row;

@@ -1,5 +1,6 @@
 import { type AccessMode, canonicalPath, isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
 import { type ClientKind, type Grant, type HostRecord, targetsOf } from '@metad/kv-store/internal';
+import { ALLOW } from '@metad/kv-store/internal/host-model';
 import { BoundedCache } from '../../bounded-cache.ts';
 import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
 import { Access } from '../../view/access.ts';
@@ -76,7 +77,7 @@ export class Candidates {
           (items.every(isPlainGrant) || (yield* this.#isAllowed(items)));
         const goesOn = visit(client, isCandidate);
         if (goesOn !== true && !(yield* resolveBoolean(goesOn))) return;
-        if (meter.isFullWith(TEXT_LEAVES + items.length / 2, 0)) yield;
+        if (meter.shouldYieldAfter(TEXT_LEAVES + items.length / 2)) yield;
       }
       last = page[PAGE_CLIENTS - 1]?.[0];
     }
@@ -101,10 +102,10 @@ export class Candidates {
             profiles.push(profile);
         }
         if (!(yield* resolveBoolean(visit(name, profiles)))) return;
-        if (meter.isFullWith(8 * QUERY_COST_LEAVES, 0)) yield;
+        if (meter.shouldYieldAfter(8 * QUERY_COST_LEAVES)) yield;
       }
       last = page.last;
-      if (meter.isFullWith(PAGE_HOSTS, 0)) yield;
+      if (meter.shouldYieldAfter(PAGE_HOSTS)) yield;
     }
   }
 
@@ -115,7 +116,7 @@ export class Candidates {
       const page = view.registry().names('range', { after: last, limit: PAGE_CLIENTS });
       for (const range of page) {
         const profile = profileOfGrant(view.registry().range(range) ?? null, { range });
-        if (meter.isFullWith(4 * QUERY_COST_LEAVES, 0)) yield;
+        if (meter.shouldYieldAfter(4 * QUERY_COST_LEAVES)) yield;
         if (profile.access === null || !(yield* resolveBoolean(this.#selection.mayBeAllowed(profile.access))))
           continue;
         if (!(yield* resolveBoolean(visit(range, profile)))) return;
@@ -130,7 +131,7 @@ export class Candidates {
       return targetsOf(item).some((one) => this.#selection.mayBeIn(canonicalPath(one)));
     const [path, mode] = item;
     const wildcard = path.indexOf('/*');
-    return mode === 1 && this.#selection.mayBeIn(wildcard < 0 ? path : path.slice(0, wildcard) || ROOT);
+    return mode === ALLOW && this.#selection.mayBeIn(wildcard < 0 ? path : path.slice(0, wildcard) || ROOT);
   }
 
   /** Compiles the items, and returns whether they may allow some of the selected data. */
@@ -142,7 +143,7 @@ export class Candidates {
     const targets = items.flatMap((item) =>
       typeof item === 'string' ? targetsOf(item).map(canonicalPath) : [],
     );
-    if (this.#scan.meter.isFullWith(PATH_LEAVES * items.length, 0)) yield;
+    if (this.#scan.meter.shouldYieldAfter(PATH_LEAVES * items.length)) yield;
     const access = rules.length > 0 ? Access.ofRules(rules) : Access.ofTargets(targets);
     const isAllowed = yield* resolveBoolean(this.#selection.mayBeAllowed(access));
     this.#known.set(text, isAllowed, text.length);

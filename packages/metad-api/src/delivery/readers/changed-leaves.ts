@@ -65,7 +65,7 @@ export class ChangedLeaves implements DataSelection {
     for (const searched of access.searchPaths(branch)) {
       for (const leaf of this.within(searched)) {
         if (access.allows(leaf) && (matches?.(leaf) ?? true)) return true;
-        if (this.#meter.isFullWith(matches === undefined ? 1 : 2 * QUERY_COST_LEAVES, 0)) yield;
+        if (this.#meter.shouldYieldAfter(matches === undefined ? 1 : 2 * QUERY_COST_LEAVES)) yield;
       }
     }
     return false;

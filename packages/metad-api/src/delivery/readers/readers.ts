@@ -111,7 +111,7 @@ type Visibility = Omit<Reader, 'host' | 'address' | 'range'>;
 /** Returns how a client sees the path: by which value, keys, rule and boot files. Null if it sees nothing there. */
 function* findVisibility(scan: Scan, profile: ClientProfile, path: string): Steps<Visibility | null> {
   const { access, mapping, boot, hasRules } = profile;
-  if (scan.meter.isFullWith(PROFILE_LEAVES, 0)) yield;
+  if (scan.meter.shouldYieldAfter(PROFILE_LEAVES)) yield;
   const files = (boot?.files ?? []).map(({ name }) => name);
   const bootFiles = files.filter((name) => isAtOrBelow(`${bootPathOf(boot?.host ?? '')}/${name}`, path));
   // Data can also be read by their own paths. Only the data at `/self` can't, if the client has a mapping that takes
@@ -141,7 +141,7 @@ function* firstLeaf(
   };
   const reader = new LeafReader(view, METADATA_LIMITS);
   yield* readableLeaves(reader, access, { ...source, as: '', until });
-  if (meter.isFullWith(QUERY_COST_LEAVES + reader.steps * MAX_STEP_LEAVES, 0)) yield;
+  if (meter.shouldYieldAfter(QUERY_COST_LEAVES + reader.steps * MAX_STEP_LEAVES)) yield;
   return found;
 }
 
@@ -167,7 +167,7 @@ function* firstShownBy(
     });
     const layers = new Layers(new LeafReader(scan.view, METADATA_LIMITS), profile.access, targets);
     for (const [leaf] of leaves) {
-      if (scan.meter.isFullWith(2 * PROFILE_LEAVES, 0)) yield;
+      if (scan.meter.shouldYieldAfter(2 * PROFILE_LEAVES)) yield;
       if (reader.isOver || !(yield* layers.shadows({ layer, path: relativeTo(leaf, target) }))) return leaf;
     }
   }

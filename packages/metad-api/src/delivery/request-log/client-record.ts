@@ -1,5 +1,5 @@
 import type { Claim } from '../../client/claim.ts';
-import { type Few, itemsOf } from '../../few.ts';
+import { type CompactSet, itemsOf } from '../../compact-set.ts';
 import { isSourcePath } from '../../view/cloud-init.ts';
 import { type GuestStatus, NEVER, type Refusal } from './refusal.ts';
 
@@ -96,7 +96,7 @@ export class PathEntry implements TokenAndProxy {
   wasServed = false;
   /** Whether the address had a host, a mapping or rules of its own at the time of the last request. */
   wasRegistered = false;
-  open: Few<OpenRequest> = null;
+  open: CompactSet<OpenRequest> = null;
   /** The guest's claims for this path. A request without a claim leaves them unchanged. */
   claims: Claims | null = null;
   /** The next older entry. A linked list takes less memory than an array, and most clients repeat their last request. */

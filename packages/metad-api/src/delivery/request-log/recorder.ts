@@ -1,5 +1,5 @@
 import type { Claim } from '../../client/claim.ts';
-import { withItem, withoutItem } from '../../few.ts';
+import { withItem, withoutItem } from '../../compact-set.ts';
 import type { Caller, Callers } from '../../hosts/callers.ts';
 import { type Answer, CONNECTION_RESET } from '../../http/answer.ts';
 import type { ApiRequest } from '../../http/api-request.ts';

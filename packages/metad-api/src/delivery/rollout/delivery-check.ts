@@ -133,7 +133,7 @@ export class DeliveryCheck {
       !transition.isUntouchedSince(request)
     )
       return false;
-    if (this.#past.scan.meter.isFullWith(PROFILE_LEAVES, 0)) yield;
+    if (this.#past.scan.meter.shouldYieldAfter(PROFILE_LEAVES)) yield;
     const scopes = this.#allResponses()
       .filter(({ profile, path }) => profile === request.after && !isDocument(profile, path))
       .map(({ profile, path }) => scopeOf(profile, path));
@@ -158,7 +158,7 @@ export class DeliveryCheck {
 
   /** Finds a difference in the answer for `path` that none of the responses shows. Returns null if all were sent. */
   *#findMiss(client: string, path: string, responses: readonly SentResponse[]): Steps<MissedChange | null> {
-    if (this.#past.scan.meter.isFullWith(PROFILE_LEAVES, 0)) yield;
+    if (this.#past.scan.meter.shouldYieldAfter(PROFILE_LEAVES)) yield;
     for (const whole of this.#casesOf(client, path)) {
       const { request, transition } = whole;
       // Most versions change only data, and most hosts repeat their request. Then nothing needs to be split.

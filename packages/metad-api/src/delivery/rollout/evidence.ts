@@ -123,7 +123,7 @@ export class Evidence {
       const page = view.effects().endedHosts(last, PAGE_VERSIONS);
       for (const [, { id }] of page.hosts) ids.add(id);
       last = page.last;
-      if (meter.isFullWith(2 * PAGE_VERSIONS + QUERY_COST_LEAVES * page.hosts.length, 0)) yield;
+      if (meter.shouldYieldAfter(2 * PAGE_VERSIONS + QUERY_COST_LEAVES * page.hosts.length)) yield;
     }
     return ids;
   }

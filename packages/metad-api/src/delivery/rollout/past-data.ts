@@ -110,9 +110,9 @@ function* affectedPaths({ view, meter }: Scan, timeline: Timeline, by: 'own' | '
     for (let up = parentOf(path); up !== null && up !== ROOT && !looked.has(up); up = parentOf(up)) {
       looked.add(up);
       if (rows.has(up) || view.value('data', up) !== undefined) paths.add(up);
-      if (meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
+      if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
     }
-    if (meter.isFullWith(1, 0)) yield;
+    if (meter.shouldYieldAfter(1)) yield;
   }
   return paths;
 }

@@ -58,7 +58,7 @@ export class PastProfiles {
         owners.set(owner, owners.get(owner) || timeline.isOwn(changes));
         const parts = kind === 'mapping' ? profiles.#keys : kind === 'file' ? profiles.#files : null;
         if (parts?.get(owner)?.push(name) === undefined) parts?.set(owner, [name]);
-        if (scan.meter.isFullWith(1, 0)) yield;
+        if (scan.meter.shouldYieldAfter(1)) yield;
       }
     }
     return profiles;

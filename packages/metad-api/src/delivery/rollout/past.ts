@@ -55,7 +55,7 @@ export class Past {
   *read({ path, profile, moment }: PastRequest): Steps<ReadResult | null> {
     const reader = new LeafReader(this.data.pagesAt(moment), COMPARED_LIMITS);
     const found = yield* readMetadata(reader, profile, path);
-    if (this.scan.meter.isFullWith(PROFILE_LEAVES + reader.steps * MAX_STEP_LEAVES, 0)) yield;
+    if (this.scan.meter.shouldYieldAfter(PROFILE_LEAVES + reader.steps * MAX_STEP_LEAVES)) yield;
     return reader.isOver ? null : found;
   }
 
@@ -64,7 +64,7 @@ export class Past {
     const boot = bootAt(request.profile, request.path);
     if (boot === null) return this.#textOf(yield* this.read(request), JSON.stringify);
     const text = this.profiles.readDocument(boot, request.path);
-    if (this.scan.meter.isFullWith(4 * PROFILE_LEAVES, text?.length ?? 0)) yield;
+    if (this.scan.meter.shouldYieldAfter(4 * PROFILE_LEAVES, text?.length ?? 0)) yield;
     return text;
   }
 
@@ -79,7 +79,7 @@ export class Past {
     if (!isAtOrBelow(path, request.path)) return undefined;
     if (isAtOrBelow(path, SELF) && (request.path !== ROOT || profile.mapping !== null))
       return this.#textOf(yield* this.read({ ...request, path }), () => null);
-    if (this.scan.meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
+    if (this.scan.meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
     return profile.access?.allows(path) ? this.data.valueAt(path, moment) : null;
   }
 
@@ -90,12 +90,12 @@ export class Past {
   *showsLeaf({ path, profile, moment }: PastRequest, leaf: string): Steps<boolean> {
     if (isDocument(profile, path)) return false;
     const scope = scopeOf(profile, path);
-    if (this.scan.meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
+    if (this.scan.meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
     if (scope.shows(leaf) || !scope.merges(leaf)) return scope.shows(leaf);
     for (const { targets, below } of scope.layered) {
       const layers = this.layersAt(moment, profile, targets);
       for (const position of layerPositionsOf([leaf], targets)) {
-        if (this.scan.meter.isFullWith(2 * PROFILE_LEAVES, 0)) yield;
+        if (this.scan.meter.shouldYieldAfter(2 * PROFILE_LEAVES)) yield;
         if (isAtOrBelow(position.path, below) && !(yield* layers.shadows(position))) return true;
       }
     }

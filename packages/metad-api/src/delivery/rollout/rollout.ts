@@ -122,7 +122,7 @@ export class Rollout {
     const machines: Machine[] = [];
     for (const subject of subjects) {
       machines.push(this.#machineOf(subject));
-      if (this.#scan.meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
+      if (this.#scan.meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
     }
     const answers = evidence.query(machines);
     // The scan may be abandoned before it waits for the answers. A rejection must not be unhandled then.
@@ -154,7 +154,7 @@ export class Rollout {
       const binding = view.registry().binding(client);
       if (binding !== undefined) addHost(binding.host).clients.set(client, binding);
       else subjects.set(client, { name: null, clients: new Map([[client, undefined]]) });
-      if (meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
+      if (meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
       return true;
     }
     const hasRanges = [...timeline.rows('range').values()].some((changes) => timeline.isOwn(changes));
@@ -163,13 +163,13 @@ export class Rollout {
       const isServed = (): boolean =>
         isRegistered(view, client) || findRange(view.registry(), client) !== null;
       if ((isOwn || this.#hasData || hasRanges) && isServed()) yield* addClient(client);
-      if (meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
+      if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
     }
     // A host that has changed since may have had an address whose mapping or rules the version has changed.
     const mayHaveLost = this.#hasData || [...profiles.clients.values()].includes(true);
     for (const [name, isOwn] of profiles.hosts) {
       if ((isOwn || mayHaveLost) && view.registry().row('host', name) !== undefined) addHost(name);
-      if (meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
+      if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
     }
     const admissionCheck = this.#admissionCheck;
     for (const name of admissionCheck.hosts)
@@ -217,7 +217,7 @@ export class Rollout {
     const networks = new Set([...ranges].map(networkNameOf));
     const seen = yield* awaited(this.#clusterRequests.ofUnregistered());
     for (const client of seen.keys()) {
-      if (meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
+      if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
       if (client.startsWith(UNIDENTIFIED) || !networks.has(networkNameOf(client))) continue;
       if (isRegistered(view, client) || checked.has(client)) continue;
       const machine = { name: null, host: null, clients: new Map([[client, undefined]]) };
@@ -225,7 +225,7 @@ export class Rollout {
       const range = [present, before, this.#change.asWritten.after]
         .map((moment) => profiles.profileAt(machine, client, moment).range)
         .find((name) => name !== undefined);
-      if (meter.isFullWith(4 * PROFILE_LEAVES, 0)) yield;
+      if (meter.shouldYieldAfter(4 * PROFILE_LEAVES)) yield;
       if (range !== undefined) yield* this.#classify(machine, { evidence, seen, range });
     }
     for (const range of ranges) {

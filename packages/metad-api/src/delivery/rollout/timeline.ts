@@ -99,7 +99,7 @@ export class Timeline {
       for (const [kind, name, before] of priors ?? []) {
         const [rows, change] = [timeline.#rows.get(kind), { version: next, before }];
         if (rows?.get(name)?.push(change) === undefined) rows?.set(name, [change]);
-        if (scan.meter.isFullWith(1, 0)) yield;
+        if (scan.meter.shouldYieldAfter(1)) yield;
       }
     }
     return timeline;
@@ -156,7 +156,7 @@ function* readPriors(
     for (const prior of page) priors.push(prior);
     capacity.names -= page.length;
     capacity.characters -= size;
-    if (meter.isFullWith(QUERY_COST_LEAVES + page.length, size)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST_LEAVES + page.length, size)) yield;
     return priors.length <= MAX_CHANGED_NAMES && capacity.names >= 0 && capacity.characters >= 0;
   }
   const listed = effects

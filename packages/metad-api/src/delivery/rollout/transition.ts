@@ -71,7 +71,7 @@ export class Transition implements DataChanges {
       if (change !== null) paths.push(path);
       if (change !== null && data.later.has(path)) again.push(path);
       if (change?.existed === false) appeared.add(path);
-      if (scan.meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
+      if (scan.meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
     }
     const leaves = yield* ChangedLeaves.of(paths, scan.meter);
     const overwritten = yield* ChangedLeaves.of(again, scan.meter);
@@ -131,7 +131,7 @@ export class Transition implements DataChanges {
     // Without layers each changed leaf is a difference, so the size of the answer does not matter.
     for (const branch of after.access?.searchPaths(target) ?? []) {
       for (const leaf of (sentAt ? this.overwritten : this.leaves).within(branch)) {
-        if (scan.meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
+        if (scan.meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
         if (!after.access?.allows(leaf) || (path === ROOT && after.mapping && isAtOrBelow(leaf, SELF)))
           continue;
         const [shownAt, value] = [joinPath(path, relativeTo(leaf, target)), data.valueAt(leaf, this.after)];
@@ -159,14 +159,14 @@ export class Transition implements DataChanges {
     for (const moment of [this.before, this.after, sentAt]) {
       const found = yield* this.#past.layersAt(moment, part.after, targets).overlaysTo(below);
       overlays.add(found.map(({ first }) => first).join());
-      if (scan.meter.isFullWith(PROFILE_LEAVES, 0)) yield;
+      if (scan.meter.shouldYieldAfter(PROFILE_LEAVES)) yield;
     }
     if (overlays.size > 1) return null;
     const names = new Set<string>();
     for (const branch of branches) {
       for (const name of this.leaves.namesIn(branch)) {
         if (branches.some((other) => data.later.mayBeIn(joinPath(other, name)))) names.add(name);
-        if (scan.meter.isFullWith(1, 0)) yield;
+        if (scan.meter.shouldYieldAfter(1)) yield;
       }
     }
     return [...names].map((name) => ({ ...part, path: part.path + name }));
@@ -218,7 +218,7 @@ export class Transition implements DataChanges {
         value ?? old.get(below),
       );
       differences.push({ type: 'value', path: shownAt, value, leaf });
-      if (past.scan.meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
+      if (past.scan.meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
     }
     return differences.length > 0 || isSameResult(was, is) ? differences : [{ type: 'frame', path }];
   }

@@ -73,7 +73,7 @@ export class GuestStates {
     for (const [client, { servedAt, refusedAt, mayHaveFailed }] of this.#guests) {
       if (refusedAt > servedAt) this.#refused.push(client);
       if (mayHaveFailed) possiblyFailed.push(client);
-      if (meter.isFullWith(0.1, 0)) yield;
+      if (meter.shouldYieldAfter(0.1)) yield;
     }
     return possiblyFailed;
   }

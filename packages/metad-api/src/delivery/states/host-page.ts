@@ -77,7 +77,7 @@ export function* findRows(
   for (const name of apart) {
     const host = view.registry().host(name);
     if (host !== undefined) take([name, host]);
-    if (meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
   }
   for (let from = isInOrder ? (after?.[1] ?? '') : ''; named === null; yield) {
     const step = readStep(view, from, { text: search.text, tenant });
@@ -108,7 +108,7 @@ function* findNamed(
   for (const address of addresses) {
     const name = registry.binding(address)?.host;
     if (name !== undefined) names.push(name);
-    if (meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
   }
   return names;
 }

@@ -72,7 +72,7 @@ function* countWithoutHost(
 ): Steps<FleetStates['withoutHost']> {
   const [meter, counts] = [new StepMeter(), new Map<string, number>()];
   for (const address of states.lost()) {
-    if (meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
+    if (meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
     if (feed.read((view) => view.registry().binding(address)) !== undefined) continue;
     // A learner may have made up the name.
     const network = networkNameOf(address);

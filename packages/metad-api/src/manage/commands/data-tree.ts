@@ -76,7 +76,7 @@ class Flattener {
 
   /** `below` is the path from the base to `value`; empty for the base itself. Returns the first problem. */
   *add(value: JsonValue, below: string): Steps<Problem | null> {
-    if (this.#size.steps.isFullWith(1, below.length)) yield;
+    if (this.#size.steps.shouldYieldAfter(1, below.length)) yield;
     if (isJsonObject(value)) return yield* this.#addMembers(value, below);
     if (!isJsonArray(value)) return this.#addLeaf(value, below);
     for (const [i, item] of value.entries()) {
@@ -92,7 +92,7 @@ class Flattener {
       if (key === '' && object === this.#document) continue;
       const excess = findWrittenExcess(below + key, this.#limits);
       if (excess !== null) return excess;
-      if (this.#size.steps.isFullWith(0, key.length)) yield;
+      if (this.#size.steps.shouldYieldAfter(0, key.length)) yield;
       const path = resolveKey(below, key);
       if (path === null)
         return badRequest(`the key ${JSON.stringify(key)} leads out of the path that is written`);

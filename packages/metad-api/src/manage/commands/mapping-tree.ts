@@ -88,7 +88,9 @@ class MappingReader {
 
   /** Adds the leaves of a document at `path`, in which the client's address must be canonical. */
   *read(path: string, document: JsonValue): Steps<void> {
-    if (this.#size.steps.isFullWith(1, path.length + (typeof document === 'string' ? document.length : 0)))
+    if (
+      this.#size.steps.shouldYieldAfter(1, path.length + (typeof document === 'string' ? document.length : 0))
+    )
       yield;
     const depth = segmentsOf(path).length;
     if (depth <= 1 && !isJsonObject(document)) {
@@ -148,7 +150,7 @@ class MappingReader {
       const layer = this.#readPath(path, `layer ${i + 1}`, item);
       if (layer.type === 'problem') return layer;
       layers.push(layer.value);
-      if (this.#size.steps.isFullWith(1, layer.value.length)) yield;
+      if (this.#size.steps.shouldYieldAfter(1, layer.value.length)) yield;
     }
     return ok(JSON.stringify(layers));
   }

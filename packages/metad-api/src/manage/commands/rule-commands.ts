@@ -39,7 +39,7 @@ export function* setRules(
     const rules = yield* readRules(address, document[host] ?? [], limits, steps);
     if (rules.type === 'problem') return rules;
     ruleSets.set(address, rules.value);
-    if (steps.isFullWith(1, 0)) yield;
+    if (steps.shouldYieldAfter(1)) yield;
   }
   return ok({ type: 'setRules', rules: [...ruleSets] });
 }
@@ -57,7 +57,7 @@ export function* deleteRules(
   for (const name of names) {
     const host = clientIn(network, name.trim());
     if (host !== null) hosts.add(host);
-    if (steps.isFullWith(1, name.length)) yield;
+    if (steps.shouldYieldAfter(1, name.length)) yield;
   }
   return { type: 'deleteRules', hosts: [...hosts] };
 }
@@ -84,7 +84,7 @@ export function* readRules(
     if (rules.has(path))
       return refuse(badRequest(`${host ?? 'the list'} has two rules for the path ${path}; keep one`));
     rules.set(path, { path, mode: rule.data.mode ?? 0 });
-    if (steps.isFullWith(1, rule.data.path.length)) yield;
+    if (steps.shouldYieldAfter(1, rule.data.path.length)) yield;
   }
   return ok([...rules.values()]);
 }

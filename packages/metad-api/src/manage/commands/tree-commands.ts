@@ -74,7 +74,7 @@ export function* deleteFromTree(
     if (child !== null && child !== '.' && child !== '..') paths.add(joinPath(parent, `/${child}`));
     const excess = size.addName(stored.length + name.length);
     if (excess !== null) return refuse(excess);
-    if (size.steps.isFullWith(1, name.length)) yield;
+    if (size.steps.shouldYieldAfter(1, name.length)) yield;
   }
   return ok({ type: 'delete', tree, paths: [...paths] });
 }

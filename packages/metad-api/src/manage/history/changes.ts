@@ -38,10 +38,10 @@ export function* visitChangesAfter(
     if (version <= since) return null;
     // Without this change, the state before it can't be reconstructed.
     if (changes === null) return tooLargeToKeep(version, since);
-    if (meter.isFullWith(QUERY_COST_LEAVES, 0)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
     for (const change of changes) {
       visit(version, change);
-      if (meter.isFullWith(1, charactersIn(change))) yield;
+      if (meter.shouldYieldAfter(1, charactersIn(change))) yield;
     }
   }
   return null;

@@ -66,7 +66,7 @@ function* differences(
     const later = at.to?.get(kind, path);
     const after = later === undefined ? presentDocument(view, prior) : priorDocument(kind, later.value);
     const length = lengthOf(before) + lengthOf(after);
-    if (meter.isFullWith(costOf(prior), length)) yield;
+    if (meter.shouldYieldAfter(costOf(prior), length)) yield;
     if (isSameDocument(before, after)) continue;
     if (listed.length >= limit || characters > MAX_LISTED_CHARACTERS) return { listed, truncated: true };
     characters += length;

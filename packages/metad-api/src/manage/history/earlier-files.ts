@@ -23,7 +23,7 @@ export function* findEarlierFile(
       const bytes = Buffer.from(change.before, 'base64');
       if (!change.isErased && hash('sha256', bytes) === sha256) return ok(bytes);
     }
-    if (meter.isFullWith(QUERY_COST_LEAVES + (entry.changes?.length ?? 0), characters)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST_LEAVES + (entry.changes?.length ?? 0), characters)) yield;
     before = versionOf(entry.version - 1);
   }
 }

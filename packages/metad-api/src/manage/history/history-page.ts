@@ -55,13 +55,13 @@ export function* readHistoryPage(view: StateView, query: HistoryQuery): Steps<Ch
   const meter = new StepMeter();
   for (const entry of entriesWithUndoable(view)) {
     const isLarge = entry.changes === null && entry.version <= newest;
-    if (isLarge && meter.isFullWith(QUERY_COST_LEAVES * (2 + (branches?.length ?? 0)), 0)) yield;
+    if (isLarge && meter.shouldYieldAfter(QUERY_COST_LEAVES * (2 + (branches?.length ?? 0)), 0)) yield;
     // Versions of other authors are added as hidden entries, because they have the values after the listed changes.
     const isByOther = !entry.author.toLowerCase().includes(query.author);
     if (!page.add(entry, isByOther || (isLarge && isOutsideBranches(view, entry, query)))) break;
     const changes = entry.changes ?? [];
     const characters = changes.reduce((sum, change) => sum + charactersIn(change), 0);
-    if (meter.isFullWith(QUERY_COST_LEAVES + changes.length, characters)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST_LEAVES + changes.length, characters)) yield;
   }
   return ok(yield* page.document(view));
 }
@@ -171,7 +171,7 @@ function* entryDocument(
   if (changes === null) {
     values.cutOff();
     const within = isUndoable ? changedBranches(view, version, branches) : [];
-    if (meter.isFullWith(QUERY_COST_LEAVES * (2 + (branches?.length ?? 0)), 0)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST_LEAVES * (2 + (branches?.length ?? 0)), 0)) yield;
     return record({
       ...head,
       changed: null,
@@ -183,7 +183,7 @@ function* entryDocument(
     if (change.isErased) {
       values.replace(change, undefined);
       changed.addErased(change);
-      if (meter.isFullWith(1, charactersIn(change))) yield;
+      if (meter.shouldYieldAfter(1, charactersIn(change))) yield;
       continue;
     }
     const after = values.of(change);
@@ -191,7 +191,7 @@ function* entryDocument(
     values.replace(change, before);
     const isUnchanged = after !== undefined && isSameDocument(before, after);
     if (!isUnchanged) changed.add(change, { before, after });
-    if (meter.isFullWith(costOf(change), charactersIn(change))) yield;
+    if (meter.shouldYieldAfter(costOf(change), charactersIn(change))) yield;
   }
   return changed.length === 0 ? null : record({ ...head, ...changed.members('changed') });
 }

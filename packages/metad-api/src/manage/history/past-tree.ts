@@ -58,20 +58,20 @@ function* pastValues(
   const values = new Map<string, string>();
   for (const [path, value] of present) {
     values.set(path, value);
-    if (meter.isFullWith(1, 0)) yield;
+    if (meter.shouldYieldAfter(1)) yield;
   }
   // A value is hidden while there are leaves below it. If a leaf did not exist yet, values above it may have been visible.
   const looked = new Set<string>();
   for (const { path, value } of past.all()) {
     if (value !== null) values.set(path, value);
     else values.delete(path);
-    if (meter.isFullWith(1, 0)) yield;
+    if (meter.shouldYieldAfter(1)) yield;
     for (const above of pathsAbove(path, at.path)) {
       if (looked.has(above)) break;
       looked.add(above);
       const own = past.get(at.tree, above) === undefined ? view.value(at.tree, above) : undefined;
       if (own !== undefined) values.set(above, own);
-      if (meter.isFullWith(QUERY_COST_LEAVES, own?.length ?? 0)) yield;
+      if (meter.shouldYieldAfter(QUERY_COST_LEAVES, own?.length ?? 0)) yield;
     }
   }
   return values;
@@ -90,7 +90,7 @@ function* shownLeaves(
       if (hidden.has(above)) break;
       hidden.add(above);
     }
-    if (meter.isFullWith(1, 0)) yield;
+    if (meter.shouldYieldAfter(1)) yield;
   }
   const start = path === ROOT ? 0 : path.length;
   const leaves: Leaf[] = [];
@@ -101,7 +101,7 @@ function* shownLeaves(
       leaves.push([leaf.slice(start), value]);
       bytes += value.length;
     }
-    if (meter.isFullWith(1, 0)) yield;
+    if (meter.shouldYieldAfter(1)) yield;
   }
   return yield* sorted(leaves, ([a], [b]) => compareUtf8(a, b));
 }

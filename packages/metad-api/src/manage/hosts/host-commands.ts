@@ -150,7 +150,7 @@ export function* putHost(
   if (other !== null) return refuse(other);
   const addresses = body.addresses === undefined ? ok(undefined) : readAddresses(body.addresses);
   if (addresses.type === 'problem') return addresses;
-  if (size.steps.isFullWith(4 + (addresses.value?.length ?? 0), 0)) yield;
+  if (size.steps.shouldYieldAfter(4 + (addresses.value?.length ?? 0))) yield;
   const mapping =
     body.mapping === undefined ? ok(undefined) : yield* readGrantMapping(body.mapping, limits, size);
   if (mapping.type === 'problem') return mapping;

@@ -120,7 +120,7 @@ export class HostReader {
   *#count(grant: Grant | null): Steps<void> {
     const { length } = JSON.stringify(grant);
     this.#characters += length;
-    if (this.#meter.isFullWith(3 * QUERY_COST_LEAVES, length)) yield;
+    if (this.#meter.shouldYieldAfter(3 * QUERY_COST_LEAVES, length)) yield;
   }
 }
 

@@ -1,5 +1,5 @@
 import { type AccessChange, type Grant, networkNameOf } from '@metad/kv-store/internal';
-import { nextGrant } from '@metad/kv-store/internal/host-model';
+import { FORBID, nextGrant } from '@metad/kv-store/internal/host-model';
 import { allowedPaths, hostsShown } from './host-visibility.ts';
 import type { Reader } from './wide-readers.ts';
 
@@ -50,7 +50,7 @@ function newlyShown({ host, before, after }: GrantChange): string[] {
   if (before === null) return hostsShown(after, host);
   const old = new Set(allowedPaths(before));
   // An unchanged allowing rule can show more too, if a forbidding rule has overruled it so far.
-  const wasHidden = before.rules?.some(({ mode }) => mode === 0)
+  const wasHidden = before.rules?.some(({ mode }) => mode === FORBID)
     ? formerlyHiddenHosts(before, after, host)
     : [];
   const paths = allowedPaths(after).filter((path) => !old.has(path));

@@ -1,5 +1,5 @@
 import { dataPathOf, type Grant, type HostAccess } from '@metad/kv-store/internal';
-import { mappedPaths } from '@metad/kv-store/internal/host-model';
+import { ALLOW, mappedPaths } from '@metad/kv-store/internal/host-model';
 import { segmentsOf } from '@metad/kv-store/internal/path';
 import { Access } from '../../view/access.ts';
 
@@ -33,7 +33,7 @@ export function accessOf({ mapping, rules }: Grant): Access {
 
 /** Returns the paths of the allowing rules, or the mapping's targets if there are no rules. Wildcards become `ANY`. */
 export function allowedPaths({ mapping, rules }: Grant): string[] {
-  return rules?.flatMap(({ path, mode }) => (mode === 1 ? patternOf(path) : [])) ?? mappedPaths(mapping);
+  return rules?.flatMap(({ path, mode }) => (mode === ALLOW ? patternOf(path) : [])) ?? mappedPaths(mapping);
 }
 
 /** Replaces each wildcard in the path of a rule by `ANY`. */

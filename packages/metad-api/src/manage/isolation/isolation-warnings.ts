@@ -69,7 +69,7 @@ export class IsolationWarnings {
         change,
         all.filter(({ hosts }) => hosts.length > 0),
       );
-      if (meter.isFullWith(GRANT_LEAVES * all.length, 0)) yield;
+      if (meter.shouldYieldAfter(GRANT_LEAVES * all.length)) yield;
     }
     const gained = new Map([...gains.values()].flat().map((gain) => [gain.reader.name, gain]));
     const warnings = new Set<string>();
@@ -90,7 +90,7 @@ export class IsolationWarnings {
       for (const warning of found) warnings.add(warning);
       if (warnings.size > MAX_WARNINGS)
         return [...[...warnings].slice(0, MAX_WARNINGS), 'this write shows more than these warnings say'];
-      if (meter.isFullWith(GRANT_LEAVES * (1 + own.length), 0)) yield;
+      if (meter.shouldYieldAfter(GRANT_LEAVES * (1 + own.length))) yield;
     }
     return [...warnings];
   }

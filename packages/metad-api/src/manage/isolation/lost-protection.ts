@@ -1,7 +1,9 @@
 import { isAtOrBelow, type StateView } from '@metad/kv-store';
 import { type AccessChange, type Grant, type HostAccess, networkNameOf } from '@metad/kv-store/internal';
 import {
+  ALLOW,
   dataPathOf,
+  FORBID,
   hostShownBy,
   isSameGrant,
   mappedPaths,
@@ -79,11 +81,11 @@ function ofLeftRange(
 ): string[] {
   const range = state.rangeAround(view, address);
   if (!range?.grant.rules) return [];
-  const allowing = range.grant.rules.filter(({ mode }) => mode === 1);
+  const allowing = range.grant.rules.filter(({ mode }) => mode === ALLOW);
   const shown = accessOf({ mapping: [], rules: allowing });
-  const holes = range.grant.rules.filter(({ path, mode }) => mode === 0 && shown.allows(path));
+  const holes = range.grant.rules.filter(({ path, mode }) => mode === FORBID && shown.allows(path));
   const isOwn = (path: string) => host !== null && isAtOrBelow(path, dataPathOf(host));
-  const all = grant.rules ?? mappedPaths(grant.mapping).map((path) => ({ path, mode: 1 }) as const);
+  const all = grant.rules ?? mappedPaths(grant.mapping).map((path) => ({ path, mode: ALLOW }) as const);
   const after = { mapping: [], rules: all.filter(({ path }) => !isOwn(path)) };
   return lost(
     `${address}, unlike its range ${range.name},`,
@@ -149,7 +151,7 @@ function ofRange(
     return lost(`the range ${name}, unlike ${wider.name},`, wider.grant, after ?? NO_GRANT);
   // A range that shows nothing is a hole in the wider one.
   const isHole = before.rules?.length === 0 || isSameGrant(before, NO_GRANT);
-  const kept: Grant = isHole ? { mapping: [], rules: [{ path: '/', mode: 0 }] } : before;
+  const kept: Grant = isHole ? { mapping: [], rules: [{ path: '/', mode: FORBID }] } : before;
   return lost(`${name}, through the range ${wider.name},`, kept, wider.grant);
 }
 

@@ -1,5 +1,5 @@
 import type { Grant } from '@metad/kv-store/internal';
-import { isSameGrant, mappedPaths } from '@metad/kv-store/internal/host-model';
+import { FORBID, isSameGrant, mappedPaths } from '@metad/kv-store/internal/host-model';
 import { segmentsOf } from '@metad/kv-store/internal/path';
 import { ANY, accessOf, allowedPaths, patternOf } from './host-visibility.ts';
 
@@ -13,7 +13,7 @@ const MAX_PAIRS = 2000;
 export function findLostRestriction(before: Grant, after: Grant): string | null {
   if (before.rules === null || isSameGrant(before, after)) return null;
   const staying = new Map(after.rules?.map(({ path, mode }) => [path, mode]));
-  const removed = before.rules.filter(({ path, mode }) => mode === 0 && staying.get(path) !== 0);
+  const removed = before.rules.filter(({ path, mode }) => mode === FORBID && staying.get(path) !== FORBID);
   if (removed.length === 0 && after.rules !== null) return null;
   const [old, next, allowed] = [accessOf(before), accessOf(after), allowedPaths(after)];
   const isGained = (path: string | null): boolean => path !== null && next.allows(path) && !old.allows(path);

@@ -67,7 +67,7 @@ export function* readNames(
     if (last === null || name !== nameOf(last)) items.push(name);
     characters += name.length;
     last = leaf;
-    if (meter.isFullWith(2 * QUERY_COST_LEAVES, value.length)) yield;
+    if (meter.shouldYieldAfter(2 * QUERY_COST_LEAVES, value.length)) yield;
   }
   return { items, last: null };
 }

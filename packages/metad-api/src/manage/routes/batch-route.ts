@@ -166,7 +166,7 @@ function* readBatch(document: JsonValue, context: BatchContext): Steps<Checked<B
     const condition = readCondition(item.value, context);
     if (condition.type === 'problem') return refuse(atItem('if', i, condition.problem));
     preconditions.push(condition.value);
-    if (context.size.steps.isFullWith(1, item.value.path.length)) yield;
+    if (context.size.steps.shouldYieldAfter(1, item.value.path.length)) yield;
   }
   const operations: ContentCommand[] = [];
   const items: number[] = [];
@@ -218,7 +218,7 @@ function* readOperation(item: OperationItem, context: BatchContext): Steps<Comma
   const written = item.put ?? item.post ?? item.patch ?? item.delete ?? ROOT;
   const tooLong = findWrittenExcess(written, context);
   if (tooLong !== null) return refuse({ ...tooLong, reason: 'pathTooLong' });
-  if (context.size.steps.isFullWith(1, written.length)) yield;
+  if (context.size.steps.shouldYieldAfter(1, written.length)) yield;
   const target = splitTarget(written);
   if (target.type === 'problem') return target;
   const { path, query } = target.value;

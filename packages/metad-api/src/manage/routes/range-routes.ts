@@ -218,7 +218,7 @@ function* listRanges(
       ranges.push(rangeDocument(name, stored));
       characters += stored.length;
       after = name;
-      if (meter.isFullWith(QUERY_COST_LEAVES, stored.length)) yield;
+      if (meter.shouldYieldAfter(QUERY_COST_LEAVES, stored.length)) yield;
     }
     if (names.length < MAX_STEP_LEAVES) return ok(record({ ranges, cursor: null }));
     after = names.at(-1) ?? after;

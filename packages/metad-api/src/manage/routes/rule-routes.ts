@@ -181,7 +181,7 @@ function* takeRules(
   let bytes = 0;
   for (const [host, rules] of stored) {
     const characters = rules.reduce((sum, { path }) => sum + path.length, host.length);
-    if (meter.isFullWith(QUERY_COST_LEAVES + rules.length, characters)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST_LEAVES + rules.length, characters)) yield;
     if (!takes(host)) continue;
     count += Math.max(1, rules.length);
     bytes += characters;

@@ -147,7 +147,7 @@ function* hiddenAmong(view: StateView, paths: readonly string[]): Steps<string[]
   const hidden: string[] = [];
   for (const path of paths) {
     if (isHidden(view, path)) hidden.push(path);
-    if (meter.isFullWith(2 * QUERY_COST_LEAVES, 0)) yield;
+    if (meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
   }
   return hidden;
 }

@@ -1,4 +1,5 @@
 import type { AccessRule, Operations } from '@metad/kv-store';
+import { ALLOW, FORBID } from '@metad/kv-store/internal/host-model';
 import { Access, overruledPart } from '../../view/access.ts';
 
 /** A forbidding rule with a wildcard that an allowing rule overrules for some paths, because an exact name beats `*`. */
@@ -19,8 +20,8 @@ export function* findLosingRules(operations: Operations): Iterable<LosingRule> {
   const seen = new Set<string>();
   let left = MAX_COMPARISONS;
   for (const [owner, rules] of listsIn(operations)) {
-    const forbidding = rules.filter(({ path, mode }) => mode === 0 && path.includes('*'));
-    const allowing = forbidding.length === 0 ? [] : rules.filter(({ mode }) => mode === 1);
+    const forbidding = rules.filter(({ path, mode }) => mode === FORBID && path.includes('*'));
+    const allowing = forbidding.length === 0 ? [] : rules.filter(({ mode }) => mode === ALLOW);
     let access: Access | undefined;
     for (const { path: forbidden } of forbidding) {
       for (const { path: allowed } of allowing) {

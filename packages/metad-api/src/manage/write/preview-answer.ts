@@ -95,7 +95,7 @@ export function* previewDocument(
       priorDocument(change.kind, change.after),
     ];
     if (!isSameDocument(before, after)) list.add(change, { before, after });
-    if (meter.isFullWith(costOf(change), 0)) yield;
+    if (meter.shouldYieldAfter(costOf(change))) yield;
   }
   const undo = !isUndoBlocked && !('isFinal' in result);
   const { warnings: reachWarnings = [], ...found } = reach ?? {};

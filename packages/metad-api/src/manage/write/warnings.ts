@@ -1,5 +1,6 @@
 import { type AccessRule, type Leaf, type Operations, segmentsOf } from '@metad/kv-store';
 import { targetsOf } from '@metad/kv-store/internal';
+import { ALLOW } from '@metad/kv-store/internal/host-model';
 import { canonicalRange } from '../../hosts/range.ts';
 import { addressOf } from '../../http/client-name.ts';
 import { advised } from '../../http/problem.ts';
@@ -68,7 +69,7 @@ function findPartialWildcard({ path }: AccessRule): string | null {
 }
 
 function findSelfRule({ path, mode }: AccessRule): string | null {
-  if (mode === 1 || !path.startsWith('/self/')) return null;
+  if (mode === ALLOW || !path.startsWith('/self/')) return null;
   return `forbid ${quote(path)} hides nothing that a mapping shows: rules name paths of the data, not paths below /self`;
 }
 

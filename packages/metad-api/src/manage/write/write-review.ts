@@ -80,7 +80,7 @@ function* collect(view: StateView, { version, author, operations }: Written): St
   if (effects.author(version) !== author) return changes;
   for (const change of effects.accessChangesBy(operations, version)) {
     if (change !== undefined) changes.push(change);
-    if (meter.isFullWith(CHANGE_LEAVES, 0)) yield;
+    if (meter.shouldYieldAfter(CHANGE_LEAVES)) yield;
   }
   return changes;
 }

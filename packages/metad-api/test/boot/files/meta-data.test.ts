@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { publicKeysIn, readMetaData } from '../../../src/boot/files/meta-data.ts';
-import { jsonOf, type Members } from '../../../src/boot/files/value.ts';
+import { jsonOf, type YamlMap } from '../../../src/boot/files/value.ts';
 
-function membersIn(content: string | Buffer): Members {
+function membersIn(content: string | Buffer): YamlMap {
   const read = readMetaData(Buffer.from(content));
   if (read.type === 'problem') throw new Error(read.problem.message);
   return read.value.members;

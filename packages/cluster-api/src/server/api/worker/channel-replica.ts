@@ -19,7 +19,7 @@ import type {
   ReplicaStatus,
   Result,
 } from '@metad/metad-api';
-import type { PeerQueryOutcome, TokenOrder } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
 import { type TokenOutcome, unsigned } from '../../peers/wire/token-call.ts';
 import { ThreadWatch } from '../../process/vitals.ts';
 import type { InvitationTask } from '../routes/invitation-tasks.ts';
@@ -45,7 +45,7 @@ export class ChannelReplica implements Replica {
     openCursor: () => this.#openCursor(),
   };
   /** Takes the request of another node for an identity token. */
-  onTokenOrder = (_order: TokenOrder, answer: (outcome: TokenOutcome) => void): void =>
+  onTokenOrder = (_order: SigningRequest, answer: (outcome: TokenOutcome) => void): void =>
     answer(unsigned('this node signs no tokens'));
   readonly peerQueries = new PeerQueryChannel((message) => this.#post(message));
   readonly #database: StateDatabase;
@@ -227,7 +227,7 @@ export class ChannelReplica implements Replica {
   }
 
   /** Lets another node sign an identity token. */
-  forwardToken(to: number, order: TokenOrder): Promise<TokenOutcome> {
+  forwardToken(to: number, order: SigningRequest): Promise<TokenOutcome> {
     return this.#ask(this.#tokens, (id) => ({ type: 'forwardToken', id, to, order }));
   }
 

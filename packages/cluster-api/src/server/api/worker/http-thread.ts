@@ -1,7 +1,7 @@
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads';
 import { type AppliedBatch, StoreError, startWorker, type Version, type WriteResult } from '@metad/kv-store';
 import type { ProposeOutcome, ReplicaStatus } from '@metad/metad-api';
-import type { PeerQueryOutcome, TokenOrder } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
 import { assert, isVoter, type NodeId, nodeId, unreachable } from '@metad/raft-core';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { CallRouter } from '../../node/calls/call-router.ts';
@@ -153,7 +153,7 @@ export class HttpThread {
   }
 
   /** Lets the thread sign an identity token for another node. */
-  signToken(order: TokenOrder): Promise<TokenOutcome> {
+  signToken(order: SigningRequest): Promise<TokenOutcome> {
     if (this.#served === null || this.#stopping) return Promise.resolve(unsigned('this node is not serving'));
     const { id, outcome } = this.#tokenCalls.expect(TOKEN_TIMEOUT_MS);
     this.#outbox.post({ type: 'signToken', id, order });

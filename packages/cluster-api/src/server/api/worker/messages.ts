@@ -1,6 +1,6 @@
 import type { PreviewOptions } from '@metad/kv-store/internal';
 import type { BarrierOutcome, PreviewOutcome, ProposeOutcome, ReplicaStatus, Result } from '@metad/metad-api';
-import type { TokenOrder } from '@metad/metad-api/internal';
+import type { SigningRequest } from '@metad/metad-api/internal';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { TokenOutcome } from '../../peers/wire/token-call.ts';
 import type { InvitationTask } from '../routes/invitation-tasks.ts';
@@ -53,7 +53,12 @@ export type ToConsensus =
   | { readonly type: 'metrics'; readonly id: number }
   | { readonly type: 'task'; readonly id: number; readonly task: NodeTask | InvitationTask }
   /** Lets another node sign an identity token. */
-  | { readonly type: 'forwardToken'; readonly id: number; readonly to: number; readonly order: TokenOrder }
+  | {
+      readonly type: 'forwardToken';
+      readonly id: number;
+      readonly to: number;
+      readonly order: SigningRequest;
+    }
   | TokenDone
   /** The client of the task has disconnected. */
   | { readonly type: 'abortTask'; readonly id: number }
@@ -96,7 +101,7 @@ export type ToHttp =
     }
   | { readonly type: 'previewed'; readonly id: number; readonly outcome: PreviewOutcome }
   /** Another node asks for an identity token. */
-  | { readonly type: 'signToken'; readonly id: number; readonly order: TokenOrder }
+  | { readonly type: 'signToken'; readonly id: number; readonly order: SigningRequest }
   | TokenDone
   | { readonly type: 'metrics'; readonly id: number; readonly text: string }
   /** An error means that the task failed because of a bug or a fault. */

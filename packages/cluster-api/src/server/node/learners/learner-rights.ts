@@ -1,6 +1,6 @@
 import { encodeCommand, type StateView, writeOf } from '@metad/kv-store';
 import type { ReportCommand } from '@metad/kv-store/internal';
-import { isStoredReport, readReporter, type TokenOrder } from '@metad/metad-api/internal';
+import { isStoredReport, readReporter, type SigningRequest } from '@metad/metad-api/internal';
 import { EMPTY_MEMBERSHIP, type Message, type NodeId } from '@metad/raft-core';
 import type { LinkHandlers } from '../../peers/link.ts';
 import type { PeerHandlers } from '../../peers/transport.ts';
@@ -22,7 +22,7 @@ export interface RightsOptions {
   readonly state: ReplicatedState;
   readonly admissions: Pick<Admissions, 'release'>;
   readonly leaderCalls: Pick<LeaderCalls, 'executeForwarded'>;
-  readonly signToken: (order: TokenOrder) => Promise<TokenOutcome>;
+  readonly signToken: (order: SigningRequest) => Promise<TokenOutcome>;
   readonly snapshot: PeerHandlers['snapshot'];
 }
 
@@ -124,7 +124,7 @@ export class LearnerRights implements LinkHandlers {
    * Signs an identity token for a guest of the learner. The right is checked again afterwards: signing passes a read
    * barrier, and only then does this voter know whether the learner was removed.
    */
-  async signToken(order: TokenOrder): Promise<TokenOutcome> {
+  async signToken(order: SigningRequest): Promise<TokenOutcome> {
     const outcome = this.#may('tokens') ? await this.#options.signToken(order) : NO_TOKENS;
     return this.#may('tokens') ? outcome : NO_TOKENS;
   }

@@ -6,9 +6,9 @@ import {
   keysInLine,
   noticeMs,
   readTokenClaims,
+  type SigningRequest,
   spacedBarriers,
   type TokenClaims,
-  type TokenOrder,
   type TokenSigner,
 } from '@metad/metad-api/internal';
 import type { Logger } from 'pino';
@@ -23,7 +23,7 @@ export interface SignerOptions {
   readonly dataDir: string;
   readonly replica: Replica;
   /** Calls `signForPeer` on another node. Never rejects. */
-  readonly forward: (to: number, order: TokenOrder) => Promise<Checked<string>>;
+  readonly forward: (to: number, order: SigningRequest) => Promise<Checked<string>>;
   readonly logger: Logger;
   /** For a bug or a fault outside of a request. */
   readonly onError: (error: unknown) => void;
@@ -107,7 +107,7 @@ export class Signer implements TokenSigner {
     return this.#metrics.metrics();
   }
 
-  async sign(order: TokenOrder): Promise<Checked<string>> {
+  async sign(order: SigningRequest): Promise<Checked<string>> {
     const { node: self } = this.#options;
     const voters = this.#votersFor(order.algorithm);
     if (voters[0] === self) return await this.#signHere(order);
@@ -126,12 +126,12 @@ export class Signer implements TokenSigner {
    * Signs a token for another node. It passes a read barrier first, because the peer's state may be old, and so may
    * this node's.
    */
-  async signForPeer(order: TokenOrder): Promise<Checked<string>> {
+  async signForPeer(order: SigningRequest): Promise<Checked<string>> {
     const barrier = await this.#passBarrier();
     return barrier.type === 'ready' && !this.#isStopped ? await this.#signHere(order) : NO_KEY;
   }
 
-  async #signHere(order: TokenOrder): Promise<Checked<string>> {
+  async #signHere(order: SigningRequest): Promise<Checked<string>> {
     const claims = this.#readClaims(order);
     if (claims.type === 'problem') return claims;
     const key = this.#ownKey(order.algorithm);
@@ -145,7 +145,7 @@ export class Signer implements TokenSigner {
     return ok(token);
   }
 
-  async #forward(voter: number, order: TokenOrder): Promise<Checked<string>> {
+  async #forward(voter: number, order: SigningRequest): Promise<Checked<string>> {
     const outcome = await this.#options.forward(voter, order);
     const hasFailed = outcome.type === 'problem' && outcome.problem.reason === 'unavailable';
     if (hasFailed) this.#failedAt.set(voter, performance.now());
@@ -153,7 +153,7 @@ export class Signer implements TokenSigner {
     return outcome;
   }
 
-  #readClaims(order: TokenOrder): Checked<TokenClaims> {
+  #readClaims(order: SigningRequest): Checked<TokenClaims> {
     const { replica } = this.#options;
     const { issuer } = this.#keySet();
     if (issuer === null) return NO_KEY;

@@ -1,5 +1,5 @@
 import { WireError, WireReader } from '@metad/kv-store/internal';
-import type { PeerQueryOutcome, TokenOrder } from '@metad/metad-api/internal';
+import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
 import { type LogIndex, logIndex, type Message, unreachable } from '@metad/raft-core';
 import { Packr, RESERVE_START_SPACE } from 'msgpackr/pack';
 import {
@@ -15,10 +15,10 @@ import { readPeerQueryOutcome, writePeerQueryOutcome } from './peer-query-call.t
 import { readList } from './record-codec.ts';
 import { readSnapshotFrame, type SnapshotFrame, writeSnapshotFrame } from './snapshot-frame.ts';
 import {
-  readTokenOrder,
+  readSigningRequest,
   readTokenOutcome,
   type TokenOutcome,
-  writeTokenOrder,
+  writeSigningRequest,
   writeTokenOutcome,
 } from './token-call.ts';
 
@@ -38,7 +38,7 @@ export type PeerFrame =
   | { readonly type: 'call'; readonly id: number; readonly call: Call }
   | { readonly type: 'answer'; readonly id: number; readonly outcome: CallOutcome }
   /** A node asks a voter to sign an identity token. These ids are independent of those of `call`. */
-  | { readonly type: 'tokenCall'; readonly id: number; readonly order: TokenOrder }
+  | { readonly type: 'tokenCall'; readonly id: number; readonly order: SigningRequest }
   | { readonly type: 'tokenAnswer'; readonly id: number; readonly outcome: TokenOutcome }
   /** A voter asks an invited learner for its status. The answer is JSON. */
   | { readonly type: 'statusCall'; readonly id: number }
@@ -124,7 +124,7 @@ function writeFrame(frame: PeerFrame): unknown[] {
     case 'answer':
       return [ANSWER, frame.id, writeCallOutcome(frame.outcome)];
     case 'tokenCall':
-      return [TOKEN_CALL, frame.id, writeTokenOrder(frame.order)];
+      return [TOKEN_CALL, frame.id, writeSigningRequest(frame.order)];
     case 'tokenAnswer':
       return [TOKEN_ANSWER, frame.id, writeTokenOutcome(frame.outcome)];
     case 'statusCall':
@@ -161,7 +161,7 @@ function readFrame(reader: WireReader): PeerFrame {
     return { type: 'answer', id: reader.integer(), outcome: readCallOutcome(reader) };
   }
   if (kind === TOKEN_CALL && fields === 3)
-    return { type: 'tokenCall', id: reader.integer(), order: readTokenOrder(reader) };
+    return { type: 'tokenCall', id: reader.integer(), order: readSigningRequest(reader) };
   if (kind === TOKEN_ANSWER && fields === 3)
     return { type: 'tokenAnswer', id: reader.integer(), outcome: readTokenOutcome(reader) };
   if (kind === STATUS_CALL && fields === 2) return { type: 'statusCall', id: reader.integer() };

@@ -1,6 +1,6 @@
 import { SIGNING_ALGORITHMS, WireError, type WireReader } from '@metad/kv-store/internal';
 import type { Checked } from '@metad/metad-api';
-import type { TokenOrder } from '@metad/metad-api/internal';
+import type { SigningRequest } from '@metad/metad-api/internal';
 
 // A node without a signing key asks a voter to sign an identity token. It sends the client's address, the id of its
 // address lease, and the audience, but never the JWT claims: the voter reads those from its own state.
@@ -16,11 +16,16 @@ export function unsigned(message: string): TokenOutcome {
   return { type: 'problem', problem: { reason: 'unavailable', message } };
 }
 
-export function writeTokenOrder({ client, tenure: leaseId, audience, algorithm }: TokenOrder): unknown[] {
+export function writeSigningRequest({
+  client,
+  tenure: leaseId,
+  audience,
+  algorithm,
+}: SigningRequest): unknown[] {
   return [client, leaseId, audience, algorithm];
 }
 
-export function readTokenOrder(reader: WireReader): TokenOrder {
+export function readSigningRequest(reader: WireReader): SigningRequest {
   reader.tuple(4);
   const [client, leaseId, audience, named] = [
     reader.string(),

@@ -1,4 +1,4 @@
-import { dataPathOf } from '@metad/kv-store/internal/host-model';
+import { ALLOW, dataPathOf, FORBID } from '@metad/kv-store/internal/host-model';
 import { canonicalPath, isAtOrBelow, segmentsOf } from '@metad/kv-store/internal/path';
 import type { AccessRule } from '@metad/metad-api/client';
 import { ownRules, withDerivedRules } from '../../shared/derived-rules.ts';
@@ -25,12 +25,14 @@ export function copyGrant(
   const own = ownRules(rules);
   const copied = own.map(({ path, mode }) => ({ path: moved(path), mode }));
   const mayReach = ({ path, mode }: AccessRule): boolean =>
-    mode === 1 && segmentsOf(from).every((part, i) => [undefined, '*', part].includes(segmentsOf(path)[i]));
+    mode === ALLOW &&
+    segmentsOf(from).every((part, i) => [undefined, '*', part].includes(segmentsOf(path)[i]));
   const kept = copied.some(mayReach)
-    ? own.filter(({ path, mode }) => mode === 0 && isAtOrBelow(path, from))
+    ? own.filter(({ path, mode }) => mode === FORBID && isAtOrBelow(path, from))
     : [];
   // Of two rules for one path, the forbidding one stays.
   const byPath = new Map<string, AccessRule>();
-  for (const rule of [...copied, ...kept]) if (byPath.get(rule.path)?.mode !== 0) byPath.set(rule.path, rule);
+  for (const rule of [...copied, ...kept])
+    if (byPath.get(rule.path)?.mode !== FORBID) byPath.set(rule.path, rule);
   return { mapping: new Map(targets), rules: withDerivedRules([...byPath.values()]) };
 }

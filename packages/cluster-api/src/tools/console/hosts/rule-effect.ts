@@ -1,3 +1,4 @@
+import { ALLOW } from '@metad/kv-store/internal/host-model';
 import { isAtOrBelow } from '@metad/kv-store/internal/path';
 import type { AccessRule, MetadManageClient } from '@metad/metad-api/client';
 import { Access } from '@metad/metad-api/internal/access';
@@ -76,7 +77,7 @@ function changedBranches(before: Grant, after: Grant): string[] {
  * Returns the rules of a grant. A grant without rules may read the targets of its mapping, so it gets a rule for each.
  */
 function rulesOf(grant: Grant): readonly AccessRule[] {
-  return grant.rules ?? targetsOf(grant).map((path) => ({ path, mode: 1 }));
+  return grant.rules ?? targetsOf(grant).map((path) => ({ path, mode: ALLOW }));
 }
 
 /**

@@ -1,3 +1,4 @@
+import { ALLOW } from '@metad/kv-store/internal/host-model';
 import { canonicalPath } from '@metad/kv-store/internal/path';
 import type { AccessRule, ManagedHost, ValueList } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
@@ -109,7 +110,7 @@ function RuleList({
       {rules.map((rule, i) => (
         <li key={i}>
           <span class="muted">{i + 1}</span>
-          {rule.mode === 1 ? <Badge tone="good">allow</Badge> : <Badge tone="bad">forbid</Badge>}
+          {rule.mode === ALLOW ? <Badge tone="good">allow</Badge> : <Badge tone="bad">forbid</Badge>}
           <Text of={rule.path} />
           {own.has(rule) ? action?.(rule) : <span class="muted">follows from a rule with *</span>}
         </li>

@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { segmentsOf } from '@metad/kv-store';
+import { ALLOW } from '@metad/kv-store/internal/host-model';
 import type { Grant as GrantDocument, ManagedHost } from '@metad/metad-api/client';
 import { formatYaml } from '../../shared/files/format-yaml.ts';
 import { treeOf } from '../../shared/files/tree.ts';
@@ -73,7 +74,7 @@ function hostMembers(host: ManagedHost): object {
 function grantMembers({ mapping, rules }: GrantDocument): object {
   return {
     mapping,
-    rules: rules?.map(({ path, mode }) => (mode === 1 ? { allow: path } : { forbid: path })) ?? null,
+    rules: rules?.map(({ path, mode }) => (mode === ALLOW ? { allow: path } : { forbid: path })) ?? null,
   };
 }
 

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { networkNameOf, unruledGrant } from '@metad/kv-store/internal/host-model';
+import { FORBID, networkNameOf, unruledGrant } from '@metad/kv-store/internal/host-model';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { PrefixSet } from '@metad/metad-api/internal';
 import { bootFileSubject, differencesBetween } from '../../shared/differences.ts';
@@ -325,7 +325,7 @@ export class HostPlanner {
 }
 
 function forbids({ rules }: Grant): boolean {
-  return rules !== null && (rules.length === 0 || rules.some(({ mode }) => mode === 0));
+  return rules !== null && (rules.length === 0 || rules.some(({ mode }) => mode === FORBID));
 }
 
 /** Returns a function that tests whether an address is in one of the ranges. */

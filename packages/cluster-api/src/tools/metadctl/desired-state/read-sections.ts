@@ -1,10 +1,10 @@
 import { canonicalPath, ROOT } from '@metad/kv-store';
-import { BOOT_FILES, dataPathOf } from '@metad/kv-store/internal/host-model';
+import { ALLOW, BOOT_FILES, dataPathOf, FORBID } from '@metad/kv-store/internal/host-model';
 import type { AccessRule, BootFile, Mapping } from '@metad/metad-api/client';
 import { InvalidArgumentError } from 'commander';
 import { z } from 'zod';
 import { FileError } from '../../../common/files/file-error.ts';
-import { isMembers, type Parsed, partOf, type Tree } from '../../shared/files/tree.ts';
+import { isTreeMap, type Parsed, partOf, type Tree } from '../../shared/files/tree.ts';
 import { grantOf } from '../../shared/grant.ts';
 import {
   parseAddress,
@@ -43,8 +43,8 @@ const NETWORK = membersOf(NETWORK_SETTINGS);
 const PATH = z.string('expected a path').startsWith('/', 'expected a path that starts with "/"');
 const RULE = z.union(
   [
-    z.strictObject({ allow: PATH }).transform(({ allow }) => ({ path: allow, mode: 1 }) as const),
-    z.strictObject({ forbid: PATH }).transform(({ forbid }) => ({ path: forbid, mode: 0 }) as const),
+    z.strictObject({ allow: PATH }).transform(({ allow }) => ({ path: allow, mode: ALLOW }) as const),
+    z.strictObject({ forbid: PATH }).transform(({ forbid }) => ({ path: forbid, mode: FORBID }) as const),
     z.strictObject({ path: PATH, mode: z.enum(['0', '1']).transform((mode) => (mode === '1' ? 1 : 0)) }),
   ],
   'expected "allow: /PATH" or "forbid: /PATH"',
@@ -68,7 +68,7 @@ function membersOf<Shape extends z.ZodRawShape>(shape: Shape) {
 /** Adds a document whose keys are sections. Throws a FileError, like all functions here. */
 export function addSections(desired: DesiredState, document: Parsed): void {
   const advice = `expected ${SECTIONS.join(', ')} at the top; for plain data, use metadctl put PATH -f FILE`;
-  if (!isMembers(document.tree)) fail(document, advice);
+  if (!isTreeMap(document.tree)) fail(document, advice);
   for (const key of Object.keys(document.tree)) {
     const part = partOf(document, key);
     addSection(desired, SECTIONS.find((one) => one === key) ?? fail(part, advice), part);
@@ -78,7 +78,7 @@ export function addSections(desired: DesiredState, document: Parsed): void {
 export function addSection(desired: DesiredState, section: Section, part: Parsed): void {
   if (part.tree === '') return;
   if (section === 'exclude') desired.exclude.push(...check(EXCLUDE, part));
-  else if (!isMembers(part.tree)) fail(part, `${section}: expected lines such as "NAME: …"`);
+  else if (!isTreeMap(part.tree)) fail(part, `${section}: expected lines such as "NAME: …"`);
   else if (section === 'data') addData(desired, ROOT, part);
   else for (const name of Object.keys(part.tree)) addItem(desired, section, name, partOf(part, name));
 }
@@ -126,7 +126,7 @@ export function addItem(
 }
 
 function readGrant(owner: Parsed): PartialGrant {
-  const has = (key: string) => isMembers(owner.tree) && key in owner.tree;
+  const has = (key: string) => isTreeMap(owner.tree) && key in owner.tree;
   return {
     mapping: has('mapping')
       ? grantOf({ mapping: readMapping(partOf(owner, 'mapping')), rules: null }).mapping
@@ -137,11 +137,11 @@ function readGrant(owner: Parsed): PartialGrant {
 
 function readMapping(part: Parsed): Mapping {
   if (part.tree === '') return {};
-  if (!isMembers(part.tree)) fail(part, 'mapping: expected lines such as "node: /nodes/web-1"');
+  if (!isTreeMap(part.tree)) fail(part, 'mapping: expected lines such as "node: /nodes/web-1"');
   for (const key of Object.keys(part.tree)) {
     const member = partOf(part, key);
     if (/^\.{0,2}$|\//.test(key)) fail(member, `the mapping key ${JSON.stringify(key)} must be one name`);
-    if (isMembers(member.tree)) readMapping(member);
+    if (isTreeMap(member.tree)) readMapping(member);
     else check(TARGET, member);
   }
   return part.tree as Mapping;

@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { canonicalPath, ROOT, segmentsOf } from '@metad/kv-store';
 import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
+import { ALLOW, FORBID } from '@metad/kv-store/internal/host-model';
 import type { AccessRule } from '@metad/metad-api/client';
 import { canonicalClient, DEFAULT_METAD_SETTINGS } from '@metad/metad-api/internal';
 import { z } from 'zod';
@@ -163,6 +164,6 @@ function convertRules(
   if ([...modes.keys()].some((path) => path !== ROOT && findPathProblem(path) !== null)) return null;
   const branches = branchesAbove(modes.keys());
   return [...modes].flatMap(([path, mode]) =>
-    mode === -1 && branches.has(path) ? [] : [{ path, mode: mode === 1 ? 1 : 0 }],
+    mode === -1 && branches.has(path) ? [] : [{ path, mode: mode === ALLOW ? ALLOW : FORBID }],
   );
 }

@@ -11,7 +11,7 @@ import {
   YAMLException,
 } from 'js-yaml';
 import { FileError, lineAt } from '../../../common/files/file-error.ts';
-import { isMembers, newMembers, type Parsed, type Tree } from './tree.ts';
+import { isTreeMap, newTreeMap, type Parsed, type Tree } from './tree.ts';
 import { eventsOf, indentClosers, MAX_DEPTH } from './yaml-events.ts';
 
 // Parses the YAML and JSON that users write, with errors that name the line and say how to repair it. JSON is read as
@@ -226,7 +226,7 @@ class TreeBuilder {
 
   #members({ style }: MappingEvent, depth: number): Tree {
     const isFlow = style === COLLECTION_STYLE.FLOW;
-    const members = newMembers();
+    const members = newTreeMap();
     const merged: Tree[] = [];
     while (!this.#isAtEnd()) {
       const event = this.#events[this.#next];
@@ -244,7 +244,7 @@ class TreeBuilder {
       else for (const one of Array.isArray(value) ? value : [value]) merged.push(one);
     }
     for (const other of merged) {
-      if (!isMembers(other)) return this.#fail('"<<" merges keys, so it needs an alias such as *defaults');
+      if (!isTreeMap(other)) return this.#fail('"<<" merges keys, so it needs an alias such as *defaults');
       for (const [key, value] of Object.entries(other)) members[key] ??= value;
     }
     return members;

@@ -1,10 +1,10 @@
 import { joinPath, parentOf, ROOT } from '@metad/kv-store/internal/path';
 
 /** The content of a JSON or YAML file. Every scalar is text, exactly as it was written: `1.10` stays `1.10`. */
-export type Tree = string | readonly Tree[] | Members;
+export type Tree = string | readonly Tree[] | TreeMap;
 
 /** An object in a file. */
-export interface Members {
+export interface TreeMap {
   readonly [key: string]: Tree;
 }
 
@@ -20,18 +20,18 @@ export function asParsed(tree: Tree, name: string): Parsed {
   return { tree, where: () => name };
 }
 
-export function isMembers(tree: Tree | undefined): tree is Members {
+export function isTreeMap(tree: Tree | undefined): tree is TreeMap {
   return typeof tree === 'object' && !Array.isArray(tree);
 }
 
 /** An object in which `__proto__` is an ordinary key. */
-export function newMembers<Member = Tree>(): Record<string, Member> {
+export function newTreeMap<Member = Tree>(): Record<string, Member> {
   return Object.create(null);
 }
 
 /** The part of a file that one key leads to. */
 export function partOf({ tree, where }: Parsed, key: string): Parsed {
-  return { tree: (isMembers(tree) ? tree[key] : undefined) ?? '', where: (keys) => where([key, ...keys]) };
+  return { tree: (isTreeMap(tree) ? tree[key] : undefined) ?? '', where: (keys) => where([key, ...keys]) };
 }
 
 /** All paths that have one of these paths below them. */
@@ -47,14 +47,14 @@ export function addBranchesAbove(path: string, branches: Set<string>): void {
 
 /** Nests the values at and below `base`. A branch with exactly the names 0 to n-1 becomes a list, except the root. */
 export function treeOf(base: string, values: Iterable<readonly [path: string, value: string]>): Tree {
-  const top = newMembers();
+  const top = newTreeMap();
   for (const [path, value] of values) {
     if (path === base) return value;
     const names = path.slice(joinPath(base, '/x').length - 1).split('/');
     const last = names.pop() ?? '';
     let branch = top;
     for (const name of names) {
-      branch[name] ??= newMembers();
+      branch[name] ??= newTreeMap();
       branch = branch[name] as Record<string, Tree>;
     }
     branch[last] = value;
@@ -64,7 +64,7 @@ export function treeOf(base: string, values: Iterable<readonly [path: string, va
 
 function withLists(branch: Record<string, Tree>, mayBeList: boolean): Tree {
   const entries = Object.entries(branch);
-  for (const [name, member] of entries) if (isMembers(member)) branch[name] = withLists(member, true);
+  for (const [name, member] of entries) if (isTreeMap(member)) branch[name] = withLists(member, true);
   const isList = mayBeList && entries.length > 0 && entries.every(([name], at) => name === String(at));
   return isList ? Object.values(branch) : branch;
 }

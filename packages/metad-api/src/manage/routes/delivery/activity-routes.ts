@@ -160,7 +160,7 @@ function* countNames(
   for (let total = 0, after: string | undefined; ; ) {
     const { count, last } = view.registry().span(kind, { prefix, after, limit: NAMES_PER_QUERY.counted });
     total += count;
-    if (meter.isFullWith(2 * QUERY_COST_LEAVES + count / NAMES_PER_LEAF, 0)) yield;
+    if (meter.shouldYieldAfter(2 * QUERY_COST_LEAVES + count / NAMES_PER_LEAF)) yield;
     if (last === null || count < NAMES_PER_QUERY.counted) return total;
     after = last;
   }
@@ -191,7 +191,7 @@ function* listActivity(
   const listed: HostActivity[] = [];
   for (const host of hosts) {
     listed.push(feed.read((view) => activityOf(view, host, seen)));
-    if (meter.isFullWith(QUERY_COST_LEAVES * (2 + host.addresses.length + host.networks.length), 0)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST_LEAVES * (2 + host.addresses.length + host.networks.length))) yield;
   }
   return listed;
 }

@@ -135,7 +135,7 @@ function* listRequests(
   const meter = new StepMeter();
   const requests: GuestRequest[] = [];
   for (const request of yield* sorted(all, newestFirst)) {
-    if (meter.isFullWith(LOOKUP_LEAVES, 0)) yield;
+    if (meter.shouldYieldAfter(LOOKUP_LEAVES)) yield;
     // A node that lags may not know the owner yet.
     if (ofNobody && feed.read((view) => hasOwner(view, request.client))) continue;
     if (requests.length === limit) return { requests, hasMore: true };

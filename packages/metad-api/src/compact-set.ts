@@ -2,32 +2,32 @@
  * A set that saves memory: null for no item, the item itself for one, and a Set for several. A Set takes 150 bytes, and
  * an open request is alone in most of the groups that list it.
  */
-export type Few<T extends object> = T | Set<T> | null;
+export type CompactSet<T extends object> = T | Set<T> | null;
 
 /** Returns the set with `item` added. A Set is changed in place. */
-export function withItem<T extends object>(few: Few<T>, item: T): Few<T> {
-  if (few === null || few === item) return item;
-  return few instanceof Set ? few.add(item) : new Set([few, item]);
+export function withItem<T extends object>(set: CompactSet<T>, item: T): CompactSet<T> {
+  if (set === null || set === item) return item;
+  return set instanceof Set ? set.add(item) : new Set([set, item]);
 }
 
 /** Returns the set without `item`. A Set is changed in place. */
-export function withoutItem<T extends object>(few: Few<T>, item: T): Few<T> {
-  if (!(few instanceof Set)) return few === item ? null : few;
-  few.delete(item);
-  return few.size === 0 ? null : few;
+export function withoutItem<T extends object>(set: CompactSet<T>, item: T): CompactSet<T> {
+  if (!(set instanceof Set)) return set === item ? null : set;
+  set.delete(item);
+  return set.size === 0 ? null : set;
 }
 
 /** Returns the items in the order in which they were added. Items may be removed during the iteration. */
-export function itemsOf<T extends object>(few: Few<T>): Iterable<T> {
-  if (few === null) return NONE;
-  return few instanceof Set ? few : [few];
+export function itemsOf<T extends object>(set: CompactSet<T>): Iterable<T> {
+  if (set === null) return NONE;
+  return set instanceof Set ? set : [set];
 }
 
 const NONE: readonly never[] = [];
 
 /** Groups of items by key. It keeps no empty group. */
 export class Groups<K, T extends object> {
-  readonly #groups = new Map<K, Few<T>>();
+  readonly #groups = new Map<K, CompactSet<T>>();
 
   get isEmpty(): boolean {
     return this.#groups.size === 0;

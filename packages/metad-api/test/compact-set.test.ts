@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { Groups } from '../src/few.ts';
+import { Groups } from '../src/compact-set.ts';
 
 const ITEMS = [{ id: 0 }, { id: 1 }, { id: 2 }];
 
