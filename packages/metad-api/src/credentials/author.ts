@@ -17,8 +17,8 @@ export function isAuthor(name: string): boolean {
 }
 
 /**
- * Returns the author of a change, for the history: `NAME (ADDRESS)`. The name is that of the credential. With the
- * port's own token the client can assert any name, so the address is added.
+ * Returns the author of a change, for the history: `NAME (ADDRESS)`. The name is that of the credential. A sender
+ * without a credential can assert any name (`asserted`, from `X-Metad-Author`), so the sender's address is added.
  */
 export function authorOf(
   { identity, http }: { readonly identity: Identity; readonly http: Pick<ApiRequest, 'peerAddress'> },

@@ -7,8 +7,9 @@ export const SCOPES = ['read', 'write', 'rules', 'metrics', 'backup', 'membershi
 export type BasicScope = (typeof SCOPES)[number];
 
 /**
- * `SCOPES`, and the scope `addresses`, which binds and releases addresses; its paths are `/NETWORK`. That scope needs
- * feature level 3. So it is not in `SCOPES`, from which programs make credentials.
+ * `SCOPES`, and the scope `addresses`, which binds and releases addresses; its paths are `/NETWORK`. That scope is not
+ * in `SCOPES`, because programs make credentials from that list, and a cluster below feature level 3 refuses a
+ * credential with `addresses`.
  */
 export const ALL_SCOPES = [...SCOPES, 'addresses'] as const;
 export type Scope = (typeof ALL_SCOPES)[number];
@@ -16,14 +17,15 @@ export type Scope = (typeof ALL_SCOPES)[number];
 /** Who sends a request, and what it may do. */
 export interface Identity {
   /**
-   * The name of the credential, for the history and the audit log. Null if the port is open, or its own token was used.
+   * The name of the credential, for the history and the audit log. Null if the port is open (it needs no token), or if
+   * the sender used the port's own token, which is configured on the node.
    */
   readonly name: string | null;
   /** The paths below which each scope holds. `/` is everything. */
   readonly scopes: Readonly<Partial<Record<Scope, readonly string[]>>>;
 }
 
-/** A credential, as it is stored in the state. */
+/** A credential, as it is stored in a setting: a named text in the replicated state, outside the data. */
 export const CREDENTIAL = z.strictObject({
   name: z.string().min(1).max(64),
   scopes: z.partialRecord(z.enum(ALL_SCOPES), z.array(z.string()).readonly()),

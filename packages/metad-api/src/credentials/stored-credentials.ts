@@ -14,7 +14,10 @@ const MAX_OPEN_MS = 1000;
 
 interface CredentialSource {
   readonly state: Pick<StateReader, 'read'>;
-  /** Returns the version that a read sees at least. With it, a credential is read once for each version. */
+  /**
+   * Returns the version of the state that a read sees at least. If it is given, each credential is read only once per
+   * version. If not, nothing is cached.
+   */
   readonly version?: () => Version;
   readonly now?: () => number;
 }
@@ -24,16 +27,16 @@ export function storedCredentials({ state, version, now = Date.now }: Credential
   readonly findCredential: (setting: string) => Identity | null;
   readonly hasCredentials: () => boolean;
 } {
-  // Caches the credentials that were found at one version. Misses are not cached, so it never has more than the state.
-  let known = { version: -1, credentials: new Map<string, Credential>() };
+  // Caches the credentials that were found at one version. Misses are not cached, so wrong tokens can't fill it.
+  let cache = { version: -1, credentials: new Map<string, Credential>() };
   // Caches the result of `hasCredentials`, which each request to an open port calls. Reading the state each time would
   // delay small reads.
-  let last = { at: Number.NEGATIVE_INFINITY, hasAny: false };
+  let lastCheck = { at: Number.NEGATIVE_INFINITY, hasAny: false };
   const find = (setting: string): Credential | null => {
-    const present = version?.() ?? Number.NaN;
-    if (known.version !== present) known = { version: present, credentials: new Map() };
-    const found = known.credentials.get(setting) ?? state.read((view) => credentialAt(view, setting));
-    if (found !== null) known.credentials.set(setting, found);
+    const currentVersion = version?.() ?? Number.NaN;
+    if (cache.version !== currentVersion) cache = { version: currentVersion, credentials: new Map() };
+    const found = cache.credentials.get(setting) ?? state.read((view) => credentialAt(view, setting));
+    if (found !== null) cache.credentials.set(setting, found);
     return found;
   };
   return {
@@ -43,10 +46,10 @@ export function storedCredentials({ state, version, now = Date.now }: Credential
     },
     hasCredentials() {
       const at = now();
-      if (Math.abs(at - last.at) >= MAX_OPEN_MS) {
-        last = { at, hasAny: state.read((view) => view.settings(CREDENTIALS).length > 0) };
+      if (Math.abs(at - lastCheck.at) >= MAX_OPEN_MS) {
+        lastCheck = { at, hasAny: state.read((view) => view.settings(CREDENTIALS).length > 0) };
       }
-      return last.hasAny;
+      return lastCheck.hasAny;
     },
   };
 }

@@ -22,15 +22,19 @@ export function admitWrite(
  */
 function storedKeyOf(view: StateView, { name }: Identity, key: string): string {
   if (name === null || key === '' || !view.separatesKeys()) return key;
-  const own = `credential:${hash('sha256', `${name} ${key}`, 'base64url')}`;
-  // The first attempt may be from before the feature level rose, when all credentials shared their keys. If the author
-  // of that write is unknown, assume so, because a write must not happen twice.
-  const shared = view.request(key);
-  if (shared === undefined || view.request(own) !== undefined) return own;
-  return shared.author === null || shared.author.startsWith(`${name} (`) ? key : own;
+  const ownKey = `credential:${hash('sha256', `${name} ${key}`, 'base64url')}`;
+  // This may be a retry of a write from before the feature level rose, when all credentials shared their keys. If the
+  // earlier write with the shared key is by this credential, or its author is unknown, keep the shared key. Otherwise
+  // the write could happen twice.
+  const sharedKeyWrite = view.request(key);
+  if (sharedKeyWrite === undefined || view.request(ownKey) !== undefined) return ownKey;
+  return sharedKeyWrite.author === null || sharedKeyWrite.author.startsWith(`${name} (`) ? key : ownKey;
 }
 
-/** Returns a problem if the write would hide a value that the identity may not change, by putting values below it. */
+/**
+ * Returns a problem if the write would hide a value that the identity may not change. A write to `/a/b` hides the value
+ * of `/a`: reads then show the branch instead.
+ */
 function findHiding(view: StateView, identity: Identity, operations: Operations): Problem | null {
   for (const allowed of identity.scopes.write ?? []) {
     const above = foreignValueAbove(view, identity, allowed);
@@ -46,6 +50,7 @@ function foreignValueAbove(view: StateView, identity: Identity, path: string): s
   for (let up = parentOf(path); up !== null; up = parentOf(up)) {
     if (allows(identity, 'write', up) || view.value('data', up) === undefined) continue;
     const [first] = view.leavesPage('data', up, { after: null, limit: 1 });
+    // A value is visible if it is a leaf itself.
     if (first?.[0] === up) return up;
   }
   return null;

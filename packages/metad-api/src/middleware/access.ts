@@ -6,19 +6,22 @@ import { withdrawalBetween } from '../routing/guard.ts';
 import { respond } from '../routing/respond.ts';
 
 /**
- * How often an open read checks that its sender still has its rights. Data are sent only after a check of their own, so
- * this interval only delays the end of a request that is waiting.
+ * How often a running read checks that its sender still has its rights. Data are sent only after a check of their own,
+ * so this interval only delays the end of a request that is waiting.
  */
 const CHECK_INTERVAL_MS = 200;
 
-/** Finds out who sends the request, unless its route is open. */
+/**
+ * Finds out who sends the request, unless its route is open to everybody. Sets the variables `identity` and
+ * `findWithdrawal`, which checks later whether the sender has lost a right. Returns a problem if the sender is refused.
+ */
 export function authenticate(c: PortContext): Problem | null {
   const [{ guard }, http] = [c.get('port'), c.get('http')];
-  const isOpen = c.get('endpoint').need === null;
-  const sender = isOpen ? c.get('identity') : guard(http);
+  const isRouteOpen = c.get('endpoint').need === null;
+  const sender = isRouteOpen ? c.get('identity') : guard(http);
   if ('reason' in sender) return sender;
   c.set('identity', sender);
-  c.set('findWithdrawal', () => (isOpen ? null : withdrawalBetween(sender, guard(http))));
+  c.set('findWithdrawal', () => (isRouteOpen ? null : withdrawalBetween(sender, guard(http))));
   return null;
 }
 
@@ -53,7 +56,7 @@ export async function endOnWithdrawal(c: PortContext, next: Next): Promise<void>
     else http.onDone(() => clearInterval(timer));
   });
   if (problem === null) return;
-  // Without the first step, Hono would keep the headers of the replaced response.
+  // Unless `c.res` is cleared first, Hono would keep the headers of the replaced response.
   c.res = undefined;
   c.res = respond(c, problem);
 }

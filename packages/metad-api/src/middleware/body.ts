@@ -20,8 +20,8 @@ const NO_BODY = Promise.resolve('');
 export async function takeBody(c: PortContext): Promise<Problem | null> {
   const { declared, miss } = c.get('endpoint');
   const body = declared?.request?.body;
-  const isExpected = declared === undefined ? !['GET', 'HEAD'].includes(c.req.method) : body !== undefined;
-  if (miss !== undefined || !isExpected) {
+  const expectsBody = declared === undefined ? !['GET', 'HEAD'].includes(c.req.method) : body !== undefined;
+  if (miss !== undefined || !expectsBody) {
     Object.assign(c.req.bodyCache, { text: NO_BODY });
     return null;
   }

@@ -20,7 +20,7 @@ const OWN_MIDDLEWARES = 2;
 /** Stands for a client that is not identified. */
 const ANYBODY: Identity = { name: null, scopes: {} };
 
-/** Requests that need these scopes change or copy the whole cluster. Handlers decide about writes; see `Exchange`. */
+/** Requests that need these scopes change or copy the whole cluster. Handlers mark other writes; see `Exchange`. */
 const AUDITED: ReadonlySet<Scope> = new Set<Scope>(['backup', 'membership', 'admin']);
 const REFUSALS: ReadonlySet<number> = new Set([STATUS_OF.unauthorized, STATUS_OF.forbidden]);
 
@@ -33,7 +33,7 @@ export function observe(port: PortOptions, endpoints: Endpoints): MiddlewareHand
     const ended = c.env?.http === undefined ? Promise.withResolvers<void>() : undefined;
     const http =
       c.env?.http ?? apiRequestOf(c.req.raw, { target: targetOf(c.req.raw), answered: ended?.promise });
-    describe(c, http, port, endpoints);
+    setVariables(c, http, port, endpoints);
     try {
       await next();
     } finally {
@@ -46,7 +46,7 @@ export function observe(port: PortOptions, endpoints: Endpoints): MiddlewareHand
   };
 }
 
-function describe(c: PortContext, http: ApiRequest, port: PortOptions, endpoints: Endpoints): void {
+function setVariables(c: PortContext, http: ApiRequest, port: PortOptions, endpoints: Endpoints): void {
   const target = http.target.includes('?') ? splitTarget(http.target) : null;
   const search = target?.type === 'ok' ? target.value.query : null;
   const matched = matchedRoutes(c);
@@ -62,9 +62,10 @@ function describe(c: PortContext, http: ApiRequest, port: PortOptions, endpoints
   c.set('form', { format: negotiate(http.header('accept')), pretty: isPretty(search) });
   c.set('endpoint', endpoint);
   c.set('exchange', exchange);
-  // A HEAD request is never plain, because Hono copies its response.
-  const isAlone = matched.length === OWN_MIDDLEWARES + 1 && c.req.method !== 'HEAD';
-  c.set('isPlain', isAlone && endpoint.miss === undefined && isAdded(endpoint.declared));
+  // A plain request meets no added middleware, so its response can bypass Hono's slow `Headers`. A HEAD request is
+  // never plain, because Hono copies its response.
+  const meetsOnlyRoute = matched.length === OWN_MIDDLEWARES + 1 && c.req.method !== 'HEAD';
+  c.set('isPlain', meetsOnlyRoute && endpoint.miss === undefined && isAdded(endpoint.declared));
 }
 
 /**

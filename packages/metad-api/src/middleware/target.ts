@@ -8,7 +8,10 @@ import { namesIn } from '../routing/schemas.ts';
 
 /** Every route accepts this parameter. */
 const PRETTY = 'pretty';
-/** Release 0.2.0 ignored these parameters, so only the routes of hosts refuse them. */
+/**
+ * Only the routes of hosts refuse these parameters if they don't have them. Release 0.2.0 ignored them, so on the other
+ * routes a refusal would break requests that used to work.
+ */
 const HOST_PARAMETERS = ['prefix', 'address', 'id', 'instance_id', 'data', 'take_over', 'text'];
 /**
  * No route refuses these parameters, because release 0.3.0 ignored them everywhere. They only select what a read shows.
@@ -28,7 +31,7 @@ export function checkTarget(c: PortContext, endpoints: Endpoints): Problem | nul
   const { path, query } = target.value;
   // Hono would read a second "?" as a part of the first parameter's name, and a DELETE would miss its `subs`.
   if (query !== null && /^[^?]*\?\?/.test(c.req.url)) return badRequest('the query begins with "?"');
-  // Added middleware may answer a path that no route has. Like a route without a scope, it does so only for an admin.
+  // Added middleware may answer a path that no route has. It declares no scope, so only an admin's request reaches it.
   if (endpoint.miss !== undefined) return allows(c.get('identity'), 'admin') ? null : endpoint.miss;
   const below = path.slice(endpoint.basePath.length) || ROOT;
   c.set('path', below);
@@ -54,8 +57,9 @@ function findEscape(target: string, { basePath }: Endpoint, endpoints: Endpoints
 }
 
 /**
- * Finds a parameter that this route does not have, but another one does. The client relies on it: a DELETE that ignored
- * `subs` would delete too much. Parameters that no route has are ignored.
+ * Finds a parameter that this route does not have, but another one does. A client that sends such a parameter relies
+ * on it: a DELETE that ignored `subs` (the children to delete) would delete too much. Parameters that no route has are
+ * ignored.
  */
 function findUnsupported(
   query: URLSearchParams | null,
@@ -63,14 +67,14 @@ function findUnsupported(
   endpoints: Endpoints,
 ): Problem | null {
   if (query === null || need === null || declared === undefined) return null;
-  const own = [
+  const acceptedNames = [
     ...LATER_PARAMETERS,
     ...(declared.tags?.includes('hosts') ? [] : HOST_PARAMETERS),
     ...namesIn(declared.request?.query),
     ...(declared.parameters ?? []).map((one) => Object(one).name),
   ];
   const name = [...query.keys()].find(
-    (one) => one !== PRETTY && endpoints.hasParameter(one) && !own.includes(one),
+    (one) => one !== PRETTY && endpoints.hasParameter(one) && !acceptedNames.includes(one),
   );
   if (name !== undefined)
     return badRequest(`${declared.method.toUpperCase()} ${basePath} has no parameter "${name}"`);

@@ -13,7 +13,7 @@ type Check = (c: PortContext) => Problem | null;
 /** Most requests have no query, and none of a route's headers. They share one frozen result. */
 const NOTHING: Readonly<Record<string, string>> = Object.freeze({});
 
-const added = new WeakSet<RouteConfig>();
+const addedRoutes = new WeakSet<RouteConfig>();
 
 /**
  * Adds a route to the app and to its OpenAPI document. Unlike `app.openapi`, it validates the request against the
@@ -37,14 +37,14 @@ export function addRoute<Route extends RouteConfig>(
     }
     return (handler as unknown as (c: PortContext) => Response | Promise<Response>)(c);
   };
-  added.add(declared);
+  addedRoutes.add(declared);
   app.openAPIRegistry.registerPath(declared);
   for (const one of [middleware, validating].flat()) app.on(route.method, route.path, one);
 }
 
 /** Whether `addRoute` has added the route with this declaration. */
 export function isAdded(declared: RouteConfig | undefined): boolean {
-  return declared !== undefined && added.has(declared);
+  return declared !== undefined && addedRoutes.has(declared);
 }
 
 function checksOf({ request: { query, params, headers, body } = {} }: RouteConfig): Check[] {
@@ -72,11 +72,11 @@ function checkOf(
   read: (c: PortContext) => Record<string, unknown>,
 ): Check | null {
   if (!(schema instanceof z.ZodType)) return null;
-  let ofNothing: z.ZodSafeParseResult<unknown> | undefined;
+  let resultForNothing: z.ZodSafeParseResult<unknown> | undefined;
   const parse = (given: unknown) => {
     if (given !== NOTHING) return schema.safeParse(given);
-    ofNothing ??= schema.readonly().safeParse(given);
-    return ofNothing;
+    resultForNothing ??= schema.readonly().safeParse(given);
+    return resultForNothing;
   };
   return (c) => {
     const given = read(c);

@@ -10,30 +10,30 @@ import type { Remedy } from '../client/problem-details.ts';
 /** Like `ShapeOf`, for a type that the OpenAPI document describes less exactly than the client does. See `Widened`. */
 export type WideShapeOf<Document> = ShapeFor<WidenedParts<Document>>;
 
-/** Like `SchemaOf`, for such a type. */
+/** Like `SchemaOf`, for a type that the OpenAPI document describes less exactly than the client does. */
 export type WideSchemaOf<Document> = z.ZodType<Widened<Document>>;
 
 /**
  * Add this to the tie of a schema that is declared elsewhere: `ISSUER.shape satisfies ShapeOf<T> & NoExtras<typeof ISSUER, T>`.
- * Without it, the compiler finds an extra member only if the checked object literal itself names it.
+ * Without it, the compiler finds an extra field only if the checked object literal itself names it.
  */
 export type NoExtras<Schema extends z.ZodObject, Document> = Record<
   Exclude<keyof Schema['shape'], keyof Document>,
   never
 >;
 
-/** For `WideShapeOf`: ties only the names of these members, because other code checks their values. */
+/** For `WideShapeOf`: ties only the names of these fields, because other code checks their values. */
 export type Untyped<Document, Names extends keyof Document> = {
   [Name in keyof Document]: Name extends Names ? unknown : Document[Name];
 };
 
-/** One object with the members of all variants of a union. A member that some variants lack is optional. */
+/** One object with the fields of all variants of a union. A field that some variants lack is optional. */
 export type Merged<Union> = Pick<Union, keyof Union> & {
-  readonly [Name in Exclude<NamesIn<Union>, keyof Union>]?: MemberOf<Union, Name>;
+  readonly [Name in Exclude<NamesIn<Union>, keyof Union>]?: FieldOf<Union, Name>;
 };
 
 type NamesIn<Union> = Union extends unknown ? keyof Union : never;
-type MemberOf<Union, Name> = Union extends unknown ? Union[Name & keyof Union] : never;
+type FieldOf<Union, Name> = Union extends unknown ? Union[Name & keyof Union] : never;
 
 type ShapeFor<Document> = { readonly [Name in keyof Document]-?: z.ZodType<Document[Name]> };
 
@@ -56,12 +56,12 @@ type Includes<Value, Names> = [Names] extends [Value] ? true : false;
 type WidenedParts<Value> = Value extends readonly (infer Item)[]
   ? readonly Widened<Item>[]
   : Value extends Change
-    ? WidenedMembers<Untyped<Merged<Change>, 'before' | 'after'>>
+    ? WidenedFields<Untyped<Merged<Change>, 'before' | 'after'>>
     : Value extends AccessRule
-      ? WidenedMembers<Omit<Value, 'mode'> & { readonly mode?: Value['mode'] | null }>
-      : WidenedMembers<Value>;
+      ? WidenedFields<Omit<Value, 'mode'> & { readonly mode?: Value['mode'] | null }>
+      : WidenedFields<Value>;
 
-/** The type of zod's optional members includes `undefined`, which JSON does not have. */
-type WidenedMembers<Value> = {
+/** The type of zod's optional fields includes `undefined`, which JSON does not have. */
+type WidenedFields<Value> = {
   [Name in keyof Value]: Widened<Value[Name]> | (undefined extends Value[Name] ? undefined : never);
 };

@@ -8,7 +8,7 @@ import type { Endpoint, PortApp } from './context.ts';
 import { namesIn } from './schemas.ts';
 
 /**
- * The fallback for a route that declares no scope, or requires several at once. It must not be open to every
+ * The fallback for a route that declares no scope, or requires several at once. Such a route must not be open to every
  * credential.
  */
 const UNDECLARED: Need = { scopes: ['admin'], path: ROOT };
@@ -33,7 +33,7 @@ export function basePathOf(path: string): string {
  */
 export class Endpoints {
   readonly #app: PortApp;
-  readonly #known = new Map<RouterRoute, Endpoint>();
+  readonly #byRoute = new Map<RouterRoute, Endpoint>();
   #parameters: ReadonlySet<string> | null = null;
 
   constructor(app: PortApp) {
@@ -45,8 +45,8 @@ export class Endpoints {
    * and method.
    */
   find(path: string, matched: readonly RouterRoute[]): Endpoint {
-    const own = this.#among(matched);
-    if (own !== null) return own;
+    const endpoint = this.#among(matched);
+    if (endpoint !== null) return endpoint;
     const methods = METHODS.filter((other) => this.#match(other, path) !== null);
     const other = methods[0] === undefined ? null : this.#match(methods[0], path);
     if (other === null) return UNKNOWN;
@@ -80,8 +80,9 @@ export class Endpoints {
     for (const route of routes) {
       const isMiddleware = route.handler.length > 1;
       if (isMiddleware && route.method === 'ALL') continue;
-      const endpoint = this.#known.get(route) ?? this.#describe(route);
-      // A route that passes a request on must not lend its scope to the next one.
+      const endpoint = this.#byRoute.get(route) ?? this.#describe(route);
+      // A declared route whose handler can pass the request on to another route needs `admin`. Otherwise the first
+      // route's scope would open the second.
       if (lastMiddleware?.declared && lastMiddleware.declared !== endpoint.declared)
         return { ...lastMiddleware, need: UNDECLARED };
       if (!isMiddleware) return endpoint;
@@ -96,7 +97,7 @@ export class Endpoints {
       (one) => one.method.toUpperCase() === method && one.path.replace(/\/{(.+?)}/g, '/:$1') === path,
     );
     const endpoint = { basePath: basePathOf(path), need: needOf(declared), declared };
-    this.#known.set(route, endpoint);
+    this.#byRoute.set(route, endpoint);
     return endpoint;
   }
 }

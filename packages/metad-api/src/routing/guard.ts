@@ -59,7 +59,7 @@ export function createGuard({
   };
   const isOwnToken = createTokenCheck();
   // The last `Host` that was an IP address or `localhost`. Most requests repeat it, and skip the check.
-  let lastLocal: string | undefined;
+  let lastLocalHost: string | undefined;
   return (request) => {
     const host = request.header('host');
     const origin = request.header('origin');
@@ -67,20 +67,20 @@ export function createGuard({
       const message = `requests from Web pages of another origin (${origin}) are refused`;
       return { reason: 'forbidden', message };
     }
-    const own = tokens();
+    const portTokens = tokens();
     const given = bearerIn(request.header('authorization'));
-    if (isOwnToken(given, own)) return ADMIN;
-    const owner = given === '' ? null : findCredential(settingOfToken(given));
-    if (owner !== null) return owner;
-    if (host !== undefined && host !== lastLocal) {
+    if (isOwnToken(given, portTokens)) return ADMIN;
+    const tokenOwner = given === '' ? null : findCredential(settingOfToken(given));
+    if (tokenOwner !== null) return tokenOwner;
+    if (host !== undefined && host !== lastLocalHost) {
       const name = nameIn(host);
-      if (isLocal(name)) lastLocal = host;
+      if (isLocal(name)) lastLocalHost = host;
       else if (!isOwnName(name)) return unknownHost(name, port);
     }
     const certificate = certificateOf(request);
-    const shown = certificate === null ? null : findCredential(settingOfCertificate(certificate));
-    if (shown !== null) return shown;
-    return own.length === 0 && !hasCredentials() ? ADMIN : unauthorized;
+    const certificateOwner = certificate === null ? null : findCredential(settingOfCertificate(certificate));
+    if (certificateOwner !== null) return certificateOwner;
+    return portTokens.length === 0 && !hasCredentials() ? ADMIN : unauthorized;
   };
 }
 
@@ -136,8 +136,8 @@ const NARROWED: Problem = {
  */
 export function withdrawalBetween(first: Identity, now: Identity | Problem): Problem | null {
   if ('reason' in now) return now;
-  const keepsAll =
+  const keepsAllScopes =
     now === first ||
     ALL_SCOPES.every((scope) => (first.scopes[scope] ?? []).every((path) => allows(now, scope, path)));
-  return keepsAll ? null : NARROWED;
+  return keepsAllScopes ? null : NARROWED;
 }

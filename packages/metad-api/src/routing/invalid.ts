@@ -52,8 +52,8 @@ export function checkItem<Item extends z.ZodType>(
   const parsed = schema.safeParse(document);
   if (parsed.success) return ok(parsed.data);
   const [{ path = [], message = ANOTHER_VALUE } = {}] = parsed.error.issues;
-  const member = path.length === 0 ? '' : `${stepsOf(path).trimStart()}: `;
-  const cause = invalidJson(member + message).message;
+  const field = path.length === 0 ? '' : `${stepsOf(path).trimStart()}: `;
+  const cause = invalidJson(field + message).message;
   return refuse(detailed(invalidDocument(parsed.error, [list, index]), { cause, position: { list, index } }));
 }
 
@@ -72,8 +72,8 @@ function stepsOf(path: readonly PropertyKey[]): string {
  * Returns a problem if the body names another record than the path does, because the client has then mixed up two
  * records. An equal name is allowed, so that a record that was read can be written back.
  */
-export function findOtherName(member: string, inBody: string | undefined, inPath: string): Problem | null {
+export function findOtherName(field: string, inBody: string | undefined, inPath: string): Problem | null {
   if (inBody === undefined || inBody === inPath) return null;
   const given = JSON.stringify(inBody.slice(0, 300));
-  return badRequest(`"${member}" is ${given}, but the path names ${inPath}; leave this member out`);
+  return badRequest(`"${field}" is ${given}, but the path names ${inPath}; leave this member out`);
 }

@@ -37,7 +37,7 @@ export function parseJsonBody(text: string): StatusChecked<JsonValue> {
   return withStatus(parseJson(text));
 }
 
-const ANY_SIZE = { maxValues: Infinity, maxBranches: Infinity, maxMembers: Infinity };
+const ANY_SIZE = { maxValues: Infinity, maxBranches: Infinity, maxItems: Infinity };
 
 /** Parses a text whose shape has been checked. */
 export function parseAtOnce(text: string): Checked<JsonValue> {

@@ -11,8 +11,8 @@ export interface ShapeLimits {
   readonly maxValues: number;
   /** Objects and lists. */
   readonly maxBranches: number;
-  /** Members of one object or list. Listing the keys of an object can't be split into steps. */
-  readonly maxMembers: number;
+  /** Fields of one object, or items of one list. Listing the keys of an object can't be split into steps. */
+  readonly maxItems: number;
 }
 
 /** The limit for a body that holds no data, such as a credential or a list of nodes. */
@@ -30,28 +30,28 @@ export function shapeLimits(
   maxValues?: number,
 ): ShapeLimits {
   const leaves = Math.max(maxLeaves, DEFAULT_METAD_SETTINGS.maxLeaves);
-  return { maxValues: maxValues ?? 7 * leaves, maxBranches: 7 * leaves, maxMembers: 2 * leaves };
+  return { maxValues: maxValues ?? 7 * leaves, maxBranches: 7 * leaves, maxItems: 2 * leaves };
 }
 
 /** Finds the first limit that a text exceeds, without parsing it. The text need not be valid JSON. */
 export function* findShapeExcess(
   text: string,
-  { maxValues, maxBranches, maxMembers }: ShapeLimits,
+  { maxValues, maxBranches, maxItems }: ShapeLimits,
 ): Steps<Problem | null> {
-  const outerMembers: number[] = [];
-  let [values, branches, members] = [1, 0, 1];
+  const outerItems: number[] = [];
+  let [values, branches, items] = [1, 0, 1];
   for (let i = 0, stepEnd = MAX_STEP_CHARACTERS; i < text.length; i += 1) {
     const character = text.charCodeAt(i);
     if (character === QUOTE) i = endOfString(text, i + 1);
     else if (character === COMMA) {
       if (++values > maxValues) return tooMany(`the body has more than ${maxValues} values`);
-      if (++members > maxMembers) return tooMany(`an object or list has more than ${maxMembers} members`);
+      if (++items > maxItems) return tooMany(`an object or list has more than ${maxItems} members`);
     } else if (character === OPEN_BRACKET || character === OPEN_BRACE) {
       if (++branches > maxBranches) return tooMany(`the body has more than ${maxBranches} objects and lists`);
-      if (outerMembers.push(members) > MAX_DEPTH)
+      if (outerItems.push(items) > MAX_DEPTH)
         return badRequest(`the body is nested deeper than ${MAX_DEPTH} levels`);
-      members = 1;
-    } else if (character === CLOSE_BRACKET || character === CLOSE_BRACE) members = outerMembers.pop() ?? 1;
+      items = 1;
+    } else if (character === CLOSE_BRACKET || character === CLOSE_BRACE) items = outerItems.pop() ?? 1;
     if (i < stepEnd) continue;
     stepEnd = i + MAX_STEP_CHARACTERS;
     yield;

@@ -23,6 +23,7 @@ interface OpenContainer {
   readonly end: ']' | '}';
 }
 
+/** Parses without recursion: `outer` is the stack of open containers, and `top` a list that receives the document. */
 function* parse(tokens: Tokens): Steps<JsonValue> {
   const meter = new StepMeter();
   const document: JsonValue[] = [];
@@ -31,7 +32,7 @@ function* parse(tokens: Tokens): Steps<JsonValue> {
   let parent = top;
   for (;;) {
     const start = tokens.at;
-    const opened = readMember(tokens, parent);
+    const opened = readValue(tokens, parent);
     if (meter.shouldYieldAfter(1, tokens.at - start)) yield;
     if (opened !== null) {
       outer.push(parent);
@@ -45,8 +46,8 @@ function* parse(tokens: Tokens): Steps<JsonValue> {
   return document[0] ?? null;
 }
 
-/** Adds the next member to its parent. Returns it if it is an object or a list, whose own members follow. */
-function readMember(tokens: Tokens, { value: parent }: OpenContainer): OpenContainer | null {
+/** Adds the next value to its parent. Returns the value if it is an object or a list, whose content follows. */
+function readValue(tokens: Tokens, { value: parent }: OpenContainer): OpenContainer | null {
   const name = Array.isArray(parent) ? '' : tokens.name();
   let opened: OpenContainer | null = null;
   if (tokens.skip('[')) opened = { value: [], end: ']' };
@@ -61,7 +62,7 @@ function readMember(tokens: Tokens, { value: parent }: OpenContainer): OpenConta
 const SPACE = /[ \t\n\r]*/y;
 const WORD = /[\w.+-]*/y;
 
-/** Finds the ends of tokens. `JSON.parse` checks and decodes them. All methods throw a SyntaxError for invalid JSON. */
+/** The lexer. It finds the ends of tokens, and `JSON.parse` decodes them. Invalid JSON throws a SyntaxError. */
 class Tokens {
   at = 0;
   readonly #text: string;
@@ -81,7 +82,7 @@ class Tokens {
     if (!this.skip(character)) throw new SyntaxError(`expected ${character ? `"${character}"` : 'the end'}`);
   }
 
-  /** The name of a member, with its colon. */
+  /** Reads the name of a field, and skips its colon. */
   name(): string {
     const name = this.scalar();
     if (typeof name !== 'string') throw new SyntaxError('expected a name in double quotes');

@@ -25,18 +25,19 @@ export function nodeListener(app: PortApp): RequestListener {
     { autoCleanupIncoming: false },
   );
   /** The last `Host` that the adapter accepts unchanged. Most requests repeat it, and skip the check. */
-  let plainHost = 'localhost';
+  let acceptedHost = 'localhost';
   return (incoming, outgoing) => {
     http = new NodeExchange(incoming, outgoing, accountOfPeer);
     const host = http.header('host') ?? '';
-    if (host !== plainHost && URL.parse(`http://${host}`)?.host === host) plainHost = host;
-    if (host !== plainHost || !PLAIN_TARGET.test(http.target)) incoming.url = urlOf(http);
+    if (host !== acceptedHost && URL.parse(`http://${host}`)?.host === host) acceptedHost = host;
+    if (host !== acceptedHost || !ACCEPTED_TARGET.test(http.target)) incoming.url = urlOf(http);
     void listener(incoming, outgoing).then(() => incoming.complete || dropRest(incoming));
     http = undefined;
   };
 }
 
-const PLAIN_TARGET = /^\/[\w/.,:-]*(?:\?[\w/.,:&=-]*)?$/;
+/** The request targets that the adapter accepts unchanged. */
+const ACCEPTED_TARGET = /^\/[\w/.,:-]*(?:\?[\w/.,:&=-]*)?$/;
 
 /**
  * Returns a valid URL for any request. The adapter would answer a bare 400 to a backslash, an escaped dot or an odd

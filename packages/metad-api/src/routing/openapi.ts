@@ -42,6 +42,7 @@ function documentOf(app: PortApp, port: PortOptions): object {
   registry.registerComponent('securitySchemes', 'token', { type: 'http', scheme: 'bearer' });
   for (const one of app.openAPIRegistry.definitions)
     if (one.type === 'component') registry.registerComponent(one.componentType, one.name, one.component);
+  // The document lists the routes of `/v1` first, and itself last.
   const rank = ({ path }: RouteConfig): number => (path === PATH ? 1 : -Number(path.startsWith('/v1/')));
   for (const route of declarationsOf(app).sort((a, b) => rank(a) - rank(b)))
     registry.registerPath(completed(route, port));
@@ -65,12 +66,12 @@ function completed(route: RouteConfig, { name, problems }: PortOptions): RouteCo
     ...(isRead || namesIn(request.headers).includes('if-match')
       ? { ETag: header('For If-Match and If-None-Match, if the response has one') }
       : {}),
-    ...(namesIn(request.headers).includes('idempotency-key') ? WRITTEN : {}),
+    ...(namesIn(request.headers).includes('idempotency-key') ? WRITE_RESPONSE_HEADERS : {}),
   };
   const responses = Object.entries(route.responses).map(([status, one]) => [status, { headers, ...one }]);
   const problem = {
     ...response('A problem', problems.contentAt(basePathOf(route.path))),
-    headers: { ...REFUSED, ...(name === 'cluster' ? { [ERROR_HEADER]: header('The message') } : {}) },
+    headers: { ...PROBLEM_HEADERS, ...(name === 'cluster' ? { [ERROR_HEADER]: header('The message') } : {}) },
   };
   return {
     ...route,
@@ -79,19 +80,25 @@ function completed(route: RouteConfig, { name, problems }: PortOptions): RouteCo
     parameters: [
       ...((route.parameters ?? []) as never[]),
       ...(name === 'manage' ? [ACCEPT] : []),
-      ...('304' in route.responses ? [sent('If-None-Match', 'The ETag of an earlier response')] : []),
-      ...(isRead ? [sent(VERSION_HEADER, 'Same as min_version')] : []),
+      ...('304' in route.responses
+        ? [requestHeader('If-None-Match', 'The ETag of an earlier response')]
+        : []),
+      ...(isRead ? [requestHeader(VERSION_HEADER, 'Same as min_version')] : []),
     ],
     responses: { default: problem, ...Object.fromEntries(responses) },
   };
 }
 
 const header = (description: string) => ({ description, schema: { type: 'string' as const } });
-const sent = (name: string, description: string) => ({ name, in: 'header' as const, ...header(description) });
+const requestHeader = (name: string, description: string) => ({
+  name,
+  in: 'header' as const,
+  ...header(description),
+});
 
 /** OpenAPI needs no such parameter. But generated clients don't send the header by themselves, and would get text. */
 const ACCEPT = {
-  ...sent('Accept', 'The format of the response. Without this header it is text'),
+  ...requestHeader('Accept', 'The format of the response. Without this header it is text'),
   schema: { type: 'string' as const, default: 'application/json' },
 };
 
@@ -99,7 +106,7 @@ const EVERY_RESPONSE = {
   [REQUEST_ID_HEADER]: header('Names the request in the audit, error and debug log'),
   [VERSION_HEADER]: header('The version of the state that the response shows or has made, if any'),
 };
-const WRITTEN = {
+const WRITE_RESPONSE_HEADERS = {
   [WARNING_HEADER]: header('A JSON list of texts, if the write is probably a mistake'),
   [WARNING_DETAILS_HEADER]: header('A JSON list with the ProblemDetails of each warning, or null'),
   'Idempotency-Replayed': header('"true" if an earlier request with this key made the write'),
@@ -107,7 +114,7 @@ const WRITTEN = {
     '"none" if the write cannot be undone; "blocked" if the feature level is too low for that',
   ),
 };
-const REFUSED = {
+const PROBLEM_HEADERS = {
   ...EVERY_RESPONSE,
   'Retry-After': header('Seconds after which a retry may succeed'),
   'WWW-Authenticate': header('With status 401'),

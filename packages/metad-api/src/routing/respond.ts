@@ -31,8 +31,8 @@ export function respond(c: PortContext, result: Result): Response {
 }
 
 /**
- * Bypasses Hono for a plain request. Hono would turn the headers into `Headers`, which is slow and loses the case of
- * their names.
+ * Bypasses Hono for a plain request: one that meets only a route of `addRoute`, and no added middleware. Hono would
+ * turn the headers into `Headers`, which is slow and loses the case of their names.
  */
 function responseOf(
   c: PortContext,

@@ -82,7 +82,7 @@ export function descriptionOf(schema: z.ZodType): z.ZodType {
 
 /**
  * Ties a schema to a type of the client, which must not depend on zod: `z.object({ … } satisfies ShapeOf<Reader>)`. Both
- * have the same fields. The client's may be wider or optional, for the answers of older nodes.
+ * have the same fields. The client's fields may be wider or optional, because it also reads the answers of older nodes.
  */
 export type ShapeOf<Document> = { readonly [Name in keyof Document]-?: SchemaOf<Document[Name]> };
 

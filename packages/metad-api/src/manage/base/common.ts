@@ -39,15 +39,18 @@ export interface ManageParts {
   readonly feed: ChangeFeed;
   readonly freshness: Freshness;
   readonly catchUp: CatchUp;
+  /** The compiled mapping and rules of each client of the metadata port. */
   readonly profiles: ClientProfiles;
   /** Answers reads like the metadata API does. */
   readonly answers: Answers;
   /** Answers all other reads of the state. */
   readonly trees: TreeAnswers;
   readonly networks: Networks;
+  /** Finds out which client sends a request to the metadata port. */
   readonly callers: Callers;
   readonly sessions: Sessions;
   readonly isolationWarnings: IsolationWarnings;
+  /** Answers questions about the requests of guests, from the request logs of the nodes. */
   readonly observations: DeliveryTracker;
   readonly scans: Scans;
   readonly settings: MetadSettings;
@@ -86,7 +89,8 @@ export function pageSize(limit: number = PAGE.standard): number {
 }
 
 /**
- * Makes the cursor of a page from its last name or path. So a cursor stays valid on every node and after every change.
+ * Makes the cursor of a page from its last name or path. It holds no state of the node, so it stays valid on every node
+ * and after every change.
  */
 export function cursorOf(name: string): string {
   return Buffer.from(name).toString('base64url');

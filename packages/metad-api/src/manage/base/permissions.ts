@@ -19,12 +19,12 @@ import { needsOfCommand, needsOfUndo } from '../hosts/host-permissions.ts';
 // the problem that names a missing scope.
 
 /**
- * Mappings and rules can open any part of the data to a client. So reading or changing them needs a scope for all
- * paths.
+ * A grant (a client's mapping with its rules) can open any part of the data to the client. So reading or changing
+ * grants needs a scope for all paths.
  */
-const READ_ACCESS: Need = { scopes: ['read', 'rules'], path: ROOT };
-const CHANGE_ACCESS: Need = { scopes: ['rules'], path: ROOT };
-const MANAGE: Need = { scopes: ['admin'], path: ROOT };
+const READ_GRANTS: Need = { scopes: ['read', 'rules'], path: ROOT };
+const CHANGE_GRANTS: Need = { scopes: ['rules'], path: ROOT };
+const ADMIN: Need = { scopes: ['admin'], path: ROOT };
 const WRITE_EVERYTHING: Need = { scopes: ['write'], path: ROOT };
 
 /** Returns a problem if the identity may not read this path of a tree. */
@@ -33,13 +33,13 @@ export function findReadLack(
   tree: 'data' | 'mapping' | 'rule',
   path: string,
 ): Problem | null {
-  return findLack(identity, tree === 'data' ? { scopes: ['read'], path } : READ_ACCESS);
+  return findLack(identity, tree === 'data' ? { scopes: ['read'], path } : READ_GRANTS);
 }
 
 interface SentWrite {
   readonly operations: Operations;
   readonly preconditions?: readonly Precondition[];
-  /** These two give an error its position in a batch. See `WritePlan`. */
+  /** `listedAs` and `items` give an error its position in a batch. See `WritePlan`. */
   readonly listedAs?: 'if';
   readonly items?: readonly number[];
 }
@@ -73,7 +73,7 @@ export function findWriteLack(
  * value that it may not read.
  */
 function needOfCondition({ type, tree, path }: Precondition): Need {
-  if (tree !== 'data') return READ_ACCESS;
+  if (tree !== 'data') return READ_GRANTS;
   return { scopes: type === 'equals' ? ['read'] : ['read', 'write'], path };
 }
 
@@ -86,14 +86,14 @@ function findOperationLack(view: StateView, identity: Identity, operation: Conte
   switch (operation.type) {
     case 'setRules':
     case 'deleteRules':
-      return findLack(identity, CHANGE_ACCESS);
+      return findLack(identity, CHANGE_GRANTS);
     case 'setSettings':
-      return findLack(identity, MANAGE);
+      return findLack(identity, ADMIN);
     case 'merge':
     case 'replace':
     case 'delete':
     case 'deleteValue':
-      if (operation.tree === 'mapping') return findLack(identity, CHANGE_ACCESS);
+      if (operation.tree === 'mapping') return findLack(identity, CHANGE_GRANTS);
       for (const path of pathsOf(operation)) {
         const lack = findLack(identity, { scopes: ['write'], path });
         if (lack !== null) return lack;
@@ -139,8 +139,13 @@ const CHANGED_SETTINGS: Problem = {
 };
 
 /**
- * Returns a problem if the identity may not undo a version. An undo changes the same paths as the version did. A
- * version whose changes are unknown may have changed everything.
+ * Returns a problem if the identity may not undo a version. An undo changes the same paths and records as the version
+ * did, so it needs the scopes for those changes. They are found in one of three ways:
+ *
+ * - The history lists the changes. An empty list means that the version can't be undone; see `CHANGED_SETTINGS`.
+ * - They were too many to list (`changes` is null). The old values that are kept for undo (`view.kept()`) tell where
+ *   they were.
+ * - The version has no entry. It may have changed everything, so the undo needs `write` and `rules` for all paths.
  */
 function findUndoLack(view: StateView, identity: Identity, version: Version): Problem | null {
   const page = { before: version, limit: 1 };
@@ -151,24 +156,25 @@ function findUndoLack(view: StateView, identity: Identity, version: Version): Pr
   if (identity.scopes.admin !== undefined) return null;
   // This version does not exist yet, but an admin could make it before the undo is applied.
   if (version > view.version())
-    return findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_ACCESS) ?? NOT_YET;
+    return findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_GRANTS) ?? NOT_YET;
   for (const { kind, path: name, before } of entry?.changes ?? view.kept().records(version)) {
     if (isRecordKind(kind) && findFirstLack(identity, needsOfUndo(view, { kind, name, before })) !== null)
       return CHANGED_MORE;
   }
-  const lack = findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_ACCESS);
+  const lack = findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_GRANTS);
   if (lack === null || entry === undefined) return lack;
   // The version can't be undone any more, so the undo has no effect. But it may be a retry, which must get its first
   // result.
   if (entry.changes === null && !entry.isUndoable) return null;
-  const mayChangeAccess = allows(identity, 'rules');
-  const keptIn = (kind: HistoryChange['kind'], paths: readonly string[] = []) =>
+  const mayChangeGrants = allows(identity, 'rules');
+  const changedOnlyWithin = (kind: HistoryChange['kind'], paths: readonly string[] = []) =>
     view.kept().isWithin(version, kind, paths);
   const isAllowed =
     entry.changes?.every(({ kind, path }) =>
-      kind === 'data' ? allows(identity, 'write', path) : mayChangeAccess || isRecordKind(kind),
+      kind === 'data' ? allows(identity, 'write', path) : mayChangeGrants || isRecordKind(kind),
     ) ??
-    (keptIn('data', identity.scopes.write) && (mayChangeAccess || (keptIn('mapping') && keptIn('rules'))));
+    (changedOnlyWithin('data', identity.scopes.write) &&
+      (mayChangeGrants || (changedOnlyWithin('mapping') && changedOnlyWithin('rules'))));
   return isAllowed ? null : CHANGED_MORE;
 }
 

@@ -29,15 +29,15 @@ const MORE = advised(
 /** Returns the response headers with as many warnings as fit. If some are left out, a last warning says so. */
 export function warningHeaders(
   warnings: readonly Warning[],
-  shown = warnings.length,
+  shownCount = warnings.length,
 ): Record<string, string> {
   if (warnings.length === 0) return {};
-  const listed = shown < warnings.length ? [...warnings.slice(0, shown), MORE] : warnings;
+  const listed = shownCount < warnings.length ? [...warnings.slice(0, shownCount), MORE] : warnings;
   const texts = asciiJson(listed.map((one) => textOf(one).slice(0, MAX_CHARACTERS)));
   const found = detailsOf(listed);
   const details = found === null ? '' : asciiJson(found);
   if (texts.length > MAX_BYTES.texts || details.length > MAX_BYTES.details)
-    return warningHeaders(warnings, shown - 1);
+    return warningHeaders(warnings, shownCount - 1);
   return { [WARNING_HEADER]: texts, ...(found !== null && { [WARNING_DETAILS_HEADER]: details }) };
 }
 

@@ -77,7 +77,7 @@ class Flattener {
   /** `below` is the path from the base to `value`; empty for the base itself. Returns the first problem. */
   *add(value: JsonValue, below: string): Steps<Problem | null> {
     if (this.#size.steps.shouldYieldAfter(1, below.length)) yield;
-    if (isJsonObject(value)) return yield* this.#addMembers(value, below);
+    if (isJsonObject(value)) return yield* this.#addFields(value, below);
     if (!isJsonArray(value)) return this.#addLeaf(value, below);
     for (const [i, item] of value.entries()) {
       const problem = yield* this.add(item, `${below}/${i}`);
@@ -86,7 +86,7 @@ class Flattener {
     return null;
   }
 
-  *#addMembers(object: JsonObject, below: string): Steps<Problem | null> {
+  *#addFields(object: JsonObject, below: string): Steps<Problem | null> {
     for (const rawKey of Object.keys(object)) {
       const key = rawKey.toWellFormed();
       if (key === '' && object === this.#document) continue;
@@ -114,6 +114,7 @@ class Flattener {
     const excess = findPathExcess(path, this.#limits);
     if (excess !== null) return badRequest(describePathExcess(excess, this.#limits));
     const { maxValueBytes } = this.#limits;
+    // A UTF-16 unit takes at most three bytes in UTF-8, so most values need no exact count.
     const isTooLong = value.length * 3 > maxValueBytes && Buffer.byteLength(value) > maxValueBytes;
     if (!isTooLong) return null;
     // Details without a `cause` are sent only for an item of a batch. So the error bodies of the original API stay the
@@ -145,8 +146,8 @@ function scalarText(value: JsonScalar): string | null {
 }
 
 /**
- * Writes a number without an exponent, with all its digits. A number that is too small for a double becomes 0. Otherwise a
- * few characters could become gigabytes of zeros.
+ * Writes a number without an exponent, with all its digits. A number that is too small for a double becomes 0.
+ * Otherwise a text such as `1e-999999999` would become a gigabyte of zeros.
  */
 function plainDecimal(text: string): string {
   if (!text.includes('e') && !text.includes('E')) return text;

@@ -11,33 +11,36 @@ import { clientIn, type NamedNetwork, notAClient } from './named-network.ts';
 import type { LeafLimits, TreeKind } from './tree-commands.ts';
 import type { WriteSize } from './write-size.ts';
 
-/** The layers of one key are limited, because a read of the key reads each of them. */
+/**
+ * A mapping key can lead to a list of paths, its layers, whose data are merged. Their number is limited, because a read
+ * of the key reads each of them.
+ */
 const MAX_LAYERS = 16;
 
 /** A mapping key is one name. */
 const KEY = z.string().regex(/^(?!\.{1,2}$)[^/]+$/);
 /**
- * The value of a mapping key. The schema is not recursive and has no type, because client generators make unusable code
- * of both.
+ * The value of a mapping key. The schema is neither recursive nor a union of types, because client generators make
+ * unusable code of such schemas.
  */
-const NODE = z
+const KEY_VALUE = z
   .unknown()
   .describe(
     `A path of the data, a list of 1 to ${MAX_LAYERS} paths (later ones win), or an object with more keys`,
   );
 /** The mapping of one client. */
-export const MAPPING = z.record(KEY, NODE) satisfies WideSchemaOf<Mapping>;
+export const MAPPING = z.record(KEY, KEY_VALUE) satisfies WideSchemaOf<Mapping>;
 
 /** The documents that can be written to the root of the mappings, and below it. */
-export const MAPPING_DOCUMENTS = { root: z.record(z.string(), MAPPING), below: NODE };
+export const MAPPING_DOCUMENTS = { root: z.record(z.string(), MAPPING), below: KEY_VALUE };
 
 /** The tree of the mappings. Each client address has a tree of keys, whose values are paths of the data. */
 export function mappingTree(limits: LeafLimits, network: NamedNetwork = null): TreeKind {
   const top = networkPath(network ?? DEFAULT_NETWORK);
   const locate = (path: string): string | null => {
     if (path === ROOT) return top;
-    const [host = '', ...keys] = segmentsOf(path);
-    const client = clientIn(network, host);
+    const [address = '', ...keys] = segmentsOf(path);
+    const client = clientIn(network, address);
     return client === null ? null : `/${[client, ...keys].join('/')}`;
   };
   return {
@@ -100,29 +103,30 @@ class MappingReader {
           : `the mapping of ${path.slice(1)} must be an object`,
       );
     } else if (isJsonObject(document)) {
-      yield* this.#readMembers(path, document);
+      yield* this.#readFields(path, document);
     } else {
       yield* this.#readTarget(path, document);
     }
   }
 
-  *#readMembers(path: string, object: JsonObject): Steps<void> {
+  *#readFields(path: string, object: JsonObject): Steps<void> {
     const excess = findPathExcess(path, this.#limits);
     if (excess !== null) this.problem ??= badRequest(describePathExcess(excess, this.#limits));
-    const written = new Set<string>();
+    const seenClients = new Set<string>();
     for (const rawKey of Object.keys(object)) {
       if (this.problem !== null) return;
-      const key = path === ROOT ? this.#readHost(rawKey, written) : this.#readKey(rawKey.toWellFormed());
+      const key =
+        path === ROOT ? this.#readClient(rawKey, seenClients) : this.#readKey(rawKey.toWellFormed());
       if (key !== null) yield* this.read(joinPath(path, `/${key}`), object[rawKey] ?? null);
     }
   }
 
   /** Refuses two spellings of one address, as it would be unclear which mapping counts. */
-  #readHost(host: string, written: Set<string>): string | null {
-    const address = clientIn(this.#network, host);
-    if (address === null) this.problem = notAClient(this.#network, host);
-    else if (written.has(address)) this.problem = badRequest(`the IP address ${address} occurs twice`);
-    else written.add(address);
+  #readClient(spelling: string, seenClients: Set<string>): string | null {
+    const address = clientIn(this.#network, spelling);
+    if (address === null) this.problem = notAClient(this.#network, spelling);
+    else if (seenClients.has(address)) this.problem = badRequest(`the IP address ${address} occurs twice`);
+    else seenClients.add(address);
     return address;
   }
 

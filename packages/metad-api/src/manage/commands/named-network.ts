@@ -4,6 +4,9 @@ import { canonicalClient, EXPECTED_NETWORK, inNetwork, NETWORK_NAME } from '../.
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
 import type { PortContext } from '../../routing/context.ts';
 
+// A network is a named address space. A client is an address in a network: `10.0.0.5@red`, or `10.0.0.5` in the default
+// network. The query parameter `network` lets a request leave out the `@red`.
+
 /** The parameter `network` of a request. Null if it has none. */
 export type NamedNetwork = string | null;
 
@@ -20,7 +23,7 @@ export const NETWORK_QUERY = {
  */
 export function readNetwork(c: PortContext, names: readonly string[] = []): Checked<NamedNetwork> {
   const network = c.var.search?.get('network') ?? null;
-  const problem = findForeign(network, names);
+  const problem = findClientOfOtherNetwork(network, names);
   return problem === null ? ok(network) : refuse(problem);
 }
 
@@ -34,13 +37,13 @@ export function clientIn(network: NamedNetwork, text: string): string | null {
 
 /** Says why `clientIn` has refused a text. */
 export function notAClient(network: NamedNetwork, text: string): Problem {
-  const foreign = findForeign(network, [text]);
+  const foreign = findClientOfOtherNetwork(network, [text]);
   if (foreign !== null || !text.includes('@')) return foreign ?? notAnAddress(text);
   return badRequest(`${JSON.stringify(text)} is not an IP address with a network, such as 10.0.0.5@red`);
 }
 
 /** Finds a client outside the named network. Ignoring it like an unknown name would confirm a deletion that did not happen. */
-function findForeign(network: NamedNetwork, names: readonly string[]): Problem | null {
+function findClientOfOtherNetwork(network: NamedNetwork, names: readonly string[]): Problem | null {
   if (network === null) return null;
   const foreign = names
     .map((name) => name.trim())

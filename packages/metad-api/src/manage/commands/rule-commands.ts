@@ -12,9 +12,9 @@ const MODE = z.literal([0, 1], {
   error: ({ input }) => `expected 0 or 1, not ${JSON.stringify(input)}`,
 });
 /** The OpenAPI library would describe only the first value of the literal. */
-const DESCRIBED = { type: 'integer', enum: [0, 1], description: '1 allows; 0, null or none forbids' };
+const MODE_DESCRIPTION = { type: 'integer', enum: [0, 1], description: '1 allows; 0, null or none forbids' };
 export const RULE = z
-  .object({ path: z.string(), mode: MODE.nullish().meta(DESCRIBED) } satisfies WideShapeOf<ClientRule>)
+  .object({ path: z.string(), mode: MODE.nullish().meta(MODE_DESCRIPTION) } satisfies WideShapeOf<ClientRule>)
   .meta({ id: 'Rule' });
 
 /** Lists of rules by client address. */
@@ -32,11 +32,11 @@ export function* setRules(
   if (!isJsonObject(document))
     return refuse(invalidJson('expected an object with a list of rules for each IP address'));
   const ruleSets = new Map<string, readonly AccessRule[]>();
-  for (const host of Object.keys(document)) {
-    const address = clientIn(network, host);
-    if (address === null) return refuse(notAClient(network, host));
+  for (const spelling of Object.keys(document)) {
+    const address = clientIn(network, spelling);
+    if (address === null) return refuse(notAClient(network, spelling));
     if (ruleSets.has(address)) return refuse(badRequest(`the IP address ${address} occurs twice`));
-    const rules = yield* readRules(address, document[host] ?? [], limits, steps);
+    const rules = yield* readRules(address, document[spelling] ?? [], limits, steps);
     if (rules.type === 'problem') return rules;
     ruleSets.set(address, rules.value);
     if (steps.shouldYieldAfter(1)) yield;
@@ -53,26 +53,26 @@ export function* deleteRules(
   steps: StepMeter,
   network: NamedNetwork = null,
 ): Steps<RuleCommand> {
-  const hosts = new Set<string>();
+  const clients = new Set<string>();
   for (const name of names) {
-    const host = clientIn(network, name.trim());
-    if (host !== null) hosts.add(host);
+    const client = clientIn(network, name.trim());
+    if (client !== null) clients.add(client);
     if (steps.shouldYieldAfter(1, name.length)) yield;
   }
-  return { type: 'deleteRules', hosts: [...hosts] };
+  return { type: 'deleteRules', hosts: [...clients] };
 }
 
 /**
- * Checks one list of rules. A rule without a mode forbids. `host` names the owner of the list in messages; it is null
+ * Checks one list of rules. A rule without a mode forbids. `client` names the owner of the list in messages; it is null
  * if the request has only one list.
  */
 export function* readRules(
-  host: string | null,
+  client: string | null,
   list: JsonValue,
   limits: PathLimits,
   steps: StepMeter,
 ): Steps<Checked<AccessRule[]>> {
-  const name = host === null ? 'rules' : `rules of ${host}`;
+  const name = client === null ? 'rules' : `rules of ${client}`;
   if (!isJsonArray(list)) return refuse(invalidJson(`${name}: expected a list of rules`));
   const rules = new Map<string, AccessRule>();
   for (const [i, item] of list.entries()) {
@@ -82,7 +82,7 @@ export function* readRules(
     if (read.type === 'problem') return read;
     const path = read.value;
     if (rules.has(path))
-      return refuse(badRequest(`${host ?? 'the list'} has two rules for the path ${path}; keep one`));
+      return refuse(badRequest(`${client ?? 'the list'} has two rules for the path ${path}; keep one`));
     rules.set(path, { path, mode: rule.data.mode ?? 0 });
     if (steps.shouldYieldAfter(1, rule.data.path.length)) yield;
   }

@@ -19,7 +19,7 @@ export interface TreeKind {
     document: JsonValue,
     size: WriteSize,
   ): Steps<Checked<{ readonly path: string; readonly leaves: Leaf[] }>>;
-  /** Converts a name from `subs` to the stored name of a child. Returns null if no child can have it. */
+  /** Converts a name from the parameter `subs` to the stored name of a child. Returns null if no child can have it. */
   childName(path: string, name: string): string | null;
 }
 
@@ -65,8 +65,8 @@ export function* deleteFromTree(
   const { tree } = kind;
   if (stored === null || names === null)
     return ok({ type: 'delete', tree, paths: stored === null ? [] : [stored] });
-  // The root of the mappings is located at the path of a network. That path stands for its clients, but they are stored
-  // at the root.
+  // For the root of the mappings, `stored` is a path that stands for all clients of one network. The clients themselves
+  // are stored directly below the root, not below `stored`.
   const parent = path === ROOT ? ROOT : stored;
   const paths = new Set<string>();
   for (const name of names) {

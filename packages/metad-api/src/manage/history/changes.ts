@@ -19,6 +19,9 @@ import { recordDocument } from './records.ts';
 
 // The common parts of history pages, diffs and reads of earlier versions. The history stores only the values that each
 // version replaced. So an earlier state is the present one with all later changes undone, read in one transaction.
+//
+// A change concerns a value of the data or of a mapping, the rules of a client, or a record: a host, boot file, session
+// mode, range or network.
 
 /** Selects changes by their paths. */
 export interface HistoryScope {
@@ -101,7 +104,7 @@ export interface PriorValue {
   readonly path: string;
   /** The value at the path itself before that change. Null if it had none. */
   readonly value: string | null;
-  /** If true, it had a value that is no longer known. */
+  /** If true, the path had a value, but `/v1/erase` has removed it from the history. `value` is then null. */
   readonly isErased: boolean;
 }
 
@@ -133,7 +136,7 @@ export class PastValues {
     this.#priors.set(key, { changedAt, kind, path, value: before, isErased: isErased === true });
   }
 
-  /** Returns undefined if the path has not changed since. Then its current value is the past one, too. */
+  /** Returns undefined if the path has not changed since the version. Its current value is then also its past value. */
   get(kind: Kind, path: string): PriorValue | undefined {
     return this.#priors.get(keyOf(kind, path));
   }
@@ -196,15 +199,16 @@ export const CHANGE = z
 
 /**
  * Collects the changes of a version or a diff for a response. Released clients refuse a whole response for one unknown
- * kind, or for a mapping target that is not a string. So records and layers have JSON members of their own.
+ * kind, or for a mapping target that is not a string. So records and layers (the paths of a target that is a list) have
+ * JSON fields of their own.
  */
 export class ChangeList {
-  readonly #plain: Document[] = [];
+  readonly #treeAndRuleChanges: Document[] = [];
   readonly #records: Document[] = [];
   readonly #erased: Document[] = [];
 
   get length(): number {
-    return this.#plain.length + this.#records.length + this.#erased.length;
+    return this.#treeAndRuleChanges.length + this.#records.length + this.#erased.length;
   }
 
   /** `after` is undefined if it is unknown, and then missing in the document. */
@@ -212,11 +216,11 @@ export class ChangeList {
     { kind, path }: ChangedPath,
     { before, after }: { readonly before: Document; readonly after: Document | undefined },
   ): void {
-    const members: Record<string, Document> = { kind: kind === 'rules' ? 'rule' : kind, path, before };
-    if (after !== undefined) members.after = after;
-    if (kind === 'mapping' && isLayered(before)) members.beforeLayers = targetsOf(before);
-    if (kind === 'mapping' && isLayered(after)) members.afterLayers = targetsOf(after);
-    (isRecordKind(kind) ? this.#records : this.#plain).push(record(members));
+    const fields: Record<string, Document> = { kind: kind === 'rules' ? 'rule' : kind, path, before };
+    if (after !== undefined) fields.after = after;
+    if (kind === 'mapping' && isLayered(before)) fields.beforeLayers = targetsOf(before);
+    if (kind === 'mapping' && isLayered(after)) fields.afterLayers = targetsOf(after);
+    (isRecordKind(kind) ? this.#records : this.#treeAndRuleChanges).push(record(fields));
   }
 
   /** Adds a change whose old value was erased. As an ordinary change it would look like a creation. */
@@ -224,10 +228,10 @@ export class ChangeList {
     this.#erased.push(record({ kind, path }));
   }
 
-  /** Returns the members of the response. The changes of data, mappings and rules are in the member `name`. */
-  members(name: string): Record<string, Document> {
+  /** Returns the fields of the response. The changes of data, mappings and rules are in the field `name`. */
+  fields(name: string): Record<string, Document> {
     return {
-      [name]: this.#plain,
+      [name]: this.#treeAndRuleChanges,
       ...(this.#records.length === 0 ? {} : { records: this.#records }),
       ...(this.#erased.length === 0 ? {} : { erased: this.#erased }),
     };

@@ -49,7 +49,7 @@ export function* readDiff(view: StateView, query: DiffQuery): Steps<Checked<Docu
     if (later?.isErased) return refuse(erasedFrom(to, later));
   }
   const { listed, truncated } = yield* differences(view, { from: atFrom, to: atTo }, query.limit);
-  return ok(record({ from, to, ...listed.members('changes'), truncated }));
+  return ok(record({ from, to, ...listed.fields('changes'), truncated }));
 }
 
 function* differences(

@@ -27,12 +27,12 @@ interface HistoryQuery {
   readonly before: Version | null;
   readonly limit: number;
   /**
-   * The branches of the data that a client with limited paths asks for and may read; null for a client that may read
-   * everything. A version with too many changes to list is left out unless it changed one of these branches, because
-   * the client must not learn of changes elsewhere.
+   * For a sender whose credential is limited to some paths: the branches of the data that it asks for and may read.
+   * Null for a sender that may read everything. A version with too many changes to list is left out unless it changed
+   * one of these branches, because the sender must not learn of changes elsewhere.
    */
   readonly branches: readonly string[] | null;
-  /** The name of that client's credential. A version that it has made itself is never left out for that reason. */
+  /** The name of that limited credential. `branches` never excludes a version that this credential has made. */
   readonly name: string | null;
   /** Only versions whose author contains this text are listed. It is in lower case. */
   readonly author: string;
@@ -54,11 +54,14 @@ export function* readHistoryPage(view: StateView, query: HistoryQuery): Steps<Ch
   const page = new HistoryPage({ newest, scope, limit, branches });
   const meter = new StepMeter();
   for (const entry of entriesWithUndoable(view)) {
-    const isLarge = entry.changes === null && entry.version <= newest;
-    if (isLarge && meter.shouldYieldAfter(QUERY_COST_LEAVES * (2 + (branches?.length ?? 0)), 0)) yield;
-    // Versions of other authors are added as hidden entries, because they have the values after the listed changes.
-    const isByOther = !entry.author.toLowerCase().includes(query.author);
-    if (!page.add(entry, isByOther || (isLarge && isOutsideBranches(view, entry, query)))) break;
+    const hasUnknownChanges = entry.changes === null && entry.version <= newest;
+    if (hasUnknownChanges && meter.shouldYieldAfter(QUERY_COST_LEAVES * (2 + (branches?.length ?? 0)), 0))
+      yield;
+    // Versions of other authors are added without being listed. The values that they replaced are the results of older
+    // changes that are listed.
+    const isByOtherAuthor = !entry.author.toLowerCase().includes(query.author);
+    if (!page.add(entry, isByOtherAuthor || (hasUnknownChanges && isOutsideBranches(view, entry, query))))
+      break;
     const changes = entry.changes ?? [];
     const characters = changes.reduce((sum, change) => sum + charactersIn(change), 0);
     if (meter.shouldYieldAfter(QUERY_COST_LEAVES + changes.length, characters)) yield;
@@ -73,12 +76,12 @@ class HistoryPage {
   readonly #limit: number;
   readonly #branches: HistoryQuery['branches'];
   readonly #entries: HistoryEntry[] = [];
-  readonly #hidden = new Set<Version>();
+  readonly #unlisted = new Set<Version>();
   #characters = 0;
   #hasMore = false;
-  /** The values that changes after the page replaced. They are the results of changes in the page. */
+  /** The values that versions newer than the page replaced. They are the results of changes in the page. */
   readonly #later: PastValues;
-  /** The first version after the page whose changes are unknown. */
+  /** The oldest version that is newer than the page and whose changes are unknown. Infinity if there is none. */
   #unknownFrom = Number.POSITIVE_INFINITY;
 
   constructor(options: Omit<HistoryQuery, 'before' | 'name' | 'author'> & { readonly newest: Version }) {
@@ -89,8 +92,8 @@ class HistoryPage {
     this.#later = new PastValues(options.newest);
   }
 
-  /** Adds an entry, which is not listed if it `isHidden`. Returns false when the page is complete. */
-  add(entry: HistoryEntry, isHidden: boolean): boolean {
+  /** Adds an entry, which is not listed if it `isUnlisted`. Returns false when the page is complete. */
+  add(entry: HistoryEntry, isUnlisted: boolean): boolean {
     const changes = entry.changes?.filter((change) => this.#scope.covers(change)) ?? null;
     if (entry.version > this.#newest) {
       if (changes === null) this.#unknownFrom = Math.min(this.#unknownFrom, entry.version);
@@ -98,11 +101,11 @@ class HistoryPage {
       return true;
     }
     if (changes?.length === 0) return true;
-    if (this.#entries.length - this.#hidden.size >= this.#limit || this.#characters > MAX_PAGE_CHARACTERS) {
+    if (this.#entries.length - this.#unlisted.size >= this.#limit || this.#characters > MAX_PAGE_CHARACTERS) {
       this.#hasMore = true;
       return false;
     }
-    if (isHidden) this.#hidden.add(entry.version);
+    if (isUnlisted) this.#unlisted.add(entry.version);
     this.#entries.push({ ...entry, changes });
     for (const change of changes ?? []) this.#characters += charactersIn(change) + CHANGE_OVERHEAD_CHARACTERS;
     return true;
@@ -114,7 +117,7 @@ class HistoryPage {
     const changes: Document[] = [];
     for (const entry of this.#entries) {
       const document = yield* entryDocument(entry, { after, view, meter, branches: this.#branches });
-      if (document !== null && !this.#hidden.has(entry.version)) changes.push(document);
+      if (document !== null && !this.#unlisted.has(entry.version)) changes.push(document);
     }
     const next = this.#hasMore ? (this.#entries.at(-1)?.version ?? null) : null;
     return record({ from: view.historyStart(), changes, next });
@@ -193,16 +196,20 @@ function* entryDocument(
     if (!isUnchanged) changed.add(change, { before, after });
     if (meter.shouldYieldAfter(costOf(change), charactersIn(change))) yield;
   }
-  return changed.length === 0 ? null : record({ ...head, ...changed.members('changed') });
+  return changed.length === 0 ? null : record({ ...head, ...changed.fields('changed') });
 }
 
-/** Whether a version with too many changes to list must be hidden from the client. See `HistoryQuery.branches`. */
+/** Whether a version with too many changes to list must be left out for this sender. See `HistoryQuery.branches`. */
 function isOutsideBranches(view: StateView, entry: HistoryEntry, { branches, name }: HistoryQuery): boolean {
   if (branches === null || entry.author.startsWith(`${name} (`)) return false;
   return !entry.isUndoable || !branches.some((path) => view.kept().hasAt(entry.version, 'data', path));
 }
 
-/** Returns the branches that contain the changes of such a version, as far as the client may know of them. */
+/**
+ * Returns the branches that contain the changes of a version with too many changes to list, as far as the sender may
+ * know of them. If no such branch is within those that it has `asked` for, returns the asked branches that have
+ * changed.
+ */
 function changedBranches(
   view: StateView,
   version: Version,
@@ -210,10 +217,10 @@ function changedBranches(
 ): ReturnType<StateView['branchesOf']> {
   const all = view.branchesOf(version);
   if (asked === null) return all;
-  const inside = all.filter(
+  const withinAsked = all.filter(
     ({ tree, path }) => tree === 'data' && asked.some((one) => isAtOrBelow(path, one)),
   );
-  if (inside.length > 0) return inside;
+  if (withinAsked.length > 0) return withinAsked;
   return asked
     .filter((path) => view.kept().hasAt(version, 'data', path))
     .map((path) => ({ tree: 'data', path }));

@@ -49,13 +49,13 @@ export function readScope(
   { identity, tree, path }: HistoryRequest,
   kinds: TreeKinds,
 ): Checked<HistoryScope & { readonly key: string }> {
-  const wanted = tree ?? (path === ROOT ? null : 'data');
-  const stored = wanted === null || path === ROOT ? ok(ROOT) : locate(wanted, path, kinds);
+  const wantedTree = tree ?? (path === ROOT ? null : 'data');
+  const stored = wantedTree === null || path === ROOT ? ok(ROOT) : locate(wantedTree, path, kinds);
   if (stored.type === 'problem') return stored;
   return ok({
-    key: JSON.stringify([wanted, stored.value, identity.scopes]),
+    key: JSON.stringify([wantedTree, stored.value, identity.scopes]),
     covers: (change) =>
-      (wanted === null || TREE_OF[change.kind] === wanted) &&
+      (wantedTree === null || TREE_OF[change.kind] === wantedTree) &&
       isAtOrBelow(change.path, stored.value) &&
       mayReadChange(identity, change),
   });
@@ -65,7 +65,8 @@ export function mayReadChange(
   identity: Identity,
   { kind, path }: Pick<HistoryChange, 'kind' | 'path'>,
 ): boolean {
-  // Even a hash would let a client guess a password in a file.
+  // The history shows only the hash of a boot file. But even that would let the sender guess a password in the file, so
+  // the sender must be allowed to read the host's files.
   if (kind === 'file') return allows(identity, 'read', bootPathOf(path.slice(0, path.indexOf('/'))));
   return kind === 'data' ? allows(identity, 'read', path) : findReadLack(identity, 'rule', ROOT) === null;
 }

@@ -46,8 +46,9 @@ export function* readPastTree(
 }
 
 /**
- * Returns the past values at or below a path, visible ones and those hidden ones that may have been visible. `present` are
- * all current leaves, and `past` contains every change since.
+ * Returns the past values at or below a path: the visible ones, and the hidden ones that may have been visible then. A
+ * value is hidden while there are leaves below it, as `/a` is while `/a/b` exists. `present` are all current leaves,
+ * and `past` contains every change since the requested version.
  */
 function* pastValues(
   view: StateView,
@@ -60,18 +61,18 @@ function* pastValues(
     values.set(path, value);
     if (meter.shouldYieldAfter(1)) yield;
   }
-  // A value is hidden while there are leaves below it. If a leaf did not exist yet, values above it may have been visible.
-  const looked = new Set<string>();
+  // If a leaf did not exist yet, a value above it may have been visible. Such a value is not in `present`, so read it.
+  const visited = new Set<string>();
   for (const { path, value } of past.all()) {
     if (value !== null) values.set(path, value);
     else values.delete(path);
     if (meter.shouldYieldAfter(1)) yield;
     for (const above of pathsAbove(path, at.path)) {
-      if (looked.has(above)) break;
-      looked.add(above);
-      const own = past.get(at.tree, above) === undefined ? view.value(at.tree, above) : undefined;
-      if (own !== undefined) values.set(above, own);
-      if (meter.shouldYieldAfter(QUERY_COST_LEAVES, own?.length ?? 0)) yield;
+      if (visited.has(above)) break;
+      visited.add(above);
+      const unchangedValue = past.get(at.tree, above) === undefined ? view.value(at.tree, above) : undefined;
+      if (unchangedValue !== undefined) values.set(above, unchangedValue);
+      if (meter.shouldYieldAfter(QUERY_COST_LEAVES, unchangedValue?.length ?? 0)) yield;
     }
   }
   return values;

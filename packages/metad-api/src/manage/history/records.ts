@@ -28,7 +28,10 @@ export function recordDocument(kind: RecordKind, text: string): Document {
   }
 }
 
-/** Leaves out the mappings and rules of the host's addresses, which the history lists as separate changes. */
+/**
+ * Leaves out the mappings and rules of the host's addresses, which the history lists as separate changes. Only a host
+ * without addresses has a mapping and rules in its record: `parked`, for its next address.
+ */
 function hostDocument(host: HostRecord): Document {
   const { id, instanceId, tenant, identity, addresses, networks, parked } = host;
   return record({

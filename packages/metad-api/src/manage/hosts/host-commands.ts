@@ -27,9 +27,12 @@ import { GRANT, NEXT_GRANTS, readGrantMapping, readGrantRules } from '../command
 import { type LeafLimits, writeTree } from '../commands/tree-commands.ts';
 import type { WriteSize } from '../commands/write-size.ts';
 
-// Checks the body of `PUT` and `PATCH /v1/hosts/NAME`, and converts it to commands. Batches use this too.
+// Checks the body of `PUT` and `PATCH /v1/hosts/NAME`, and converts it to commands. Batches use this too. A host is the
+// record of a virtual or physical machine: its addresses, their mapping and rules, and its boot files for cloud-init.
+// Its data are at `/nodes/NAME`.
 
 const LABEL = z.string().regex(/^\P{C}{1,255}$/u, 'expected 1 to 255 printable characters');
+/** A field that zod lets pass, because `putHost` checks it in steps. */
 const JSON_PART = z.custom<JsonValue>().optional();
 
 /**
@@ -102,7 +105,7 @@ export const HOST_INPUT = HOST_BODY.extend({
 HOST_INPUT.shape satisfies WideShapeOf<Untyped<HostBody, 'cloudInit'>> &
   NoExtras<typeof HOST_INPUT, HostBody>;
 
-/** A host that was read can be written back: the members that only the server sets are ignored. */
+/** A host that was read can be written back: the fields that only the server sets are ignored. */
 const PUT_BODY = HOST_BODY.extend({
   name: z.string().optional(),
   id: z.string().optional(),
@@ -128,7 +131,8 @@ export function readClient(text: string): Checked<string> {
 
 /**
  * Converts the body of a host to commands. With `creates` (PUT), a missing host is registered, so its name must be
- * valid. PATCH only changes a host that exists, which may have any name that a mapping gave it.
+ * valid. PATCH only changes a host that exists. That host may have any name, because a mapping of the key `node` to
+ * `/nodes/NAME` creates the host NAME without this check.
  */
 export function* putHost(
   {
@@ -146,8 +150,8 @@ export function* putHost(
   const checked = checkDocument(document, creates ? PUT_BODY : PATCH_BODY);
   if (checked.type === 'problem') return checked;
   const body = checked.value;
-  const other = findOtherName('name', body.name, name);
-  if (other !== null) return refuse(other);
+  const nameMismatch = findOtherName('name', body.name, name);
+  if (nameMismatch !== null) return refuse(nameMismatch);
   const addresses = body.addresses === undefined ? ok(undefined) : readAddresses(body.addresses);
   if (addresses.type === 'problem') return addresses;
   if (size.steps.shouldYieldAfter(4 + (addresses.value?.length ?? 0))) yield;
@@ -180,7 +184,7 @@ export function* putHost(
   return data.type === 'ok' ? ok([host, ...next.value, data.value]) : data;
 }
 
-/** Converts the member `next`: the grant of the host's next address in each network. */
+/** Converts the field `next`: the grant (mapping and rules) of the host's next address in each network. */
 function* readNext(
   name: string,
   grants: NonNullable<z.output<typeof HOST_BODY>['next']>,

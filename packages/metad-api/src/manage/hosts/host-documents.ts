@@ -22,6 +22,10 @@ import { LeafReader } from '../../view/leaf-reader.ts';
 import { GRANT, NAMED_GRANT, NEXT_GRANTS } from '../commands/grant.ts';
 import { noSuchHost } from './conflicts.ts';
 
+// Builds the documents of hosts, and of addresses without a host, for responses. Each address has a grant: a mapping
+// with its rules. A host's document shows the grant of its first address, and under `differs` the grants that are not
+// equal to it. A host without addresses shows its parked grant, which it keeps for its next address.
+
 IDENTITY_SHAPE.shape satisfies ShapeOf<HostIdentity> & NoExtras<typeof IDENTITY_SHAPE, HostIdentity>;
 
 /** A host in a response. */
@@ -57,7 +61,7 @@ export const CLIENT = z
 const PAGE_CHARACTERS = 512 * 1024;
 const LIMITS = { maxLeaves: 500_000, maxBytes: 16 * 1024 * 1024 };
 
-/** Reads the hosts or clients of one response, in steps. */
+/** Reads the hosts or clients of one response, in steps. It counts their size against the limits of the response. */
 export class HostReader {
   readonly #view: StateView;
   readonly #leaves: LeafReader;
@@ -81,23 +85,24 @@ export class HostReader {
     const registry = this.#view.registry();
     const host = registry.host(name);
     if (host === undefined) return refuse(noSuchHost(name));
-    let first = host.parked;
-    let mayHaveSeed = false;
+    let firstGrant = host.parked;
+    let mapsCloudInit = false;
     const differs = new Map<string, Document>();
     for (const address of host.addresses) {
       const grant = yield* this.#grant(address);
       if (grant.type === 'problem') return grant;
-      mayHaveSeed ||= mapsSeed(grant.value.mapping);
-      if (first === null) first = grant.value;
-      else if (JSON.stringify(first) !== JSON.stringify(grant.value))
+      mapsCloudInit ||= mapsSeed(grant.value.mapping);
+      if (firstGrant === null) firstGrant = grant.value;
+      else if (JSON.stringify(firstGrant) !== JSON.stringify(grant.value))
         differs.set(address, record(grantDocument(grant.value)));
     }
     yield* this.#count(host.parked);
     for (const [, grant] of host.next ?? []) yield* this.#count(grant);
     const session = registry.session(name);
     const { files, warnings } = boot ?? { files: registry.files(name), warnings: [] };
-    const instanceId = mayHaveSeed ? registry.instanceIdOf(host) : host.instanceId;
-    return ok(hostDocument(name, host, { instanceId, session, first, differs, files, warnings }));
+    // A branch that is mapped as `cloud-init` can supply the instance id. Without that key, skip the search for it.
+    const instanceId = mapsCloudInit ? registry.instanceIdOf(host) : host.instanceId;
+    return ok(hostDocument(name, host, { instanceId, session, firstGrant, differs, files, warnings }));
   }
 
   *client(address: string): Steps<Checked<Document>> {
@@ -129,8 +134,8 @@ export class HostReader {
  * instead of reading them back. Returns null if the command lacks them, if another version has made or changed the
  * record, or if the host has boot files, whose warnings need a full read.
  *
- * The other parts come from the state. A write that changes nothing returns the version of an earlier write, which may
- * have set more.
+ * The other parts come from the state, not from the command. If this write changed nothing, `written` is the version of
+ * an earlier write, which may have set parts that this command leaves out.
  */
 export function newHostDocument(view: StateView, put: PutHost, written: Version): Document | null {
   if (put.mapping === undefined || put.rules === undefined) return null;
@@ -140,7 +145,7 @@ export function newHostDocument(view: StateView, put: PutHost, written: Version)
   return hostDocument(name, host, {
     instanceId: host.instanceId,
     session: registry.session(name),
-    first: firstGrantOf(put),
+    firstGrant: firstGrantOf(put),
     differs: new Map(),
     files: [],
     warnings: [],
@@ -152,7 +157,7 @@ interface HostRows {
   readonly instanceId: string;
   readonly session: SessionMode | undefined;
   /** The grant of the first address, or the parked grant of a host without addresses. */
-  readonly first: Grant | null;
+  readonly firstGrant: Grant | null;
   readonly differs: Map<string, Document>;
   readonly files: readonly { readonly name: string }[];
   readonly warnings: readonly string[];
@@ -161,7 +166,7 @@ interface HostRows {
 function hostDocument(
   name: string,
   host: HostRecord,
-  { instanceId, session, first, differs, files, warnings }: HostRows,
+  { instanceId, session, firstGrant, differs, files, warnings }: HostRows,
 ): Document {
   const { id, tenant, identity, addresses, networks } = host;
   return record({
@@ -173,8 +178,8 @@ function hostDocument(
     ...(identity && { identity: identityDocument(identity) }),
     addresses,
     networks,
-    ...grantDocument(first ?? NO_GRANT),
-    ...nextDocument(host, differs.size === 0 ? first : null),
+    ...grantDocument(firstGrant ?? NO_GRANT),
+    ...nextDocument(host, differs.size === 0 ? firstGrant : null),
     files: files.map((file) => file.name),
     ...(warnings.length > 0 && { warnings }),
     differs,

@@ -11,7 +11,8 @@ import type { Need } from '../../credentials/permission.ts';
 import { bootPathOf } from '../../view/boot-files.ts';
 
 // The scopes that writes of hosts, ranges and the other records need. Each part of a host needs the scope that the same
-// change needs outside of /v1/hosts. A host with an identity needs `admin` as well, which the state machine checks.
+// change needs outside of /v1/hosts. A host that may ask for identity tokens needs `admin` as well, which the state
+// machine checks.
 
 const RULES: Need = { scopes: ['rules'], path: ROOT };
 const ADMIN: Need = { scopes: ['admin'], path: ROOT };
@@ -55,20 +56,24 @@ export function needsOfCommand(view: StateView, command: RegistryCommand): Need[
 function needsOfHost(view: StateView, command: PutHost): Need[] {
   const { name, creates, addresses, networks, mapping, rules, tenant, files, instanceId, session } = command;
   const host = view.registry().host(name);
-  const hasNewId = instanceId !== undefined && instanceId !== (host && view.registry().instanceIdOf(host));
-  // Neutron's proxy finds a host by its instance id. With the id of another host, this one would be served instead.
+  const hasNewInstanceId =
+    instanceId !== undefined && instanceId !== (host && view.registry().instanceIdOf(host));
+  // Neutron's proxy finds a host by its instance id. A host that is given the instance id of another host
+  // could be served to that host's guest.
   const changesAccess =
-    creates || hasNewId || [addresses, networks, mapping, rules, tenant].some((part) => part !== undefined);
+    creates ||
+    hasNewInstanceId ||
+    [addresses, networks, mapping, rules, tenant].some((part) => part !== undefined);
   return [
     changesAccess ? RULES : { scopes: ['rules', 'write'], path: bootPathOf(name) },
-    ...(files !== undefined || hasNewId ? [bootNeed(name)] : []),
+    ...(files !== undefined || hasNewInstanceId ? [bootNeed(name)] : []),
     ...(session === undefined ? [] : [ADMIN]),
   ];
 }
 
 /**
- * Leaves out each session mode that its host has already. So a sender that may not set session modes can write back a
- * host that it has read.
+ * Leaves out each session mode (whether a host needs session tokens) that its host has already. Setting a mode needs
+ * `admin`, so without this, other senders could not write back a host that they have read.
  */
 export function withoutPresentModes(
   view: StateView,
@@ -102,10 +107,13 @@ export function needsOfUndo(
     JSON.parse(before ?? 'null'),
   ];
   if (present === undefined || restored === null) return [RULES];
-  const isSame = (['id', 'addresses', 'networks', 'parked', 'next', 'tenant'] as const).every(
+  const keepsAccess = (['id', 'addresses', 'networks', 'parked', 'next', 'tenant'] as const).every(
     (part) => JSON.stringify(present[part]) === JSON.stringify(restored[part]),
   );
+  // With `followsSeed`, the instance id comes from the branch that the host maps as `cloud-init`, if that has one.
+  // Restoring a fixed instance id needs the same scopes as setting it. Switching `followsSeed` may change the id that
+  // the guest boots with, so it needs the scope for the boot files.
   if (present.instanceId !== restored.instanceId && !restored.followsSeed) return [RULES, bootNeed(name)];
-  if (present.followsSeed !== restored.followsSeed) return [...(isSame ? [] : [RULES]), bootNeed(name)];
-  return [isSame ? { scopes: ['rules', 'write'], path: bootPathOf(name) } : RULES];
+  if (present.followsSeed !== restored.followsSeed) return [...(keepsAccess ? [] : [RULES]), bootNeed(name)];
+  return [keepsAccess ? { scopes: ['rules', 'write'], path: bootPathOf(name) } : RULES];
 }

@@ -25,7 +25,8 @@ export function isReviewed({ type }: { readonly type: string }): boolean {
 
 /**
  * Checks the writes of hosts against the state, before they are proposed. Refuses some mistakes, and warns of others.
- * If a host gets a session mode, adds the commands for the key that signs session tokens.
+ * If a host gets a session mode (whether its guest needs session tokens), adds the commands for the key that signs
+ * those tokens.
  *
  * The view may be a little old, so nothing that protects data depends on these checks.
  */
@@ -42,21 +43,23 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
       continue;
     const { name } = operation;
     const host = registry.host(name);
-    const present = host?.addresses ?? [];
-    if (warnings.length < MAX_WARNINGS) warnings.push(...warningsOfLostMode(view, operation, present));
+    const presentAddresses = host?.addresses ?? [];
+    if (warnings.length < MAX_WARNINGS)
+      warnings.push(...warningsOfLostMode(view, operation, presentAddresses));
     if (operation.type === 'releaseAddress') continue;
     if (operation.type === 'putHost' && operation.session !== undefined) modes.set(name, operation.session);
-    const addresses = operation.type === 'putHost' ? (operation.addresses ?? present) : [operation.address];
+    const addresses =
+      operation.type === 'putHost' ? (operation.addresses ?? presentAddresses) : [operation.address];
     const problem = findSessionProblem(
       view,
       addresses,
       modes.has(name) ? modes.get(name) : host && registry.session(name),
     );
     if (problem !== null) return refuse(problem);
-    const early = operation.type === 'putHost' ? findLooseYamlProblem(view, operation) : null;
-    if (early !== null) return refuse(detailed(early, { file: 'meta-data' }));
+    const yamlProblem = operation.type === 'putHost' ? findLooseYamlProblem(view, operation) : null;
+    if (yamlProblem !== null) return refuse(detailed(yamlProblem, { file: 'meta-data' }));
     if (operation.type === 'putHost' && warnings.length < MAX_WARNINGS)
-      warnings.push(...warningsAbout(view, operation, present, operations));
+      warnings.push(...warningsAbout(view, operation, presentAddresses, operations));
   }
   if (modes.size === 0) return ok({ operations, warnings });
   return ok({ operations: [...keyCommands(NO_POLICY), ...operations], warnings });
@@ -64,7 +67,7 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
 
 /**
  * Refuses a `meta-data` that is not strict YAML while the cluster may have older nodes. Every node must parse the
- * stored file to serve it.
+ * stored file to serve it, and older nodes parse only strict YAML.
  */
 function findLooseYamlProblem(view: StateView, { name, files }: PutHost): Problem | null {
   const [, base64] = files?.find(([file]) => file === 'meta-data') ?? [];
@@ -79,28 +82,32 @@ function findLooseYamlProblem(view: StateView, { name, files }: PutHost): Proble
 
 /**
  * Warns if the write removes an address that requires a session token, while other addresses of the host don't. The
- * mode is removed with the address. It is a setting, so the isolation warnings don't see it among the changes of the
- * version.
+ * address's session mode is removed with it. The isolation warnings can't report that, because the mode is stored as a
+ * setting, and the changes of a version don't include settings.
  */
 function warningsOfLostMode(
   view: StateView,
   operation: ContentCommand,
-  present: readonly string[],
+  presentAddresses: readonly string[],
 ): string[] {
   if (operation.type !== 'releaseAddress' && (operation.type !== 'putHost' || !operation.addresses))
     return [];
-  const isStrict = (address: string) => view.setting(CLIENT_MODE_SETTING + address) === 'required';
+  const requiresToken = (address: string) => view.setting(CLIENT_MODE_SETTING + address) === 'required';
   const isRemoved = (address: string) =>
     operation.type === 'putHost' ? !operation.addresses?.includes(address) : address === operation.address;
-  const lost = present.find((address) => isRemoved(address) && isStrict(address));
+  const lost = presentAddresses.find((address) => isRemoved(address) && requiresToken(address));
   // A mode that all addresses have becomes that of the host.
-  if (lost === undefined || present.every(isStrict)) return [];
+  if (lost === undefined || presentAddresses.every(requiresToken)) return [];
   return [
     `only ${lost} requires a session token, and a later address may not; give the host the session mode "required"`,
   ];
 }
 
-/** Warns of a duplicate instance id, and of mistakes with a host that boots from a mapped `cloud-init` branch. */
+/**
+ * Warns of a duplicate instance id, and of two mistakes with a host that has no boot files and boots from the branch
+ * that it maps as `cloud-init`: giving it an instance id that the branch overrides, and replacing its data so that the
+ * branch is lost.
+ */
 function* warningsAbout(
   view: StateView,
   { name, instanceId, files }: PutHost,
@@ -114,12 +121,12 @@ function* warningsAbout(
     registry.hostsBy('instance', instanceId, { limit: 2 }).some((other) => other !== name)
   )
     yield `another host has the instance id of ${host}; Neutron's proxy finds neither of them`;
-  const seeded =
+  const mappedInstanceId =
     addresses.length === 0 || (files ?? registry.files(name)).length > 0
       ? undefined
       : registry.seededInstanceId(addresses);
-  if (seeded === undefined) return;
-  if ((instanceId ?? seeded) !== seeded)
+  if (mappedInstanceId === undefined) return;
+  if ((instanceId ?? mappedInstanceId) !== mappedInstanceId)
     yield `${host} boots from the branch that it maps as cloud-init, and gets the instance-id there until it has "cloudInit" files`;
   const branch = bootPathOf(name);
   const removesBranch = (one: ContentCommand) =>

@@ -8,8 +8,9 @@ const TOO_LOW: Problem = {
 };
 
 /**
- * Returns a problem if the cluster's feature level is too low for hosts, ranges and networks. Without this check, a
- * read would say that there are none. The leader refuses such writes in any case.
+ * Returns a problem if the cluster's feature level (which says which commands all members understand) is too low for
+ * hosts, ranges and networks. Without this check, a read would say that there are none. The leader refuses such writes
+ * in any case.
  */
 export function findLevelProblem(view: Pick<StateView, 'featureLevel'>): Problem | null {
   return view.featureLevel() < HOSTS_LEVEL ? TOO_LOW : null;

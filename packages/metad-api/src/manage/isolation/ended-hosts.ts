@@ -2,7 +2,10 @@ import type { HostRecord } from '@metad/kv-store/internal';
 import type { Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 
-/** A host from its creation to its removal. The id is empty for a host that was never registered. */
+/**
+ * One life of a host: the host from its creation to its removal. A name that is used again begins a new life. The id is
+ * empty for a host that was never registered, and existed only because an address mapped `node` to its data.
+ */
 export type Life = Pick<HostRecord, 'id' | 'networks' | 'tenant'>;
 
 const VERSIONS_PER_STEP = 128;
@@ -38,12 +41,13 @@ export class EndedHosts {
   }
 
   /** Returns the ended lives of a name, the newest first. */
-  named(name: string): readonly Life[] {
+  livesOf(name: string): readonly Life[] {
     return this.#byName.get(name) ?? [];
   }
 
   #add(name: string, life: Life): void {
-    const others = this.named(name).filter(
+    // Lives with equal networks and tenant cause the same warnings, so keep only the newest of them.
+    const others = this.livesOf(name).filter(
       ({ networks, tenant }) => tenant !== life.tenant || networks.join() !== life.networks.join(),
     );
     this.#byName.delete(name);

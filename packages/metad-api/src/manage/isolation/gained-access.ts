@@ -3,6 +3,9 @@ import { FORBID, nextGrant } from '@metad/kv-store/internal/host-model';
 import { allowedPaths, hostsShown } from './host-visibility.ts';
 import type { Reader } from './wide-readers.ts';
 
+// Finds the hosts whose data (`/nodes/NAME`) a write makes newly readable, for the isolation warnings. A reader is an
+// address or a range, and its grant is its mapping with its rules.
+
 /** A reader with its grant before and after a write. `before` is null for a new reader. */
 interface GrantChange extends Reader {
   readonly before: Grant | null;
@@ -30,16 +33,26 @@ function grantChangesIn(change: AccessChange): GrantChange[] {
   if (change.type !== 'host' || change.after === null) return [];
   const { name: host, after } = change;
   const { id, tenant } = after;
+  // If the name has a new host, or the host another tenant, all its addresses count as new readers.
   const before = change.before?.id === id && change.before.tenant === tenant ? change.before : null;
-  const had = new Map(before?.addresses);
+  const grantsBefore = new Map(before?.addresses);
   const present = after.addresses.map(([name, grant]): GrantChange => {
-    return { name, host, network: networkNameOf(name), tenant, before: had.get(name) ?? null, after: grant };
+    return {
+      name,
+      host,
+      network: networkNameOf(name),
+      tenant,
+      before: grantsBefore.get(name) ?? null,
+      after: grant,
+    };
   });
-  // In a network where the host has no address, the grant of its next address counts.
-  const waiting = after.networks.filter((network) => !present.some((one) => one.network === network));
+  // In a network where the host has no address, the grant of its next address counts. That reader's name is empty.
+  const networksWithoutAddress = after.networks.filter(
+    (network) => !present.some((one) => one.network === network),
+  );
   return [
     ...present,
-    ...waiting.map((network): GrantChange => {
+    ...networksWithoutAddress.map((network): GrantChange => {
       const old = before?.networks.includes(network) ? nextGrant(before, network) : null;
       return { name: '', host, network, tenant, before: old, after: nextGrant(after, network) };
     }),
@@ -48,16 +61,16 @@ function grantChangesIn(change: AccessChange): GrantChange[] {
 
 function newlyShown({ host, before, after }: GrantChange): string[] {
   if (before === null) return hostsShown(after, host);
-  const old = new Set(allowedPaths(before));
+  const allowedBefore = new Set(allowedPaths(before));
   // An unchanged allowing rule can show more too, if a forbidding rule has overruled it so far.
-  const wasHidden = before.rules?.some(({ mode }) => mode === FORBID)
+  const formerlyHidden = before.rules?.some(({ mode }) => mode === FORBID)
     ? formerlyHiddenHosts(before, after, host)
     : [];
-  const paths = allowedPaths(after).filter((path) => !old.has(path));
-  return [...hostsShown(after, host, paths), ...wasHidden];
+  const paths = allowedPaths(after).filter((path) => !allowedBefore.has(path));
+  return [...hostsShown(after, host, paths), ...formerlyHidden];
 }
 
-function formerlyHiddenHosts(before: Grant, after: Grant, own: string | null): string[] {
-  const shown = new Set(hostsShown(before, own));
-  return hostsShown(after, own).filter((name) => !shown.has(name));
+function formerlyHiddenHosts(before: Grant, after: Grant, ownHost: string | null): string[] {
+  const shown = new Set(hostsShown(before, ownHost));
+  return hostsShown(after, ownHost).filter((name) => !shown.has(name));
 }

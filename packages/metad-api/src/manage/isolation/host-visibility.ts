@@ -4,7 +4,7 @@ import { segmentsOf } from '@metad/kv-store/internal/path';
 import { Access } from '../../view/access.ts';
 
 // The basis of the isolation warnings: which hosts' data (`/nodes/NAME`) a grant shows, and which machines are foreign
-// to a host. A grant is a mapping together with its rules.
+// to a host. A grant is a mapping together with its rules. A machine is whatever reads through an address or a range.
 
 /** A path segment that no real path has. It stands for a wildcard, and for all names that no rule mentions. */
 export const ANY = '\0';
@@ -42,11 +42,11 @@ export function patternOf(rule: string): string {
 }
 
 /**
- * Returns the hosts, except `own`, of whose data the grant shows something at these paths. The name `ANY` in the result
- * stands for all hosts.
+ * Returns the hosts, except `ownHost`, of whose data the grant shows something at these paths. The name `ANY` in the
+ * result stands for all hosts.
  */
-export function hostsShown(grant: Grant, own: string | null, paths = allowedPaths(grant)): string[] {
-  const names = paths.map(hostAt).filter((name): name is string => name !== null && name !== own);
+export function hostsShown(grant: Grant, ownHost: string | null, paths = allowedPaths(grant)): string[] {
+  const names = paths.map(hostAt).filter((name): name is string => name !== null && name !== ownHost);
   if (names.length === 0) return [];
   const access = accessOf(grant);
   return [...new Set(names)].filter((name) => showsHost(access, name));

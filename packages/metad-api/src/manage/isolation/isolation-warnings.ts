@@ -46,6 +46,9 @@ interface CheckContext {
  * Finds the isolation warnings of a write: it shows a host's data or boot files to another network or tenant, or it
  * drops a restriction. A warning never refuses a write. `write/write-review.ts` adds them to the response.
  *
+ * A reader is an address or a range. It is foreign to a host if it is outside the host's networks, or lacks the tenant
+ * that the host has. Its grant is its mapping with its rules.
+ *
  * The checks look at the rows that the version has changed, not at its commands. So every route, an undo and a preview
  * get the same warnings. They run after the write, because a check before it would miss a concurrent write.
  */
@@ -60,6 +63,10 @@ export class IsolationWarnings {
     this.#ended = new EndedHosts(feed);
   }
 
+  /**
+   * Returns the warnings for the changes of one write. Each change is checked for guests that newly count as a host,
+   * for data that get another owner, for readers that gain another host's data, and for dropped restrictions.
+   */
   *describe(changes: readonly AccessChange[], operations: Operations): Steps<string[]> {
     const [state, meter] = [new StateAfterWrite(changes), new StepMeter()];
     const gains = new Map<AccessChange, Gain[]>();
@@ -73,9 +80,9 @@ export class IsolationWarnings {
     }
     const gained = new Map([...gains.values()].flat().map((gain) => [gain.reader.name, gain]));
     const warnings = new Set<string>();
-    for (const [change, own] of gains) {
+    for (const [change, gainsOfChange] of gains) {
       const ownerChange = ownerChangeIn(change, operations);
-      if (ownerChange?.hasLeftovers || own.length > 0) yield* this.#ended.update();
+      if (ownerChange?.hasLeftovers || gainsOfChange.length > 0) yield* this.#ended.update();
       if (ownerChange !== null) yield* this.#readers.update();
       const found = this.#feed.read((view) => {
         const context = { view, state, gained, operations };
@@ -83,20 +90,21 @@ export class IsolationWarnings {
           ...(change.type === 'unknown' && operations[0]?.type !== 'undo' ? [UNCHECKED] : []),
           ...newMachines(change, state),
           ...(ownerChange === null ? [] : this.#ofOwnerChange(ownerChange, context)),
-          ...own.flatMap((gain) => this.#ofGain(gain, context)),
+          ...gainsOfChange.flatMap((gain) => this.#ofGain(gain, context)),
           ...lostProtection(change, view, state),
         ];
       });
       for (const warning of found) warnings.add(warning);
       if (warnings.size > MAX_WARNINGS)
         return [...[...warnings].slice(0, MAX_WARNINGS), 'this write shows more than these warnings say'];
-      if (meter.shouldYieldAfter(GRANT_LEAVES * (1 + own.length))) yield;
+      if (meter.shouldYieldAfter(GRANT_LEAVES * (1 + gainsOfChange.length))) yield;
     }
     return [...warnings];
   }
 
   #ofOwnerChange(ownerChange: OwnerChange, context: CheckContext): string[] {
-    // An address whose key `node` leads to the data of a registered host does not become their owner.
+    // An empty id stands for an unregistered host, which exists because an address maps `node` to its data. If the name
+    // has a registered host, that host stays the owner.
     if (ownerChange.after.id === '' && context.state.registered(context.view, ownerChange.name) !== null)
       return [];
     return [...this.#ofLeftovers(ownerChange, context), ...this.#ofEarlierReaders(ownerChange, context)];
@@ -119,8 +127,9 @@ export class IsolationWarnings {
   /** Warns if a reader could already read the data of this name, and is foreign to their new owner. */
   #ofEarlierReaders({ name, before, after }: OwnerChange, { view, state, gained }: CheckContext): string[] {
     for (const reader of this.#readers.foreignTo(name, after)) {
-      const isNew = gained.get(reader.name)?.hosts.some((one) => one === name || one === ANY);
-      if (isNew || reader.host === name || (before !== null && isForeign(reader, before))) continue;
+      const isNewReader = gained.get(reader.name)?.hosts.some((one) => one === name || one === ANY);
+      // `#ofGain` reports new readers. A reader that was foreign to the former owner too gains nothing new.
+      if (isNewReader || reader.host === name || (before !== null && isForeign(reader, before))) continue;
       if (showsHost(accessOf(state.grant(view, reader.name)), name))
         return [describeRead(reader, name, after)];
     }
@@ -138,7 +147,7 @@ export class IsolationWarnings {
       }
       const owner = state.owner(view, name);
       if (owner !== null && isForeign(reader, owner)) return [describeRead(reader, name, owner)];
-      if (owner !== null || replaces(operations, name)) continue;
+      if (owner !== null || replacesDataOf(operations, name)) continue;
       const earlier = this.#endedHosts(name, state).find((life) => isForeign(reader, life));
       if (earlier && view.leavesPage('data', dataPathOf(name), { after: null, limit: 1 }).length > 0)
         return [describeRead(reader, name, earlier, 'the removed host')];
@@ -147,7 +156,7 @@ export class IsolationWarnings {
   }
 
   #endedHosts(name: string, state: StateAfterWrite): Life[] {
-    return [...state.ended(name), ...this.#ended.named(name)];
+    return [...state.ended(name), ...this.#ended.livesOf(name)];
   }
 }
 
@@ -155,19 +164,21 @@ function ownerChangeIn(change: AccessChange, operations: Operations): OwnerChang
   if (change.type === 'client') {
     const name = hostShownBy(change.after);
     if (name === null || name === hostShownBy(change.before)) return null;
-    const hasLeftovers = change.hasOlderData && !replaces(operations, name);
+    const hasLeftovers = change.hasOlderData && !replacesDataOf(operations, name);
     return { name, before: null, after: implicitHostOf(change.name), hasLeftovers };
   }
   if (change.type !== 'host' || change.after === null) return null;
   const { name, before, after, hasOlderData } = change;
   if (before?.id !== after.id)
-    return { name, before: null, after, hasLeftovers: hasOlderData && !replaces(operations, name) };
-  const hasLeft = before.networks.some((network) => !after.networks.includes(network));
-  return hasLeft || before.tenant !== after.tenant ? { name, before, after, hasLeftovers: false } : null;
+    return { name, before: null, after, hasLeftovers: hasOlderData && !replacesDataOf(operations, name) };
+  const hasLeftNetwork = before.networks.some((network) => !after.networks.includes(network));
+  return hasLeftNetwork || before.tenant !== after.tenant
+    ? { name, before, after, hasLeftovers: false }
+    : null;
 }
 
 /** Whether the write replaces or deletes all data of a host. */
-function replaces(operations: Operations, host: string): boolean {
+function replacesDataOf(operations: Operations, host: string): boolean {
   const covers = (path: string) => isAtOrBelow(dataPathOf(host), path);
   return operations.some(
     (one) =>

@@ -17,6 +17,9 @@ import { ANY, accessOf, allowedPaths } from './host-visibility.ts';
 import { findLostRestriction } from './restrictions.ts';
 import type { StateAfterWrite } from './state-after-write.ts';
 
+// The isolation warnings about restrictions that a write drops. A grant is a mapping with its rules. A range is a
+// prefix whose grant applies to the addresses in it that have no grant of their own.
+
 /** Warns of each restriction that a change drops: a forbidding rule, a required session token, or a maximum lag. */
 export function* lostProtection(
   change: AccessChange,
@@ -45,12 +48,18 @@ export function* lostProtection(
 }
 
 /** Returns a warning if the grant `after` shows a path that `before` has forbidden. `reader` is for the message. */
-function lost(reader: string, before: Grant, after: Grant): string[] {
+function warningsOfLostRule(reader: string, before: Grant, after: Grant): string[] {
   const path = findLostRestriction(before, after);
   return path === null ? [] : [`this lets ${reader} read ${quote(path)}, which was forbidden`];
 }
 
-/** Checks an address that has no registered host after the write. */
+/**
+ * Checks an address that has no registered host after the write. There are three cases:
+ *
+ * - It loses its grant, so that a range around it applies.
+ * - It gets its first grant, so that its range no longer applies.
+ * - Its grant changes. If it has left a host, it also loses that host's session mode.
+ */
 function* ofClient(
   { name, before, after }: Extract<AccessChange, { type: 'client' }>,
   view: StateView,
@@ -60,11 +69,11 @@ function* ofClient(
     const range = before.rules === null ? null : state.rangeAround(view, name);
     return yield* range === null
       ? []
-      : lost(`${name}, through the range ${range.name},`, before, range.grant);
+      : warningsOfLostRule(`${name}, through the range ${range.name},`, before, range.grant);
   }
   if (isSameGrant(before, NO_GRANT))
     return yield* ofLeftRange({ address: name, grant: after, host: hostShownBy(after) }, view, state);
-  yield* lost(name, before, after);
+  yield* warningsOfLostRule(name, before, after);
   const owner = state.formerOwner(name);
   if (owner !== undefined)
     yield* ofSession(name, owner, { session: null, networks: [networkNameOf(name)] }, view);
@@ -84,29 +93,41 @@ function ofLeftRange(
   const allowing = range.grant.rules.filter(({ mode }) => mode === ALLOW);
   const shown = accessOf({ mapping: [], rules: allowing });
   const holes = range.grant.rules.filter(({ path, mode }) => mode === FORBID && shown.allows(path));
-  const isOwn = (path: string) => host !== null && isAtOrBelow(path, dataPathOf(host));
+  const isOwnHostData = (path: string) => host !== null && isAtOrBelow(path, dataPathOf(host));
   const all = grant.rules ?? mappedPaths(grant.mapping).map((path) => ({ path, mode: ALLOW }) as const);
-  const after = { mapping: [], rules: all.filter(({ path }) => !isOwn(path)) };
-  return lost(
+  const after = { mapping: [], rules: all.filter(({ path }) => !isOwnHostData(path)) };
+  return warningsOfLostRule(
     `${address}, unlike its range ${range.name},`,
     { mapping: [], rules: [...allowing, ...holes] },
     after,
   );
 }
 
-/** Checks the grants of a host's addresses, and that of its next address. Yields at most one warning for each network. */
+/**
+ * Checks the grants of a host's addresses, and the grant that its next address would get. An added address is compared
+ * with the grant that a new address would have got before the write. Yields at most one warning for each network.
+ */
 function* ofGrants(name: string, before: HostAccess, after: HostAccess): Iterable<string> {
-  const [had, has] = [new Map(before.addresses), new Map(after.addresses)];
+  const [grantsBefore, grantsAfter] = [new Map(before.addresses), new Map(after.addresses)];
   const byNetwork = Map.groupBy(after.addresses, ([address]) => networkNameOf(address));
   for (const network of after.networks) {
-    const model = nextGrant(before, network);
+    const nextBefore = nextGrant(before, network);
     const ofAddresses = (byNetwork.get(network) ?? []).flatMap(([address, grant]) =>
-      lost(`${address} of the host ${quote(name)}`, had.get(address) ?? model, grant),
+      warningsOfLostRule(
+        `${address} of the host ${quote(name)}`,
+        grantsBefore.get(address) ?? nextBefore,
+        grant,
+      ),
     );
-    const next = `the next address of the host ${quote(name)} in the network ${network}`;
-    const grant = nextGrant(after, network);
-    const hasLeft = before.addresses.some(([one]) => networkNameOf(one) === network && !has.has(one));
-    const ofNext = [...lost(next, model, grant), ...(hasLeft ? ofSiblings(next, before, model, grant) : [])];
+    const nextAddress = `the next address of the host ${quote(name)} in the network ${network}`;
+    const nextAfter = nextGrant(after, network);
+    const hasLostAddress = before.addresses.some(
+      ([one]) => networkNameOf(one) === network && !grantsAfter.has(one),
+    );
+    const ofNext = [
+      ...warningsOfLostRule(nextAddress, nextBefore, nextAfter),
+      ...(hasLostAddress ? ofSiblings(nextAddress, before, nextBefore, nextAfter) : []),
+    ];
     yield* [...ofAddresses, ...ofNext].slice(0, 1);
   }
 }
@@ -115,10 +136,13 @@ function* ofGrants(name: string, before: HostAccess, after: HostAccess): Iterabl
  * Warns if the host's most restricted address was removed and its grant was not kept. The next address would then read
  * paths that only the other addresses could read.
  */
-function ofSiblings(reader: string, before: HostAccess, model: Grant, grant: Grant): string[] {
-  if (isSameGrant(model, grant)) return [];
-  const [old, others] = [accessOf(model), new Set(before.addresses.flatMap(([, one]) => allowedPaths(one)))];
-  const path = allowedPaths(grant).find((one) => others.has(one) && !old.allows(one));
+function ofSiblings(reader: string, before: HostAccess, nextBefore: Grant, nextAfter: Grant): string[] {
+  if (isSameGrant(nextBefore, nextAfter)) return [];
+  const [accessBefore, formerPaths] = [
+    accessOf(nextBefore),
+    new Set(before.addresses.flatMap(([, one]) => allowedPaths(one))),
+  ];
+  const path = allowedPaths(nextAfter).find((one) => formerPaths.has(one) && !accessBefore.allows(one));
   if (path === undefined) return [];
   return [`this lets ${reader} read ${quote(path.replaceAll(ANY, '*'))}, which the last one could not`];
 }
@@ -131,11 +155,11 @@ function* ofSession(
   view: StateView,
 ): Iterable<string> {
   if (before.session === after.session) return;
-  const isDropped = after.networks.some((network) => {
-    const standard = readNetwork(view, network)?.session ?? readStandardMode(view);
-    return (before.session ?? standard) === 'required' && (after.session ?? standard) !== 'required';
+  const isRequirementDropped = after.networks.some((network) => {
+    const defaultMode = readNetwork(view, network)?.session ?? readStandardMode(view);
+    return (before.session ?? defaultMode) === 'required' && (after.session ?? defaultMode) !== 'required';
   });
-  if (isDropped) yield `this lets ${reader} read without a session token, which was required`;
+  if (isRequirementDropped) yield `this lets ${reader} read without a session token, which was required`;
 }
 
 /** Checks a range. A new or a removed range is compared with the next wider one, which serves its addresses otherwise. */
@@ -144,25 +168,25 @@ function ofRange(
   view: StateView,
   state: StateAfterWrite,
 ): string[] {
-  if (before !== null && after !== null) return lost(`the range ${name}`, before, after);
+  if (before !== null && after !== null) return warningsOfLostRule(`the range ${name}`, before, after);
   const wider = state.rangeAround(view, name);
   if (wider === null) return [];
   if (before === null)
-    return lost(`the range ${name}, unlike ${wider.name},`, wider.grant, after ?? NO_GRANT);
+    return warningsOfLostRule(`the range ${name}, unlike ${wider.name},`, wider.grant, after ?? NO_GRANT);
   // A range that shows nothing is a hole in the wider one.
   const isHole = before.rules?.length === 0 || isSameGrant(before, NO_GRANT);
-  const kept: Grant = isHole ? { mapping: [], rules: [{ path: '/', mode: FORBID }] } : before;
-  return lost(`${name}, through the range ${wider.name},`, kept, wider.grant);
+  const formerGrant: Grant = isHole ? { mapping: [], rules: [{ path: '/', mode: FORBID }] } : before;
+  return warningsOfLostRule(`${name}, through the range ${wider.name},`, formerGrant, wider.grant);
 }
 
 function* ofNetwork(change: Extract<AccessChange, { type: 'network' }>, view: StateView): Iterable<string> {
   const settingsIn = (text: string | null) => NETWORK.parse(JSON.parse(text ?? '{}'));
-  const [before, after, standard] = [
+  const [before, after, defaultMode] = [
     settingsIn(change.before),
     settingsIn(change.after),
     readStandardMode(view),
   ];
-  if ((before.session ?? standard) === 'required' && (after.session ?? standard) !== 'required')
+  if ((before.session ?? defaultMode) === 'required' && (after.session ?? defaultMode) !== 'required')
     yield `this lets the network ${change.name} read without a session token, which was required`;
   if (before.maxLag !== null && after.maxLag === null)
     yield `this lets stale nodes serve the network ${change.name}, which had a maximum lag`;

@@ -5,8 +5,9 @@ import type { StateAfterWrite } from './state-after-write.ts';
 import { describeNetworks, describeOwner } from './warning-texts.ts';
 
 /**
- * Warns if machines of another network or tenant come to count as a host, and so can read its data and boot files. That
- * happens if the host takes an address from another tenant, gets another network or tenant, or gets older values back.
+ * Warns if machines of another network or tenant can newly read a host's data (`/nodes/NAME`) and boot files, because
+ * their requests count as the host's. That happens if the host takes an address from another tenant, gets another
+ * network or tenant, or gets older values back through an undo.
  */
 export function* newMachines(change: AccessChange, state: StateAfterWrite): Iterable<string> {
   if (change.type === 'restored') {
@@ -22,10 +23,10 @@ export function* newMachines(change: AccessChange, state: StateAfterWrite): Iter
       `for as long as it uses ${address}; disconnect it`;
   }
   if (before?.id !== after.id) return;
-  const added = after.networks.filter((network) => !before.networks.includes(network));
+  const addedNetworks = after.networks.filter((network) => !before.networks.includes(network));
   const exists = `the host ${quote(name)} exists (${describeOwner(before)})`;
-  if (added.length > 0)
-    yield `${exists}; this lets the ${describeNetworks(added)} read its data and boot files`;
+  if (addedNetworks.length > 0)
+    yield `${exists}; this lets the ${describeNetworks(addedNetworks)} read its data and boot files`;
   // Giving a host its first tenant is harmless, unless the write also adds an address.
   const hasNewMachine = after.addresses.some(([address]) => state.formerOwner(address) !== before);
   if (before.tenant === after.tenant || (before.tenant === '' && !hasNewMachine)) return;

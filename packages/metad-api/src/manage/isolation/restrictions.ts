@@ -7,16 +7,18 @@ import { ANY, accessOf, allowedPaths, patternOf } from './host-visibility.ts';
 const MAX_PAIRS = 2000;
 
 /**
- * Returns a path that the grant `before` has hidden on purpose, and at which `after` shows something; null if there is
- * none. A new rule that makes an exception to a forbidding rule does not count, because the restriction is still there.
+ * Compares two grants (mappings with their rules). Returns a path that the rules of `before` have hidden, and at which
+ * `after` shows something; null if there is none. A new rule that makes an exception to a forbidding rule does not
+ * count, because the restriction is still there.
  */
 export function findLostRestriction(before: Grant, after: Grant): string | null {
   if (before.rules === null || isSameGrant(before, after)) return null;
-  const staying = new Map(after.rules?.map(({ path, mode }) => [path, mode]));
-  const removed = before.rules.filter(({ path, mode }) => mode === FORBID && staying.get(path) !== FORBID);
+  const modesAfter = new Map(after.rules?.map(({ path, mode }) => [path, mode]));
+  const removed = before.rules.filter(({ path, mode }) => mode === FORBID && modesAfter.get(path) !== FORBID);
   if (removed.length === 0 && after.rules !== null) return null;
-  const [old, next, allowed] = [accessOf(before), accessOf(after), allowedPaths(after)];
-  const isGained = (path: string | null): boolean => path !== null && next.allows(path) && !old.allows(path);
+  const [accessBefore, accessAfter, allowed] = [accessOf(before), accessOf(after), allowedPaths(after)];
+  const isGained = (path: string | null): boolean =>
+    path !== null && accessAfter.allows(path) && !accessBefore.allows(path);
   if (removed.length * allowed.length > MAX_PAIRS) return removed[0]?.path ?? null;
   const lost = removed.find(({ path }) => allowed.some((one) => isGained(overlap(patternOf(path), one))));
   if (lost !== undefined || after.rules !== null) return lost?.path ?? null;

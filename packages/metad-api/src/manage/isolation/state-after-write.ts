@@ -12,19 +12,20 @@ import { grantOf } from './wide-readers.ts';
 const MAX_SAMPLED_HOSTS = 100;
 
 /**
- * Answers questions about hosts and grants as they are after a write, by laying its changes over a view of the state.
- * So the view may be from before the write, as it is for a preview.
+ * Answers questions about hosts and grants (mappings with their rules) as they are after a write, by laying its changes
+ * over a view of the state. So the view may be from before the write, as it is for a preview.
  *
  * An implicit host is one that nobody has registered. It exists because an address maps the key `node` to
  * `/nodes/NAME`.
  */
 export class StateAfterWrite {
+  /** The changed hosts after the write, by name. Null for a removed host. */
   readonly #hosts = new Map<string, Owner | null>();
   /** The new grants of the changed addresses and ranges. Null for a removed range. */
   readonly #grants = new Map<string, Grant | null>();
   /** The implicit hosts that the write gives an address, by name. The first such address decides the network. */
   readonly #implicitHosts = new Map<string, Life>();
-  /** The hosts whose life the write ends, by name. */
+  /** The hosts that the write removes or replaces, by name. */
   readonly #ended = new Map<string, Life>();
   /** The changed hosts as they were before the write, by each of their addresses. */
   readonly #formerOwners = new Map<string, HostAccess>();
@@ -50,10 +51,12 @@ export class StateAfterWrite {
   }
 
   #noteImplicitHosts({ name, before, after }: Extract<AccessChange, { type: 'client' }>): void {
-    const [old, next] = [hostShownBy(before), hostShownBy(after)];
-    if (old === next) return;
-    if (old !== null && !this.#formerOwners.has(name)) this.#ended.set(old, implicitHostOf(name));
-    if (next !== null && !this.#implicitHosts.has(next)) this.#implicitHosts.set(next, implicitHostOf(name));
+    const [hostBefore, hostAfter] = [hostShownBy(before), hostShownBy(after)];
+    if (hostBefore === hostAfter) return;
+    if (hostBefore !== null && !this.#formerOwners.has(name))
+      this.#ended.set(hostBefore, implicitHostOf(name));
+    if (hostAfter !== null && !this.#implicitHosts.has(hostAfter))
+      this.#implicitHosts.set(hostAfter, implicitHostOf(name));
   }
 
   registered(view: StateView, name: string): Owner | null {
@@ -65,19 +68,19 @@ export class StateAfterWrite {
 
   /** Returns the owner of the data at `/nodes/NAME`: the registered host, or else the implicit one. Null for none. */
   owner(view: StateView, name: string): Owner | null {
-    const mapped = this.#hosts.has(name) ? [] : (view.registry().host(name)?.addresses ?? []);
-    const stays = mapped.some(
+    const mappingAddresses = this.#hosts.has(name) ? [] : (view.registry().host(name)?.addresses ?? []);
+    const staysMapped = mappingAddresses.some(
       (address) => !this.#grants.has(address) || hostShownBy(this.grant(view, address)) === name,
     );
     return (
       this.registered(view, name) ??
-      (stays ? implicitHostOf(mapped[0] ?? '') : null) ??
+      (staysMapped ? implicitHostOf(mappingAddresses[0] ?? '') : null) ??
       this.#implicitHosts.get(name) ??
       null
     );
   }
 
-  /** Returns the life of this name that the write ends, if any. */
+  /** Returns the host of this name that the write removes or replaces, if any. */
   ended(name: string): Life[] {
     const life = this.#ended.get(name);
     return life === undefined ? [] : [life];
@@ -105,10 +108,12 @@ export class StateAfterWrite {
 
   #findForeignHosts(view: StateView, machine: NetworkAndTenant): boolean {
     const registry = view.registry();
-    const own = `${machine.network}/`;
-    const isOther = (after?: string) =>
-      registry.names('member', { after, limit: 1 }).some((row) => !row.startsWith(own));
-    if (isOther() || isOther(`${own}\u{10ffff}`)) return true;
+    // The index `member` has a row `NETWORK/HOST` for each network of each host, in sorted order. Another network has
+    // hosts if its row is the first of all, or follows the rows of this network.
+    const ownPrefix = `${machine.network}/`;
+    const hasOtherNetwork = (after?: string) =>
+      registry.names('member', { after, limit: 1 }).some((row) => !row.startsWith(ownPrefix));
+    if (hasOtherNetwork() || hasOtherNetwork(`${ownPrefix}\u{10ffff}`)) return true;
     const sample = registry.names('host', { limit: MAX_SAMPLED_HOSTS });
     if (sample.length === MAX_SAMPLED_HOSTS && machine.tenant !== '') return true;
     const hosts = [...this.#hosts.values(), ...sample.map((name) => this.registered(view, name))];
@@ -122,9 +127,10 @@ export class StateAfterWrite {
       const found = this.#hasRanges ? findRange(view.registry(), name) : null;
       return found && { name: found.name, grant: JSON.parse(found.grant) };
     }
-    const [address = '', bits] = addressOf(name).split('/');
-    const [family, all] = address.includes(':') ? [ipaddr.IPv6, 128] : [ipaddr.IPv4, 32];
-    for (let length = bits === undefined ? all : Number(bits) - 1; length >= 0; length -= 1) {
+    // The view may not have the ranges of this write, so try each prefix, from the longest to the shortest.
+    const [address = '', ownBits] = addressOf(name).split('/');
+    const [family, addressBits] = address.includes(':') ? [ipaddr.IPv6, 128] : [ipaddr.IPv4, 32];
+    for (let length = ownBits === undefined ? addressBits : Number(ownBits) - 1; length >= 0; length -= 1) {
       const first = family.networkAddressFromCIDR(`${address}/${length}`).toString();
       const range = inNetwork(`${first}/${length}`, networkNameOf(name));
       const grant = this.#grants.has(range) ? this.#grants.get(range) : view.registry().range(range);

@@ -4,7 +4,7 @@ import type { Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import { ANY, hostsShown, isForeign, type NetworkAndTenant, type Owner } from './host-visibility.ts';
 
-/** An address or a range that reads data, with the host that has the address, if any. */
+/** An address or a range that reads data. `name` is the address or range, and `host` the host that has it, if any. */
 export interface Reader extends NetworkAndTenant {
   readonly name: string;
   readonly host: string | null;
@@ -13,6 +13,7 @@ export interface Reader extends NetworkAndTenant {
 const NAMES_PER_STEP = 64;
 /** With more changed clients than this, the index is built again. */
 const MAX_CHANGED = 100_000;
+/** The kinds of readers: addresses of hosts, addresses that have a mapping or rules but no host, and ranges. */
 const KINDS = ['address', 'unnamed', 'range'] as const;
 
 /**
@@ -38,19 +39,19 @@ export class WideReaders {
   readonly #unread = new Map<(typeof KINDS)[number], string | undefined>();
   /** The clients that have changed since they were indexed. */
   readonly #changed = new Set<string>();
-  #isUsed = false;
+  #hasStarted = false;
 
   constructor(feed: ChangeFeed) {
     this.#feed = feed;
     feed.listen((changes) => {
-      if (this.#isUsed) for (const change of changes) this.#note(change);
+      if (this.#hasStarted) for (const change of changes) this.#markOutdated(change);
     });
   }
 
   /** Builds the index, or catches up with the changes that the feed has published. */
   *update(): Steps<void> {
-    if (!this.#isUsed) for (const kind of KINDS) this.#unread.set(kind, undefined);
-    this.#isUsed = true;
+    if (!this.#hasStarted) for (const kind of KINDS) this.#unread.set(kind, undefined);
+    this.#hasStarted = true;
     while (this.#unread.size + this.#changed.size > 0) {
       this.#feed.read((view) => {
         for (const name of this.#takeNames(view)) this.#index(view, name);
@@ -61,7 +62,7 @@ export class WideReaders {
 
   /**
    * Yields the readers of a host's data that are foreign to it. Some may be outdated, so the caller checks their
-   * grants.
+   * grants (mappings and rules).
    */
   *foreignTo(host: string, owner: Owner): Generator<Reader> {
     for (const target of [host, ANY]) {
@@ -72,7 +73,11 @@ export class WideReaders {
     }
   }
 
-  #note(change: Change): void {
+  /**
+   * Notes which readers must be indexed again: the clients whose mapping, rules or host has changed, or all ranges if a
+   * network's settings or ranges have changed. After a reset of the state, or too many changes, the index starts anew.
+   */
+  #markOutdated(change: Change): void {
     if (change.type === 'data') return;
     if (change.type === 'network') this.#unread.set('range', undefined);
     else if (change.type !== 'reset') for (const client of change.hosts) this.#changed.add(client);

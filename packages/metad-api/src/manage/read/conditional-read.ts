@@ -27,9 +27,9 @@ interface Read {
  */
 export function findUnchanged(http: ApiRequest, feed: ChangeFeed, read: Read): Answer | null {
   const { version, format } = read;
-  const held = heldVersion(http, format);
-  if (held === null) return null;
-  const isUnchanged = held === 'any' || isUnchangedSince(held, feed, read);
+  const etagVersion = heldVersion(http, format);
+  if (etagVersion === null) return null;
+  const isUnchanged = etagVersion === 'any' || isUnchangedSince(etagVersion, feed, read);
   return isUnchanged
     ? notModifiedAnswer({ etag: etagOf(version, format), version, headers: CACHE_HEADERS })
     : null;
@@ -43,8 +43,8 @@ function isUnchangedSince(since: Version, feed: ChangeFeed, { version, concerns 
 }
 
 /**
- * Waits, for a bounded time, until this node has the version that the client has seen elsewhere. A linearizable read needs
- * no wait, as it includes every acknowledged version.
+ * Waits, for a bounded time, until this node has the version in `If-None-Match`, which the client may have got from
+ * another node. A linearizable read need not wait, as it includes every acknowledged version.
  */
 export async function catchUpWithTags(
   http: ApiRequest,
@@ -52,29 +52,29 @@ export async function catchUpWithTags(
   catchUp: CatchUp,
 ): Promise<void> {
   const consistency = readConsistency(options.query, 'linearizable');
-  const held = heldVersion(http, options.format);
+  const etagVersion = heldVersion(http, options.format);
   if (consistency.type === 'problem' || consistency.value === 'linearizable') return;
-  if (held === null || held === 'any') return;
-  await catchUp.reaches(held, http);
+  if (etagVersion === null || etagVersion === 'any') return;
+  await catchUp.reaches(etagVersion, http);
 }
 
 /**
  * The long poll of `wait=true`: waits, for a bounded time, until a change concerns the answer that `If-None-Match`
- * names. Returns at once without that header. Few clients wait on the manage port, so each new version wakes all of
- * them.
+ * names. Returns at once without that header. Each new version wakes all these long polls. That is cheap enough,
+ * because the manage port has few.
  */
 export async function waitForChange(
   http: ApiRequest,
   { format, concerns }: Omit<Read, 'version'>,
   { feed, catchUp, clock, settings }: ManageParts,
 ): Promise<void> {
-  const held = heldVersion(http, format);
-  if (held === null || held === 'any') return;
+  const etagVersion = heldVersion(http, format);
+  if (etagVersion === null || etagVersion === 'any') return;
   const endsAt = clock.now() + settings.catchUpTimeoutMs;
   for (;;) {
     const { version } = feed;
     const leftMs = endsAt - clock.now();
-    if (leftMs <= 0 || !isUnchangedSince(held, feed, { version, format, concerns })) return;
+    if (leftMs <= 0 || !isUnchangedSince(etagVersion, feed, { version, format, concerns })) return;
     const outcome = await catchUp.reaches(versionOf(version + 1), http, leftMs);
     if (outcome !== 'reached') return;
   }

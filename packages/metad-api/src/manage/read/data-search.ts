@@ -43,13 +43,14 @@ export function* readNames(
     leaf.slice(start.length, leaf.indexOf('/', start.length) + 1 || undefined);
   const first = (at: string, from: string | null): Leaf | undefined =>
     view.leavesPage('data', at, { after: from, limit: 1 })[0];
-  const following = (leaf: string): Leaf | undefined => {
+  const firstLeafOfNextName = (leaf: string): Leaf | undefined => {
     const name = nameOf(leaf);
     const end = name.endsWith('/') ? start + name + LAST_CHARACTER : leaf;
-    // A key that begins with the last character comes after `end`.
+    // `end` skips the rest of a branch. But a key in it that begins with `LAST_CHARACTER` sorts after `end`. From such
+    // a leaf, go on leaf by leaf, or the seek would find it again.
     return first(path, leaf.startsWith(end) ? leaf : end);
   };
-  const beginning = (): Leaf | undefined => {
+  const firstLeafWithPrefix = (): Leaf | undefined => {
     if (prefix === '') return first(path, null);
     const exact = first(start + prefix, null);
     return exact?.[0] === start + prefix ? exact : first(path, start + prefix);
@@ -58,7 +59,11 @@ export function* readNames(
   const items: string[] = [];
   let characters = 0;
   let last = after;
-  for (let next = last === null ? beginning() : following(last); next !== undefined; next = following(last)) {
+  for (
+    let next = last === null ? firstLeafWithPrefix() : firstLeafOfNextName(last);
+    next !== undefined;
+    next = firstLeafOfNextName(last)
+  ) {
     const [leaf, value] = next;
     const name = nameOf(leaf);
     if (name === '' || !name.startsWith(prefix)) break;
@@ -76,12 +81,12 @@ export function* readNames(
 export function withHidden(view: Pick<StateView, 'value' | 'values'>): LeafPages {
   return {
     leavesPage(tree, path, { after, limit }) {
-      const own = after === null ? view.value(tree, path) : undefined;
+      const valueAtPath = after === null ? view.value(tree, path) : undefined;
       const start = path === ROOT ? ROOT : `${path}/`;
       const below = view
         .values(tree, { after: after === null || after === path ? start : after, limit })
         .filter(([leaf]) => isAtOrBelow(leaf, path));
-      return own === undefined ? below : [[path, own] as const, ...below].slice(0, limit);
+      return valueAtPath === undefined ? below : [[path, valueAtPath] as const, ...below].slice(0, limit);
     },
   };
 }

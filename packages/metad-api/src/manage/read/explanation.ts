@@ -7,6 +7,9 @@ import { Layers } from '../../view/layers.ts';
 import type { LeafReader } from '../../view/leaf-reader.ts';
 import { belowSelf, FAVICON, type MappedKey, relativeTo, SELF } from '../../view/mapping.ts';
 
+// The core of `/v1/explain`. A client's profile is its compiled mapping and rules. A key of the mapping leads from
+// `/self/KEY` to one or more paths of the data, its targets. Several targets are merged as layers, and later ones win.
+
 /** Explains the content that a client sees at a path of the metadata API. */
 export interface Explanation {
   /** The branches of the data tree that the path shows. Empty when the client's mapping has nothing at the path. */
@@ -63,8 +66,8 @@ export function* explain(
     const leaves = yield* reader.read({ tree: 'data', path: branch.data, as: null, takes: null });
     const byRules = leaves.map(([data]) => visibilityOf(data, branch, profile));
     const { mapped } = branch;
-    const isLast = mapped === null || mapped.layer === mapped.targets.length - 1;
-    const checked = isLast
+    const isLastLayer = mapped === null || mapped.layer === mapped.targets.length - 1;
+    const checked = isLastLayer
       ? byRules
       : yield* withShadows(byRules, mapped, new Layers(searcher, profile.access, mapped.targets));
     branches.push({ ...branch, leaves: checked });

@@ -11,8 +11,9 @@ import { YamlWriter } from '../../render/yaml-writer.ts';
 import type { Steps } from '../../steps.ts';
 
 /**
- * Renders a read of mappings in which a target is a list of layers. Such a target is stored as JSON text, and becomes a
- * real list in JSON and YAML. Returns all other reads unchanged, and those in the text format too.
+ * Renders a read of mappings in which a target is a list of layers (paths whose data are merged). Such a target is
+ * stored as JSON text, and becomes a real list in JSON and YAML. Returns all other reads unchanged, and those in the
+ * text format too.
  */
 export function* showLayers(reading: TreeReadOutcome, form: Form, version: Version): Steps<TreeReadOutcome> {
   if (form.format === 'text' || (reading.type !== 'leaf' && reading.type !== 'tree')) return reading;

@@ -11,6 +11,7 @@ import type { ManageParts } from '../base/common.ts';
 /**
  * Returns the reasons why the metadata port of this node may refuse a client before it looks at any rule, in the order
  * of its checks. `/v1/explain` shows them. Each result comes from the code that checks the client's real requests.
+ * A refusal is `certain` if it meets every request of the client, and not only some, such as those without a token.
  */
 export async function findRefusals(client: string, parts: ManageParts): Promise<Refusal[]> {
   const lag = await lagRefusal(client, parts);
@@ -48,14 +49,14 @@ function networkRefusal(
 ): Refusal | null {
   const network = networkNameOf(client);
   const { proxies = [], neutron = false } = parts.networks.get(network) ?? {};
-  const hasOtherEntry =
+  const isReachableWithoutNeutron =
     network === DEFAULT_NETWORK || proxies.length > 0 || parts.callers.hasListener(network);
   const refused = neutron ? neutronRefusal(view, client, parts) : null;
   if (refused !== null) {
     const reason = `through Neutron's proxy: ${refused.reason}`;
-    return { cause: 'neutron', status: refused.status, certain: !hasOtherEntry, reason };
+    return { cause: 'neutron', status: refused.status, certain: !isReachableWithoutNeutron, reason };
   }
-  if (hasOtherEntry) return null;
+  if (isReachableWithoutNeutron) return null;
   const reason = neutron
     ? `unless it asks through Neutron's proxy: the network ${network} has no other proxy, and no listener on this node`
     : `the network ${network} has no proxy, and no listener on this node, so no request counts as one of this address`;

@@ -151,24 +151,25 @@ function unlessUnchanged(answer: Answer, unchanged: (version: Version) => Answer
 interface Selection extends Branch {
   /** Identifies the selection, so that equal requests can share one answer. */
   readonly key: string;
+  /** Whether a change may affect these leaves. */
   readonly concerns: (change: NamedChange) => boolean;
 }
 
 /**
  * Selects the leaves at a path. The root of the mappings stands for the clients of one network. The clients of all
- * networks are stored in one order, so the others are filtered out.
+ * networks are stored in one order, so those of other networks are filtered out.
  */
 function select(tree: TreeName, path: string, stored: string): Selection {
   const key = `${tree} ${stored}`;
   if (tree === 'data' || path !== ROOT)
     return { tree, path: stored, takes: null, key, concerns: (change) => concernsTree(change, tree, stored) };
-  const isMember = (client: string): boolean => networkPath(networkNameOf(client)) === stored;
+  const isInNetwork = (client: string): boolean => networkPath(networkNameOf(client)) === stored;
   return {
     tree,
     path,
-    takes: (leaf) => isMember(leaf.slice(1, leaf.indexOf('/', 1))),
+    takes: (leaf) => isInNetwork(leaf.slice(1, leaf.indexOf('/', 1))),
     key,
-    concerns: (change) => change.type === 'mapping' && change.hosts.some(isMember),
+    concerns: (change) => change.type === 'mapping' && change.hosts.some(isInNetwork),
   };
 }
 
@@ -198,7 +199,8 @@ function* readPage(
   const leaves = yield* reader.read({ ...branch, as: null, after });
   const last = leaves.at(-1);
   if (last === undefined && after === null && branch.path !== ROOT) return refuse(NOT_FOUND);
-  // Released clients refuse a whole page if one of its leaves is not a string.
+  // Released clients refuse a whole page if one of its leaves is not a string. So a mapping target that is a list of
+  // layers stays JSON text in `leaves`, and is repeated as a list in `layers`.
   const layered = branch.tree === 'mapping' ? leaves.filter(([, value]) => hasLayers(value)) : [];
   const layers = new Map(layered.map(([path, value]) => [path, targetsOf(value)]));
   const document = record({
@@ -228,8 +230,9 @@ function readOptions({ limit, cursor, version }: ReadRequest['query'], path: str
 /** Returns the path in a cursor, which must be at or below the listed path. */
 export function readCursor(cursor: string, path: string): Checked<string> {
   const after = nameIn(cursor);
-  const isOurs = cursorOf(after) === cursor && canonicalPath(after) === after && isAtOrBelow(after, path);
-  return isOurs
+  const isValidCursor =
+    cursorOf(after) === cursor && canonicalPath(after) === after && isAtOrBelow(after, path);
+  return isValidCursor
     ? ok(after)
     : refuse(badRequest(`cursor: ${JSON.stringify(cursor)} does not come from a page of ${path}`));
 }

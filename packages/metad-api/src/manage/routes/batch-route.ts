@@ -74,6 +74,7 @@ const NAMES = z
     return Array.isArray(list) && wrong >= 0 ? list.slice(0, wrong + 1) : list;
   }, z.array(TEXT))
   .optional();
+/** An item of `if`. With `version`, the path must be unchanged since that version. */
 const CONDITION = z
   .strictObject({
     tree: z.enum(['data', 'mapping', 'rule', 'host', 'range']).default('data'),
@@ -87,6 +88,10 @@ const CONDITION = z
     error: 'expected exactly one of "version", "absent", "present" and "equals"',
   })
   .meta({ id: 'Condition', description: 'Has exactly one of version, absent, present and equals' });
+/**
+ * An item of `do`. It stands for a single request: the field `put`, `post`, `patch` or `delete` has the target, such as
+ * `/v1/data/a`, and `value` the body. `subs` and `hosts` are the query parameters of a DELETE.
+ */
 const OPERATION = z
   .strictObject({
     put: TEXT.optional(),
@@ -294,6 +299,6 @@ function* ruleOperation(item: OperationItem, context: BatchContext): Steps<Check
   return yield* setRules(item.value, context, context.size.steps);
 }
 
-function countOf(...members: readonly unknown[]): number {
-  return members.filter((member) => member !== undefined).length;
+function countOf(...fields: readonly unknown[]): number {
+  return fields.filter((field) => field !== undefined).length;
 }

@@ -43,9 +43,9 @@ const ADDRESS = z
   .string(EXPECTED_ADDRESS)
   .refine((text) => canonicalClient(text.trim()) !== null, EXPECTED_ADDRESS)
   .describe('An IPv4 or IPv6 address, with @NETWORK outside the default network');
-const CLIENT = z.object({ ip: ADDRESS, ...READ_QUERY });
+const CLIENT_QUERY = z.object({ ip: ADDRESS, ...READ_QUERY });
 
-// These two are loose objects: the OpenAPI document leaves out the members that `Omit` names.
+// `LEAF` and `BRANCH` allow further fields: the OpenAPI document leaves out those that `Omit` names.
 const LEAF = z.looseObject({
   path: z.string(),
   data: z.string(),
@@ -90,13 +90,13 @@ const EXPLANATION = z
   .meta({ id: 'Explanation' });
 
 interface ExplainRequest {
-  readonly host: string;
+  readonly client: string;
   readonly path: string;
   readonly limit: number;
   readonly refusals: readonly Refusal[];
 }
 
-/** Routes that show operators what a client sees. */
+/** Routes that show operators what a client (an address in a network) sees on the metadata port. */
 export function clientRoutes(app: PortApp, parts: ManageParts): void {
   explainRoute(app, parts);
   previewRoute(app, '/v1/preview', 'previewRoot', parts);
@@ -112,7 +112,9 @@ function explainRoute(app: PortApp, parts: ManageParts): void {
     tags: ['clients'],
     summary: 'Explain which content a client sees at a path of the metadata port, and why',
     ...needs(['read', 'rules']),
-    request: { query: queryOf(CLIENT.extend({ path: z.string().default('/'), limit: LIMIT.optional() })) },
+    request: {
+      query: queryOf(CLIENT_QUERY.extend({ path: z.string().default('/'), limit: LIMIT.optional() })),
+    },
     responses: {
       200: response(
         'The branches that the path shows, and the rules that decide',
@@ -126,12 +128,15 @@ function explainRoute(app: PortApp, parts: ManageParts): void {
     const path = canonicalPath(query.path.toWellFormed());
     const problem = findPathProblem(path, settings) ?? (await freshness.ensure(http, search, 'linearizable'));
     if (problem !== null) return respond(c, problem);
-    const host = clientOf(query);
+    const client = clientOf(query);
     const limit = pageSize(query.limit);
-    const refusals = await findRefusals(host, parts);
+    const refusals = await findRefusals(client, parts);
     // The refusals are part of the key, because they can change without a new version.
-    return answerDocument(c, trees, `explain ${host} ${limit} ${JSON.stringify(refusals)} ${path}`, (view) =>
-      report(view, clientProfile(host, view, parts), { host, path, limit, refusals }),
+    return answerDocument(
+      c,
+      trees,
+      `explain ${client} ${limit} ${JSON.stringify(refusals)} ${path}`,
+      (view) => report(view, clientProfile(client, view, parts), { client, path, limit, refusals }),
     );
   });
 }
@@ -150,7 +155,7 @@ function previewRoute(
     tags: ['clients'],
     summary: 'Read a path of the metadata port as a client does',
     ...needs(['read', 'rules']),
-    request: { query: queryOf(CLIENT) },
+    request: { query: queryOf(CLIENT_QUERY) },
     // Not tied: the response is a value or a tree of any shape.
     responses: { 200: response('The answer that the client gets', contentOf(z.unknown())) },
   });
@@ -164,35 +169,39 @@ function previewRoute(
   });
 }
 
-function clientOf({ ip }: z.output<typeof CLIENT>): string {
-  const host = canonicalClient(ip.trim());
-  assert(host !== null, 'the schema has checked the address');
-  return host;
+function clientOf({ ip }: z.output<typeof CLIENT_QUERY>): string {
+  const client = canonicalClient(ip.trim());
+  assert(client !== null, 'the schema has checked the address');
+  return client;
 }
 
-/** The client's profile at the version of the view. */
-function clientProfile(host: string, view: StateView, { profiles, feed }: ManageParts): ClientProfile {
-  return profileAt(profiles, host, { view, version: view.version(), changesKnownTo: feed.publishedVersion });
+/** The client's profile (its compiled mapping and rules) at the version of the view. */
+function clientProfile(client: string, view: StateView, { profiles, feed }: ManageParts): ClientProfile {
+  return profileAt(profiles, client, {
+    view,
+    version: view.version(),
+    changesKnownTo: feed.publishedVersion,
+  });
 }
 
 /** Builds the response of `/v1/explain`. */
 function* report(
   view: StateView,
   profile: ClientProfile,
-  { host, path, limit, refusals }: ExplainRequest,
+  { client, path, limit, refusals }: ExplainRequest,
 ): Steps<Checked<Document>> {
   const listed = new LeafReader(view, { maxLeaves: limit, maxBytes: MAX_LISTED_BYTES });
   const readers = { reader: listed, searcher: new LeafReader(view, METADATA_LIMITS) };
   const { branches, truncated } = yield* explain(readers, profile, { path, maxBranches: limit });
   const answer = yield* preview(view, profile, { path, limit });
   const { range = null } = profile;
-  const rules = range === null ? view.rules(host) : view.registry().range(range)?.rules;
+  const rules = range === null ? view.rules(client) : view.registry().range(range)?.rules;
   const boot = bootAt(profile, path);
   const document = record({
     version: view.version(),
-    ip: host,
-    host: view.registry().binding(host)?.host ?? null,
-    network: networkNameOf(host),
+    ip: client,
+    host: view.registry().binding(client)?.host ?? null,
+    network: networkNameOf(client),
     range,
     ...(boot && { bootFiles: boot.files.map(({ name }) => name) }),
     path,

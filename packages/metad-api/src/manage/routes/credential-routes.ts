@@ -55,14 +55,14 @@ const MAX_PATHS = 100;
 const PATHS_FORM = 'expected true, or a list of paths that start with "/"';
 const PATHS = z.array(z.string().regex(/^\//, PATHS_FORM)).min(1, PATHS_FORM).max(MAX_PATHS);
 const ALL = z.literal(true, 'expected true');
-const LIMITED = z.union([ALL, PATHS], PATHS_FORM);
+const ALL_OR_PATHS = z.union([ALL, PATHS], PATHS_FORM);
 const NETWORKS_FORM = 'expected true, or a list of networks such as ["red", "default"]';
 const NETWORK = z.string().refine((name) => NETWORK_NAME.test(name.replace(/^\//, '')), EXPECTED_NETWORK);
 const NETWORKS = z.union([ALL, z.array(NETWORK).min(1, NETWORKS_FORM).max(MAX_PATHS)], NETWORKS_FORM);
 const SCOPES_SCHEMA = z
   .strictObject({
-    read: LIMITED.optional(),
-    write: LIMITED.optional(),
+    read: ALL_OR_PATHS.optional(),
+    write: ALL_OR_PATHS.optional(),
     rules: ALL.optional(),
     addresses: NETWORKS.optional(),
     metrics: ALL.optional(),
@@ -79,7 +79,7 @@ const BODY = z.strictObject({
   certificate: z.boolean().default(false),
 } satisfies ShapeOf<NewCredential>);
 
-const SHOWN = {
+const CREDENTIAL_FIELDS = {
   name: z.string(),
   type: z.enum(['token', 'certificate']),
   scopes: SCOPES_SCHEMA,
@@ -87,23 +87,23 @@ const SHOWN = {
   expires: z.iso.datetime().nullable(),
 } satisfies ShapeOf<ManagedCredential>;
 const LIST = z.object({
-  credentials: z.array(z.object(SHOWN).meta({ id: 'Credential' })),
+  credentials: z.array(z.object(CREDENTIAL_FIELDS).meta({ id: 'Credential' })),
 } satisfies ShapeOf<CredentialListBody>);
 const CREATED = z
-  .object({ ...SHOWN, token: z.string().optional() } satisfies ShapeOf<CreatedCredentialBody>)
+  .object({ ...CREDENTIAL_FIELDS, token: z.string().optional() } satisfies ShapeOf<CreatedCredentialBody>)
   .meta({ id: 'NewCredential' });
 
-const OWN = z
+const OWN_CREDENTIAL = z
   .object({ name: z.string().nullable(), scopes: SCOPES_SCHEMA } satisfies ShapeOf<OwnCredentialBody>)
   .meta({ id: 'OwnCredential' });
 
-const ONE = '/v1/credentials/:name{[^]+}';
+const CREDENTIAL_PATH = '/v1/credentials/:name{[^]+}';
 
 /** `/v1/credentials`: who may use the manage and the cluster port, and for what. */
-export function credentialRoutes(app: PortApp, parts: ManageParts, hasOwnToken: () => boolean): void {
+export function credentialRoutes(app: PortApp, parts: ManageParts, hasPortToken: () => boolean): void {
   whoamiRoute(app, parts);
   listRoute(app, parts);
-  createCredentialRoute(app, parts, hasOwnToken);
+  createCredentialRoute(app, parts, hasPortToken);
   revokeRoute(app, parts);
 }
 
@@ -117,7 +117,10 @@ function whoamiRoute(app: PortApp, { freshness, feed }: ManageParts): void {
     ...needs(ALL_SCOPES, { byPath: true }),
     request: { query: queryOf(z.object(READ_QUERY)) },
     responses: {
-      200: response("The name is null for the port's own token, and on an open port", documentContent(OWN)),
+      200: response(
+        "The name is null for the port's own token, and on an open port",
+        documentContent(OWN_CREDENTIAL),
+      ),
     },
   });
   addRoute(app, route, async (c) => {
@@ -148,10 +151,10 @@ function listRoute(app: PortApp, { freshness, trees }: ManageParts): void {
   });
 }
 
-function createCredentialRoute(app: PortApp, parts: ManageParts, hasOwnToken: () => boolean): void {
+function createCredentialRoute(app: PortApp, parts: ManageParts, hasPortToken: () => boolean): void {
   const route = createRoute({
     method: 'put',
-    path: ONE,
+    path: CREDENTIAL_PATH,
     operationId: 'createCredential',
     tags: ['credentials'],
     summary: 'Make a new token, or accept a client certificate. Earlier tokens of the name stay valid',
@@ -170,14 +173,14 @@ function createCredentialRoute(app: PortApp, parts: ManageParts, hasOwnToken: ()
     const body = c.req.valid('json');
     // A sender without a name has used the port's own token, or the port is open. The first credential would close an
     // open port.
-    if (identity.name === null && !hasOwnToken()) return respond(c, LOCKED_OUT);
+    if (identity.name === null && !hasPortToken()) return respond(c, LOCKED_OUT);
     const checked = readCredential(c.var.path, body, parts);
     if (checked.type === 'problem') return respond(c, checked.problem);
     const problem = await parts.freshness.ensure(c.var.http, null, 'linearizable');
     if (problem !== null) return respond(c, problem);
     // A node of release 0.2.0 fails on a credential with a scope that it does not know.
-    const tooEarly = body.scopes.addresses === undefined ? null : parts.feed.read(findLevelProblem);
-    if (tooEarly !== null) return respond(c, tooEarly);
+    const levelProblem = body.scopes.addresses === undefined ? null : parts.feed.read(findLevelProblem);
+    if (levelProblem !== null) return respond(c, levelProblem);
     const stored = parts.feed.read(credentialsIn);
     if (stored.length >= MAX_CREDENTIALS) return respond(c, TOO_MANY);
     const token = body.certificate
@@ -188,7 +191,7 @@ function createCredentialRoute(app: PortApp, parts: ManageParts, hasOwnToken: ()
     const setting = token === null ? settingOfCertificate(credential.name) : settingOfToken(token);
     const added = storedCredential(setting, credential);
     const document = record({
-      ...membersOf({ setting, credential }),
+      ...fieldsOf({ setting, credential }),
       ...(token === null ? {} : { token }),
     });
     const operations = [
@@ -201,7 +204,7 @@ function createCredentialRoute(app: PortApp, parts: ManageParts, hasOwnToken: ()
 function revokeRoute(app: PortApp, parts: ManageParts): void {
   const route = createRoute({
     method: 'delete',
-    path: ONE,
+    path: CREDENTIAL_PATH,
     operationId: 'revokeCredential',
     tags: ['credentials'],
     summary: 'Revoke all credentials of a name, or with keep=newest only its older tokens',
@@ -224,10 +227,13 @@ function revokeRoute(app: PortApp, parts: ManageParts): void {
     const problem = await parts.freshness.ensure(c.var.http, null, 'linearizable');
     if (problem !== null) return respond(c, problem);
     const name = path.slice(1);
-    const own = parts.feed.read(credentialsIn).filter(({ credential }) => credential.name === name);
-    if (own.length === 0)
+    const credentialsOfName = parts.feed
+      .read(credentialsIn)
+      .filter(({ credential }) => credential.name === name);
+    if (credentialsOfName.length === 0)
       return respond(c, { reason: 'notFound', message: `there is no credential ${JSON.stringify(name)}` });
-    const revoked = query.keep === undefined ? own : olderTokens(own);
+    const revoked = query.keep === undefined ? credentialsOfName : olderTokens(credentialsOfName);
+    // An empty value removes a setting.
     const settings = revoked.map(({ setting }): Setting => [setting, '']);
     return write(c, { operations: [{ type: 'setSettings', settings }] }, parts);
   });
@@ -282,7 +288,10 @@ function nameProblem(name: string): string {
   return `${JSON.stringify(name)} can't be the name of a credential; expected ${form}`;
 }
 
-/** Removes the expired credentials of the same name, so that they don't add up when tokens are changed regularly. */
+/**
+ * Returns the changes of settings that remove the expired credentials of the same name, so that these don't add up when
+ * tokens are changed regularly.
+ */
 function expiredOf(stored: readonly CredentialSetting[], { name, createdAt = 0 }: Credential): Setting[] {
   return stored
     .filter(({ credential }) => credential.name === name && (credential.expiresAt ?? Infinity) <= createdAt)
@@ -290,8 +299,8 @@ function expiredOf(stored: readonly CredentialSetting[], { name, createdAt = 0 }
 }
 
 /** Returns all tokens of a name except the newest one. */
-function olderTokens(own: readonly CredentialSetting[]): CredentialSetting[] {
-  return own
+function olderTokens(credentialsOfName: readonly CredentialSetting[]): CredentialSetting[] {
+  return credentialsOfName
     .filter(({ setting, credential }) => setting !== settingOfCertificate(credential.name))
     .toSorted((a, b) => orderOf(b) - orderOf(a))
     .slice(1);
@@ -314,10 +323,10 @@ function* listCredentials(view: StateView): Steps<Checked<Document>> {
   const stored = credentialsIn(view).toSorted(
     (a, b) => compareUtf8(a.credential.name, b.credential.name) || orderOf(a) - orderOf(b),
   );
-  return ok(record({ credentials: stored.map((one) => record(membersOf(one))) }));
+  return ok(record({ credentials: stored.map((one) => record(fieldsOf(one))) }));
 }
 
-function membersOf({ setting, credential }: CredentialSetting): Record<string, Document> {
+function fieldsOf({ setting, credential }: CredentialSetting): Record<string, Document> {
   const { name, scopes, createdAt = 0, expiresAt } = credential;
   return {
     name,
@@ -328,6 +337,7 @@ function membersOf({ setting, credential }: CredentialSetting): Record<string, D
   };
 }
 
+/** Shows scopes as a request gives them: `true` for all paths, or else the list of paths or networks. */
 function scopesDocument(scopes: Identity['scopes']): Document {
   const shown = Object.entries(scopes).map(([scope, paths]): [string, Document] => [
     scope,

@@ -73,7 +73,10 @@ const TOO_LOW: Problem = {
 
 const HIDDEN_STAY = `hidden values at or below the path stay until feature level ${ERASES_HIDDEN_LEVEL}; GET /v1/hidden/PATH lists them`;
 
-/** `/v1/erase`: removes old values from the history and from what is kept for undo. */
+/**
+ * `/v1/erase`: removes old values from the history and from what is kept for undo. From `ERASES_HIDDEN_LEVEL` on, it
+ * also removes hidden values, such as the value of `/a` while `/a/b` exists.
+ */
 export function eraseRoutes(app: PortApp, parts: ManageParts): void {
   for (const route of [ERASE, PREVIEW]) {
     addRoute(app, route, async (c) => {
@@ -85,10 +88,10 @@ export function eraseRoutes(app: PortApp, parts: ManageParts): void {
       if (route !== ERASE)
         return answerDocument(c, parts.trees, `erasable ${path}`, (view) => readPreview(view, path));
       const readPage: HiddenPages = (after) => parts.feed.read((view) => view.hiddenPage(path, after));
-      const left = parts.feed.read(erasesHidden) ? 0 : (await inTurns(countHidden(readPage))).count;
+      const hiddenLeft = parts.feed.read(erasesHidden) ? 0 : (await inTurns(countHidden(readPage))).count;
       return write(
         c,
-        { operations: [{ type: 'erase', path }], warnings: left > 0 ? [HIDDEN_STAY] : [] },
+        { operations: [{ type: 'erase', path }], warnings: hiddenLeft > 0 ? [HIDDEN_STAY] : [] },
         parts,
       );
     });

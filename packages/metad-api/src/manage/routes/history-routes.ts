@@ -116,10 +116,11 @@ function historyRoute(
     if (lack !== null && query.partial !== 'true') return respond(c, lack);
     const scope = readScope(asked, kinds);
     if (scope.type === 'problem') return respond(c, scope.problem);
-    const isLimited = findReadLack(identity, 'mapping', ROOT) !== null;
+    // A sender that may not read mappings may read only some paths of the data. See `branches` in `history-page.ts`.
+    const isLimitedToPaths = findReadLack(identity, 'mapping', ROOT) !== null;
     const readable =
       lack === null ? [path] : (identity.scopes.read ?? []).filter((one) => isAtOrBelow(one, path));
-    const [branches, name] = isLimited ? [readable, identity.name] : [null, null];
+    const [branches, name] = isLimitedToPaths ? [readable, identity.name] : [null, null];
     const problem = await freshness.ensure(http, search, 'linearizable');
     if (problem !== null) return respond(c, problem);
     const before = query.before === undefined ? null : versionOf(query.before);

@@ -91,7 +91,7 @@ const LIST = createRoute({
     ),
   },
 });
-const UNNAMED = createRoute({
+const LIST_CLIENTS = createRoute({
   ...LIST,
   path: '/v1/clients',
   operationId: 'listUnnamedClients',
@@ -140,19 +140,24 @@ const EARLIER_FILE = createRoute({
 /** The routes that read hosts and their boot files, and `/v1/clients`, which lists the addresses without a host. */
 export function hostReadRoutes(app: PortApp, parts: ManageParts): void {
   const { trees } = parts;
-  const fresh = async (c: PortContext, answer: () => Promise<Response> | Response): Promise<Response> => {
+  const ifReadable = async (
+    c: PortContext,
+    answer: () => Promise<Response> | Response,
+  ): Promise<Response> => {
     const problem = await ensureReadable(c.var, parts);
     return problem === null ? answer() : respond(c, problem);
   };
-  const list = (c: PortContext, member: 'hosts' | 'clients', query: Filter) =>
-    fresh(c, () =>
-      answerDocument(c, trees, `${member} ${JSON.stringify(query)}`, (view) => readPage(view, member, query)),
+  const list = (c: PortContext, collection: 'hosts' | 'clients', query: Filter) =>
+    ifReadable(c, () =>
+      answerDocument(c, trees, `${collection} ${JSON.stringify(query)}`, (view) =>
+        readPage(view, collection, query),
+      ),
     );
   addRoute(app, LIST, (c) => list(c, 'hosts', c.req.valid('query')));
-  addRoute(app, UNNAMED, (c) => list(c, 'clients', c.req.valid('query')));
-  addRoute(app, SHOW, (c) => fresh(c, async () => respond(c, await showHost(c.var, parts))));
+  addRoute(app, LIST_CLIENTS, (c) => list(c, 'clients', c.req.valid('query')));
+  addRoute(app, SHOW, (c) => ifReadable(c, async () => respond(c, await showHost(c.var, parts))));
   for (const route of [FILE, EARLIER_FILE])
-    addRoute(app, route, (c) => fresh(c, async () => respond(c, await readFile(parts, c.var))));
+    addRoute(app, route, (c) => ifReadable(c, async () => respond(c, await readFile(parts, c.var))));
 }
 
 /** Answers with the host that the path names. */
@@ -167,6 +172,8 @@ export function showHost(
   const mayReadFiles = findLack(identity, { scopes: ['read'], path: bootPathOf(name) }) === null;
   const ask = (view: StateView, version: Version): TreeQuestion => {
     const row = isRead ? view.registry().row('host', name) : undefined;
+    // `touched` is the version of the host's last change. The host is unchanged unless a change after the client's ETag
+    // is at or before that version.
     const unchanged =
       row &&
       findUnchanged(http, feed, { version, format, concerns: (change) => change.version <= row.touched });
@@ -236,31 +243,35 @@ async function readFile(
   };
 }
 
-function* readPage(view: StateView, member: 'hosts' | 'clients', query: Filter): Steps<Checked<Document>> {
+function* readPage(
+  view: StateView,
+  collection: 'hosts' | 'clients',
+  query: Filter,
+): Steps<Checked<Document>> {
   const limit = pageSize(query.limit);
   const page = { prefix: query.prefix, after: query.cursor && nameIn(query.cursor), limit: limit + 1 };
   const names =
-    member === 'hosts' ? yield* findHosts(view, query, page) : view.registry().names('unnamed', page);
+    collection === 'hosts' ? yield* findHosts(view, query, page) : view.registry().names('unnamed', page);
   const reader = new HostReader(view);
   const items: Document[] = [];
   for (const [i, name] of names.entries()) {
     if (i === limit || reader.isPageFull)
-      return ok(record({ [member]: items, cursor: cursorOf(names[i - 1] ?? '') }));
-    if (member === 'hosts' && !matches(view, name, query)) continue;
-    const item = yield* member === 'hosts' ? reader.host(name) : reader.client(name);
+      return ok(record({ [collection]: items, cursor: cursorOf(names[i - 1] ?? '') }));
+    if (collection === 'hosts' && !matches(view, name, query)) continue;
+    const item = yield* collection === 'hosts' ? reader.host(name) : reader.client(name);
     if (item.type === 'problem') return item;
     items.push(item.value);
   }
-  return ok(record({ [member]: items, cursor: null }));
+  return ok(record({ [collection]: items, cursor: null }));
 }
 
 /** Returns the names for a page of hosts. `search` has no index, so it goes through the hosts until the page is full. */
 function* findHosts(view: StateView, query: Filter, page: RecordPage): Steps<string[]> {
   const { search } = query;
   if (search === undefined) return candidates(view, query, page);
-  // SQLite knows the case of ASCII letters only.
+  // SQLite lowers the case of ASCII letters only, so the text must be lowered in the same way.
   const text = canonicalClient(search) ?? search.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
-  const isIndexed = (query.address ?? query.id ?? query.instance_id ?? query.network) !== undefined;
+  const hasIndexedFilter = (query.address ?? query.id ?? query.instance_id ?? query.network) !== undefined;
   const registry = view.registry();
   const found: string[] = [];
   for (let { after } = page; found.length < page.limit; yield) {
@@ -268,7 +279,7 @@ function* findHosts(view: StateView, query: Filter, page: RecordPage): Steps<str
     const { last } = registry.span('host', step);
     if (last === null) break;
     const names = registry.hostsWith(text, { ...step, last });
-    const allowed = isIndexed && names.length > 0 ? new Set(candidates(view, query, step)) : null;
+    const allowed = hasIndexedFilter && names.length > 0 ? new Set(candidates(view, query, step)) : null;
     found.push(...names.filter((name) => allowed?.has(name) ?? true));
     after = last;
   }

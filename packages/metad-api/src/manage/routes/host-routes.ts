@@ -79,7 +79,7 @@ const BIND = createRoute({
   },
 });
 
-/** `/v1/hosts`: the machines, with their addresses. */
+/** `/v1/hosts`: the records of machines, with their addresses. The data of a host are at `/nodes/NAME`. */
 export function hostRoutes(app: PortApp, parts: ManageParts): void {
   hostReadRoutes(app, parts);
   for (const route of [PUT, PATCH]) {
@@ -131,14 +131,14 @@ async function change(
   if (conditions.type === 'problem') return conditions.problem;
   // If the write changes the host's data, `If-Match` must hold for the data too. Otherwise one of two parallel edits of
   // the data would be lost, although both had the host's ETag.
-  const onData = operations.value.some((one) => 'tree' in one)
+  const dataConditions = operations.value.some((one) => 'tree' in one)
     ? conditions.value.flatMap((one) =>
         one.type === 'unchangedSince' ? { ...one, tree: 'hostData' as const } : [],
       )
     : [];
   return await propose(
     c,
-    { operations: operations.value, preconditions: [...conditions.value, ...onData] },
+    { operations: operations.value, preconditions: [...conditions.value, ...dataConditions] },
     parts,
   );
 }
@@ -156,7 +156,7 @@ async function withHost(
   if (!('version' in written) || written.version === null) return written;
   if (findReadLack(c.get('identity'), 'rule', ROOT) !== null) return written;
   const { version } = written;
-  const shown = showNewHost(c, operations, version, parts) ?? (await showSameLife(c, version, parts));
+  const shown = showNewHost(c, operations, version, parts) ?? (await showUnlessRemoved(c, version, parts));
   if (shown === null) return written;
   const { contentType, body, length } = shown;
   return { ...written, contentType, body, length, headers: { ...shown.headers, ...written.headers } };
@@ -178,7 +178,11 @@ function showNewHost(
 }
 
 /** Reads the host back. Returns null if it was removed since the write, even if a new host has its name. */
-async function showSameLife(c: PortContext, written: Version, parts: ManageParts): Promise<Answer | null> {
+async function showUnlessRemoved(
+  c: PortContext,
+  written: Version,
+  parts: ManageParts,
+): Promise<Answer | null> {
   const shown = await showHost(c.var, parts);
   const born = parts.feed.read((view) => view.registry().host(namesIn(c).host)?.born);
   return shown.status === 200 && born !== undefined && born <= written ? shown : null;

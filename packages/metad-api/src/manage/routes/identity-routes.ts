@@ -125,7 +125,10 @@ const WITHDRAW = createRoute({
 
 const OFF: Problem = { reason: 'notFound', message: 'identity is off' };
 
-/** `/v1/identity`, and the documents with which others verify tokens. */
+/**
+ * `/v1/identity`: the settings and signing keys of the issuer, which is the cluster in its role of signing identity
+ * tokens (JWTs that name a host). Also adds the documents with which others verify those tokens.
+ */
 export function identityRoutes(app: PortApp, parts: ManageParts): void {
   const { freshness, feed, replica } = parts;
   addRoute(app, READ, async (c) => {
@@ -165,14 +168,16 @@ export function identityRoutes(app: PortApp, parts: ManageParts): void {
     const id = c.var.path.slice(1);
     if (!/^(?:[0-9a-f]{32}|all)$/.test(id))
       return respond(c, badRequest('expected the id of a key, or "all"'));
+    // An empty id withdraws all keys.
     return await change(c, { type: 'withdrawKey', id: id === 'all' ? '' : id });
   });
   discoveryRoutes(app, parts);
 }
 
 /**
- * The OpenID configuration and the key set, which need no token. They are not on the metadata port, where these paths
- * would hide data, or data could replace the key set.
+ * The OpenID configuration and the key set, which anybody may read. They are not on the metadata port, where every path
+ * is a path of the data. There, either these routes would make the data at their paths unreadable, or somebody who
+ * writes data could replace the key set.
  */
 function discoveryRoutes(app: PortApp, { freshness, feed, replica }: ManageParts): void {
   const routes = [
@@ -192,7 +197,8 @@ function discoveryRoutes(app: PortApp, { freshness, feed, replica }: ManageParts
       responses,
     });
     addRoute(app, route, async (c) => {
-      // After the barrier, every node that answers has a key before that key signs, and none shows a withdrawn key.
+      // The read barrier brings this node up to date. So its answer has each key that has signed a token, and no key
+      // that was withdrawn.
       const problem = await freshness.passBarrier();
       if (problem !== null) return respond(c, problem);
       const keySet = feed.read(readKeySet);

@@ -30,18 +30,18 @@ import {
 import { findLevelProblem } from '../hosts/level.ts';
 import { CONDITIONAL_HEADERS, conditionsAt, previewOf, WRITE_RESPONSES, write } from '../write/write.ts';
 
-const ONE = '/v1/networks/:name{[^]+}';
+const NETWORK_PATH = '/v1/networks/:name{[^]+}';
 const RECORDS_PER_STEP = 128;
 
 NETWORK.shape satisfies ShapeOf<NetworkSettings> & NoExtras<typeof NETWORK, NetworkSettings>;
-const SHOWN = z
+const NAMED_NETWORK = z
   .object({ name: z.string(), ...NETWORK.shape } satisfies ShapeOf<ManagedNetwork>)
   .meta({ id: 'Network' });
 const BODY = NETWORK.extend({
   name: z.string().optional().describe('The name in the path'),
 } satisfies ShapeOf<Partial<Omit<ManagedNetwork, keyof NetworkSettings>>>);
 const PAGE = z
-  .object({ networks: z.array(SHOWN), cursor: z.string().nullable() } satisfies ShapeOf<
+  .object({ networks: z.array(NAMED_NETWORK), cursor: z.string().nullable() } satisfies ShapeOf<
     PageBody<'networks', ManagedNetwork>
   >)
   .meta({ id: 'NetworkPage' });
@@ -51,7 +51,7 @@ const PAGE_QUERY = z.object({
   cursor: z.string().regex(NETWORK_NAME, 'expected the cursor of the page before').optional(),
 });
 
-/** `/v1/networks`: the settings of networks. Addresses can be in a network that has none. */
+/** `/v1/networks`: the settings of networks (named address spaces). A network needs no settings to have addresses. */
 export function networkRoutes(app: PortApp, parts: ManageParts): void {
   listRoute(app, parts);
   showRoute(app, parts);
@@ -90,13 +90,13 @@ function* readPage(view: StateView, after: string, limit: number): Steps<Checked
 function showRoute(app: PortApp, parts: ManageParts): void {
   const route = createRoute({
     method: 'get',
-    path: ONE,
+    path: NETWORK_PATH,
     operationId: 'getNetwork',
     tags: ['networks'],
     summary: 'Show the settings of a network',
     ...needs(['read', 'rules']),
     request: { query: queryOf(z.object(READ_QUERY)) },
-    responses: { 200: response('The settings', documentContent(SHOWN)) },
+    responses: { 200: response('The settings', documentContent(NAMED_NETWORK)) },
   });
   addRoute(app, route, async (c) => {
     const name = nameIn(c);
@@ -114,7 +114,7 @@ function showRoute(app: PortApp, parts: ManageParts): void {
 }
 
 function writeRoutes(app: PortApp, parts: ManageParts): void {
-  const common = { path: ONE, tags: ['networks'], ...needs(['admin']), responses: WRITE_RESPONSES };
+  const common = { path: NETWORK_PATH, tags: ['networks'], ...needs(['admin']), responses: WRITE_RESPONSES };
   const request = { query: WRITE_QUERY, headers: CONDITIONAL_HEADERS };
   const put = createRoute({
     ...common,
@@ -146,20 +146,27 @@ function writeRoutes(app: PortApp, parts: ManageParts): void {
       parts.feed.read(findLevelProblem) ??
       (network && (await findConflict(name.value, network, parts)));
     if (problem !== null) return respond(c, problem);
+    // An empty value removes the settings.
     const command = {
       type: 'setNetwork',
       name: name.value,
       value: network ? JSON.stringify(network) : '',
     } as const;
-    const key = network?.session ? keyCommands(parts.sessions.policy) : [];
-    return write(c, { operations: [command, ...key], preconditions: conditions.value, isPreview }, parts);
+    const sessionKeyCommands = network?.session ? keyCommands(parts.sessions.policy) : [];
+    return write(
+      c,
+      { operations: [command, ...sessionKeyCommands], preconditions: conditions.value, isPreview },
+      parts,
+    );
   };
   const path = '/v1/networks-preview/:name{[^]+}';
   for (const route of [put, previewOf(put, { path, operationId: 'previewSetNetwork' })]) {
     addRoute(app, route, async (c) => {
       const { name, ...network } = c.req.valid('json');
-      const other = findOtherName('name', name, c.var.path.slice(1));
-      return other === null ? await set(c, c.req.valid('header'), network, route !== put) : respond(c, other);
+      const nameMismatch = findOtherName('name', name, c.var.path.slice(1));
+      return nameMismatch === null
+        ? await set(c, c.req.valid('header'), network, route !== put)
+        : respond(c, nameMismatch);
     });
   }
   for (const route of [remove, previewOf(remove, { path, operationId: 'previewDeleteNetwork' })])

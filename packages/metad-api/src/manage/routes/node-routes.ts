@@ -50,8 +50,9 @@ export function nodeRoutes(app: PortApp, parts: ManageParts, metrics: MetricsPag
 }
 
 /**
- * `/current`: whether the node is not stale. Unlike `/ready`, it succeeds during an election, and fails on a node that
- * knows its leader but lags.
+ * `/current`: whether the node is not stale. A node is stale if it has not passed a read barrier recently, and so may
+ * miss writes. Unlike `/ready`, this route succeeds during an election, and fails on a node that knows its leader but
+ * lags.
  */
 function currentRoute(app: PortApp, { replica, freshness }: ManageParts): void {
   const route = createRoute({

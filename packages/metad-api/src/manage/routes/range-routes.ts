@@ -37,8 +37,8 @@ import { catchUpWithTags, findUnchanged } from '../read/conditional-read.ts';
 import { CONDITIONAL_HEADERS, conditionsAt, WRITE_RESPONSES, write } from '../write/write.ts';
 
 /**
- * The maximum length of a range, which is one record and is parsed in one step. A page ends when it reaches this
- * length, too.
+ * The maximum length of a range's grant (its mapping and rules) as JSON. The grant is stored as one record, and is
+ * parsed in one step. A page ends when it reaches this length, too.
  */
 const MAX_CHARACTERS = 256 * 1024;
 const MAX_ITEMS = 1000;
@@ -48,9 +48,9 @@ const MAX_PAGE = 1000;
 /** The client sends `RangeSettings`. The name is allowed too, so that a range that was read can be written back. */
 type RangeBody = RangeSettings & Partial<Pick<ManagedRange, 'range'>>;
 
-const PART = z.custom<JsonValue>().default(null);
+const UNCHECKED_JSON = z.custom<JsonValue>().default(null);
 const BODY = z.strictObject(
-  { range: z.string().optional(), mapping: PART, rules: PART } satisfies WideShapeOf<
+  { range: z.string().optional(), mapping: UNCHECKED_JSON, rules: UNCHECKED_JSON } satisfies WideShapeOf<
     Untyped<RangeBody, 'mapping' | 'rules'>
   >,
   { error: ({ code }) => (code === 'invalid_type' ? 'expected an object with "mapping"' : undefined) },
@@ -118,7 +118,10 @@ const SET = createRoute({
   },
 });
 
-/** `/v1/ranges`: one mapping and one list of rules for many addresses. */
+/**
+ * `/v1/ranges`. A range is a prefix, such as `10.0.8.0/24`, with one mapping and one list of rules for all its
+ * addresses that have none of their own.
+ */
 export function rangeRoutes(app: PortApp, parts: ManageParts): void {
   addRoute(app, LIST, async (c) => {
     const problem = await ensureReadable(c.var, parts);
@@ -168,8 +171,8 @@ function* readGrant(
   const body = checkDocument(value, BODY);
   if (body.type === 'problem') return body;
   const { range } = body.value;
-  const other = findOtherName('range', range && (canonicalRange(range) ?? range), name);
-  if (other !== null) return refuse(other);
+  const nameMismatch = findOtherName('range', range && (canonicalRange(range) ?? range), name);
+  if (nameMismatch !== null) return refuse(nameMismatch);
   const hasOnlyRules = body.value.mapping === null && body.value.rules !== null;
   const mapping = yield* readGrantMapping(hasOnlyRules ? {} : body.value.mapping, limits, size);
   if (mapping.type === 'problem') return mapping;

@@ -28,8 +28,8 @@ import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from '../writ
 import { PAGE_QUERY } from './host-read-routes.ts';
 
 /**
- * A page is small, because it is read in one turn of the event loop. Larger reads share their answers by version, and a
- * report does not change the version.
+ * A page is small, because it is read in one turn of the event loop. Reads in several turns share their answers among
+ * requests at the same version. That would be wrong here, because a new report does not change the version.
  */
 const MAX_PAGE = 100;
 

@@ -123,24 +123,24 @@ async function readRules(
   { feed, freshness, catchUp, settings, trees }: ManageParts,
 ): Promise<Result> {
   const { http, search, form } = c.var;
-  const named = readNetwork(c, query.hosts);
-  if (named.type === 'problem') return named.problem;
+  const askedNetwork = readNetwork(c, query.hosts);
+  if (askedNetwork.type === 'problem') return askedNetwork.problem;
   const problem = await freshness.ensure(http, search, 'linearizable');
   if (problem !== null) return problem;
   const { format } = form;
   await catchUpWithTags(http, { query: search, format }, catchUp);
-  const hosts = namedHosts(named.value, query.hosts);
-  const network = named.value ?? DEFAULT_NETWORK;
-  const takes = (host: string): boolean => hosts?.has(host) ?? networkNameOf(host) === network;
+  const clients = namedClients(askedNetwork.value, query.hosts);
+  const network = askedNetwork.value ?? DEFAULT_NETWORK;
+  const takes = (client: string): boolean => clients?.has(client) ?? networkNameOf(client) === network;
   const limits = wholeTreeLimits(settings);
   const concerns = (change: NamedChange): boolean => change.type === 'rules' && change.hosts.some(takes);
   const ask = (view: StateView, version: Version): TreeQuestion => ({
-    key: `rules ${nameOf(form)} ${hosts === null ? `in ${network}` : `of ${[...hosts].join(',')}`}`,
+    key: `rules ${nameOf(form)} ${clients === null ? `in ${network}` : `of ${[...clients].join(',')}`}`,
     form,
     version,
     known: findUnchanged(http, feed, { version, format, concerns }) ?? undefined,
     *read() {
-      const stored = hosts === null ? allRuleSets(view) : ruleSetsOf(view, hosts);
+      const stored = clients === null ? allRuleSets(view) : ruleSetsOf(view, clients);
       const ruleSets = yield* takeRules(stored, takes, limits);
       if (ruleSets.type === 'problem') return ruleSets;
       const body: Buffer[] = [];
@@ -159,34 +159,34 @@ async function readRules(
  * Returns the clients that the parameter `hosts` names; null means all. Names that are not IP addresses are ignored, as
  * they have no rules.
  */
-function namedHosts(network: NamedNetwork, names: readonly string[] = ['']): ReadonlySet<string> | null {
+function namedClients(network: NamedNetwork, names: readonly string[] = ['']): ReadonlySet<string> | null {
   if (names.length === 1 && names[0] === '') return null;
-  return new Set(names.map((name) => clientIn(network, name.trim())).filter((host) => host !== null));
+  return new Set(names.map((name) => clientIn(network, name.trim())).filter((client) => client !== null));
 }
 
 type RuleSet = RuleSets[number];
 
 /** Clients per page. Most clients have at most some tens of rules. */
-const PAGE_HOSTS = 32;
+const PAGE_CLIENTS = 32;
 
 /** Collects the rules of the selected clients. An empty list counts as one rule. */
 function* takeRules(
   stored: Iterable<RuleSet>,
-  takes: (host: string) => boolean,
+  takes: (client: string) => boolean,
   limits: ReadLimits,
 ): Steps<Checked<RuleSets>> {
   const meter = new StepMeter();
   const taken: RuleSet[] = [];
   let count = 0;
   let bytes = 0;
-  for (const [host, rules] of stored) {
-    const characters = rules.reduce((sum, { path }) => sum + path.length, host.length);
+  for (const [client, rules] of stored) {
+    const characters = rules.reduce((sum, { path }) => sum + path.length, client.length);
     if (meter.shouldYieldAfter(QUERY_COST_LEAVES + rules.length, characters)) yield;
-    if (!takes(host)) continue;
+    if (!takes(client)) continue;
     count += Math.max(1, rules.length);
     bytes += characters;
     if (count > limits.maxLeaves || bytes > limits.maxBytes) return refuse(tooManyRules(limits));
-    taken.push([host, rules]);
+    taken.push([client, rules]);
   }
   return ok(taken);
 }
@@ -194,17 +194,17 @@ function* takeRules(
 function* allRuleSets(view: StateView): Generator<RuleSet> {
   let after: string | null = null;
   for (;;) {
-    const page: readonly RuleSet[] = view.rulesPage(after, PAGE_HOSTS);
+    const page: readonly RuleSet[] = view.rulesPage(after, PAGE_CLIENTS);
     yield* page;
-    if (page.length < PAGE_HOSTS) return;
+    if (page.length < PAGE_CLIENTS) return;
     after = page.at(-1)?.[0] ?? null;
   }
 }
 
-function* ruleSetsOf(view: StateView, hosts: ReadonlySet<string>): Generator<RuleSet> {
-  for (const host of [...hosts].sort(compareUtf8)) {
-    const rules = view.rules(host);
-    if (rules !== undefined) yield [host, rules];
+function* ruleSetsOf(view: StateView, clients: ReadonlySet<string>): Generator<RuleSet> {
+  for (const client of [...clients].sort(compareUtf8)) {
+    const rules = view.rules(client);
+    if (rules !== undefined) yield [client, rules];
   }
 }
 

@@ -64,17 +64,20 @@ const HIDDEN_PAGE = z
   } satisfies ShapeOf<HiddenPage>)
   .meta({ id: 'HiddenPage' });
 
-/** `/v1/names`, `/v1/search` and `/v1/hidden`: look into large data without downloading them. */
+/**
+ * `/v1/names`, `/v1/search` and `/v1/hidden`: look into large data without downloading them. A hidden value is one that
+ * ordinary reads don't show because there are values below it, such as `/a` while `/a/b` exists.
+ */
 export function searchRoutes(app: PortApp, parts: ManageParts): void {
-  for (const [below, name] of [
+  for (const [pathSuffix, idSuffix] of [
     ['', 'Root'],
     [`/${REST}`, ''],
   ]) {
     const common = { method: 'get' as const, tags: ['data'], ...needs(['read'], { byPath: true }) };
     const names = createRoute({
       ...common,
-      path: `/v1/names${below}`,
-      operationId: `listNames${name}`,
+      path: `/v1/names${pathSuffix}`,
+      operationId: `listNames${idSuffix}`,
       summary: 'List the names directly below a path of the data',
       request: { query: queryOf(NAMES_QUERY) },
       responses: {
@@ -90,8 +93,8 @@ export function searchRoutes(app: PortApp, parts: ManageParts): void {
     });
     const find = createRoute({
       ...common,
-      path: `/v1/search${below}`,
-      operationId: `search${name}`,
+      path: `/v1/search${pathSuffix}`,
+      operationId: `search${idSuffix}`,
       summary: 'Find a text in the names and values at and below a path of the data',
       request: { query: queryOf(SEARCH_QUERY) },
       responses: { 200: response('A page of matches', documentContent(MATCH_PAGE)) },
@@ -110,8 +113,8 @@ export function searchRoutes(app: PortApp, parts: ManageParts): void {
     });
     const listHidden = createRoute({
       ...common,
-      path: `/v1/hidden${below}`,
-      operationId: `listHidden${name}`,
+      path: `/v1/hidden${pathSuffix}`,
+      operationId: `listHidden${idSuffix}`,
       summary: 'List the values above, at and below a path of the data that values below them hide',
       request: { query: queryOf(PAGE_QUERY) },
       responses: { 200: response('A page of hidden values', documentContent(HIDDEN_PAGE)) },
@@ -134,11 +137,11 @@ function answerHidden(
   const readable = above.filter((path) => findReadLack(c.var.identity, 'data', path) === null);
   // Requests with equal keys share the answer, so the key says how many of the paths above are readable.
   return answerPage(c, { key: `hidden ${readable.length}`, query }, parts, function* (view, page) {
-    const higher = (yield* hiddenAmong(view, page.after === null ? above : [])).map(
+    const hiddenAbove = (yield* hiddenAmong(view, page.after === null ? above : [])).map(
       (path) => [path, readable.includes(path) ? (view.value('data', path) ?? null) : null] as const,
     );
     const { items, last } = yield* readHidden(view, page);
-    return ok(record({ values: new Map([...higher, ...items]), cursor: last && cursorOf(last) }));
+    return ok(record({ values: new Map([...hiddenAbove, ...items]), cursor: last && cursorOf(last) }));
   });
 }
 

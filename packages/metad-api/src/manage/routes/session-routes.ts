@@ -49,7 +49,10 @@ const CHANGE = z.strictObject({
   newKey: z.boolean().default(false).describe('Whether to make all present tokens invalid'),
 } satisfies ShapeOf<SessionChange>);
 
-/** `/v1/sessions`: which clients of the metadata port need a session token. */
+/**
+ * `/v1/sessions`: which clients of the metadata port need a session token, as in EC2's IMDSv2. A client's mode says
+ * whether it does. `standard` in the policy is the default mode.
+ */
 export function sessionRoutes(app: PortApp, parts: ManageParts): void {
   const { freshness, sessions, feed } = parts;
   const read = createRoute({
@@ -130,9 +133,10 @@ function findConflict({ standard, clients }: PolicyChange, { feed, networks }: M
     if (networks.get(name)?.session === null)
       return tokensDropped(name, 'the default mode', '; first give that network "session": "off"');
   const namesNetwork = clients.some(([client]) => client.includes('@'));
-  const strict = clients.flatMap(([client, mode]) => (mode === 'required' ? client : []));
+  const requiringTokens = clients.flatMap(([client, mode]) => (mode === 'required' ? client : []));
   return feed.read(
-    (view) => (namesNetwork ? findLevelProblem(view) : null) ?? findSessionProblem(view, strict, 'required'),
+    (view) =>
+      (namesNetwork ? findLevelProblem(view) : null) ?? findSessionProblem(view, requiringTokens, 'required'),
   );
 }
 

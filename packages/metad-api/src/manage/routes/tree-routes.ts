@@ -18,9 +18,9 @@ import { CONDITIONAL_HEADERS, readConditions, WRITE_RESPONSES, write } from '../
 
 const DELETE_QUERY = z.object({ subs: NAMES.optional(), ...FORMAT_QUERY });
 /** The parameters that only one tree has. */
-const OWN_QUERY: Record<TreeKind['tree'], Record<never, never>> = { data: {}, mapping: NETWORK_QUERY };
+const QUERY_BY_TREE: Record<TreeKind['tree'], Record<never, never>> = { data: {}, mapping: NETWORK_QUERY };
 // Not tied: the response is a value, a tree of any shape or a `LeafPage`, so the schema is any JSON value.
-const SHOWN = contentOf(z.unknown());
+const READ_CONTENT = contentOf(z.unknown());
 
 type Headers = z.output<typeof CONDITIONAL_HEADERS>;
 
@@ -70,14 +70,14 @@ function readRoute(app: PortApp, { kind, path, name }: TreeRoute, parts: ManageP
     tags: [kind.tree],
     summary: 'Read a path, at the current or an earlier version, as a whole or in pages',
     ...NEEDED[kind.tree].reading,
-    request: { query: queryOf(TREE_QUERY.extend(OWN_QUERY[kind.tree])) },
-    // `wait` is not in the schema of the query. If it were, other routes would refuse it instead of ignoring it. Any
-    // value is allowed.
+    request: { query: queryOf(TREE_QUERY.extend(QUERY_BY_TREE[kind.tree])) },
+    // `wait` is not in the schema of the query. If it were, other routes would refuse it instead of ignoring it, as
+    // `middleware/target.ts` refuses a parameter that only another route has. Any value is allowed.
     parameters: [
       { name: 'wait', in: 'query', description: 'Long poll; see 304', schema: { type: 'boolean' } },
     ],
     responses: {
-      200: response('All leaves at and below the path, or a page of them', SHOWN),
+      200: response('All leaves at and below the path, or a page of them', READ_CONTENT),
       304: response(
         'Unchanged since the version in If-None-Match. With wait=true, the node first waits some seconds for a change',
       ),
@@ -122,11 +122,11 @@ function writeRoutes(app: PortApp, { kind, path, name, document }: TreeRoute, pa
       operationId: `${how}${name}`,
       summary,
       request: {
-        query: queryOf(z.object({ ...FORMAT_QUERY, ...OWN_QUERY[kind.tree] })),
+        query: queryOf(z.object({ ...FORMAT_QUERY, ...QUERY_BY_TREE[kind.tree] })),
         headers: CONDITIONAL_HEADERS,
         body: jsonBody(jsonDescribedBy(document)),
       },
-      'x-max-body-values': shapeLimits(parts.settings).maxMembers,
+      'x-max-body-values': shapeLimits(parts.settings).maxItems,
     });
     addRoute(app, route, (c) => {
       const written = { path: c.get('path'), document: c.req.valid('json') };
@@ -138,7 +138,7 @@ function writeRoutes(app: PortApp, { kind, path, name, document }: TreeRoute, pa
     method: 'delete',
     operationId: `delete${name}`,
     summary: 'Remove a path, or some of its children',
-    request: { query: queryOf(DELETE_QUERY.extend(OWN_QUERY[kind.tree])), headers: CONDITIONAL_HEADERS },
+    request: { query: queryOf(DELETE_QUERY.extend(QUERY_BY_TREE[kind.tree])), headers: CONDITIONAL_HEADERS },
   });
   addRoute(app, route, (c) => {
     const deleted = { path: c.get('path'), names: c.req.valid('query').subs ?? null };

@@ -2,7 +2,10 @@ import type { AccessRule, Operations } from '@metad/kv-store';
 import { ALLOW, FORBID } from '@metad/kv-store/internal/host-model';
 import { Access, overruledPart } from '../../view/access.ts';
 
-/** A forbidding rule with a wildcard that an allowing rule overrules for some paths, because an exact name beats `*`. */
+/**
+ * A forbidding rule with a wildcard that an allowing rule overrules for some paths, because an exact name beats `*`.
+ * For example, allowing `/nodes/web-1` overrules forbidding the name `key` below `/nodes/*`, at `/nodes/web-1/key`.
+ */
 export interface LosingRule {
   /** The client, host or range that has the rules. */
   readonly owner: string;
@@ -18,18 +21,18 @@ const MAX_COMPARISONS = 50_000;
 /** Finds the losing rules of a write. Yields each pair of rules once, with its first owner. */
 export function* findLosingRules(operations: Operations): Iterable<LosingRule> {
   const seen = new Set<string>();
-  let left = MAX_COMPARISONS;
+  let comparisonsLeft = MAX_COMPARISONS;
   for (const [owner, rules] of listsIn(operations)) {
     const forbidding = rules.filter(({ path, mode }) => mode === FORBID && path.includes('*'));
     const allowing = forbidding.length === 0 ? [] : rules.filter(({ mode }) => mode === ALLOW);
     let access: Access | undefined;
     for (const { path: forbidden } of forbidding) {
       for (const { path: allowed } of allowing) {
-        if (--left < 0) return;
+        if (--comparisonsLeft < 0) return;
         const part = overruledPart({ forbidden, allowed });
         if (part === null) continue;
-        // The call of `ruling` below may visit every rule.
-        left -= rules.length;
+        // The call of `decidingRule` below may visit every rule.
+        comparisonsLeft -= rules.length;
         access ??= Access.ofRules(rules);
         // Read as a path, `part` has `*` for any name that no rule mentions. Skip it if a third rule decides there.
         const key = JSON.stringify([forbidden, allowed]);

@@ -15,7 +15,8 @@ import { CHANGE, ChangeList, costOf, isSameDocument, priorDocument, RECORDS } fr
 import { mayReadChange } from '../history/history-scope.ts';
 import type { WriteReview } from './write-review.ts';
 
-// The query and the response of a preview, which tries a write and stores nothing. All preview routes share them.
+// The query and the response of a preview, which tries a write and stores nothing. All preview routes share them. The
+// reach of a write is the hosts, addresses and ranges that would see its changes.
 
 export const PREVIEW_QUERY = queryOf(
   z.object({
@@ -98,8 +99,8 @@ export function* previewDocument(
     if (meter.shouldYieldAfter(costOf(change))) yield;
   }
   const undo = !isUndoBlocked && !('isFinal' in result);
-  const { warnings: reachWarnings = [], ...found } = reach ?? {};
-  const members = Object.entries(found).map(([name, value]) => [name, documentOf(value)]);
+  const { warnings: reachWarnings = [], ...reachParts } = reach ?? {};
+  const reachFields = Object.entries(reachParts).map(([name, value]) => [name, documentOf(value)]);
   const all = [...reachWarnings, ...warnings];
   const details = detailsOf(all);
   const more = {
@@ -107,7 +108,7 @@ export function* previewDocument(
     warnings: all.map(textOf),
     ...(details !== null && { warningDetails: documentOf(details) }),
     undo,
-    ...Object.fromEntries(members),
+    ...Object.fromEntries(reachFields),
   };
-  return { document: record({ ...list.members('changes'), ...more }) };
+  return { document: record({ ...list.fields('changes'), ...more }) };
 }

@@ -5,7 +5,7 @@ import { advised, atItem, type Problem, unknownOutcome } from '../../http/proble
 import type { ProposeOutcome } from '../../replica.ts';
 import { describeConflict } from '../hosts/conflicts.ts';
 
-/** The members of a `WritePlan` that the messages need. */
+/** The fields of a `WritePlan` that the messages need. */
 interface FailedWrite {
   readonly operations: Operations;
   readonly preconditions?: readonly Precondition[];

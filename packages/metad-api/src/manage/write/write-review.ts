@@ -23,8 +23,9 @@ const SHOWS_MORE =
   'this lets a machine read what was forbidden, or data of another network or tenant; an operator can check it with metadctl explain';
 
 /**
- * Collects the warnings of a write that was applied or previewed. The isolation warnings come first, because only a few
- * warnings fit into a response header.
+ * Collects the warnings of a write that was applied or previewed. The isolation warnings (data become readable for
+ * another network or tenant, or a restriction is dropped) come first, because only a few warnings fit into a response
+ * header.
  */
 export async function reviewWrite(
   write: {
@@ -64,8 +65,9 @@ export async function readAccessChanges(
   write: Written,
   { feed, replica }: ManageParts,
 ): Promise<readonly AccessChange[]> {
-  const few = feed.read((view) => finishWithin(collect(view, write), MAX_STEPS_AT_ONCE));
-  if (few !== null) return few;
+  const atOnce = feed.read((view) => finishWithin(collect(view, write), MAX_STEPS_AT_ONCE));
+  // Null means that there are too many changes for one turn of the event loop. Read them again, in steps.
+  if (atOnce !== null) return atOnce;
   const cursor = replica.state.openCursor();
   try {
     return await inTurns(collect(cursor.view, write));

@@ -94,17 +94,17 @@ export const WRITE_RESPONSES = {
   ),
 };
 
-/** A write that is checked to be proposed. */
+/** A write that a route has built from its request, for `propose` to check and replicate. */
 export interface WritePlan {
   readonly operations: Operations;
   readonly preconditions?: readonly Precondition[];
-  /** The member of the body that lists the preconditions, for error messages. Absent: they are in the headers. */
+  /** The field of the body that lists the preconditions, for error messages. Absent: they are in the headers. */
   readonly listedAs?: 'if';
   /** For each operation, the index of the item of a batch that made it. */
   readonly items?: readonly number[];
   /** The body of the response, in place of the usual confirmation. */
   readonly document?: Document;
-  /** A hint in the confirmation. Only the text format has it: JSON is the same as in the original API. */
+  /** A hint in the confirmation. Only the text format has it, so that JSON stays as in the original API. */
   readonly note?: string;
   /** Warnings about input that is valid, but probably a mistake. */
   readonly warnings?: readonly string[];
@@ -141,8 +141,8 @@ export async function propose(c: PortContext, plan: WritePlan, parts: ManagePart
   const needsNoCheck = identity.name === null && !isUndo(plan.operations);
   // This node may not know yet that the credential is revoked, or not have the version to undo. So it passes a read
   // barrier first, which costs a round trip but no fsync. A preview needs the barrier to see the newest state.
-  const stale = needsNoCheck && !plan.isPreview ? null : await parts.freshness.passBarrier();
-  const refusal = stale ?? request.findWithdrawal();
+  const barrierProblem = needsNoCheck && !plan.isPreview ? null : await parts.freshness.passBarrier();
+  const refusal = barrierProblem ?? request.findWithdrawal();
   if (refusal !== null) return refusal;
   const admitted = needsNoCheck
     ? ok({ operations: plan.operations, idempotencyKey: headers['idempotency-key'] ?? '' })
@@ -181,15 +181,17 @@ async function replicate(
   { command, plan, request: { form }, review, mayReadRules }: CheckedWrite,
   parts: ManageParts,
 ): Promise<Result> {
-  const known = parts.replica.version();
+  const versionBefore = parts.replica.version();
   const outcome = await parts.replica.propose(command);
   if ('version' in outcome) parts.feed.noteVersion(outcome.version);
   if (outcome.type !== 'applied') return problemOf(outcome, plan, mayReadRules);
   const { version, repeated, isFinal } = outcome;
   if (plan.document !== undefined) return documentAnswer(plan.document, form, { version, headers: SECRET });
-  const mayShowMore = isAdministrative(command.operations) && (repeated || version > known);
+  // A write that changed nothing returns the version of an earlier write, whose changes are not its own. A repeated
+  // request returns an earlier version too, but must get the warnings of its first attempt.
+  const mayChangeAccess = isAdministrative(command.operations) && (repeated || version > versionBefore);
   const { warnings, isUndoBlocked } = await review(
-    mayShowMore ? await readAccessChanges({ ...command, version }, parts) : [],
+    mayChangeAccess ? await readAccessChanges({ ...command, version }, parts) : [],
   );
   const lines = [
     ...(plan.note === undefined ? [] : [plan.note]),
@@ -209,7 +211,7 @@ async function preview(
   { command, plan, request, review, mayReadRules }: CheckedWrite,
   parts: ManageParts,
 ): Promise<Result> {
-  // Finding the reach of a write needs all its changes.
+  // A brief preview may leave out changes. Finding the reach of a write (who would see it) needs them all.
   const isBrief = request.search?.get('brief') === 'true' && request.search.get('reach') !== 'true';
   const outcome = (await parts.replica.preview?.(command, { isBrief })) ?? NO_PREVIEWS;
   if (outcome.type === 'refused') return problemOf(outcome, plan, mayReadRules);
@@ -227,8 +229,8 @@ async function preview(
 const NO_PREVIEWS = { type: 'refused', reason: 'notFound', message: 'this node has no previews' } as const;
 
 /**
- * Marks the write of an admin, so that the state machine lets it change hosts that have an identity. Below
- * `HOSTS_LEVEL` there are no such hosts, and older nodes can't read the mark.
+ * Marks the write of an admin, so that the state machine lets it change hosts that may ask for identity tokens. Below
+ * the feature level `HOSTS_LEVEL` there are no such hosts, and older nodes can't read the mark.
  */
 function adminMark(
   operations: Operations,
