@@ -141,7 +141,7 @@ export function snapshotFramesOf(scene: Scene): OfEachKind<SnapshotFrame> {
 /** The frames without a list of their own. */
 export function otherFramesOf(scene: Scene): Omit<OfEachKind<PeerFrame>, 'messages' | 'call' | 'snapshot'> {
   const result = { type: 'applied', version: version(HUGE) } as const;
-  const order = { client: '10.0.0.5', tenure: '', audience: 'vault', algorithm: 'ES256' } as const;
+  const request = { client: '10.0.0.5', tenure: '', audience: 'vault', algorithm: 'ES256' } as const;
   const marks = Array.from({ length: scene.logEnd }, (_, at) => ({
     index: logIndex(at + 1),
     digest: 'ab'.repeat(32),
@@ -154,7 +154,7 @@ export function otherFramesOf(scene: Scene): Omit<OfEachKind<PeerFrame>, 'messag
         outcome: { type: 'done', logId: lastOf(scene), result, membership: takeover(scene) },
       },
     ],
-    tokenCall: [{ type: 'tokenCall', id: 1, order }],
+    tokenCall: [{ type: 'tokenCall', id: 1, request }],
     tokenAnswer: [{ type: 'tokenAnswer', id: 1, outcome: { type: 'ok', value: 'a.b.c' } }],
     statusCall: [{ type: 'statusCall', id: 1 }],
     statusAnswer: [{ type: 'statusAnswer', id: HUGE, text: '{' }],

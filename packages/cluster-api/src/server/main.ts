@@ -97,7 +97,7 @@ async function run({ args, config, logger }: Run): Promise<void> {
   try {
     pidFile.reserve();
     const started = Daemon.start({ config, logger, onFault: die, signal: stopping.signal });
-    // A signal during the start also stops the node in order: it may already be the leader.
+    // A signal during the start also gets an orderly stop, because the node may already be the leader.
     onFirstSignal(async (signal) => {
       logger.info({ signal }, 'stopping');
       stopping.abort();
@@ -115,9 +115,9 @@ async function run({ args, config, logger }: Run): Promise<void> {
       (warning) => logger.warn(warning),
     );
     const { ports } = await started;
-    const other = pidFile.acquire();
-    if (other !== null)
-      logger.warn(`pid_file named the running process ${other}; give each node a file of its own`);
+    const otherPid = pidFile.acquire();
+    if (otherPid !== null)
+      logger.warn(`pid_file named the running process ${otherPid}; give each node a file of its own`);
     announce(config, ports, logger);
     limitHeapGrowth();
   } catch (error) {

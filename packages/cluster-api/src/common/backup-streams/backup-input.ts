@@ -62,14 +62,14 @@ function readHead(path: string): Buffer {
 }
 
 async function copy(
-  { path, open, ...keys }: BackupInput,
+  { path, open, ...decryption }: BackupInput,
   { file, signal }: { readonly file: string; readonly signal: AbortSignal },
 ): Promise<void> {
   // The iteration over the input reports its errors, but starts only when the output file is open. Until then, the
   // empty listener keeps an error from ending the process.
   const input = addAbortSignal(signal, open ? await open() : openReader(path)).on('error', () => undefined);
   try {
-    await writeFile(file, unpack(input, inputName(path), keys), { flag: 'wx', mode: 0o600 });
+    await writeFile(file, unpack(input, inputName(path), decryption), { flag: 'wx', mode: 0o600 });
   } catch (error) {
     if (error instanceof StoreError || signal.aborted) throw error;
     throw new StoreError('io', `cannot copy ${inputName(path)} to ${file}: ${reasonOf(error)}`);

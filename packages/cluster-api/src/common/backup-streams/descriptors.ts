@@ -11,8 +11,8 @@ const STANDARD_STREAMS = ['/dev/stdin', '/dev/stdout', '/dev/stderr'];
 const READER_POLL_MS = 50;
 
 /**
- * Returns the descriptor that a path such as /dev/stdout stands for. A socket or another user's pipe can't be opened
- * again.
+ * Returns the descriptor that a path such as /dev/stdout stands for, or null for any other path. Callers use the
+ * descriptor instead of the path, because a socket or another user's pipe can't be opened again.
  */
 function inheritedDescriptor(path: string): number | null {
   if (STANDARD_STREAMS.includes(path)) return STANDARD_STREAMS.indexOf(path);
@@ -48,20 +48,20 @@ export async function openOutput(path: string, signal: AbortSignal): Promise<num
 
 export function readerOf(fd: number): Readable {
   if (isPipe(fd)) return new Socket({ fd, readable: true, writable: false });
-  return createReadStream('', { fd, ...closing(fd) });
+  return createReadStream('', { fd, ...keepStandardStreamOpen(fd) });
 }
 
 /** Returns a stream that writes to the descriptor. A regular file is synced at the end. */
 export function writerOf(fd: number): Writable {
   if (isPipe(fd)) return new Socket({ fd, readable: false, writable: true });
-  return createWriteStream('', { fd, flush: fstatSync(fd).isFile(), ...closing(fd) });
+  return createWriteStream('', { fd, flush: fstatSync(fd).isFile(), ...keepStandardStreamOpen(fd) });
 }
 
 /**
  * Returns stream options that leave a standard stream open. Otherwise the next file that is opened would get its
  * descriptor.
  */
-function closing(fd: number) {
+function keepStandardStreamOpen(fd: number) {
   return fd < STANDARD_STREAMS.length
     ? { fs: { ...fs, close: (_: number, done: () => void) => done() } }
     : {};

@@ -45,7 +45,7 @@ const PREFIX = `metad-backup-${encodeURIComponent(hostname())}-`;
 function createPrivateDirectory(parent: string | undefined): string {
   try {
     removeAbandonedCopies(parent);
-    return mkdtempSync(join(parent ?? tmpdir(), `${PREFIX}${process.pid}-${startOf(process.pid)}-`));
+    return mkdtempSync(join(parent ?? tmpdir(), `${PREFIX}${process.pid}-${startTimeOf(process.pid)}-`));
   } catch (error) {
     const advice = parent === undefined ? '; set TMPDIR to a writable directory' : '';
     throw new StoreError('io', `cannot make a temporary copy of the backup: ${reasonOf(error)}${advice}`);
@@ -57,7 +57,7 @@ export function removeAbandonedCopies(parent = tmpdir()): void {
   for (const name of namesIn(parent)) {
     const [, pid, start] =
       (name.startsWith(PREFIX) && /^(\d{1,9})-(\d+)-\w{6}$/.exec(name.slice(PREFIX.length))) || [];
-    if (pid === undefined || (isRunning(Number(pid)) && startOf(Number(pid)) === start)) continue;
+    if (pid === undefined || (isRunning(Number(pid)) && startTimeOf(Number(pid)) === start)) continue;
     const stats = lstatSync(join(parent, name), { throwIfNoEntry: false });
     if (stats?.isDirectory() && stats.uid === process.getuid?.())
       rmSync(join(parent, name), { recursive: true, force: true });
@@ -65,12 +65,13 @@ export function removeAbandonedCopies(parent = tmpdir()): void {
 }
 
 /**
- * Returns when a process started, in clock ticks since the boot. This identifies the process: after a reboot or in a
- * new container, its id may belong to another one.
+ * Returns when a process started, in clock ticks since the boot. Returns '0' if that is unknown. The process id alone
+ * is not enough to identify a process: after a reboot or in a new container, it may belong to another process.
  */
-function startOf(pid: number): string {
+function startTimeOf(pid: number): string {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
+    // The start time is field 22. Counting begins at the end of field 2, the name, which may contain spaces.
     return stat.slice(stat.lastIndexOf(')')).split(' ')[20] ?? '0';
   } catch {
     return '0';

@@ -36,9 +36,9 @@ export function findPacking(head: Buffer): (typeof PACKINGS)[number] | undefined
 }
 
 /**
- * Yields the plain bytes of a backup. The input may be gzipped, encrypted with age, or both (gzip first). The size in
- * the SQLite header limits the output, so that other input can't fill the disk. Throws a StoreError about `name`, or
- * the error of the input.
+ * Yields the unpacked bytes of a backup, which is an SQLite database. The input may be gzipped, encrypted with age, or
+ * both (gzip first). The size in the SQLite header limits the output, so that other input can't fill the disk. Throws a
+ * StoreError about `name`, or the error of the input.
  */
 export async function* unpack(
   input: Chunks,
@@ -54,6 +54,7 @@ export async function* unpack(
     if (decrypt === undefined) throw new StoreError('io', `${name} is encrypted; ${advice}`);
     outer = await peek(decrypt(outer.all, name));
   } else if (mustBeEncrypted && !AGE_MAGIC.startsWith(outer.head.toString('latin1'))) {
+    // An empty input, or one that ends within age's magic text, is reported by `declaredBytes` instead.
     const advice = 'check who can write there. To use it anyway, or an older one, name it';
     throw new StoreError('io', `${name} is not encrypted, although --identity is given; ${advice}`);
   }
@@ -98,7 +99,7 @@ function declaredBytes(head: Buffer, name: string): number {
   return head.readUInt16BE(SQLITE_HEADER.pageSizeAt) * head.readUInt32BE(SQLITE_HEADER.pageCountAt);
 }
 
-/** Reads the first bytes. `all` still includes them. */
+/** Reads the first bytes of the input as `head`. `all` yields the whole input, including those bytes. */
 async function peek(input: Chunks): Promise<{ readonly head: Buffer; readonly all: Chunks }> {
   const rest = input[Symbol.asyncIterator]();
   let start = Buffer.alloc(0);

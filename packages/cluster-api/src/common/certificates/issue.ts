@@ -22,6 +22,7 @@ export function issueAuthority(options: {
   return issue(null, options.days, {
     commonName: options.name,
     extensions: [
+      // CA:TRUE, with a path length of 0.
       new x509.BasicConstraintsExtension(true, 0, CRITICAL),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, CRITICAL),
     ],
@@ -41,7 +42,7 @@ export function issueNode(authority: Credentials, options: NodeCertificateOption
   return issue(authority, options.days, {
     commonName: `metad node ${options.id}`,
     extensions: [
-      ...usage([x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth]),
+      ...usageExtensions([x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth]),
       new x509.SubjectAlternativeNameExtension([
         { type: 'url', value: nodeUri(options.id) },
         ...[...addresses].map((value): x509.JsonGeneralName => ({ type: isIP(value) ? 'ip' : 'dns', value })),
@@ -58,7 +59,7 @@ export function issueClient(
   return issue(authority, options.days, {
     commonName: options.name,
     extensions: [
-      ...usage([x509.ExtendedKeyUsage.clientAuth]),
+      ...usageExtensions([x509.ExtendedKeyUsage.clientAuth]),
       new x509.SubjectAlternativeNameExtension([{ type: 'url', value: clientUri(options.name) }]),
     ],
   });
@@ -67,8 +68,8 @@ export function issueClient(
 const CRITICAL = true;
 
 /**
- * Makes a new key and its certificate. No certificate outlives its authority, because verifiers would refuse it from
- * then on.
+ * Makes a new key and its certificate. If `authority` is null, the certificate is self-signed. No certificate outlives
+ * its authority, because verifiers refuse a certificate whose authority has expired.
  */
 async function issue(
   authority: Credentials | null,
@@ -77,13 +78,13 @@ async function issue(
 ): Promise<Credentials> {
   const { privateKey: key } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const now = Date.now();
-  const lastMs = authority?.certificate.validToDate.getTime() ?? Number.POSITIVE_INFINITY;
+  const authorityExpiresAt = authority?.certificate.validToDate.getTime() ?? Number.POSITIVE_INFINITY;
   const notBefore = new Date(now - BACK_DATING_MS);
-  const notAfter = new Date(Math.min(now + days * DAY_MS, lastMs));
+  const notAfter = new Date(Math.min(now + days * DAY_MS, authorityExpiresAt));
   return { key, certificate: await signCertificate(key, { ...fields, notBefore, notAfter }, authority) };
 }
 
-function usage(purposes: string[]): x509.Extension[] {
+function usageExtensions(purposes: string[]): x509.Extension[] {
   return [
     new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, CRITICAL),
     new x509.ExtendedKeyUsageExtension(purposes),

@@ -21,7 +21,7 @@ export function findNodeNameProblem(alternativeNames: string, node: NodeId | nul
   return `the certificate names ${uris.join(', ') || 'no node'}, not ${expected}`;
 }
 
-/** The URI in the certificate of a client. `name` must be a client name. */
+/** The URI in the certificate of a client. `name` must pass `isClientName`. */
 export function clientUri(name: string): string {
   return `urn:metad:client:${name}`;
 }

@@ -29,11 +29,13 @@ export async function signCertificate(
   // In a plain string, the library would interpret quotes, backslashes and a leading #.
   const subject = new x509.Name([{ CN: [{ utf8String: commonName }] }]);
   const publicKey = new x509.PublicKey(createPublicKey(key).export({ type: 'spki', format: 'der' }));
-  // Verifiers compare the name and the key id with those in the issuer's certificate, whoever made that.
+  // Verifiers compare the issuer's name and key id with the authority's own certificate. Another tool may have made
+  // that certificate, so both values are copied from it.
   const issuer = authority && new x509.X509Certificate(authority.certificate.raw);
   const issuerKeyId = issuer?.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
   const { signingKey, provider } = signerOf(authority?.key ?? key);
   const fields = {
+    // The leading 01 keeps the number positive and its length fixed.
     serialNumber: `01${randomBytes(16).toString('hex')}`,
     issuer: issuer?.subjectName ?? subject,
     subject,
@@ -53,7 +55,7 @@ export async function signCertificate(
   return new X509Certificate(Buffer.from(rawData));
 }
 
-/** RFC 7093, section 2, method 1. */
+/** Returns a key identifier: the first 160 bits of the SHA-256 of the key (RFC 7093, section 2, method 1). */
 async function keyIdOf(key: x509.PublicKey): Promise<string> {
   return Buffer.from(await key.getKeyIdentifier('SHA-256')).toString('hex', 0, 20);
 }

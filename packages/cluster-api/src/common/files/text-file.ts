@@ -4,12 +4,13 @@ import { dirname } from 'node:path';
 /** Writes or replaces a small file atomically. It is on disk when this returns. Only this user can read it. */
 export function writeDurably(file: string, text: string): void {
   const part = `${file}.part`;
-  synced(part, 'w', (handle) => writeSync(handle, text));
+  openAndSync(part, 'w', (handle) => writeSync(handle, text));
   renameSync(part, file);
-  synced(dirname(file), 'r', () => undefined);
+  // The rename is on disk only after an fsync of the directory.
+  openAndSync(dirname(file), 'r', () => undefined);
 }
 
-function synced(path: string, flags: 'r' | 'w', write: (handle: number) => void): void {
+function openAndSync(path: string, flags: 'r' | 'w', write: (handle: number) => void): void {
   const handle = openSync(path, flags, 0o600);
   try {
     write(handle);

@@ -6,7 +6,7 @@ const { O_RDONLY, O_WRONLY, O_CREAT, O_TRUNC, O_NOFOLLOW, O_NONBLOCK } = constan
  * Do not follow a link: in a directory like /tmp, another user could make root overwrite any file. Do not wait for the
  * other end of a FIFO.
  */
-const SAFELY = O_NOFOLLOW | O_NONBLOCK;
+const SAFE_OPEN_FLAGS = O_NOFOLLOW | O_NONBLOCK;
 const MAX_BYTES = 32;
 
 /** The pid file can't be written. The message names the file and the reason. */
@@ -41,9 +41,9 @@ export class PidFile {
    */
   acquire(): number | null {
     if (this.#path === null) return null;
-    const named = runningPidIn(this.#path);
-    if (!this.#isWritten || named !== process.pid) this.#write(this.#path);
-    return named === process.pid ? null : named;
+    const pidInFile = runningPidIn(this.#path);
+    if (!this.#isWritten || pidInFile !== process.pid) this.#write(this.#path);
+    return pidInFile === process.pid ? null : pidInFile;
   }
 
   /** Removes the file if it is still this process's. */
@@ -84,7 +84,7 @@ export function isRunning(pid: number): boolean {
 }
 
 function withFile<T>(path: string, flags: number, use: (handle: number) => T): T {
-  const handle = openSync(path, flags | SAFELY, 0o644);
+  const handle = openSync(path, flags | SAFE_OPEN_FLAGS, 0o644);
   try {
     return use(handle);
   } finally {

@@ -8,7 +8,7 @@ export interface ListenAddress {
   readonly port: number;
 }
 
-/** A further metadata port, whose clients are in one network. */
+/** A further metadata port, whose clients are in one network: a named address space, such as that of a tenant. */
 export interface NetworkListener {
   readonly network: string;
   readonly address: ListenAddress;
@@ -25,12 +25,12 @@ const DIGITS_AND_DOTS = /^[\d.]+$/;
 export function parseAddress(text: string): ListenAddress | null {
   const match = HOST_AND_PORT.exec(text);
   if (match === null) return null;
-  const [, bracketed, plain = '', digits] = match;
+  const [, bracketed, unbracketed = '', digits] = match;
   const port = Number(digits);
   if (port > 65_535) return null;
   if (bracketed !== undefined) return isIPv6(bracketed) ? { host: bracketed, port } : null;
-  if (plain === '') return { host: null, port };
-  return isHostName(plain) ? { host: plain.replace(/\.$/, ''), port } : null;
+  if (unbracketed === '') return { host: null, port };
+  return isHostName(unbracketed) ? { host: unbracketed.replace(/\.$/, ''), port } : null;
 }
 
 /** An address to connect to. */
@@ -50,7 +50,7 @@ export function hostNameIn(address: string): string {
   return (parseAddress(address)?.host ?? '').toLowerCase().replace(/\.$/, '');
 }
 
-/** Writes an address as in the membership and in the log. */
+/** Writes `HOST:PORT`, `[IPV6]:PORT` or `:PORT`. Membership records and log lines use this form. */
 export function formatAddress({ host, port }: ListenAddress): string {
   if (host === null) return `:${port}`;
   return isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`;

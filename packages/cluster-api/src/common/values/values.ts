@@ -115,11 +115,11 @@ export function isToken(value: string): boolean {
   return /^[\x21-\x7e]{1,1024}$/.test(value);
 }
 
-/** A time, written `250ms`, `1.5s`, `1m30s` or `1d`. Bounds, result and a bare number are in milliseconds. */
+/** A time, written `250ms`, `1.5s`, `1m30s` or `1d`. Bounds, result and a number without a unit are in milliseconds. */
 export function duration({ min, max }: { readonly min: number; readonly max: number }) {
   const allowed = `expected a time from ${formatMs(min)} to ${formatMs(max)}, such as 250ms, 5s or 10m`;
   return text((raw) => {
-    const value = bare(raw) ?? readDuration(raw);
+    const value = parseUnitless(raw) ?? readDuration(raw);
     return value >= min && value <= max ? value : reject(allowed);
   });
 }
@@ -139,7 +139,7 @@ const BYTES_PER: Readonly<Record<string, number>> = {
 export function size({ min, max }: { readonly min: number; readonly max: number }) {
   const allowed = `expected a size from ${formatSize(min)} to ${formatSize(max)}, such as 512B, 64KiB or 8MiB`;
   return text((raw) => {
-    const value = bare(raw) ?? readQuantity(raw, BYTES_PER);
+    const value = parseUnitless(raw) ?? readQuantity(raw, BYTES_PER);
     return value >= min && value <= max ? value : reject(allowed);
   });
 }
@@ -157,7 +157,7 @@ const MAX_NETWORK_LISTENERS = 256;
 /** `NAME=HOST:PORT` for each listener. A network may have several. */
 export function networkListeners() {
   return list('a list of NAME=HOST:PORT', (item): NetworkListener => {
-    const [network, text] = splitMember(item);
+    const [network, text] = splitAtEquals(item);
     const address = parseAddress(text);
     if (network === '' || address === null || address.port === 0)
       return reject('expected NAME=HOST:PORT for each listener, with a port from 1 to 65535');
@@ -206,7 +206,7 @@ const MEMBERS_FORM = 'ID=HOST:PORT for each node, separated by commas';
 export function members() {
   const forms = z.union([z.string(), z.record(z.string(), z.string())], `expected ${MEMBERS_FORM}`);
   return parsed(forms, (raw) =>
-    membersFrom(typeof raw === 'string' ? raw.split(',').map(splitMember) : Object.entries(raw)),
+    membersFrom(typeof raw === 'string' ? raw.split(',').map(splitAtEquals) : Object.entries(raw)),
   );
 }
 
@@ -224,7 +224,8 @@ function membersFrom(pairs: readonly (readonly [string, string])[]): ReadonlyMap
   return members;
 }
 
-function splitMember(pair: string): readonly [string, string] {
+/** Splits `NAME=VALUE`. Without `=`, the name is empty. */
+function splitAtEquals(pair: string): readonly [string, string] {
   const equals = pair.indexOf('=');
   return equals < 0 ? ['', pair] : [pair.slice(0, equals).trim(), pair.slice(equals + 1).trim()];
 }
@@ -242,7 +243,7 @@ function parseNodeAddress(raw: string): string {
 }
 
 /** A whole number without a unit, or null. */
-function bare(raw: string): number | null {
+function parseUnitless(raw: string): number | null {
   return /^\d{1,12}$/.test(raw) ? Number(raw) : null;
 }
 

@@ -8,8 +8,8 @@ export interface CertificatesInUse {
   /** The authorities in their chains. */
   readonly issuers: readonly X509Certificate[];
   /**
-   * The other authorities in `ca`, which may have signed certificates of clients or peers. An authority is left out if
-   * another one with the same name expires later.
+   * The other authorities in the setting `tls_ca`, which may have signed certificates of clients or peers. An authority
+   * is left out if another one with the same name expires later.
    */
   readonly trusted: readonly X509Certificate[];
 }
@@ -19,12 +19,12 @@ export function findCertificatesInUse(
   ca: string,
 ): CertificatesInUse {
   const authorities = readCertificates(ca).certificates;
-  const own = new Map<string, X509Certificate>();
+  const leaves = new Map<string, X509Certificate>();
   const issuers = new Map<string, X509Certificate>();
   for (const { setting, cert } of files) {
     const [leaf, ...intermediates] = readCertificates(cert).certificates;
     if (leaf === undefined) continue;
-    own.set(setting, leaf);
+    leaves.set(setting, leaf);
     const chain =
       findChain(leaf, { trusted: authorities, intermediates }) ?? chainInFile(leaf, intermediates);
     for (const issuer of chain.slice(1)) issuers.set(issuer.fingerprint256, issuer);
@@ -32,7 +32,7 @@ export function findCertificatesInUse(
   const isReplaced = ({ subject, validToDate }: X509Certificate): boolean =>
     authorities.some((other) => other.subject === subject && other.validToDate > validToDate);
   const trusted = authorities.filter((one) => !issuers.has(one.fingerprint256) && !isReplaced(one));
-  return { own, issuers: [...issuers.values()], trusted };
+  return { own: leaves, issuers: [...issuers.values()], trusted };
 }
 
 /**

@@ -18,6 +18,9 @@ export function quoteName(name: string | undefined): string {
   return JSON.stringify((name ?? '').replaceAll('\n', ', '));
 }
 
+/**
+ * Names a certificate in a message. `depth` is its position in the chain: 0 is the leaf, the others are authorities.
+ */
 function nameAt({ subject }: X509Certificate, depth: number): string {
   return depth === 0 ? 'the certificate' : `its authority ${quoteName(subject)}`;
 }
@@ -67,6 +70,10 @@ export function explainChain(
   return [{ kind: 'chain', text: describeChainEnd(climb(leaf), trusted, [...unused]) }];
 }
 
+/**
+ * Says why a chain stops at `last`, the highest certificate that could be reached from the leaf. `unused` are the known
+ * certificates that are not in the chain.
+ */
 function describeChainEnd(
   last: X509Certificate,
   trusted: readonly X509Certificate[],

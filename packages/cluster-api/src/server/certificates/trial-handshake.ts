@@ -10,7 +10,8 @@ export type RefusalsByRole = Readonly<Record<'server' | 'client', string | null>
  */
 export async function tryHandshake(options: SecureContextOptions): Promise<RefusalsByRole> {
   const refusals = await shakeHands(options, false);
-  // Node.js has no code for some refusals. It gives their text only if it ends the connection.
+  // For some refusals, Node.js has only the code UNSPECIFIED. It gives OpenSSL's text only if it ends the connection
+  // itself, so the handshake is repeated with `rejectUnauthorized`.
   return refusals.server === 'UNSPECIFIED' ? shakeHands(options, true) : refusals;
 }
 
@@ -19,26 +20,30 @@ async function shakeHands(
   rejectUnauthorized: boolean,
 ): Promise<RefusalsByRole> {
   const tls = process.getBuiltinModule('node:tls');
-  const [near, far] = duplexPair();
-  const both = { ...options, rejectUnauthorized };
+  const [clientEnd, serverEnd] = duplexPair();
+  const sharedOptions = { ...options, rejectUnauthorized };
   try {
     return await new Promise<RefusalsByRole>((resolve, reject) => {
-      const server = tls.createServer({ ...both, requestCert: true });
-      const client = tls.connect({ ...both, socket: near, checkServerIdentity: () => undefined });
+      const server = tls.createServer({ ...sharedOptions, requestCert: true });
+      const client = tls.connect({
+        ...sharedOptions,
+        socket: clientEnd,
+        checkServerIdentity: () => undefined,
+      });
       client.on('error', reject);
       server.on('tlsClientError', reject);
       server.on('secureConnection', (accepted) => {
         accepted.on('error', reject);
         resolve({ server: refusalBy(client), client: refusalBy(accepted) });
       });
-      server.emit('connection', far);
+      server.emit('connection', serverEnd);
     });
   } catch (error) {
     const { message, reason = message } = error as Error & { readonly reason?: string };
     return { server: reason, client: reason };
   } finally {
-    near.destroy();
-    far.destroy();
+    clientEnd.destroy();
+    serverEnd.destroy();
   }
 }
 

@@ -3,7 +3,7 @@ import { totalmem } from 'node:os';
 const MIB = 1024 ** 2;
 
 export const MIN_CACHE_BYTES = 8 * MIB;
-/** Holds the responses of 100,000 hosts. */
+/** Upper bound of the default. It holds the responses for 100,000 virtual machines. */
 const MAX_DEFAULT_BYTES = 160 * MIB;
 /**
  * The share of the memory limit that the caches get by default. The rest is for the program, its connections, and
@@ -11,7 +11,10 @@ const MAX_DEFAULT_BYTES = 160 * MIB;
  */
 const DEFAULT_PART = 1 / 4;
 
-/** Estimated size of one cached client: its owner, and its compiled profile with a few rules. */
+/**
+ * Estimated size of one cached client: its owner, and its profile (its mapping and access rules, compiled) with a few
+ * rules.
+ */
 const CLIENT_BYTES = 2048;
 
 /** The memory limit of this process's cgroup, or else the memory of the machine. */

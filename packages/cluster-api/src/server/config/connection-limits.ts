@@ -7,7 +7,7 @@ const USUAL_OPEN_FILES = 10_240;
  * File descriptors reserved for the node itself: databases, threads, snapshots, links to other nodes. The process exits
  * if it can't open such a file.
  */
-const OWN_FILES = 160;
+const RESERVED_FILES = 160;
 /**
  * Minimum number of client connections for all ports together, even if the limit of open files is too low for the node
  * itself.
@@ -15,10 +15,11 @@ const OWN_FILES = 160;
 const MIN_CONNECTIONS = 32;
 /** Maximum for the manage port, and for the cluster port. Both have few clients. */
 const MAX_ADMIN_CONNECTIONS = 2048;
-/** Connections of the metadata port for clients that do not wait. */
+/** Connections of the metadata port for ordinary reads, besides those for long polls and streams. */
 const MAX_READING_CLIENTS = 10_000;
 /**
- * The share of the metadata port's connections that waits and streams may use. The rest is reserved for plain reads.
+ * The share of the metadata port's connections that long polls and streams may use. The rest is reserved for ordinary
+ * reads.
  */
 const MAX_WAITING_PART = 7 / 8;
 
@@ -38,13 +39,16 @@ export function readOpenFilesLimit(): number {
 
 /** Divides the available files between the ports, so that many connections to one port do not block the others. */
 export function connectionLimits(openFiles: number, maxWaiters: number): ConnectionLimits {
-  const left = Math.max(openFiles - OWN_FILES, MIN_CONNECTIONS);
-  const admin = Math.min(Math.floor(left / 4), MAX_ADMIN_CONNECTIONS);
-  const metadata = Math.min(left - 2 * admin, maxWaiters + MAX_READING_CLIENTS);
-  return { metadata, manage: admin, cluster: admin };
+  const available = Math.max(openFiles - RESERVED_FILES, MIN_CONNECTIONS);
+  const perAdminPort = Math.min(Math.floor(available / 4), MAX_ADMIN_CONNECTIONS);
+  const metadata = Math.min(available - 2 * perAdminPort, maxWaiters + MAX_READING_CLIENTS);
+  return { metadata, manage: perAdminPort, cluster: perAdminPort };
 }
 
-/** Returns `max_waiters`, or less if there are not enough connections. */
+/**
+ * Returns how many long polls and streams the node accepts: `max_waiters`, or fewer if there are not enough
+ * connections.
+ */
 export function waitersWithin(
   { metadata }: ConnectionLimits,
   { max_waiters: wanted }: Pick<Settings, 'max_waiters'>,

@@ -18,7 +18,7 @@ import {
 import { findExposures, GUARDED_PORTS, type GuardedPort } from './exposures.ts';
 import { chooseInvitedStart } from './invited-start.ts';
 import type { NodeConfig, Start } from './node-config.ts';
-import { describeOpenDirectory, isStrongToken, readTokens, TOKEN_FILES } from './secrets.ts';
+import { findDirectoryModeWarning, isStrongToken, readTokens, TOKEN_FILES } from './secrets.ts';
 import type { Settings } from './settings.ts';
 import type { SettingsCheck } from './settings-check.ts';
 import { readTls, TLS_FILES, type TlsConfig } from './tls.ts';
@@ -45,7 +45,7 @@ export function checkTogether(settings: Settings, originOf: (name: keyof Setting
   const check: SettingsCheck = {
     settings,
     originOf,
-    named: (name) => `${name} (${originOf(name)})`,
+    withOrigin: (name) => `${name} (${originOf(name)})`,
     fail: (message) => errors.push(message),
     warn: (message) => warnings.push(message),
   };
@@ -53,17 +53,18 @@ export function checkTogether(settings: Settings, originOf: (name: keyof Setting
   checkSizes(check);
   checkLog(check);
   checkProxies(check);
-  const invited = chooseInvitedStart(check);
-  checkPorts(check, invited === null);
+  // Null unless this node is an invited learner: an untrusted read replica that joins by an invitation.
+  const invitedStart = chooseInvitedStart(check);
+  checkPorts(check, invitedStart === null);
   checkDirectory(check);
-  const connections = checkOpenFiles(check);
+  const connections = deriveConnectionLimits(check);
   const clusterTokens = readTokens(check, 'cluster_token');
   const manageTokens = readTokens(check, 'manage_token');
   const neutronSecrets = readTokens(check, 'neutron_secret');
   const tls = readTls(check, clusterTokens.length > 0);
-  const start = invited ?? chooseStart(check);
-  const advertiseCluster = invited === null ? chooseAdvertised(check, start) : null;
-  const restore = invited === null ? chooseRestore(check, advertiseCluster) : null;
+  const start = invitedStart ?? chooseStart(check);
+  const advertiseCluster = invitedStart === null ? chooseAdvertised(check, start) : null;
+  const restore = invitedStart === null ? chooseRestore(check, advertiseCluster) : null;
   const derived = {
     connections,
     start,
@@ -76,52 +77,52 @@ export function checkTogether(settings: Settings, originOf: (name: keyof Setting
   };
   const config = nodeConfig(settings, derived);
   // An invited learner has no cluster port, and only probes and metrics on its manage port.
-  if (invited === null) for (const port of GUARDED_PORTS) checkExposure(check, port, config);
+  if (invitedStart === null) for (const port of GUARDED_PORTS) checkExposure(check, port, config);
   return { errors, warnings, config };
 }
 
 const MIN_HEARTBEATS_PER_ELECTION = 5;
 
-function checkTiming({ settings, named, fail }: SettingsCheck): void {
-  const least = MIN_HEARTBEATS_PER_ELECTION * settings.heartbeat_interval;
-  if (settings.election_timeout < least) {
+function checkTiming({ settings, withOrigin, fail }: SettingsCheck): void {
+  const minTimeoutMs = MIN_HEARTBEATS_PER_ELECTION * settings.heartbeat_interval;
+  if (settings.election_timeout < minTimeoutMs) {
     fail(
-      `${named('election_timeout')}: expected at least ${MIN_HEARTBEATS_PER_ELECTION} times heartbeat_interval, ` +
-        `which is ${formatMs(least)}, not ${formatMs(settings.election_timeout)}`,
+      `${withOrigin('election_timeout')}: expected at least ${MIN_HEARTBEATS_PER_ELECTION} times heartbeat_interval, ` +
+        `which is ${formatMs(minTimeoutMs)}, not ${formatMs(settings.election_timeout)}`,
     );
   }
   if (settings.wait_timeout > settings.max_wait_timeout) {
     fail(
-      `${named('wait_timeout')}: expected at most max_wait_timeout, which is ` +
+      `${withOrigin('wait_timeout')}: expected at most max_wait_timeout, which is ` +
         `${formatMs(settings.max_wait_timeout)}, not ${formatMs(settings.wait_timeout)}`,
     );
   }
   if (settings.header_timeout > settings.request_timeout) {
     fail(
-      `${named('header_timeout')}: expected at most ${named('request_timeout')}, which is ` +
+      `${withOrigin('header_timeout')}: expected at most ${withOrigin('request_timeout')}, which is ` +
         `${formatMs(settings.request_timeout)}, not ${formatMs(settings.header_timeout)}`,
     );
   }
 }
 
-function checkSizes({ settings, named, fail }: SettingsCheck): void {
+function checkSizes({ settings, withOrigin, fail }: SettingsCheck): void {
   if (settings.max_uncommitted_size >= settings.max_body_size) return;
   fail(
-    `${named('max_uncommitted_size')}: expected at least max_body_size, which is ` +
+    `${withOrigin('max_uncommitted_size')}: expected at least max_body_size, which is ` +
       `${formatSize(settings.max_body_size)}, not ${formatSize(settings.max_uncommitted_size)}`,
   );
 }
 
-function checkLog({ settings, named, fail }: SettingsCheck): void {
-  const most = Math.floor(settings.snapshot_log_entries / 2);
-  if (settings.snapshot_keep_entries <= most) return;
+function checkLog({ settings, withOrigin, fail }: SettingsCheck): void {
+  const maxKeptEntries = Math.floor(settings.snapshot_log_entries / 2);
+  if (settings.snapshot_keep_entries <= maxKeptEntries) return;
   fail(
-    `${named('snapshot_keep_entries')}: expected at most half of snapshot_log_entries, which is ${most}, ` +
+    `${withOrigin('snapshot_keep_entries')}: expected at most half of snapshot_log_entries, which is ${maxKeptEntries}, ` +
       `not ${settings.snapshot_keep_entries}`,
   );
 }
 
-function checkPorts({ settings, named, fail }: SettingsCheck, hasClusterPort: boolean): void {
+function checkPorts({ settings, withOrigin, fail }: SettingsCheck, hasClusterPort: boolean): void {
   const ports = [
     ...(['listen', 'listen_manage', 'listen_cluster'] as const)
       .filter((name) => hasClusterPort || name !== 'listen_cluster')
@@ -129,10 +130,10 @@ function checkPorts({ settings, named, fail }: SettingsCheck, hasClusterPort: bo
     ...(settings.network_listen ?? []).map(({ address }) => ({ name: 'network_listen' as const, address })),
   ];
   for (const [i, { name, address }] of ports.entries()) {
-    const taken = ports.slice(0, i).find((other) => overlaps(address, other.address))?.name;
-    if (taken) {
+    const conflictingSetting = ports.slice(0, i).find((other) => overlaps(address, other.address))?.name;
+    if (conflictingSetting) {
       fail(
-        `${named(name)}: ${formatAddress(address)} is the same port as ${named(taken)}; choose another port`,
+        `${withOrigin(name)}: ${formatAddress(address)} is the same port as ${withOrigin(conflictingSetting)}; choose another port`,
       );
     }
   }
@@ -143,30 +144,33 @@ function overlaps(one: ListenAddress, other: ListenAddress): boolean {
   return one.host === other.host || isWildcard(one) || isWildcard(other);
 }
 
-function checkProxies({ settings, named, fail, warn }: SettingsCheck): void {
+function checkProxies({ settings, withOrigin, fail, warn }: SettingsCheck): void {
   const { trusted_proxies: proxies, xff } = settings;
   if (proxies !== null && !xff) {
     fail(
-      `${named('trusted_proxies')}: has no effect without xff, but ${named('xff')} is false; set it to true`,
+      `${withOrigin('trusted_proxies')}: has no effect without xff, but ${withOrigin('xff')} is false; set it to true`,
     );
     return;
   }
-  const everyone = proxies?.find((range) => range.endsWith('/0'));
-  if (everyone !== undefined) {
+  const catchAllRange = proxies?.find((range) => range.endsWith('/0'));
+  if (catchAllRange !== undefined) {
     warn(
-      `${named('trusted_proxies')}: ${everyone} trusts every address, so no client behind a proxy can be identified; ` +
+      `${withOrigin('trusted_proxies')}: ${catchAllRange} trusts every address, so no client behind a proxy can be identified; ` +
         'list only the proxies',
     );
   }
 }
 
-function checkDirectory({ settings, named, warn }: SettingsCheck): void {
-  const open = describeOpenDirectory(settings.data_dir);
-  if (open !== null) warn(`${named('data_dir')}: ${open}`);
+function checkDirectory({ settings, withOrigin, warn }: SettingsCheck): void {
+  const modeWarning = findDirectoryModeWarning(settings.data_dir);
+  if (modeWarning !== null) warn(`${withOrigin('data_dir')}: ${modeWarning}`);
 }
 
-/** Warns when `ulimit -n` allows less than half of `max_waiters`. */
-function checkOpenFiles({ settings, named, warn }: SettingsCheck): ConnectionLimits {
+/**
+ * Returns the connection limits of the ports. Warns when `ulimit -n` allows fewer long polls than half of
+ * `max_waiters`.
+ */
+function deriveConnectionLimits({ settings, withOrigin, warn }: SettingsCheck): ConnectionLimits {
   const openFiles = readOpenFilesLimit();
   const connections = connectionLimits(
     openFiles - (settings.network_listen?.length ?? 0),
@@ -175,16 +179,19 @@ function checkOpenFiles({ settings, named, warn }: SettingsCheck): ConnectionLim
   const waiters = waitersWithin(connections, settings);
   if (waiters < settings.max_waiters / 2) {
     warn(
-      `${named('max_waiters')}: this node accepts only ${waiters} waits, not ${settings.max_waiters}, because it can open ` +
+      `${withOrigin('max_waiters')}: this node accepts only ${waiters} waits, not ${settings.max_waiters}, because it can open ` +
         `only ${openFiles} files; raise the limit with ulimit -n`,
     );
   }
   return connections;
 }
 
-/** A port that other machines can reach needs a token and TLS. With `insecure` this is only a warning. */
+/**
+ * Fails if other machines can reach the port, and it lacks a token or TLS. With `insecure` this is only a warning. A
+ * port that passes may still get the milder warnings of exposures.ts.
+ */
 function checkExposure(check: SettingsCheck, port: GuardedPort, config: NodeConfig): void {
-  const { settings, named, fail, warn } = check;
+  const { settings, withOrigin, fail, warn } = check;
   const name = `listen_${port}` as const;
   const needs = (port === 'cluster' ? clusterNeeds : manageNeeds)(check, config[`${port}Tokens`], config.tls);
   if (isLoopback(settings[name]) || needs.length === 0) {
@@ -193,7 +200,7 @@ function checkExposure(check: SettingsCheck, port: GuardedPort, config: NodeConf
     for (const { fault, remedy } of findExposures(config, { ports: [port] })) warn(`${fault}; ${remedy}`);
     return;
   }
-  const reached = `${named(name)}: other machines can reach ${formatAddress(settings[name])}`;
+  const reached = `${withOrigin(name)}: other machines can reach ${formatAddress(settings[name])}`;
   if (settings.insecure) warn(`${reached} without ${needs.join(' and ')}`);
   else fail(`${reached}; set ${needs.join(' and ')}, listen on 127.0.0.1, or allow this with insecure`);
 }
@@ -215,6 +222,7 @@ function clusterNeeds(
   return certificate === null && !tokens.every(isStrongToken) ? ['a cluster_token of 128 random bits'] : [];
 }
 
+/** Returns the settings that the manage port still needs before other machines may reach it. */
 function manageNeeds({ settings }: SettingsCheck, tokens: readonly string[], { ports }: TlsConfig): string[] {
   const hasToken = tokens.length > 0 || settings.manage_token_file !== null;
   return [
@@ -223,17 +231,17 @@ function manageNeeds({ settings }: SettingsCheck, tokens: readonly string[], { p
   ];
 }
 
-function chooseStart({ settings, named, fail }: SettingsCheck): Start {
+function chooseStart({ settings, withOrigin, fail }: SettingsCheck): Start {
   const startSettings = (['standby', 'join', 'initial_cluster', 'restore'] as const).filter((name) =>
     Boolean(settings[name]),
   );
   if (startSettings.length > 1)
-    fail(`${startSettings.map(named).join(' and ')}: use only one of these settings`);
+    fail(`${startSettings.map(withOrigin).join(' and ')}: use only one of these settings`);
   const { initial_cluster: initial, join, standby, id } = settings;
   if (initial !== null) {
     if (!initial.has(id)) {
       fail(
-        `${named('initial_cluster')}: this node, ${id}, is not in the list; add it, or correct ${named('id')}`,
+        `${withOrigin('initial_cluster')}: this node, ${id}, is not in the list; add it, or correct ${withOrigin('id')}`,
       );
     }
     return { type: 'initialCluster', members: initial };
@@ -243,22 +251,22 @@ function chooseStart({ settings, named, fail }: SettingsCheck): Start {
 }
 
 /** Returns the address at which other nodes reach this node. Null if the system chooses the port. */
-function chooseAdvertised({ settings, named, fail }: SettingsCheck, start: Start): string | null {
+function chooseAdvertised({ settings, withOrigin, fail }: SettingsCheck, start: Start): string | null {
   const given = settings.advertise_cluster;
-  const listed = start.type === 'initialCluster' ? (start.members.get(settings.id) ?? null) : null;
-  if (given !== null && listed !== null && given !== listed) {
+  const listedAddress = start.type === 'initialCluster' ? (start.members.get(settings.id) ?? null) : null;
+  if (given !== null && listedAddress !== null && given !== listedAddress) {
     fail(
-      `${named('advertise_cluster')}: expected ${listed}, the address of node ${settings.id} in ` +
-        `${named('initial_cluster')}, not ${given}`,
+      `${withOrigin('advertise_cluster')}: expected ${listedAddress}, the address of node ${settings.id} in ` +
+        `${withOrigin('initial_cluster')}, not ${given}`,
     );
   }
-  const known = given ?? listed;
-  if (known !== null) return known;
+  const address = given ?? listedAddress;
+  if (address !== null) return address;
   const { port } = settings.listen_cluster;
   if (isWildcard(settings.listen_cluster) && start.type !== 'single') {
     fail(
       `advertise_cluster: missing; set it to the HOST:PORT at which other nodes reach this node, because they can't ` +
-        `connect to ${formatAddress(settings.listen_cluster)}, the value of ${named('listen_cluster')}`,
+        `connect to ${formatAddress(settings.listen_cluster)}, the value of ${withOrigin('listen_cluster')}`,
     );
   }
   return port === 0 ? null : localAddress(settings.listen_cluster);
@@ -275,8 +283,12 @@ function chooseRestore({ settings, fail }: SettingsCheck, addr: string | null): 
 
 /** The host names of this node and of `allowed_hosts`. IP addresses are always allowed. */
 function allowedHosts(settings: Settings, advertised: string | null): string[] {
-  const own = [settings.listen, settings.listen_manage, settings.listen_cluster].map(formatAddress);
-  const names = [...own, advertised ?? ''].map(hostNameIn).filter((name) => name !== '' && isIP(name) === 0);
+  const listenAddresses = [settings.listen, settings.listen_manage, settings.listen_cluster].map(
+    formatAddress,
+  );
+  const names = [...listenAddresses, advertised ?? '']
+    .map(hostNameIn)
+    .filter((name) => name !== '' && isIP(name) === 0);
   return [...new Set([...names, ...(settings.allowed_hosts ?? [])])];
 }
 

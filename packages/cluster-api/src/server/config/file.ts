@@ -3,7 +3,7 @@ import { FileError } from '../../common/files/file-error.ts';
 import { readUserText } from '../../common/files/user-file.ts';
 import type { RawValue } from '../../common/values/values.ts';
 import { MAY_BE_EMPTY, ORIGINAL_NAMES } from './original-metad.ts';
-import { describeOpenFile } from './secrets.ts';
+import { findFileModeWarning } from './secrets.ts';
 import { SECRET_NAMES, SETTING_NAMES } from './settings.ts';
 import { didYouMean, type GivenValue, type SettingsSource, settingNamed } from './source.ts';
 
@@ -12,7 +12,7 @@ const MAX_CONFIG_BYTES = 1024 * 1024;
  * Matches an unquoted value such as `[::1]:80`. It gets quotes before parsing, because YAML would read the brackets as
  * a list.
  */
-const BARE_IPV6 =
+const UNQUOTED_IPV6 =
   /^([\w-]+:[ \t]+|[ \t]*- +|[ \t]+\d+:[ \t]+)(\[[\da-f:.]+\]:\d+[^\s#"\\]*)(?=[ \t]*(?:$| #))/gim;
 
 /** Reads a YAML file with settings. `origin` is the flag or variable that named the file. */
@@ -29,8 +29,8 @@ export function readConfigFile(file: string, origin: string): SettingsSource {
     };
   }
   const source = parseConfigFile(file, text);
-  const open = SECRET_NAMES.some((name) => source.given.has(name)) ? describeOpenFile(file) : null;
-  return open === null ? source : { ...source, warnings: [`${origin}: ${open}`] };
+  const modeWarning = SECRET_NAMES.some((name) => source.given.has(name)) ? findFileModeWarning(file) : null;
+  return modeWarning === null ? source : { ...source, warnings: [`${origin}: ${modeWarning}`] };
 }
 
 /** Parses the text of a configuration file. `file` is its name, for messages. */
@@ -39,7 +39,7 @@ export function parseConfigFile(file: string, content: string): SettingsSource {
   const lines = new LineCounter();
   const at = (offset: number | undefined) => `${file}:${lines.linePos(offset ?? 0).line}`;
   // This schema keeps every scalar as text, such as 0123 and yes. Each setting parses its own value.
-  const document = parseDocument(text.replace(BARE_IPV6, '$1"$2"'), {
+  const document = parseDocument(text.replace(UNQUOTED_IPV6, '$1"$2"'), {
     schema: 'failsafe',
     lineCounter: lines,
     prettyErrors: false,
@@ -59,6 +59,7 @@ export function parseConfigFile(file: string, content: string): SettingsSource {
       warnings: [],
     };
   }
+  // Replace each alias of a scalar (`*name`) by its value. Other aliases stay, and are refused below.
   visit(document, {
     Alias: (_, alias) => {
       const anchored = alias.resolve(document);
@@ -68,12 +69,13 @@ export function parseConfigFile(file: string, content: string): SettingsSource {
   for (const { key, value } of contents.items) {
     const origin = at(key.range?.[0]);
     const written = scalarText(key) ?? String(key);
-    // The original Metad spells one of its keys "Group".
-    const original = ORIGINAL_NAMES.find((one) => one === written.toLowerCase());
-    const name = original ?? settingNamed(written);
+    // The original Metad, the Go program that this one replaces, spells one of its keys "Group".
+    const originalName = ORIGINAL_NAMES.find((one) => one === written.toLowerCase());
+    const name = originalName ?? settingNamed(written);
     const raw = rawValue(value);
-    if ((raw === null || raw === '') && (original !== undefined || MAY_BE_EMPTY.includes(written))) continue;
-    const error = findError({ written, name, raw, twice: name !== null && given.has(name) });
+    if ((raw === null || raw === '') && (originalName !== undefined || MAY_BE_EMPTY.includes(written)))
+      continue;
+    const error = findError({ written, name, raw, isRepeated: name !== null && given.has(name) });
     if (error !== null) errors.push(`${origin}: ${error}`);
     else if (name !== null && raw != null) given.set(name, { value: raw, origin });
   }
@@ -85,14 +87,15 @@ interface Entry {
   readonly written: string;
   /** The setting, or null when there is none with this name. */
   readonly name: string | null;
+  /** Null: the key has no value. Undefined: no setting allows such a value. */
   readonly raw: RawValue | null | undefined;
-  readonly twice: boolean;
+  readonly isRepeated: boolean;
 }
 
-function findError({ written, name, raw, twice }: Entry): string | null {
+function findError({ written, name, raw, isRepeated }: Entry): string | null {
   if (name === null)
     return `unknown setting ${written}${didYouMean(written, SETTING_NAMES, (known) => known)}`;
-  if (twice) return `${name} is given twice`;
+  if (isRepeated) return `${name} is given twice`;
   if (raw === null) return `${name} has no value`;
   return raw === undefined ? `${name}: expected a single value, or a list or map of values` : null;
 }

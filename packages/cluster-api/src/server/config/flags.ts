@@ -20,7 +20,7 @@ export function readFlags(args: readonly string[]): Flags {
   const errors: string[] = [];
   try {
     const { operands, unknown } = command.parseOptions(withTwoDashes(args, command));
-    errors.push(...unknownWords([...operands, ...unknown]));
+    errors.push(...describeUnknownWords([...operands, ...unknown]));
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     errors.push(error.message.replace(/^error: /, ''));
@@ -38,13 +38,17 @@ export function readFlags(args: readonly string[]): Flags {
   };
 }
 
-/** Rewrites `-name` to `--name`. Go programs such as the original Metad accept both forms. */
+/**
+ * Rewrites `-name` to `--name`. Go programs such as the original Metad, which this program replaces, accept both forms.
+ */
 function withTwoDashes(args: readonly string[], { options }: Command): string[] {
-  let isValue = false;
+  let isValueOfFlag = false;
   return args.map((word) => {
     const [flag] = word.split('=', 1);
-    const option = isValue ? undefined : options.find(({ long }) => long === flag || long === `-${flag}`);
-    isValue = option?.required === true && flag === word;
+    const option = isValueOfFlag
+      ? undefined
+      : options.find(({ long }) => long === flag || long === `-${flag}`);
+    isValueOfFlag = option?.required === true && flag === word;
     return option === undefined || option.long === flag ? word : `-${word}`;
   });
 }
@@ -54,7 +58,12 @@ export function helpText(): string {
   return buildCommand(() => undefined).helpInformation() + HELP_FOOTER;
 }
 
-const LISTS: ReadonlySet<string> = new Set(['join', 'trusted_proxies', 'initial_cluster', 'nodes']);
+const REPEATABLE_FLAGS: ReadonlySet<string> = new Set([
+  'join',
+  'trusted_proxies',
+  'initial_cluster',
+  'nodes',
+]);
 
 function givenFrom(
   values: ReadonlyMap<string, readonly string[]>,
@@ -64,14 +73,14 @@ function givenFrom(
   for (const name of [...SETTING_NAMES, ...ORIGINAL_NAMES]) {
     const written = values.get(name);
     if (written === undefined || (written.join() === '' && MAY_BE_EMPTY.includes(name))) continue;
-    const isList = LISTS.has(name);
+    const isList = REPEATABLE_FLAGS.has(name);
     if (written.length > 1 && !isList) errors.push(`--${name}: given more than once`);
     given.set(name, { value: isList ? written.join(',') : (written.at(-1) ?? ''), origin: `--${name}` });
   }
   return given;
 }
 
-function buildCommand(take: (name: string, value: string) => void): Command {
+function buildCommand(onFlag: (name: string, value: string) => void): Command {
   const command = new Command('metad')
     .description('Run a node of metad, a highly available metadata service.')
     .usage('[flags]')
@@ -81,11 +90,13 @@ function buildCommand(take: (name: string, value: string) => void): Command {
     .configureOutput({ writeErr: () => undefined });
   const add = (flags: string, name: string, help: string, section: string) => {
     command.addOption(new Option(flags, help).helpGroup(`${section}:`));
-    command.on(`option:${name}`, (value: string | null) => take(name.replaceAll('-', '_'), value ?? 'true'));
+    command.on(`option:${name}`, (value: string | null) =>
+      onFlag(name.replaceAll('-', '_'), value ?? 'true'),
+    );
     if (!name.includes('_')) return;
     const hyphens = name.replaceAll('_', '-');
     command.addOption(new Option(flags.replace(name, hyphens)).hideHelp());
-    command.on(`option:${hyphens}`, (value: string | null) => take(name, value ?? 'true'));
+    command.on(`option:${hyphens}`, (value: string | null) => onFlag(name, value ?? 'true'));
   };
   add('-h, --help', 'help', 'Show this help', 'General');
   add('-V, --version', 'version', 'Show the version', 'General');
@@ -99,7 +110,7 @@ function buildCommand(take: (name: string, value: string) => void): Command {
     command.addOption(
       new Option(`--${name} ${ORIGINAL_SWITCHES.includes(name) ? '[value]' : '<value>'}`).hideHelp(),
     );
-    command.on(`option:${name}`, (value: string | null) => take(name, value ?? 'true'));
+    command.on(`option:${name}`, (value: string | null) => onFlag(name, value ?? 'true'));
   }
   return command;
 }
@@ -113,7 +124,7 @@ Units of time are ms, s, m and h (default: ms).
 Units of size are KiB, MiB, GiB, kB, MB and GB (default: bytes).
 `;
 
-function unknownWords(words: readonly string[]): string[] {
+function describeUnknownWords(words: readonly string[]): string[] {
   const errors: string[] = [];
   const known = [...SETTING_NAMES, CONFIG_FLAG, 'help', 'version', 'check'];
   let afterUnknownFlag = false;

@@ -3,8 +3,11 @@ import { join } from 'node:path';
 import { reasonOf } from '../../common/process/reason.ts';
 import { type Invitation, MAX_INVITATION_BYTES, parseInvitation } from '../invitations/invitation-text.ts';
 import type { Start } from './node-config.ts';
-import { describeOpenFile } from './secrets.ts';
+import { findFileModeWarning } from './secrets.ts';
 import type { SettingsCheck } from './settings-check.ts';
+
+// An invited learner is an untrusted read replica that joins by an invitation: a secret string that the operator saves
+// in a file. This file recognizes such a node, and checks its settings.
 
 /** The file with an invited learner's private key. Its presence marks the data directory as an invited learner's. */
 export const LEARNER_KEY_FILE = 'learner-key';
@@ -17,7 +20,7 @@ const TRUSTED_NODE_SETTINGS = [
   'id',
   'standby',
   'initial_cluster',
-  'found',
+  'found', // Allows the node to found (bootstrap) a new cluster.
   'restore',
   'advertise_cluster',
   'cluster_token',
@@ -33,27 +36,30 @@ const TRUSTED_NODE_SETTINGS = [
  * `invitation_file`, or a learner key from an earlier start.
  */
 export function chooseInvitedStart(check: SettingsCheck): Start | null {
-  const { settings, named, originOf, fail, warn } = check;
+  const { settings, withOrigin, originOf, fail, warn } = check;
   const { invitation_file: file, data_dir: dataDir } = settings;
   const hasKey = existsSync(join(dataDir, LEARNER_KEY_FILE));
   if (file === null && !hasKey) {
     if (settings.leave_on_stop)
-      fail(`${named('leave_on_stop')}: only an invited learner can leave by itself`);
+      fail(`${withOrigin('leave_on_stop')}: only an invited learner can leave by itself`);
     return null;
   }
   if (!hasKey && existsSync(join(dataDir, 'log.db')))
-    fail(`${named('invitation_file')}: ${dataDir} has the data of another node; use an empty data_dir`);
-  const why = file === null ? `${dataDir} belongs to one` : `${named('invitation_file')} makes this node one`;
+    fail(`${withOrigin('invitation_file')}: ${dataDir} has the data of another node; use an empty data_dir`);
+  // Ends the message below, in which "one" means an invited learner.
+  const whyInvited =
+    file === null ? `${dataDir} belongs to one` : `${withOrigin('invitation_file')} makes this node one`;
   for (const name of TRUSTED_NODE_SETTINGS) {
     if (originOf(name) !== 'default' && settings[name] !== false)
-      fail(`${named(name)}: an invited learner does not take this setting, and ${why}`);
+      fail(`${withOrigin(name)}: an invited learner does not take this setting, and ${whyInvited}`);
   }
-  // A restart needs no invitation, so its file may be gone.
-  const read = file === null || (hasKey && !existsSync(file)) ? null : readInvitation(file);
-  if (typeof read === 'string') (hasKey ? warn : fail)(`${named('invitation_file')}: ${read}`);
-  const invitation = typeof read === 'string' ? null : read;
-  const open = invitation && describeOpenFile(file ?? '');
-  if (open) warn(`${named('invitation_file')}: ${open}`);
+  // A restart needs no invitation, so its file may be gone, and an invalid one is only a warning.
+  const invitationOrError = file === null || (hasKey && !existsSync(file)) ? null : readInvitation(file);
+  if (typeof invitationOrError === 'string')
+    (hasKey ? warn : fail)(`${withOrigin('invitation_file')}: ${invitationOrError}`);
+  const invitation = typeof invitationOrError === 'string' ? null : invitationOrError;
+  const modeWarning = invitation && findFileModeWarning(file ?? '');
+  if (modeWarning) warn(`${withOrigin('invitation_file')}: ${modeWarning}`);
   return {
     type: 'invited',
     invitation,

@@ -46,9 +46,9 @@ export function loadConfig(args: readonly string[], env: NodeJS.ProcessEnv): Con
 
   const sources = [flags, readEnvironment(env), ...fileSource(flags, env)];
   const given = firstOfEach(sources);
-  const misplaced = takeInvitations(given);
+  const invitationErrors = removeInvitations(given);
   const reports = [...sources, checkOriginal(given)];
-  const errors = [...misplaced, ...reports.flatMap((report) => report.errors)];
+  const errors = [...invitationErrors, ...reports.flatMap((report) => report.errors)];
   const warnings = [
     ...reports.flatMap((report) => report.warnings),
     ...describeMissingUnits(given),
@@ -56,12 +56,15 @@ export function loadConfig(args: readonly string[], env: NodeJS.ProcessEnv): Con
   ];
   const parsed = SETTINGS.safeParse(rawSettings(given));
   const issues = parsed.error?.issues ?? [];
-  errors.push(...issues.map(({ path, message }) => describe(String(path[0]), given, message)));
+  errors.push(...issues.map(({ path, message }) => describeInvalidValue(String(path[0]), given, message)));
+  // Go on with the default in place of each invalid setting. A reload needs the tokens and authorities even if other
+  // settings are invalid; see `trust`.
   for (const { path } of issues) given.delete(String(path[0]));
   const valid = parsed.data ?? SETTINGS.parse(rawSettings(given));
   const checked = checkTogether(valid, (name) => given.get(name)?.origin ?? 'default');
-  // Defaults in place of invalid settings would cause misleading messages.
-  if (parsed.success && misplaced.length === 0) {
+  // Report how settings conflict only if all are valid. Otherwise a message could be about a default that the operator
+  // never chose.
+  if (parsed.success && invitationErrors.length === 0) {
     warnings.push(...checked.warnings);
     errors.push(...checked.errors);
   }
@@ -86,8 +89,11 @@ function firstOfEach(sources: readonly SettingsSource[]): Map<string, GivenValue
   return new Map(sources.toReversed().flatMap((source) => [...source.given]));
 }
 
-/** Removes the settings whose value is an invitation, and returns an error for each. */
-function takeInvitations(given: Map<string, GivenValue>): string[] {
+/**
+ * Removes the settings whose value is an invitation, and returns an error for each. An invitation is the secret with
+ * which a learner joins a cluster, so it belongs in a file, and no message may quote it.
+ */
+function removeInvitations(given: Map<string, GivenValue>): string[] {
   const misplaced = [...given].filter(([, { value }]) => hasInvitation(JSON.stringify(value)));
   for (const [name] of misplaced) given.delete(name);
   return misplaced.map(
@@ -102,10 +108,10 @@ function rawSettings(given: ReadonlyMap<string, GivenValue>): Record<string, unk
   );
 }
 
-function describe(name: string, given: ReadonlyMap<string, GivenValue>, message: string): string {
+function describeInvalidValue(name: string, given: ReadonlyMap<string, GivenValue>, message: string): string {
   const { value, origin } = given.get(name) ?? { value: '', origin: 'default' };
-  const secret = SETTING_TABLE.some((setting) => setting.name === name && setting.secret);
-  return `${name} (${origin}): ${message}${secret ? '' : `, not ${JSON.stringify(value)}`}`;
+  const isSecret = SETTING_TABLE.some((setting) => setting.name === name && setting.secret);
+  return `${name} (${origin}): ${message}${isSecret ? '' : `, not ${JSON.stringify(value)}`}`;
 }
 
 /**
@@ -119,8 +125,8 @@ export function refusal(
   const head =
     errors.length === 1 ? 'the configuration has an error' : `the configuration has ${errors.length} errors`;
   const lines = errors.map((error) => `  ${error}\n`).join('');
-  const asides = warnings.map((warning) => `metad: warning: ${warning}\n`).join('');
-  const output = `${asides}metad: ${head}:\n${lines}For all settings, run metad --help.\n`;
+  const warningLines = warnings.map((warning) => `metad: warning: ${warning}\n`).join('');
+  const output = `${warningLines}metad: ${head}:\n${lines}For all settings, run metad --help.\n`;
   return { type: 'exit', code: USAGE_EXIT_CODE, output: withoutTokens(output) };
 }
 

@@ -11,7 +11,7 @@ import type { TlsConfig } from './tls.ts';
 
 /** How a node starts with an empty data directory. Otherwise it continues with its data. */
 export type Start =
-  /** Founds a cluster of one node. */
+  /** Founds (bootstraps) a cluster of one node. */
   | { readonly type: 'single' }
   /** Waits until a leader adds it. */
   | { readonly type: 'standby' }
@@ -22,8 +22,8 @@ export type Start =
   | { readonly type: 'initialCluster'; readonly members: ReadonlyMap<NodeId, string> };
 
 /**
- * A learner that joins with an invitation, or has joined with one earlier. Its id is derived from its key; see
- * `withLearnerId`.
+ * An invited learner: an untrusted read replica that joins with an invitation, or has joined with one earlier. Its id
+ * is derived from its key; see `withLearnerId`.
  */
 export interface InvitedStart {
   readonly type: 'invited';
@@ -120,6 +120,7 @@ export interface NodeLimits {
   /** How long a restarted node without a leader waits before it serves the state on its disk. 0: it never does. */
   readonly lastStateAfterMs: number;
   readonly drainMs: number;
+  /** The default duration of a long poll. "Wait" and "waiter" in the names below also mean long polls. */
   readonly waitTimeoutMs: number;
   readonly maxWaitTimeoutMs: number;
   readonly waitJitterMs: number;

@@ -46,13 +46,16 @@ export function checkOriginal(given: ReadonlyMap<string, GivenValue>): {
     const value = given.get(name)?.value ?? '';
     return typeof value === 'string' ? value : (Object.values(value)[0] ?? '');
   };
-  const named = (name: string) => `${name} (${given.get(name)?.origin})`;
+  const withOrigin = (name: string) => `${name} (${given.get(name)?.origin})`;
   const backend = textOf('backend').toLowerCase();
   if (!['', 'local', 'etcd', 'etcdv3'].includes(backend))
-    return { errors: [`${named('backend')}: expected local, not ${JSON.stringify(backend)}`], warnings: [] };
+    return {
+      errors: [`${withOrigin('backend')}: expected local, not ${JSON.stringify(backend)}`],
+      warnings: [],
+    };
   if (backend.startsWith('etcd') || (backend === '' && textOf('nodes') !== '')) {
     const error = [
-      `${named(backend === '' ? 'nodes' : 'backend')}: this metad stores the data itself, and does not read etcd.`,
+      `${withOrigin(backend === '' ? 'nodes' : 'backend')}: this metad stores the data itself, and does not read etcd.`,
       'Start it with --backend local, and copy the data before clients use it:',
       importCommand(textOf),
     ];
@@ -63,7 +66,7 @@ export function checkOriginal(given: ReadonlyMap<string, GivenValue>): {
   );
   return {
     errors: [],
-    warnings: ignored.map((name) => `${named(name)}: this setting of the original Metad has no effect`),
+    warnings: ignored.map((name) => `${withOrigin(name)}: this setting of the original Metad has no effect`),
   };
 }
 
@@ -74,7 +77,8 @@ function importCommand(textOf: (name: string) => string): string {
   const words = ['metadctl', 'import', 'etcd', hasTls ? node.replace(/^(?:https?:\/\/)?/, 'https://') : node];
   for (const [name, flag] of Object.entries(IMPORT_FLAGS))
     if (textOf(name) !== '') words.push(flag, textOf(name));
-  // The clients of this node name no network.
+  // The import makes each group of the original a network (a named address space). The clients of this node name no
+  // network, so their group must become the default one.
   if (!['', 'default'].includes(textOf('group'))) words.push('--group', `${textOf('group')}=default`);
   if (textOf('username') !== '')
     words.push('--source-user', textOf('username'), '--source-password-file', 'FILE');

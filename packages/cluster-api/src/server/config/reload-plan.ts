@@ -20,8 +20,12 @@ export interface ReloadPlan {
 }
 
 /**
- * Decides which of the settings that were read again a running node applies. A working certificate is never replaced by a
- * worse one. But a mistake in one file must not keep a stolen token or authority in another file valid.
+ * Decides which of the settings that were read again a running node applies. A working certificate is never replaced by
+ * a worse one. But a mistake in one file must not keep a stolen token or authority in another file valid. So there are
+ * two results:
+ *
+ * - All reloadable settings are applied, if they are valid, add no certificate fault, and remove no protection.
+ * - Otherwise the certificates stay, but the usable tokens and authorities are still applied; see `applyTrust`.
  */
 export async function planReload(running: NodeConfig, outcome: ConfigOutcome): Promise<ReloadPlan> {
   if (outcome.type === 'exit') {
@@ -37,8 +41,8 @@ export async function planReload(running: NodeConfig, outcome: ConfigOutcome): P
   if (reasons.length === 0)
     return { config, warnings: [...warnings, ...describeFaults(all)], error: null, isNotYetValid: false };
   const secretFiles = [...new Set([...running.secretFiles, ...config.secretFiles])];
-  const kept = { ...running, logLevel: config.logLevel, secretFiles };
-  const plan = await applyTrust(kept, { ...config, ca: config.tls.ca }, `${reasons.join('. ')}.`);
+  const keptConfig = { ...running, logLevel: config.logLevel, secretFiles };
+  const plan = await applyTrust(keptConfig, { ...config, ca: config.tls.ca }, `${reasons.join('. ')}.`);
   return { ...plan, warnings, isNotYetValid: added.some(({ kind }) => kind === NOT_YET_VALID) };
 }
 
@@ -51,10 +55,10 @@ type Loaded = Pick<ReloadPlan, 'config' | 'warnings'>;
 function takeReloadable(running: NodeConfig, { config, warnings }: Loaded): Loaded {
   const { logLevel, secretFiles, manageTokens, clusterTokens, neutronSecrets, tls } = config;
   const ports = { ...tls.ports };
-  const plain = PORT_NAMES.filter(
+  const portsWithoutTls = PORT_NAMES.filter(
     (name) => running.tls.ports[name].mode === 'off' && ports[name].mode !== 'off',
   );
-  for (const name of plain) ports[name] = running.tls.ports[name];
+  for (const name of portsWithoutTls) ports[name] = running.tls.ports[name];
   return {
     config: {
       ...running,
@@ -67,7 +71,7 @@ function takeReloadable(running: NodeConfig, { config, warnings }: Loaded): Load
     },
     warnings: [
       ...warnings,
-      ...plain.map((name) => `the ${name} port has no TLS until the node is restarted`),
+      ...portsWithoutTls.map((name) => `the ${name} port has no TLS until the node is restarted`),
     ],
   };
 }
@@ -118,8 +122,8 @@ function hasSafeClusterToken(
   clusterTokens: readonly string[],
   { listenCluster, insecure, tls }: NodeConfig,
 ): boolean {
-  const allowsWeak = isLoopback(listenCluster) || insecure || tls.ports.cluster.certificate !== null;
-  return clusterTokens.length > 0 && (allowsWeak || clusterTokens.every(isStrongToken));
+  const allowsWeakToken = isLoopback(listenCluster) || insecure || tls.ports.cluster.certificate !== null;
+  return clusterTokens.length > 0 && (allowsWeakToken || clusterTokens.every(isStrongToken));
 }
 
 /**
@@ -128,9 +132,9 @@ function hasSafeClusterToken(
  */
 async function compareTlsFaults(running: TlsConfig, wanted: TlsConfig) {
   const all = await findTlsFaults(wanted, running);
-  const known = all.length === 0 ? [] : await findTlsFaults(running);
+  const runningFaults = all.length === 0 ? [] : await findTlsFaults(running);
   const added = all.filter(
-    ({ port, kind }) => !known.some((fault) => fault.port === port && fault.kind === kind),
+    ({ port, kind }) => !runningFaults.some((fault) => fault.port === port && fault.kind === kind),
   );
   return { all, added };
 }

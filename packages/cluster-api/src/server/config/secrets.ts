@@ -4,24 +4,24 @@ import { reasonOf } from '../../common/process/reason.ts';
 import { isToken, TOKEN_FORM } from '../../common/values/values.ts';
 import type { SettingsCheck } from './settings-check.ts';
 
-/** Returns a warning when other users can read a file with a token, else null. */
-export function describeOpenFile(file: string): string | null {
+/** Returns a warning when other users can read a file with a secret, else null. */
+export function findFileModeWarning(file: string): string | null {
   const stats = statsOf(file);
-  const mode = stats && !isSharedByGroup(stats) ? openMode(stats) : null;
+  const mode = stats && !isSharedByGroup(stats) ? modeIfNotPrivate(stats) : null;
   return mode && `${file} has mode ${mode}, so other users can read the token in it; run chmod 600 ${file}`;
 }
 
 /** Returns a warning when other users can read a data directory, else null. metad creates it for its owner only. */
-export function describeOpenDirectory(directory: string): string | null {
+export function findDirectoryModeWarning(directory: string): string | null {
   const stats = statsOf(directory);
-  const mode = stats && openMode(stats);
+  const mode = stats && modeIfNotPrivate(stats);
   return (
     mode && `${directory} has mode ${mode}, so other users can read the data; run chmod -R go= ${directory}`
   );
 }
 
 /** All permissions of the group and of other users. */
-const OTHERS = 0o077;
+const GROUP_AND_OTHERS = 0o077;
 
 const GROUP_READ = 0o040;
 
@@ -31,12 +31,12 @@ const GROUP_READ = 0o040;
  */
 function isSharedByGroup({ mode, uid, gid }: Stats): boolean {
   const isInGroup = process.getgroups?.().includes(gid) ?? false;
-  return (mode & OTHERS) === GROUP_READ && uid !== process.geteuid?.() && isInGroup;
+  return (mode & GROUP_AND_OTHERS) === GROUP_READ && uid !== process.geteuid?.() && isInGroup;
 }
 
 /** Returns the mode as `chmod` writes it, if anyone but the owner has a permission. Else null. */
-function openMode({ mode }: Stats): string | null {
-  return (mode & OTHERS) === 0 ? null : `0${(mode & 0o777).toString(8).padStart(3, '0')}`;
+function modeIfNotPrivate({ mode }: Stats): string | null {
+  return (mode & GROUP_AND_OTHERS) === 0 ? null : `0${(mode & 0o777).toString(8).padStart(3, '0')}`;
 }
 
 function statsOf(path: string): Stats | null {
@@ -48,6 +48,10 @@ function statsOf(path: string): Stats | null {
   }
 }
 
+/**
+ * The settings that hold a secret: that of the cluster port, that of the manage port, and the one with which
+ * OpenStack's metadata proxy signs instance ids. This file calls all three tokens.
+ */
 type TokenName = 'cluster_token' | 'manage_token' | 'neutron_secret';
 
 /** The settings that name a file with tokens. */
@@ -61,16 +65,18 @@ const MIN_TOKEN_LENGTH = 16;
  * safe.
  */
 export function readTokens(check: SettingsCheck, name: TokenName): readonly string[] {
-  const { settings, originOf, named, warn } = check;
+  const { settings, originOf, withOrigin, warn } = check;
   const file = `${name}_file` as const;
   const isInFile = settings[file] !== null;
   const token = settings[name];
   const tokens = isInFile ? readGivenFile(check, name) : token === null ? [] : [token];
   if (!isInFile && token !== null && originOf(name).startsWith('--')) {
-    warn(`${named(name)}: other users of this machine can see it in the list of processes; use --${file}`);
+    warn(
+      `${withOrigin(name)}: other users of this machine can see it in the list of processes; use --${file}`,
+    );
   }
   if (tokens.some(({ length }) => length < MIN_TOKEN_LENGTH)) {
-    const given = named(isInFile ? file : name);
+    const given = withOrigin(isInFile ? file : name);
     warn(
       `${given}: a token with fewer than ${MIN_TOKEN_LENGTH} characters can be guessed; ` +
         'create a new one with openssl rand -hex 32',
@@ -79,17 +85,21 @@ export function readTokens(check: SettingsCheck, name: TokenName): readonly stri
   return tokens;
 }
 
-function readGivenFile({ settings, named, fail, warn }: SettingsCheck, name: TokenName): readonly string[] {
+function readGivenFile(
+  { settings, withOrigin, fail, warn }: SettingsCheck,
+  name: TokenName,
+): readonly string[] {
   const setting = `${name}_file` as const;
   const file = settings[setting] ?? '';
-  if (settings[name] !== null) fail(`${named(setting)} and ${named(name)}: use only one of these settings`);
+  if (settings[name] !== null)
+    fail(`${withOrigin(setting)} and ${withOrigin(name)}: use only one of these settings`);
   const tokens = readTokenFile(file);
   if (typeof tokens === 'string') {
-    fail(`${named(setting)}: ${tokens}`);
+    fail(`${withOrigin(setting)}: ${tokens}`);
     return [];
   }
-  const open = describeOpenFile(file);
-  if (open !== null) warn(`${named(setting)}: ${open}`);
+  const modeWarning = findFileModeWarning(file);
+  if (modeWarning !== null) warn(`${withOrigin(setting)}: ${modeWarning}`);
   return tokens;
 }
 
@@ -116,8 +126,9 @@ const MAX_TOKENS = 2;
 const STRONG_TOKEN_BITS = 128;
 
 /**
- * Whether a token is long enough to contain 128 random bits. Links are encrypted with a key that is derived from the
- * token, so an attacker who records a connection could find a weaker token by brute force.
+ * Whether a token is long enough to contain 128 random bits. Without certificates, links between nodes are encrypted
+ * with a key that is derived from the cluster token, so an attacker who records a connection could find a weaker token
+ * by brute force.
  */
 export function isStrongToken(token: string): boolean {
   const bitsPerCharacter = /^[0-9a-f]*$/i.test(token) ? 4 : 6;

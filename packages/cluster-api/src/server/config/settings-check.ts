@@ -9,7 +9,7 @@ export interface SettingsCheck {
   /** Where a setting was given: `--id`, `METAD_ID`, `metad.yaml:3` or `default`. */
   readonly originOf: (name: keyof Settings) => string;
   /** A setting with its origin, for messages: `id (--id)`. */
-  readonly named: (name: keyof Settings) => string;
+  readonly withOrigin: (name: keyof Settings) => string;
   /** Records an error, which keeps the node from starting. Does not throw. */
   readonly fail: (message: string) => void;
   /** Records a warning for the log. */

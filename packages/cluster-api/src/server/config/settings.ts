@@ -36,6 +36,8 @@ export interface SettingDescription {
 
 const descriptions = z.registry<SettingDescription>();
 
+// Each of these functions declares a setting in one section: `(schema, placeholder, default, help)`. See
+// `SettingDescription` for the last three.
 const node = section('Node');
 const addresses = section('Addresses');
 const cluster = section('Forming a cluster');
@@ -431,6 +433,7 @@ function section(section: string): Describe {
   };
 }
 
+/** Wraps the function of a section, so that it also marks its setting as secret. */
 function secret(describe: Describe): Describe {
   return (schema, ...rest) => {
     describe(schema, ...rest);

@@ -1,11 +1,12 @@
-// Keeps the deprecated members `clusterToken` and `manageToken` of a NodeConfig working. A node itself reads only the
+// Keeps the deprecated fields `clusterToken` and `manageToken` of a NodeConfig working. A node itself reads only the
 // lists `clusterTokens` and `manageTokens`.
 
 import type { NodeConfig } from './node-config.ts';
 
 /** Adds `clusterToken` and `manageToken` as accessors for the first token of each list. */
 export function addSingleTokens(config: NodeConfig): NodeConfig {
-  // Not enumerable: in a copy with other `manageTokens`, they would bring the replaced token back.
+  // The accessors are not enumerable. Otherwise `{ ...config, manageTokens: [other] }` would copy the old token as
+  // `manageToken`, and `withTokenLists` would replace the new list by it.
   return Object.defineProperties(config, {
     clusterToken: firstOf('clusterTokens'),
     manageToken: firstOf('manageTokens'),
@@ -24,7 +25,7 @@ function firstOf<Name extends string>(name: Name): PropertyDescriptor & ThisType
 }
 
 /**
- * Returns a copy without the deprecated members. If the caller has set one of them as a plain property, it replaces its
+ * Returns a copy without the deprecated fields. If the caller has set one of them as a plain property, it replaces its
  * list.
  */
 export function withTokenLists(given: NodeConfig): NodeConfig {

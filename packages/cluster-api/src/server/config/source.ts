@@ -36,9 +36,9 @@ export function didYouMean(
 
 /** Returns the most similar known name, or null when none is similar. */
 export function suggestionFor(word: string, known: readonly string[]): string | null {
-  const furthest = Math.min(3, Math.max(1, Math.floor(word.length / 3)));
+  const maxDistance = Math.min(3, Math.max(1, Math.floor(word.length / 3)));
   let best: string | null = null;
-  let bestDistance = furthest + 1;
+  let bestDistance = maxDistance + 1;
   for (const name of known) {
     const distance = editDistance(word, name);
     if (distance < bestDistance) [best, bestDistance] = [name, distance];

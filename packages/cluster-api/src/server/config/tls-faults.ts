@@ -17,8 +17,9 @@ export interface TlsFault extends RefusalCause {
   /** The port whose certificate has the fault. Null: the fault is in `tls_ca` alone. */
   readonly port: PortName | null;
   /**
-   * Which links between nodes can't open because of the fault. With `oneDirection`, two nodes still work together if
-   * the peer's certificate is correct.
+   * Which links between nodes can't open because of the fault. `oneDirection`: the certificate is refused only as a
+   * server's or only as a client's. One link is enough, so two nodes still work together if the peer's certificate is
+   * correct.
    */
   readonly brokenLinks: 'none' | 'oneDirection' | 'all';
 }
@@ -38,6 +39,7 @@ export async function findTlsFaults(tls: TlsConfig, running: TlsConfig = tls): P
       port === 'cluster'
         ? await verifyForPeers(certificate, ca)
         : await verifyForClients(certificate, { ca, before });
+    // In the mode `both`, nodes fall back to another way to connect, so the fault breaks no link.
     const brokenLinks = mode === 'both' ? 'none' : broken;
     for (const { kind, text } of causes)
       faults.push({ port, kind, brokenLinks, text: `${certificate.setting}: ${text}` });
@@ -112,6 +114,8 @@ async function verifyForClients(
     const { server } = await tryHandshake({ cert, key, ca: chain.join(''), allowPartialTrustChain: true });
     if (server !== null) causes.push(explainRefusal(server));
   }
+  // A missing issuer is normal if it is a root that the clients have. It is a fault if the earlier file had it as an
+  // intermediate, or if this file has further certificates but not the issuer.
   const hadIntermediate = chainIn(before.cert).some((other) => !isRoot(other) && isSignedBy(leaf, other));
   if (issuer === undefined && (hadIntermediate || others.length > 0)) {
     const text = `the intermediate ${quoteName(leaf.issuer)} is missing; append it to the certificate's file`;

@@ -4,7 +4,7 @@ import { nodeUri, urisOf } from '../../common/certificates/names.ts';
 import { reasonOf } from '../../common/process/reason.ts';
 import { expiryOf, findChain, readCertificates } from '../certificates/chain.ts';
 import { quoteName } from '../certificates/refusal-causes.ts';
-import { describeOpenFile } from './secrets.ts';
+import { findFileModeWarning } from './secrets.ts';
 import type { SettingsCheck } from './settings-check.ts';
 
 export const PORT_NAMES = ['metadata', 'manage', 'cluster'] as const;
@@ -30,7 +30,10 @@ export interface Certificate {
 
 export interface PortTls {
   readonly mode: TlsMode;
-  /** Null on the cluster port: nodes encrypt their links with a key that they derive from the cluster token. */
+  /**
+   * Null if the port has none. The cluster port can use TLS even then: nodes encrypt their links with a key that they
+   * derive from the cluster token.
+   */
   readonly certificate: Certificate | null;
 }
 
@@ -41,25 +44,26 @@ export interface TlsConfig {
 }
 
 /** The settings for the certificate and the key of each port. The default is `tls_cert` and `tls_key`. */
-const OWN_FILES = {
+const FILES_BY_PORT = {
   metadata: ['tls_metadata_cert', 'tls_metadata_key'],
   manage: ['tls_manage_cert', 'tls_manage_key'],
   cluster: ['tls_cert', 'tls_key'],
 } as const;
 
 /** The settings that name a file with certificates or a key. */
-export const TLS_FILES = [...Object.values(OWN_FILES).flat(), 'tls_ca'] as const;
+export const TLS_FILES = [...Object.values(FILES_BY_PORT).flat(), 'tls_ca'] as const;
 type FileSetting = (typeof TLS_FILES)[number];
 
 /** Reads and checks the certificates, and determines the mode of each port. */
 export function readTls(check: SettingsCheck, hasClusterToken: boolean): TlsConfig {
-  const { settings, named, fail, warn } = check;
+  const { settings, withOrigin, fail, warn } = check;
   const ca = readAuthorities(check);
-  const shared = readCertificate(check, OWN_FILES.cluster, ca);
+  const defaultCertificate = readCertificate(check, FILES_BY_PORT.cluster, ca);
   const certificates = {
-    metadata: readCertificate(check, OWN_FILES.metadata, ca) ?? shared,
-    manage: readCertificate(check, OWN_FILES.manage, ca) ?? shared,
-    cluster: ca === null ? null : shared,
+    metadata: readCertificate(check, FILES_BY_PORT.metadata, ca) ?? defaultCertificate,
+    manage: readCertificate(check, FILES_BY_PORT.manage, ca) ?? defaultCertificate,
+    // Nodes must verify each other, so the cluster port uses a certificate only together with `tls_ca`.
+    cluster: ca === null ? null : defaultCertificate,
   };
   const modes: Record<PortName, TlsMode> = {
     metadata: settings.tls_metadata,
@@ -69,15 +73,15 @@ export function readTls(check: SettingsCheck, hasClusterToken: boolean): TlsConf
   const port = (name: PortName): PortTls => ({ mode: modes[name], certificate: certificates[name] });
   for (const name of ['metadata', 'manage'] as const) {
     if (modes[name] !== 'off' && certificates[name] === null)
-      fail(`${named(`tls_${name}`)}: TLS needs a certificate; set tls_cert and tls_key`);
+      fail(`${withOrigin(`tls_${name}`)}: TLS needs a certificate; set tls_cert and tls_key`);
   }
   if (modes.cluster !== 'off' && certificates.cluster === null && !hasClusterToken)
     fail(
-      `${named('tls_cluster')}: TLS needs certificates or a token; set tls_cert, tls_key and tls_ca, or cluster_token_file`,
+      `${withOrigin('tls_cluster')}: TLS needs certificates or a token; set tls_cert, tls_key and tls_ca, or cluster_token_file`,
     );
   if (modes.cluster === 'only' && certificates.cluster === null)
     fail(
-      `${named('tls_cluster')}: the mode "only" needs certificates; set tls_cert, tls_key and tls_ca, or use "links"`,
+      `${withOrigin('tls_cluster')}: the mode "only" needs certificates; set tls_cert, tls_key and tls_ca, or use "links"`,
     );
   if (modes.cluster !== 'off' && certificates.cluster !== null) checkNodeName(check, certificates.cluster);
   const ports = { metadata: port('metadata'), manage: port('manage'), cluster: port('cluster') };
@@ -118,30 +122,32 @@ function readCertificate(
   [certName, keyName]: readonly [FileSetting, FileSetting],
   ca: string | null,
 ): Certificate | null {
-  const { settings, named, fail, warn } = check;
+  const { settings, withOrigin, fail, warn } = check;
   const certFile = settings[certName];
   const keyFile = settings[keyName];
   if (certFile === null && keyFile === null) return null;
   if (certFile === null || keyFile === null) {
     const [given, missing] = keyFile === null ? [certName, keyName] : [keyName, certName];
-    fail(`${named(given)}: has no effect without ${missing}; set both`);
+    fail(`${withOrigin(given)}: has no effect without ${missing}; set both`);
     return null;
   }
   const cert = readPem(check, certName, certFile, (pem) => new X509Certificate(pem));
   const key = readPem(check, keyName, keyFile, createPrivateKey);
   if (cert === null || key === null) return null;
   if (!cert.parsed.checkPrivateKey(key.parsed)) {
-    const isLater = readCertificates(cert.pem).certificates.some((one) => one.checkPrivateKey(key.parsed));
-    if (isLater)
-      fail(`${named(certName)}: wrong order; put the certificate of ${keyName} first, then its chain`);
-    else fail(`${named(keyName)}: ${keyFile} is not the private key of ${named(certName)}`);
+    const isLaterInFile = readCertificates(cert.pem).certificates.some((one) =>
+      one.checkPrivateKey(key.parsed),
+    );
+    if (isLaterInFile)
+      fail(`${withOrigin(certName)}: wrong order; put the certificate of ${keyName} first, then its chain`);
+    else fail(`${withOrigin(keyName)}: ${keyFile} is not the private key of ${withOrigin(certName)}`);
   } else {
     const problem = findTlsProblem({ cert: cert.pem, key: key.pem });
-    if (problem !== null) fail(`${named(certName)}: TLS can't use ${certFile}: ${problem}`);
+    if (problem !== null) fail(`${withOrigin(certName)}: TLS can't use ${certFile}: ${problem}`);
   }
-  const open = describeOpenFile(keyFile);
-  if (open !== null) warn(`${named(keyName)}: ${open}`);
-  return { cert: cert.pem, key: key.pem, setting: named(certName), ...readExpiry(cert, ca) };
+  const modeWarning = findFileModeWarning(keyFile);
+  if (modeWarning !== null) warn(`${withOrigin(keyName)}: ${modeWarning}`);
+  return { cert: cert.pem, key: key.pem, setting: withOrigin(certName), ...readExpiry(cert, ca) };
 }
 
 function readExpiry(
@@ -151,17 +157,19 @@ function readExpiry(
   const trusted = readCertificates(ca ?? '').certificates;
   const chain = findChain(leaf, { trusted, intermediates: readCertificates(pem).certificates }) ?? [leaf];
   const expiresAt = expiryOf(chain);
-  const first = chain.find(({ validToDate }) => validToDate.getTime() === expiresAt);
-  return first === leaf ? { expiresAt } : { expiresAt, expiringAuthority: quoteName(first?.subject) };
+  const firstToExpire = chain.find(({ validToDate }) => validToDate.getTime() === expiresAt);
+  return firstToExpire === leaf
+    ? { expiresAt }
+    : { expiresAt, expiringAuthority: quoteName(firstToExpire?.subject) };
 }
 
 /**
  * Returns why TLS can't load the certificate and its key, or null. TLS refuses more than `X509Certificate` does: a
  * partly written chain, and weak keys. Without this check, such a file would crash a running node that reloads it.
  */
-function findTlsProblem(own: Pick<Certificate, 'cert' | 'key'>): string | null {
+function findTlsProblem(files: Pick<Certificate, 'cert' | 'key'>): string | null {
   try {
-    process.getBuiltinModule('node:tls').createSecureContext(own);
+    process.getBuiltinModule('node:tls').createSecureContext(files);
     return null;
   } catch (error) {
     return reasonOf(error);
@@ -176,18 +184,18 @@ function readAuthorities(check: SettingsCheck): string | null {
 }
 
 /** Checks that the certificate names this node. Other nodes would refuse it otherwise. */
-function checkNodeName({ settings, named, fail }: SettingsCheck, { cert }: Certificate): void {
+function checkNodeName({ settings, withOrigin, fail }: SettingsCheck, { cert }: Certificate): void {
   const expected = nodeUri(settings.id);
   const uris = urisOf(new X509Certificate(cert).subjectAltName ?? '');
   if (uris.includes(expected)) return;
   fail(
-    `${named('tls_cert')}: expected a certificate with the URI ${expected}, which identifies this node, ` +
+    `${withOrigin('tls_cert')}: expected a certificate with the URI ${expected}, which identifies this node, ` +
       `but its subjectAltName has ${uris.join(', ') || 'no URI'}; create one with metadctl cert node --id ${settings.id}`,
   );
 }
 
 function readPem<T>(
-  { named, fail }: SettingsCheck,
+  { withOrigin, fail }: SettingsCheck,
   name: FileSetting,
   file: string,
   parse: (pem: string) => T,
@@ -198,7 +206,7 @@ function readPem<T>(
     return { pem, parsed: parse(pem) };
   } catch (error) {
     const problem = pem === null ? 'cannot read the file' : 'expected a PEM file';
-    fail(`${named(name)}: ${problem}: ${reasonOf(error)}`);
+    fail(`${withOrigin(name)}: ${problem}: ${reasonOf(error)}`);
     return null;
   }
 }

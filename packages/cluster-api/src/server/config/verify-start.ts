@@ -21,6 +21,7 @@ export async function verifyStart(outcome: ConfigOutcome): Promise<ConfigOutcome
   return errors.length > 0 ? refusal(errors, warnings) : { ...outcome, warnings };
 }
 
+/** Whether the node has no data yet, and needs links with other nodes to get any. */
 function isNewMember({ start, dataDir }: NodeConfig): boolean {
   const hasPeers = start.type === 'initialCluster' ? start.members.size > 1 : start.type !== 'single';
   return hasPeers && !existsSync(join(dataDir, 'log.db'));

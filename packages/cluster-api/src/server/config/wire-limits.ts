@@ -1,6 +1,9 @@
 /** Maximum value of the setting `max_body_size`. */
 export const MAX_BODY_BYTES = 64 * 1024 * 1024;
-/** A command can be larger than its request: many short names below a long path repeat that path. */
+/**
+ * The command in a log entry can be larger than the HTTP request that caused it: for many short names below a long
+ * path, the command repeats that path.
+ */
 const ENTRY_BYTES_PER_BODY_BYTE = 2;
 /** Allowance for the fields of the peer message that carries one entry. */
 const FRAME_OVERHEAD_BYTES = 64 * 1024;

@@ -16,13 +16,16 @@ import { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
 import { NodeParts } from './node-parts.ts';
 import { type BoundPorts, NodePorts } from './node-ports.ts';
 
-/** How long a stopping node lets open calls end. After that they are answered as unknown. */
+/**
+ * How long a stopping node lets open calls (writes and membership changes) end. After that, their outcome is reported
+ * as unknown.
+ */
 const CALLS_GRACE_MS = 2_000;
 /** How long a stopping node lets clients of the cluster port read their answers. */
 const STOP_GRACE_MS = 5_000;
 /**
- * Maximum time that a reload waits for the links to be renewed. A peer may refuse the new credentials, so they may
- * never be.
+ * Maximum time that a reload waits for the links to be renewed. A peer may refuse the new credentials, so some links
+ * may never be renewed.
  */
 const RENEWAL_WAIT_MS = 2_000;
 const RENEWAL_CHECK_MS = 10;
@@ -184,7 +187,7 @@ export class Daemon {
 
   /**
    * Hands over leadership, then serves for the drain time, while `/ready` fails and clients are told to leave. Then
-   * answers all open requests, waits included, and closes the ports. The databases close last.
+   * answers all open requests, long polls included, and closes the ports. The databases close last.
    */
   async stop(): Promise<void> {
     const parts = this.#parts;
@@ -199,7 +202,8 @@ export class Daemon {
     const { nodes } = node.status().membership.membership;
     if (nodes.size > 1) await setTimeout(this.#config.limits.drainMs);
     const graceTicks = Math.ceil(CALLS_GRACE_MS / this.#config.heartbeatIntervalMs);
-    // Writes that arrive until the ports are closed are still executed.
+    // Writes that arrive until the ports are closed are still executed. The condition of `until` never holds, so it
+    // only sets a time limit.
     const httpClosed = this.#ports.closeHttp();
     await Promise.race([httpClosed, node.until(() => false, graceTicks)]);
     await parts.learnerTicker.stop();

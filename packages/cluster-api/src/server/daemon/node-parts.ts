@@ -59,10 +59,12 @@ export class NodeParts {
   readonly store: Store;
   readonly self: OwnIdentity;
   readonly state: StateDatabase;
+  /** The disk space that this node keeps free. */
   readonly reserve: DiskReserve;
   readonly backups: Backups;
   readonly metrics = new ConsensusMetrics(PACKAGE_VERSION);
   readonly peerLog: PeerEventLog;
+  /** New addresses of members, which an operator has given and the membership does not contain yet. */
   readonly moved: MovedMembers;
   readonly transport: TcpTransport;
   readonly diskWatch: DiskWatch;
@@ -81,11 +83,15 @@ export class NodeParts {
   readonly quarantine: Quarantine;
   readonly #options: NodePartsOptions;
   readonly #gate: PeerGate;
-  readonly #levels: SupportedLevels;
-  readonly #key: KeyPair | null;
+  readonly #supportedLevels: SupportedLevels;
+  /**
+   * The key by which invited learners (untrusted read replicas that join by an invitation) know this node. Null on such
+   * a learner, or if a full disk kept the key from being saved.
+   */
+  readonly #nodeKey: KeyPair | null;
   readonly #voterLists: VoterLists;
-  readonly #replicated: ReplicatedState;
-  readonly #features: FeatureLevels;
+  readonly #replicatedState: ReplicatedState;
+  readonly #featureLevels: FeatureLevels;
 
   /**
    * Creates the parts in order of dependency. A part that needs a later one gets a function that returns it, or `this`.
@@ -94,18 +100,22 @@ export class NodeParts {
     const { config, logger, store } = options;
     this.#options = options;
     this.store = store;
-    this.#levels = supportedLevels(config.maxFeatureLevel);
+    this.#supportedLevels = supportedLevels(config.maxFeatureLevel);
     this.self = new OwnIdentity({
       ...options,
       node: () => this.node,
       transport: () => this.transport,
     });
-    this.#key = config.start.type === 'invited' ? null : openNodeKey(config.dataDir);
-    this.#gate = new PeerGate(this, { levels: this.#levels, key: this.#key, http: options.http });
+    this.#nodeKey = config.start.type === 'invited' ? null : openNodeKey(config.dataDir);
+    this.#gate = new PeerGate(this, {
+      levels: this.#supportedLevels,
+      key: this.#nodeKey,
+      http: options.http,
+    });
     this.quarantine = new Quarantine(this, { ...options, dataDir: config.dataDir });
     this.state = StateDatabase.open(store.stateFile);
     this.#voterLists = new VoterLists(this.state, () => store.state.version);
-    this.#replicated = {
+    this.#replicatedState = {
       read: (reader) => this.state.read(reader),
       membership: () => store.state.membership,
       applied: () => store.state.applied,
@@ -139,7 +149,7 @@ export class NodeParts {
     this.snapshots = this.#createSnapshots();
     this.digests = this.#createDigestCheck();
     this.clocks = this.#createClockCheck();
-    this.#features = this.#createFeatureLevels();
+    this.#featureLevels = this.#createFeatureLevels();
     this.leaderCalls = this.#createLeaderCalls();
     this.router = this.#createRouter();
     this.previews = new Previews(store, this.leaderCalls);
@@ -162,12 +172,12 @@ export class NodeParts {
     const { config, logger, http } = this.#options;
     return new InvitedLearners({
       node: this.node,
-      state: this.#replicated,
+      state: this.#replicatedState,
       voterLists: this.#voterLists,
-      key: this.#key,
+      key: this.#nodeKey,
       identity: () => this.#gate.identity(),
       keyOf: (member) => this.transport.linkedPeer(member)?.key,
-      requiredLevel: () => this.#features.required,
+      requiredLevel: () => this.#featureLevels.required,
       membershipPatienceTicks: Math.ceil(MEMBERSHIP_TIMEOUT_MS / config.heartbeatIntervalMs),
       leaderCalls: { executeForwarded: (call) => this.leaderCalls.executeForwarded(call) },
       signToken: http.signToken,
@@ -185,7 +195,7 @@ export class NodeParts {
       start: config.start,
       dataDir: config.dataDir,
       node: this.node,
-      state: this.#replicated,
+      state: this.#replicatedState,
       voterLists: this.#voterLists,
       handlers: { ...this.#gate.handlers(), status: () => this.clusterApi.statusText() },
       clusterId: () => this.self.current.cluster,
@@ -291,7 +301,7 @@ export class NodeParts {
     return new FeatureLevels({
       node: this.node,
       currentLevel: () => this.store.state.featureLevel,
-      own: this.#levels,
+      own: this.#supportedLevels,
       levelsOf: (peer) => this.transport.linkedPeer(peer)?.levels ?? null,
       isAbsent: (peer) => this.learners.isAbsent(peer),
       logger: this.#options.logger,
@@ -302,7 +312,7 @@ export class NodeParts {
     const { config, store } = this.#options;
     return new LeaderCalls({
       currentLevel: () => store.state.featureLevel,
-      requiredLevel: () => this.#features.required,
+      requiredLevel: () => this.#featureLevels.required,
       admissions: this.learners.admissions,
       voterListKeeper: this.learners.keeper,
       node: this.node,
@@ -353,13 +363,13 @@ export class NodeParts {
       clusterToken: this.#options.credentials.token,
       allowFounding: (without) => this.self.allowFounding(without),
       now: () => this.clocks.now(),
-      maxFeatureLevel: this.#levels.allowed,
+      maxFeatureLevel: this.#supportedLevels.allowed,
       disk: this.reserve,
       diskReports: this.diskWatch.reports,
       syncProbe: this.syncProbe,
       strays: this.#gate.otherClusterNodes,
       learners: this.learners,
-      replicated: this.#replicated,
+      replicated: this.#replicatedState,
       voterLists: this.#voterLists,
       tickMs: this.#options.config.heartbeatIntervalMs,
       security: this.#options.credentials,

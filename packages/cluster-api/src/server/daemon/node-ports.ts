@@ -19,13 +19,14 @@ export interface ClusterHandlers {
 
 /** The port numbers in use. They differ from the settings where a setting has port 0. */
 export interface BoundPorts extends HttpPorts {
-  /** 0 on an invited learner, which has no cluster port. */
+  /** 0 on an invited learner (an untrusted read replica), which has no cluster port. */
   readonly cluster: number;
 }
 
 /**
- * The three ports of a node. They open before anything is written to disk: a start that fails because a port is in use
- * must leave no new cluster behind. Until `serveCluster` and `http.serve` are called, requests get 503 "starting".
+ * The three ports of a node: the metadata port for guests, the manage port for operators, and the cluster port for
+ * other nodes. They open before anything is written to disk: a start that fails because a port is in use must leave no
+ * new cluster behind. Until `serveCluster` and `http.serve` are called, requests get 503 "starting".
  */
 export class NodePorts {
   readonly http: HttpThread;

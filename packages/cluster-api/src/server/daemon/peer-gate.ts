@@ -37,8 +37,8 @@ interface PeerGateParts {
 interface PeerGateOptions {
   readonly levels: SupportedLevels;
   /**
-   * The key by which invited learners know this node. Null on an invited learner, or if a full disk kept it from being
-   * saved.
+   * The key by which invited learners (untrusted read replicas) know this node. Null on an invited learner, or if a
+   * full disk kept it from being saved.
    */
   readonly key: KeyPair | null;
   /** The requests of peers that the HTTP thread answers. */
@@ -53,9 +53,10 @@ export class PeerGate {
   readonly otherClusterNodes = new OtherClusterNodes();
   readonly #parts: PeerGateParts;
   readonly #options: PeerGateOptions;
+  /** A random id of this process; see `PeerIdentity.run`. */
   readonly #run = randomUUID();
 
-  /** The members of `parts` need not exist before the transport starts. */
+  /** The fields of `parts` need not exist before the transport starts. */
   constructor(parts: PeerGateParts, options: PeerGateOptions) {
     this.#parts = parts;
     this.#options = options;
@@ -124,14 +125,18 @@ export class PeerGate {
     this.otherClusterNodes.note(event);
   }
 
-  /** Checks the peer, then whether this node's disk has lost something that the peer remembers. */
+  /**
+   * Checks the peer, and then this node's own disk. The peer says how much data it last knew to be there. If the disk
+   * has less, it was rolled back, and this node must not take part.
+   */
   #admit(peer: PeerIdentity, direction: LinkDirection): Admission {
     const { self, node, peerDisks, quarantine } = this.#parts;
     const admission = admitPeer(self.current, peer, node.status());
     if (admission.type === 'refused') return admission;
     const loss = peerDisks.describeLoss(peer, self.current.instance);
     if (loss === null) return admission;
-    // Quarantine is final, and anyone can connect to this port. So only a node at a member's address is believed.
+    // Quarantine is final, and anyone can connect to this port. So only a peer that this node has dialled at a member's
+    // address can cause it.
     if (direction === 'dialled') quarantine.enterSoon(setBackMessage(node.id, loss));
     return { type: 'refused', reason: `node ${node.id} can't take part, because ${loss}`, without: null };
   }

@@ -30,7 +30,7 @@ export class Quarantine {
   readonly #parts: StoppedParts;
   readonly #options: QuarantineOptions;
 
-  /** The members of `parts` need not exist yet. */
+  /** The fields of `parts` need not exist yet. */
   constructor(parts: StoppedParts, options: QuarantineOptions) {
     this.#parts = parts;
     this.#options = options;

@@ -7,8 +7,8 @@ import { VOTER_LIST } from './voter-list.ts';
 // itself. Its text is a prefix, JSON in base64url, and a checksum. The cluster stores only the public key that belongs
 // to its secret.
 
-// `secret` is the private key of the invitation. `roster` is the voter list at the time when the invitation was made.
-// Both member names are part of the text, so they must not change.
+// `secret` is the private key of the invitation. `roster` is the voter list (the addresses and public keys of the
+// voters) at the time when the invitation was made. Both field names are part of the text, so they must not change.
 const INVITATION = z.object({ secret: KEY, roster: VOTER_LIST });
 
 /** Everything that a learner needs to find the cluster, to verify it, and to be admitted. */
@@ -33,6 +33,7 @@ export function parseInvitation(given: string): Invitation | string {
   const joined = given.replace(/\s/g, '');
   if (!joined.includes(PREFIX))
     return 'it contains no invitation; save the output of metadctl member invite -o value';
+  // Either the whole text is one invitation that may be wrapped over lines, or exactly one word in it is an invitation.
   const [word, ...others] = given.match(WORD) ?? [];
   const body = bodyOf(joined) ?? (word !== undefined && others.length === 0 ? bodyOf(word) : null);
   if (body === null) return 'the invitation is incomplete or mistyped; copy it again';

@@ -13,7 +13,8 @@ import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
 import { writeDurably } from '../../common/files/text-file.ts';
 
-// Voters and invited learners authenticate each other with Ed25519 keys. The replicated state has only the public keys.
+// Voters and invited learners (untrusted read replicas that join by an invitation) authenticate each other with Ed25519
+// keys. The replicated state has only the public keys.
 //
 // - A voter's private key is the file `node-key` in its data directory. Its public key is in the voter list.
 // - A learner's private key is the file `learner-key`. Its public key is the `instance` of its membership record.
@@ -78,8 +79,8 @@ const FIRST_LEARNER_ID = 100_000_000;
 
 /**
  * Derives the nine-digit node id of an invited learner from its key. The learner saves its key before it dials, so it
- * knows its id from the start, and a repeated join finds its own record. Nobody has to assign an id, and a learner
- * can't pass as another one.
+ * knows its id from the start, and a repeated join finds the membership record of the first. Nobody has to assign an
+ * id, and a learner can't pass as another one.
  */
 export function learnerIdOf(publicKey: string): NodeId {
   return nodeId(

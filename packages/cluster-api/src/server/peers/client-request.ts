@@ -30,14 +30,14 @@ export interface RequestOptions {
 export async function sendRequest(url: URL, options: RequestOptions): Promise<IncomingMessage> {
   const { method, headers = {}, body, headersTimeoutMs, silenceTimeoutMs, signal, ways = [null] } = options;
   const deadline = new AbortController();
-  const late = new HeadersTimeoutError(`no answer within ${headersTimeoutMs} ms`);
-  const timer = setTimeout(() => deadline.abort(late), headersTimeoutMs);
+  const timeoutError = new HeadersTimeoutError(`no answer within ${headersTimeoutMs} ms`);
+  const timer = setTimeout(() => deadline.abort(timeoutError), headersTimeoutMs);
   try {
     const socket = await openConnection(url, ways, AbortSignal.any([signal, deadline.signal]));
     return await new Promise((resolve, reject) => {
       const createConnection = () => socket;
       const request = http.request(url, { protocol: 'http:', method, headers, signal, createConnection });
-      deadline.signal.addEventListener('abort', () => request.destroy(late));
+      deadline.signal.addEventListener('abort', () => request.destroy(timeoutError));
       request.on('error', reject);
       request.on('response', (response) => {
         response.setTimeout(silenceTimeoutMs, () => {

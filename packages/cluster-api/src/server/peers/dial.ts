@@ -47,7 +47,7 @@ export interface DialOptions {
 
 /**
  * Runs the dialling end of the handshake (handshake/handshake.ts): sends an HTTP Upgrade request, and reads the answer.
- * With a token, it first asks for a challenge on a separate connection.
+ * With a cluster token, it first asks for a challenge on a separate connection.
  *
  * Calls `settle` once and asynchronously. The returned function cancels the dial and closes its connection; `settle` is
  * not called after that.
@@ -57,15 +57,15 @@ export function dial(options: DialOptions, settle: (outcome: DialOutcome) => voi
   /** Closes the connection or the request of the current step. */
   let close = (): void => undefined;
   const timer = setTimeout(() => finish(failed(`no answer within ${timeoutMs} ms`)), timeoutMs);
-  let isOpen = true;
+  let isPending = true;
   const cancel = (): void => {
-    if (!isOpen) return;
-    isOpen = false;
+    if (!isPending) return;
+    isPending = false;
     clearTimeout(timer);
     close();
   };
   const finish = (outcome: DialOutcome): void => {
-    if (!isOpen) {
+    if (!isPending) {
       if (outcome.type === 'opened') outcome.socket.destroy();
       return;
     }
@@ -85,27 +85,28 @@ export function dial(options: DialOptions, settle: (outcome: DialOutcome) => voi
       else proceed(outcome);
     });
   };
-  const ask = ({ socket }: Connection, headers: Readonly<Record<string, string>>): ClientRequest => {
-    const asked = httpRequest({ ...target, path: '/', headers, createConnection: () => socket });
-    const destroy = (): void => void asked.destroy();
-    asked.on('error', (error) => {
+  const sendRequest = ({ socket }: Connection, headers: Readonly<Record<string, string>>): ClientRequest => {
+    const request = httpRequest({ ...target, path: '/', headers, createConnection: () => socket });
+    const destroy = (): void => void request.destroy();
+    request.on('error', (error) => {
+      // Ignore the error of a request that a later step has replaced, such as the request for the challenge.
       if (close === destroy) finish(failed(printable(reasonOf(error))));
     });
-    asked.end();
+    request.end();
     close = destroy;
-    return asked;
+    return request;
   };
   const askForUpgrade = (
     connection: Connection,
     headers: Readonly<Record<string, string>>,
     isProvenBy: ProofCheck,
   ): void => {
-    const asked = ask(connection, headers);
-    asked.on('upgrade', (response, socket, head) => {
+    const request = sendRequest(connection, headers);
+    request.on('upgrade', (response, socket, head) => {
       const proof = dialledProof(socket, connection.way, options.token);
       finish(readUpgrade({ response, socket, head, proof }, options.protocols, isProvenBy));
     });
-    asked.on('response', (response) => readAnswer(response, isProvenBy, finish));
+    request.on('response', (response) => readAnswer(response, isProvenBy, finish));
   };
   const { headers, token, ways = [null] } = options;
   open(ways, (first) => {
@@ -113,14 +114,18 @@ export function dial(options: DialOptions, settle: (outcome: DialOutcome) => voi
       askForUpgrade(first, headers, () => true);
       return;
     }
-    const asked = ask(first, { Connection: 'Upgrade', Upgrade: headers.Upgrade ?? '', [CHALLENGE]: ASK });
-    readChallenge(asked, finish, (challenge) => {
+    const request = sendRequest(first, {
+      Connection: 'Upgrade',
+      Upgrade: headers.Upgrade ?? '',
+      [CHALLENGE]: ASK,
+    });
+    readChallenge(request, finish, (challenge) => {
       // This needs a new connection: the server closes the first one after its answer.
       open([first.way], (second) => {
         const signed = new SignedRequest(token, challenge, headers, second.binding);
         askForUpgrade(second, signed.headers, (answer) => signed.isAnsweredBy(answer));
       });
-      asked.destroy();
+      request.destroy();
     });
   });
   return cancel;
@@ -130,15 +135,15 @@ export function dial(options: DialOptions, settle: (outcome: DialOutcome) => voi
 type ProofCheck = (headers: IncomingHttpHeaders) => boolean;
 
 function readChallenge(
-  asked: ClientRequest,
+  request: ClientRequest,
   finish: (outcome: DialOutcome) => void,
   proceed: (challenge: string) => void,
 ): void {
-  asked.on('upgrade', (_, socket) => {
+  request.on('upgrade', (_, socket) => {
     socket.destroy();
     finish(UNPROVEN);
   });
-  asked.on('response', (response) => {
+  request.on('response', (response) => {
     const challenge = response.headers[CHALLENGE];
     if (typeof challenge === 'string') proceed(challenge);
     else readAnswer(response, () => false, finish);
@@ -184,6 +189,7 @@ function readAnswer(
     finish(isProvenBy(response.headers) ? { type: 'identified', peer } : UNPROVEN);
     return;
   }
+  // Believe the cause of a refusal only from a node that has proved the cluster token.
   const cause = readRefusal(isProvenBy(response.headers) ? response.headers : {});
   let text = '';
   const conclude = (): void => {

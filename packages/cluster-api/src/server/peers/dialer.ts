@@ -53,8 +53,8 @@ export class PeerDialer {
    * nodes could open and close links in a tight loop. Failed dials before the link no longer count, because the next
    * dial must soon show whether the peer has crashed.
    *
-   * Even after a stable link there is a short pause. If all links of this node have failed, that shows before the dial
-   * does.
+   * Even after a stable link there is a short pause. If this node has lost its network, its other links can close
+   * meanwhile. It then sees that it reaches no quorum, and does not take the failed dial for a crash of the leader.
    */
   linkLost(wasStable: boolean): void {
     if (this.#state.type !== 'linked') return;
@@ -79,14 +79,15 @@ export class PeerDialer {
       this.#state = { type: 'linked' };
       return;
     }
+    // A refusal rarely ends soon, so the next pause is the longest one.
     this.#failures = result === 'refused' ? Number.POSITIVE_INFINITY : this.#failures + 1;
     this.#wait();
   }
 
   #wait(): void {
     const { redialMinMs, redialMaxMs } = this.#limits;
-    const longest = Math.min(redialMaxMs, redialMinMs * 2 ** this.#failures);
-    const delayMs = (longest / 2) * (1 + this.#random());
+    const maxDelayMs = Math.min(redialMaxMs, redialMinMs * 2 ** this.#failures);
+    const delayMs = (maxDelayMs / 2) * (1 + this.#random());
     this.#state = { type: 'waiting', timer: setTimeout(() => this.#dial(), delayMs) };
   }
 }

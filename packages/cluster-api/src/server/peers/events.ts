@@ -110,8 +110,8 @@ export class PeerEventLog {
   }
 
   #logOpened(event: Extract<PeerEvent, { type: 'linkOpened' }>): void {
-    const known = this.#logged.delete(`${event.node} ${event.direction}`);
-    this.#logger[known ? 'info' : 'debug'](fieldsOf(event), `connected with node ${event.node}`);
+    const hadProblem = this.#logged.delete(`${event.node} ${event.direction}`);
+    this.#logger[hadProblem ? 'info' : 'debug'](fieldsOf(event), `connected with node ${event.node}`);
   }
 
   /**
@@ -130,7 +130,7 @@ export class PeerEventLog {
 
   /** Logs a warning. Returns false if the rate limit has dropped it. */
   #warn(event: Problem, message: string): boolean {
-    // Dials of this node have a limit of their own, so that other nodes can't use it up.
+    // Dials of this node have a limit of their own, so that refused connections from other nodes can't use it up.
     const kind = event.type === 'linkRefused' ? `${event.type} ${event.direction}` : event.type;
     if (!this.#limit.allows(kind)) return false;
     this.#logger.warn(fieldsOf(event), message);

@@ -9,7 +9,7 @@ export interface PeerLimits {
    * refused. Answers to the peer's calls may use the same amount again. An empty queue accepts a frame of any size.
    */
   readonly maxQueuedBytes: number;
-  /** Maximum number of open calls on one connection, in each direction. */
+  /** Maximum number of open calls (requests that await an answer) on one connection, in each direction. */
   readonly maxCallsPerLink: number;
   /** Time limit for opening a connection, until the answer to the Upgrade. */
   readonly dialTimeoutMs: number;

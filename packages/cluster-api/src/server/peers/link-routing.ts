@@ -10,7 +10,10 @@ import type { DigestMark } from './wire/frame.ts';
 import { unresponsive } from './wire/peer-query-call.ts';
 import { type TokenOutcome, unsigned } from './wire/token-call.ts';
 
-/** The transport's view of the links that invited learners open with this node. `LearnerLinks` implements it. */
+/**
+ * The transport's view of the links that invited learners (untrusted read replicas) open with this node. `LearnerLinks`
+ * implements it.
+ */
 export interface LearnerAcceptor {
   start(): void;
   stop(): void;
@@ -31,7 +34,8 @@ export abstract class LinkRouting {
 
   send(messages: readonly Message[]): void {
     for (const [to, batch] of groupByReceiver(messages)) {
-      // Reported later, because the sender is in the middle of its turn.
+      // Messages were dropped, or there is no link. This is reported later, because the caller is inside the consensus
+      // loop, and the report goes to that loop too.
       if (this.linkTo(to)?.sendMessages(batch) !== 0) queueMicrotask(() => this.dropped(to));
     }
   }
@@ -43,8 +47,8 @@ export abstract class LinkRouting {
     );
   }
 
-  signToken(to: NodeId, order: SigningRequest, timeoutMs: number): Promise<TokenOutcome> {
-    return this.linkTo(to)?.signToken(order, timeoutMs) ?? Promise.resolve(unsigned(noLink(to)));
+  signToken(to: NodeId, request: SigningRequest, timeoutMs: number): Promise<TokenOutcome> {
+    return this.linkTo(to)?.signToken(request, timeoutMs) ?? Promise.resolve(unsigned(noLink(to)));
   }
 
   queryPeer(to: NodeId, question: string, timeoutMs: number): Promise<PeerQueryOutcome> {

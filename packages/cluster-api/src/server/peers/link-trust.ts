@@ -8,9 +8,10 @@ import type { PeerLink } from './link.ts';
 type LinkOutcome = Exclude<DialOutcome, { type: 'identified' }>;
 
 /**
- * Checks open links against the tokens and certificates in effect. A link is closed when its credentials are withdrawn,
- * and its open calls are then lost. To avoid that, the dialling end renews the link as soon as either end has new
- * credentials: it opens a new link, and retires the old one after its calls. So a rotation loses no call.
+ * Checks open links between nodes against the cluster tokens and certificates in effect. A link is closed when its
+ * credentials are withdrawn, and its open calls are then lost. To avoid that, the dialling end renews the link as soon
+ * as either end has new credentials: it opens a new link, and retires the old one after its calls. So a rotation loses
+ * no call.
  */
 export class LinkTrust {
   readonly #token: ClusterToken;
@@ -44,14 +45,14 @@ export class LinkTrust {
 
   /**
    * Whether this node should replace the link that it has dialled. Only the dialling end can renew a link. It learns of
-   * a new certificate of the peer from the link in the other direction, which the peer renews: `announced` is the proof
-   * of that link.
+   * a new certificate of the peer from the link in the other direction, which the peer renews: `latestAcceptedProof`
+   * holds the credentials of that link.
    */
-  needsRenewal(dialled: PeerLink, announced: LinkProof | null): boolean {
-    const newest = announced?.presented?.leaf.fingerprint256;
+  needsRenewal(dialled: PeerLink, latestAcceptedProof: LinkProof | null): boolean {
+    const newestFingerprint = latestAcceptedProof?.presented?.leaf.fingerprint256;
     return (
       this.isOutdated(dialled) ||
-      (newest !== undefined && newest !== dialled.proof.presented?.leaf.fingerprint256)
+      (newestFingerprint !== undefined && newestFingerprint !== dialled.proof.presented?.leaf.fingerprint256)
     );
   }
 }

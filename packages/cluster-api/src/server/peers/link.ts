@@ -64,12 +64,12 @@ export class PeerLink {
   readonly #peerQueries = new OpenCalls(unresponsive);
   readonly #closeSignal = new AbortController();
   /** Number of the peer's calls that are being carried out. */
-  #answering = 0;
-  /** Number of the peer's token calls in progress. They are counted apart, so they can't crowd out its writes. */
-  #signing = 0;
+  #callsBeingAnswered = 0;
+  /** Number of the peer's requests for identity tokens in progress. Counted apart, not to crowd out its writes. */
+  #tokensBeingSigned = 0;
   /** Number of the peer's status calls and peer queries in progress. */
-  #answeringQueries = 0;
-  #closed = false;
+  #queriesBeingAnswered = 0;
+  #isClosed = false;
   #closeReason: string | null = null;
   #closeTimer: NodeJS.Timeout | null = null;
   #retireTimer: NodeJS.Timeout | null = null;
@@ -98,7 +98,7 @@ export class PeerLink {
       socket.setNoDelay(true);
       socket.setTimeout(0);
     }
-    socket.on('error', (error) => this.#closing(error.message));
+    socket.on('error', (error) => this.#noteCloseReason(error.message));
     socket.on('close', () => this.#finish());
     // The server's sockets stay half open. A peer that has ended its side is not answered any more.
     socket.on('end', () => this.end('the peer closed the connection'));
@@ -130,6 +130,7 @@ export class PeerLink {
     this.#sendOrDrop({ type: 'disk', writableBytes: bytes });
   }
 
+  /** Forwards a write or a membership change to the peer, which should be the leader. */
   call(call: Call, timeoutMs: number): Promise<CallOutcome> {
     const { maxCallsPerLink, maxFrameBytes } = this.#options.limits;
     if (!this.#canSend())
@@ -153,17 +154,17 @@ export class PeerLink {
     return outcome;
   }
 
-  /** Asks the peer to sign an identity token. */
-  signToken(order: SigningRequest, timeoutMs: number): Promise<TokenOutcome> {
+  /** Asks the peer to sign an identity token (a JWT for a guest). Releases before `HOSTS_LEVEL` are not asked. */
+  signToken(request: SigningRequest, timeoutMs: number): Promise<TokenOutcome> {
     const hasCapacity = this.#tokenCalls.size < this.#options.limits.maxCallsPerLink && this.#hasCapacity(1);
     if (!this.#canSend() || !hasCapacity || this.peer.levels.known < HOSTS_LEVEL)
       return Promise.resolve(unsigned(`node ${this.peer.node} can't be asked for a token`));
     const { id, outcome } = this.#tokenCalls.expect(timeoutMs);
-    this.#socket.write(encodeFrame({ type: 'tokenCall', id, order }));
+    this.#socket.write(encodeFrame({ type: 'tokenCall', id, request }));
     return outcome;
   }
 
-  /** Asks an invited learner for its status. Null: it has not answered. */
+  /** Asks an invited learner (an untrusted read replica) for its status. Null: it has not answered. */
   askStatus(timeoutMs: number): Promise<string | null> {
     const { id, outcome } = this.#statusCalls.expect(timeoutMs);
     this.#sendOrDrop({ type: 'statusCall', id });
@@ -179,7 +180,7 @@ export class PeerLink {
     return outcome;
   }
 
-  /** Pings the peer, or closes an unresponsive link. Intervals are counted, not timed, so a stall counts as one. */
+  /** Pings the peer, or closes an unresponsive link. Intervals are counted, so a stall of this process is only one. */
   tick(): void {
     const { maxUnresponsiveIntervals } = this.#options.limits;
     this.wasStable = true;
@@ -203,37 +204,40 @@ export class PeerLink {
   }
 
   /**
-   * Ends a retired link without open calls. The dialling end switches last, so only it knows that no more will come.
+   * Ends a retired link without open calls. Only the dialling end does this: it switches to the new link after the
+   * accepting end, so only it knows that no more calls will come.
    */
   #endIfRetired(): void {
     if (this.#retireTimer === null || this.direction !== 'dialled') return;
-    const asked = this.#calls.size + this.#tokenCalls.size + this.#statusCalls.size + this.#peerQueries.size;
-    if (asked + this.#answering + this.#signing + this.#answeringQueries === 0) this.end(REPLACED);
+    const sentCalls =
+      this.#calls.size + this.#tokenCalls.size + this.#statusCalls.size + this.#peerQueries.size;
+    const receivedCalls = this.#callsBeingAnswered + this.#tokensBeingSigned + this.#queriesBeingAnswered;
+    if (sentCalls + receivedCalls === 0) this.end(REPLACED);
   }
 
   /** Closes the connection after its queue is sent, or after `closeTimeoutMs`. */
   end(reason: string): void {
-    if (this.#closed || this.#closeTimer) return;
-    this.#closing(reason);
+    if (this.#isClosed || this.#closeTimer) return;
+    this.#noteCloseReason(reason);
     this.#closeTimer = setTimeout(() => this.destroy(reason), this.#options.limits.closeTimeoutMs);
     this.#socket.end();
   }
 
   /** Closes at once. */
   destroy(reason: string): void {
-    this.#closing(reason);
+    this.#noteCloseReason(reason);
     this.#socket.destroy();
     this.#finish();
   }
 
   /** Records why the link closes. Keeps the first reason, because later ones are its effects. */
-  #closing(reason: string): void {
+  #noteCloseReason(reason: string): void {
     this.#closeReason ??= reason;
   }
 
   #finish(): void {
-    if (this.#closed) return;
-    this.#closed = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     if (this.#closeTimer) clearTimeout(this.#closeTimer);
     if (this.#retireTimer) clearTimeout(this.#retireTimer);
     const reason = this.#closeReason ?? 'the connection broke';
@@ -246,7 +250,7 @@ export class PeerLink {
   }
 
   #canSend(): boolean {
-    return !this.#closed && this.#socket.writable;
+    return !this.#isClosed && this.#socket.writable;
   }
 
   /** Whether the send queue can take `bytes` more. An empty queue accepts any frame, whatever the limits are. */
@@ -269,8 +273,8 @@ export class PeerLink {
   #ping(): void {
     const now = Math.floor(performance.now());
     this.#sendOrDrop({ type: 'ping', sentAt: now });
-    // A peer with the first protocol sends no time, so this node's clock stands in for it. Without the time of most
-    // voters, a leader could accept no write.
+    // A peer of release 0.1.0 (`FIRST_PROTOCOL`) sends no time, so this node's clock stands in for it. A leader needs
+    // the clocks of most voters for the cluster's time, and would otherwise accept no write.
     if (this.#options.protocol === FIRST_PROTOCOL)
       this.#options.handlers.clock({ time: Date.now(), askedAt: now, answeredAt: now }, this.peer);
   }
@@ -284,12 +288,12 @@ export class PeerLink {
 
   /** Groups messages into frames that are small enough for the peer to process one while the next one arrives. */
   *#batches(messages: readonly Message[]): Generator<readonly Message[], void> {
-    const most = Math.min(FRAME_TARGET_BYTES, this.#options.limits.maxFrameBytes / 2);
+    const maxBatchBytes = Math.min(FRAME_TARGET_BYTES, this.#options.limits.maxFrameBytes / 2);
     let batch: Message[] = [];
     let bytes = 0;
     for (const message of messages) {
       const messageBytes = messageBytesAtMost(message);
-      if (batch.length > 0 && bytes + messageBytes > most) {
+      if (batch.length > 0 && bytes + messageBytes > maxBatchBytes) {
         yield batch;
         batch = [];
         bytes = 0;
@@ -317,10 +321,10 @@ export class PeerLink {
     this.#unresponsiveIntervals = 0;
     const { frames, error } = this.#parse(chunk);
     for (const frame of frames) {
-      if (this.#closed) return;
+      if (this.#isClosed) return;
       this.#handle(frame);
     }
-    if (error && !this.#closed) this.#reject(error.message);
+    if (error && !this.#isClosed) this.#reject(error.message);
     this.#endIfRetired();
   }
 
@@ -369,7 +373,7 @@ export class PeerLink {
         this.#calls.settle(frame.id, frame.outcome);
         return;
       case 'tokenCall':
-        void this.#answerTokenCall(frame.id, frame.order);
+        void this.#answerTokenCall(frame.id, frame.request);
         return;
       case 'tokenAnswer':
         this.#tokenCalls.settle(frame.id, frame.outcome);
@@ -428,11 +432,12 @@ export class PeerLink {
   }
 
   /** Answers a token call. The answer may be dropped: the peer then asks another voter. */
-  async #answerTokenCall(id: number, order: SigningRequest): Promise<void> {
+  async #answerTokenCall(id: number, request: SigningRequest): Promise<void> {
     const { handlers, limits } = this.#options;
-    this.#signing += 1;
-    const signed = this.#signing <= limits.maxCallsPerLink ? await handlers.signToken?.(order) : undefined;
-    this.#signing -= 1;
+    this.#tokensBeingSigned += 1;
+    const signed =
+      this.#tokensBeingSigned <= limits.maxCallsPerLink ? await handlers.signToken?.(request) : undefined;
+    this.#tokensBeingSigned -= 1;
     this.#sendOrDrop({
       type: 'tokenAnswer',
       id,
@@ -442,16 +447,17 @@ export class PeerLink {
 
   async #answerQuery<T>(answer: Promise<T> | undefined, frameOf: (answer: T) => PeerFrame): Promise<void> {
     if (answer === undefined) return;
-    this.#answeringQueries += 1;
+    this.#queriesBeingAnswered += 1;
     this.#sendOrDrop(frameOf(await answer));
-    this.#answeringQueries -= 1;
+    this.#queriesBeingAnswered -= 1;
   }
 
   async #outcomeOf(call: Call): Promise<CallOutcome> {
-    if (this.#answering >= this.#options.limits.maxCallsPerLink) return refused({ type: 'overloaded' });
-    this.#answering += 1;
+    if (this.#callsBeingAnswered >= this.#options.limits.maxCallsPerLink)
+      return refused({ type: 'overloaded' });
+    this.#callsBeingAnswered += 1;
     const outcome = await this.#options.handlers.call(call, this.peer);
-    this.#answering -= 1;
+    this.#callsBeingAnswered -= 1;
     return outcome;
   }
 }

@@ -27,7 +27,9 @@ export interface ListenerOptions {
 
 export interface AcceptedConnection {
   readonly socket: Duplex;
+  /** The first bytes that followed the handshake. */
   readonly head: Buffer;
+  /** `IP:PORT` or `HOST:PORT` of the other end, for the log. */
   readonly remote: string;
   /** The newest peer protocol that both ends support. */
   readonly protocol: number;
@@ -36,27 +38,27 @@ export interface AcceptedConnection {
 
 /**
  * The accepting end of the handshake (handshake/handshake.ts): answers each Upgrade request on the cluster port, except
- * those of invited learners. The connection may be any kind of duplex stream.
+ * those of invited learners (invited/learner-links.ts). The connection may be any kind of duplex stream.
  */
 export class PeerListener {
   readonly #options: ListenerOptions;
   /** Sockets that are closing after an answer. */
-  readonly #leaving = new Set<Duplex>();
-  #running = false;
-  #notRunning = NOT_RUNNING;
+  readonly #closingSockets = new Set<Duplex>();
+  #isRunning = false;
+  #refusalWhileStopped = NOT_RUNNING;
 
   constructor(options: ListenerOptions) {
     this.#options = options;
   }
 
   start(): void {
-    this.#running = true;
+    this.#isRunning = true;
   }
 
   stop(reason = NOT_RUNNING.reason): void {
-    this.#running = false;
-    this.#notRunning = { ...NOT_RUNNING, reason };
-    for (const socket of this.#leaving) socket.destroy();
+    this.#isRunning = false;
+    this.#refusalWhileStopped = { ...NOT_RUNNING, reason };
+    for (const socket of this.#closingSockets) socket.destroy();
   }
 
   /** Answers every request. Never throws, whatever is wrong with the request or its connection. */
@@ -100,7 +102,7 @@ export class PeerListener {
   }
 
   #decide(request: IncomingMessage, socket: Duplex): UpgradeDecision {
-    if (!this.#running) return this.#notRunning;
+    if (!this.#isRunning) return this.#refusalWhileStopped;
     const { handlers, protocols, token, security } = this.#options;
     return checkUpgrade({
       protocols,
@@ -136,10 +138,10 @@ export class PeerListener {
       'Content-Length': String(Buffer.byteLength(body)),
     });
     const timer = setTimeout(() => socket.destroy(), this.#options.closeTimeoutMs);
-    this.#leaving.add(socket);
+    this.#closingSockets.add(socket);
     socket.on('close', () => {
       clearTimeout(timer);
-      this.#leaving.delete(socket);
+      this.#closingSockets.delete(socket);
     });
     // Read and discard the rest of the request. Unread data would reset the connection before the client has read the
     // answer.

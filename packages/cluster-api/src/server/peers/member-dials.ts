@@ -29,7 +29,7 @@ export class MemberDials {
   readonly #options: MemberDialsOptions;
   /** Each function ends one `identify` that has no answer yet. */
   readonly #identifying = new Set<() => void>();
-  #stopped = false;
+  #isStopped = false;
 
   constructor(options: MemberDialsOptions) {
     this.#options = options;
@@ -63,11 +63,11 @@ export class MemberDials {
 
   /** Asks the node at an address for its identity, without opening a link. */
   identify(addr: string, timeoutMs: number): Promise<IdentifyOutcome> {
-    if (this.#stopped) return Promise.resolve(STOPPING);
+    if (this.#isStopped) return Promise.resolve(STOPPING);
     return new Promise((resolve) => {
       const cancel = dial(this.#dialOptions(addr, { type: 'identify' }, timeoutMs), (outcome) => {
         this.#identifying.delete(giveUp);
-        resolve(identified(addr, outcome));
+        resolve(toIdentifyOutcome(addr, outcome));
       });
       const giveUp = (): void => {
         cancel();
@@ -79,7 +79,7 @@ export class MemberDials {
 
   /** Ends each open `identify`. The caller of `dial` cancels its own dials. */
   stop(): void {
-    this.#stopped = true;
+    this.#isStopped = true;
     for (const giveUp of this.#identifying) giveUp();
     this.#identifying.clear();
   }
@@ -107,7 +107,7 @@ export class MemberDials {
 
 const STOPPING: IdentifyOutcome = { type: 'failed', reason: 'this node is stopping' };
 
-function identified(addr: string, outcome: DialOutcome): IdentifyOutcome {
+function toIdentifyOutcome(addr: string, outcome: DialOutcome): IdentifyOutcome {
   switch (outcome.type) {
     case 'identified':
       return { type: 'identified', identity: outcome.peer };

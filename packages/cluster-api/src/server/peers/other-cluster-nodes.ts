@@ -6,8 +6,8 @@ const REMEMBER_MS = 6_000;
 const MAX_NODES = 64;
 
 /**
- * The nodes of other clusters that dial this node as one of their members. A restore leaves such nodes behind. The
- * status lists them as `strays`.
+ * The nodes of other clusters that dial this node as one of their members. A restore from a backup starts a new
+ * cluster, and the remaining nodes of the old one keep dialling its addresses. The status lists them as `strays`.
  */
 export class OtherClusterNodes {
   readonly #seen = new Map<NodeId, { readonly host: string; readonly at: number }>();

@@ -26,7 +26,7 @@ export interface TcpTransportOptions {
   readonly token: ClusterToken;
   /** Default: plain connections. */
   readonly security?: LinkSecurity;
-  /** Default: this node takes no invited learners. */
+  /** Default: this node takes no invited learners (untrusted read replicas that join by an invitation). */
   readonly learners?: LearnerAcceptor;
   readonly limits?: Partial<PeerLimits>;
   /** The peer protocols of this release, unless given. */
@@ -58,7 +58,7 @@ export interface TcpTransport extends PeerTransport {
   /** Whether an open link still uses an earlier token or certificate of this node. */
   hasOutdatedLinks(): boolean;
   /** Asks a voter to sign an identity token. */
-  signToken(to: NodeId, order: SigningRequest, timeoutMs: number): Promise<TokenOutcome>;
+  signToken(to: NodeId, request: SigningRequest, timeoutMs: number): Promise<TokenOutcome>;
   /** Sends a peer query: a question about the request log of a member. */
   queryPeer(to: NodeId, question: string, timeoutMs: number): Promise<PeerQueryOutcome>;
   /** How long this node has had no link with a member. Null if it has one, and for an invited learner. */
@@ -66,8 +66,9 @@ export interface TcpTransport extends PeerTransport {
 }
 
 /**
- * Creates the transport of a trusted node. Its connections are opened by an HTTP Upgrade on the cluster port. Each node
- * dials every other trusted member, so two nodes have a link in each direction. Either link can carry all frames.
+ * Creates the transport of a trusted node, which is any node but an invited learner. Its connections are opened by an
+ * HTTP Upgrade on the cluster port. Each node dials every other trusted member, so two nodes have a link in each
+ * direction. Either link can carry all frames.
  */
 export function createTcpTransport(options: TcpTransportOptions): TcpTransport {
   return new Transport(options);
@@ -90,7 +91,7 @@ class Transport extends LinkRouting implements TcpTransport {
   #membership: LogId = ZERO_LOG_ID;
   #state: 'new' | 'running' | 'stopped' = 'new';
   #pings: NodeJS.Timeout | null = null;
-  #lastLinkClosed: (() => void) | null = null;
+  #onLastLinkClosed: (() => void) | null = null;
 
   constructor(options: TcpTransportOptions) {
     super();
@@ -149,7 +150,7 @@ class Transport extends LinkRouting implements TcpTransport {
     }
     if (this.#links.size === 0) return;
     await new Promise<void>((resolve) => {
-      this.#lastLinkClosed = resolve;
+      this.#onLastLinkClosed = resolve;
     });
   }
 
@@ -179,8 +180,8 @@ class Transport extends LinkRouting implements TcpTransport {
     }
   }
 
-  #renewIfOutdated({ links: { dialled }, announced, dialer }: Peer): void {
-    if (dialled && this.#trust.needsRenewal(dialled, announced)) dialer?.renew();
+  #renewIfOutdated({ links: { dialled }, latestAcceptedProof, dialer }: Peer): void {
+    if (dialled && this.#trust.needsRenewal(dialled, latestAcceptedProof)) dialer?.renew();
   }
 
   setPeers(records: ReadonlyMap<NodeId, NodeRecord>, membership: LogId): void {
@@ -188,10 +189,10 @@ class Transport extends LinkRouting implements TcpTransport {
     this.#membership = membership;
     const self = this.#handlers.identity().node;
     for (const [node, record] of records) {
-      if (node !== self) this.#list(this.#peer(node), record);
+      if (node !== self) this.#trackMember(this.#getOrAddPeer(node), record);
     }
     for (const peer of this.#peers.values()) {
-      if (!records.has(peer.node)) this.#unlist(peer, records);
+      if (!records.has(peer.node)) this.#releaseNonMember(peer, records);
     }
   }
 
@@ -206,7 +207,7 @@ class Transport extends LinkRouting implements TcpTransport {
   }
 
   protected dropped(node: NodeId): void {
-    if (this.#peers.has(node) || this.#learners?.linkTo(node)) this.#lost(node);
+    if (this.#peers.has(node) || this.#learners?.linkTo(node)) this.#reportUnreachable(node);
   }
 
   sendDigests(marks: readonly DigestMark[]): void {
@@ -222,7 +223,7 @@ class Transport extends LinkRouting implements TcpTransport {
     return this.#dials.identify(addr, timeoutMs);
   }
 
-  #peer(node: NodeId): Peer {
+  #getOrAddPeer(node: NodeId): Peer {
     const known = this.#peers.get(node);
     if (known) return known;
     const links = { dialled: null, accepted: null };
@@ -232,7 +233,7 @@ class Transport extends LinkRouting implements TcpTransport {
       dialer: null,
       links,
       linger: null,
-      announced: null,
+      latestAcceptedProof: null,
       lostRun: null,
       seenAt: performance.now(),
     };
@@ -241,11 +242,12 @@ class Transport extends LinkRouting implements TcpTransport {
   }
 
   /** Records a member. Closes links with an outdated instance or address, and dials a new address. */
-  #list(peer: Peer, record: NodeRecord): void {
+  #trackMember(peer: Peer, record: NodeRecord): void {
     if (peer.linger) clearTimeout(peer.linger);
     peer.linger = null;
     const { node } = peer;
-    const moved = !peer.record || this.#locate(node, peer.record.addr) !== this.#locate(node, record.addr);
+    const hasNewAddress =
+      !peer.record || this.#locate(node, peer.record.addr) !== this.#locate(node, record.addr);
     peer.record = record;
     for (const link of openLinks(peer)) {
       if (isExpectedInstance(link.peer, { instance: record.instance, membership: this.#membership }))
@@ -253,7 +255,7 @@ class Transport extends LinkRouting implements TcpTransport {
       this.#detach(peer, link);
       link.destroy('the node id belongs to another data directory now');
     }
-    if (!moved) return;
+    if (!hasNewAddress) return;
     peer.dialer?.stop();
     peer.dialer = this.#createDialer(peer);
     const { dialled } = peer.links;
@@ -268,7 +270,7 @@ class Transport extends LinkRouting implements TcpTransport {
    * Stops dialling a node that is not a member, and closes its links after `unlistedLingerMs`. An empty membership
    * closes no link: this node has not joined a cluster yet.
    */
-  #unlist(peer: Peer, records: ReadonlyMap<NodeId, NodeRecord>): void {
+  #releaseNonMember(peer: Peer, records: ReadonlyMap<NodeId, NodeRecord>): void {
     peer.record = null;
     peer.dialer?.stop();
     peer.dialer = null;
@@ -300,7 +302,7 @@ class Transport extends LinkRouting implements TcpTransport {
   #dial(peer: Peer, settle: (result: DialResult) => void): () => void {
     const member = () => this.#dialledMember(peer);
     const { addr } = member().record;
-    peer.announced = null;
+    peer.latestAcceptedProof = null;
     return this.#dials.dial(member, (outcome) =>
       this.#settleDial(peer, addr, this.#trust.confirm(outcome), settle),
     );
@@ -338,7 +340,7 @@ class Transport extends LinkRouting implements TcpTransport {
     // The peer counts as down only if no link is left and a new dial has failed. One closed link is no sign of a crash,
     // because a proxy may carry only one of the two directions.
     if (openLinks(peer).length > 0) return;
-    this.#lost(node);
+    this.#reportUnreachable(node);
     this.#handlers.down?.(node);
   }
 
@@ -356,12 +358,12 @@ class Transport extends LinkRouting implements TcpTransport {
   }
 
   #accept(identity: PeerIdentity, connection: AcceptedConnection): void {
-    const peer = this.#peer(identity.node);
+    const peer = this.#getOrAddPeer(identity.node);
     const older = peer.links.accepted;
     // Unless it renews the link, a peer that connects again has given up the older one, even if this end has not noticed.
     if (older && !(older.peer.run === identity.run && mayRenew(connection.proof, older.proof)))
       older.destroy('the peer has opened a newer connection');
-    peer.announced = connection.proof;
+    peer.latestAcceptedProof = connection.proof;
     this.#open({ peer, identity, direction: 'accepted', connection });
     peer.dialer?.wake();
   }
@@ -384,7 +386,7 @@ class Transport extends LinkRouting implements TcpTransport {
       limits: this.#limits,
       handlers: this.#handlers,
       onEvent: this.#onEvent,
-      onClosed: (closed, reason) => this.#closed(peer, closed, reason),
+      onClosed: (closed, reason) => this.#handleClosed(peer, closed, reason),
     });
     // The peer may have been removed from the map while it had no links.
     this.#peers.set(peer.node, peer);
@@ -400,27 +402,27 @@ class Transport extends LinkRouting implements TcpTransport {
   #detach(peer: Peer, link: PeerLink): void {
     peer.links[link.direction] = null;
     if (link.direction === 'dialled') {
-      // Short links slow down the dialer only if they lead to the same process again. So the crash of a restarted peer
-      // is noticed as soon as any other.
+      // A short-lived link lengthens the pause before the next dial only if the previous lost link led to the same
+      // process. Otherwise a peer that crashes soon after a restart would be dialled late, and reported as down late.
       peer.dialer?.linkLost(link.wasStable || link.peer.run !== peer.lostRun);
       peer.lostRun = link.peer.run;
     }
     this.#forgetIfUnused(peer);
   }
 
-  #closed(peer: Peer, link: PeerLink, reason: string): void {
+  #handleClosed(peer: Peer, link: PeerLink, reason: string): void {
     this.#links.delete(link);
     peer.seenAt = performance.now();
     this.#onEvent({ type: 'linkClosed', node: peer.node, direction: link.direction, reason });
     // A detached link was closed on purpose, not lost.
     if (peer.links[link.direction] === link) {
       this.#detach(peer, link);
-      this.#lost(peer.node);
+      this.#reportUnreachable(peer.node);
     }
-    if (this.#links.size === 0) this.#lastLinkClosed?.();
+    if (this.#links.size === 0) this.#onLastLinkClosed?.();
   }
 
-  #lost(node: NodeId): void {
+  #reportUnreachable(node: NodeId): void {
     if (this.#state !== 'stopped') this.#handlers.unreachable(node);
   }
 }
@@ -437,8 +439,8 @@ interface Peer {
    * The proof of the last link that the peer has opened since this node began its latest dial. It may show a new
    * certificate of the peer.
    */
-  announced: LinkProof | null;
-  /** The run id of the process at the other end of the last dialled link that was closed. */
+  latestAcceptedProof: LinkProof | null;
+  /** The random id (`run`) of the process at the other end of the last dialled link that was closed. */
   lostRun: string | null;
   /** When its last link was closed, or when this node first knew of it. */
   seenAt: number;
@@ -451,7 +453,7 @@ function openLinks(peer: Peer): PeerLink[] {
 }
 
 /**
- * Prefers the link that this node has opened. A node without a known address is reached over the link that it has
+ * Prefers the link that this node has opened. A peer without a known address is reached over the link that the peer has
  * opened.
  */
 function linkTo(peer: Peer): PeerLink | null {

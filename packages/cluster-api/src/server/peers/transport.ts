@@ -8,8 +8,11 @@ import type { SnapshotFrame } from './wire/snapshot-frame.ts';
 import type { TokenOutcome } from './wire/token-call.ts';
 
 // The interfaces between a node and its peer connections. A link is an open, authenticated connection with one peer. It
-// carries frames: Raft messages, calls that expect an answer, snapshots, digests and pings. tcp-transport.ts implements
-// the transport of a trusted node, and invited/voter-links.ts that of an invited learner.
+// carries frames: Raft messages, calls that expect an answer, snapshots, digests and pings. A digest is a hash of all
+// entries that a node has applied; nodes compare them to find diverged data.
+//
+// invited/voter-links.ts implements the transport of an invited learner: an untrusted read replica that joins by an
+// invitation. tcp-transport.ts implements that of all other nodes, the trusted ones.
 
 /** The callbacks of a transport to its node. */
 export interface PeerHandlers {
@@ -18,8 +21,8 @@ export interface PeerHandlers {
    */
   identity(to?: NodeId): PeerIdentity;
   /**
-   * Accepts or refuses a peer that has proved the token, before any frame is read. Both ends of a connection do this.
-   * With `dialled`, the peer answered at the address of that member, so its identity is certain.
+   * Accepts or refuses a peer that has proved the cluster token, before any frame is read. Both ends of a connection do
+   * this. With `dialled`, the peer answered at the address of that member, so its identity is certain.
    */
   admit(peer: PeerIdentity, direction: LinkDirection): Admission;
   /**
@@ -29,8 +32,8 @@ export interface PeerHandlers {
   receive(messages: readonly Message[], from: PeerIdentity): string | null;
   /** Carries out a call that another node has forwarded. Never rejects. */
   call(call: Call, from: PeerIdentity): Promise<CallOutcome>;
-  /** Signs an identity token for a peer. Never rejects. Default: refuses. */
-  signToken?(order: SigningRequest): Promise<TokenOutcome>;
+  /** Signs an identity token (a JWT for a guest) at a peer's request. Never rejects. Default: refuses. */
+  signToken?(request: SigningRequest): Promise<TokenOutcome>;
   /**
    * Returns this node's status as JSON. Only an invited learner has this handler. Never rejects. Default: no answer.
    */

@@ -14,15 +14,15 @@ export async function watchFiles(
   signal: AbortSignal,
 ): Promise<void> {
   let reported: string | undefined;
-  let last: string | undefined;
+  let previous: string | undefined;
   while (!signal.aborted) {
-    const now = await describe(files());
-    reported ??= now;
-    if (now === last && now !== reported) {
-      reported = now;
+    const current = await fingerprintOf(files());
+    reported ??= current;
+    if (current === previous && current !== reported) {
+      reported = current;
       onChange();
     }
-    last = now;
+    previous = current;
     await sleep(INTERVAL_MS, undefined, { ref: false });
   }
 }
@@ -31,13 +31,13 @@ export async function watchFiles(
  * Returns a text that changes when any of the files changes. Checks one file at a time: a hung mount then blocks only
  * one thread of libuv's pool, which fsync needs too.
  */
-async function describe(files: readonly string[]): Promise<string> {
+async function fingerprintOf(files: readonly string[]): Promise<string> {
   const lines: string[] = [];
-  for (const file of files) lines.push(await describeFile(file));
+  for (const file of files) lines.push(await fingerprintOfFile(file));
   return lines.join('\n');
 }
 
-async function describeFile(file: string): Promise<string> {
+async function fingerprintOfFile(file: string): Promise<string> {
   try {
     const { dev, ino, size, mtimeMs } = await stat(file);
     return `${dev} ${ino} ${size} ${mtimeMs}`;

@@ -3,7 +3,8 @@ import type { ResourceLimits } from 'node:worker_threads';
 
 // V8's memory settings. Two further ones are left alone on purpose. The memory reducer stays on, although it discards
 // compiled code in a quiet moment: without it, the next writes take up to a sixth less CPU, but an idle node keeps up
-// to 50 MiB more. And earlier optimization would slow a node that has just started.
+// to 50 MiB more. And V8's thresholds for optimizing code stay, because earlier optimization would slow a node that has
+// just started.
 
 /**
  * Heap limits of the HTTP thread. By default V8 lets the young generation of a busy thread grow to 192 MiB. It derives
@@ -16,8 +17,9 @@ export const HTTP_THREAD_HEAP: ResourceLimits = {
 };
 
 /**
- * Keeps the heaps of all threads close to their live size. On a machine with much memory, V8 by default collects old garbage
- * only when a heap has grown fourfold. A heap limit would also change that, but would end the node at a peak.
+ * Keeps the heaps of all threads close to their live size. On a machine with much memory, V8 by default collects old
+ * garbage only when a heap has grown fourfold. A heap limit would also make V8 collect sooner, but the node would crash
+ * when a peak exceeds the limit.
  *
  * Call it after the start: with changed flags, V8 rejects the code in its compile cache.
  */

@@ -40,7 +40,7 @@ export function reportDroppedLines(logger: Logger): void {
   let reported = 0;
   const report = (): void => {
     const dropped = droppedLogLines() - reported;
-    if (dropped === 0 || !queue.isFlowing) return;
+    if (dropped === 0 || !queue.isOutputWritable) return;
     reported += dropped;
     unfiltered.warn(
       { dropped, total: reported },

@@ -3,14 +3,14 @@ import { processMemory } from './vitals.ts';
 /** When the reader of the log is slow, lines wait in memory up to this size. Further lines are dropped. */
 const MAX_UNWRITTEN_BYTES = 4 * 1024 * 1024;
 
-// The cells of the shared state.
+// The indexes of the cells in shared memory. "The writer" is the log thread, which writes to standard output.
 const LOCK = 0;
 /** Bytes that the writer has not taken yet. */
 const QUEUED = 1;
 /** Queued bytes, plus the bytes that the writer has taken but not yet written. */
 const UNWRITTEN = 2;
 const HAS_WRITER = 3;
-const IS_FLOWING = 4;
+const IS_OUTPUT_WRITABLE = 4;
 const CELLS = 5;
 
 /** The log lines of all threads on their way to the log thread, in order. All instances share their memory. */
@@ -18,13 +18,13 @@ export class LogQueue {
   readonly #cells = new Int32Array(processMemory('metad.log.cells', CELLS * Int32Array.BYTES_PER_ELEMENT));
   readonly #bytes = Buffer.from(processMemory('metad.log.bytes', MAX_UNWRITTEN_BYTES));
 
-  /** Whether the last write succeeded. */
-  get isFlowing(): boolean {
-    return Atomics.load(this.#cells, IS_FLOWING) === 1;
+  /** Whether the last write to standard output succeeded. */
+  get isOutputWritable(): boolean {
+    return Atomics.load(this.#cells, IS_OUTPUT_WRITABLE) === 1;
   }
 
-  set isFlowing(isFlowing: boolean) {
-    Atomics.store(this.#cells, IS_FLOWING, Number(isFlowing));
+  set isOutputWritable(isOutputWritable: boolean) {
+    Atomics.store(this.#cells, IS_OUTPUT_WRITABLE, Number(isOutputWritable));
   }
 
   /** Returns true to the first caller only, which must start the writer. */
@@ -51,6 +51,7 @@ export class LogQueue {
     return this.#locked(() => Buffer.from(this.#bytes.subarray(0, Atomics.exchange(this.#cells, QUEUED, 0))));
   }
 
+  /** Reports that the writer has written or dropped this many of the bytes that it took. */
   release(bytes: number): void {
     Atomics.sub(this.#cells, UNWRITTEN, bytes);
     Atomics.notify(this.#cells, UNWRITTEN);

@@ -11,6 +11,7 @@ const RETRY_MS = 10;
  * closed pipe, the line is dropped.
  */
 const TEMPORARY_ERRORS: ReadonlySet<unknown> = new Set(['EAGAIN', 'EINTR', 'ENOSPC', 'EDQUOT']);
+/** Nothing notifies this cell, so `Atomics.wait` on it sleeps for the whole timeout. */
 const NEVER_NOTIFIED = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
 
 /**
@@ -35,9 +36,9 @@ function writeLine(line: Buffer): void {
   for (let written = 0; written < line.length; ) {
     try {
       written += writeSync(output, line, written);
-      queue.isFlowing = true;
+      queue.isOutputWritable = true;
     } catch (error) {
-      queue.isFlowing = false;
+      queue.isOutputWritable = false;
       if (!TEMPORARY_ERRORS.has((error as NodeJS.ErrnoException).code)) {
         countDroppedLogLines(1);
         return;

@@ -1,7 +1,7 @@
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 
-// The health of the process itself: threads that are stuck, and log lines that were dropped. The consensus thread and
-// the HTTP thread watch each other with a `ThreadWatch`.
+// The health of the process itself: threads that are stuck, and log lines that were dropped. The consensus thread (the
+// main thread, which runs Raft) and the HTTP thread (which serves clients) watch each other with a `ThreadWatch`.
 
 const PING_INTERVAL_MS = 1_000;
 /** A thread is stuck when a ping is unanswered for this many intervals. */

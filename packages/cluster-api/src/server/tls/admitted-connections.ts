@@ -5,7 +5,7 @@ import type { SharedKey } from './shared-key.ts';
 
 /**
  * Interval for closing connections whose client certificate has expired. Each request checks the expiry itself, so this
- * matters only for waits, streams and idle connections.
+ * matters only for long polls, streams and idle connections.
  */
 const EXPIRY_CHECK_MS = 1000;
 
@@ -28,7 +28,7 @@ export interface TlsHandshake {
   readonly clientName: string | null;
   /** The certificate that the port had when the handshake began, as a PEM text. */
   readonly ownCertificate: string | null;
-  /** The names of the shared keys on which the connection depends. */
+  /** The names of the pre-shared keys that the connection may have used. It is closed when any of them is removed. */
   readonly keyNames: readonly string[];
 }
 

@@ -28,7 +28,7 @@ export type ClientTls =
       readonly checkNames?: (alternativeNames: string) => string | null;
     };
 
-/** Only these suites work with a shared key. */
+/** Only these cipher suites work with a pre-shared key. */
 const SHARED_KEY_SUITES = 'TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256';
 
 /** The TLS settings to try, in order of preference, until one of them connects. Null stands for a plain connection. */
@@ -48,7 +48,7 @@ export interface Connection {
 
 /**
  * Opens a connection, trying each of `ways` in order. All outgoing connections of a node begin here, except those of an
- * invited learner.
+ * invited learner (peers/invited/encrypted-upgrade.ts).
  *
  * Calls `settle` once and asynchronously, with the connection or with the error of the first way. The returned function
  * cancels the attempt and closes the socket; `settle` is not called after that.
@@ -58,7 +58,7 @@ export function connect(
   ways: WaysToConnect,
   settle: (outcome: Connection | Error) => void,
 ): () => void {
-  const [way = null, ...others] = ways;
+  const [way = null, ...otherWays] = ways;
   let isSettled = false;
   let giveUp = (): void => void socket.destroy();
   const finish = (outcome: Connection | Error): void => {
@@ -79,9 +79,11 @@ export function connect(
   socket.on('error', (error) => {
     if (isSettled) return;
     const explained = explain(error, way);
-    if (others.length === 0) finish(explained);
+    if (otherWays.length === 0) finish(explained);
     else
-      giveUp = connect(target, others, (outcome) => finish(outcome instanceof Error ? explained : outcome));
+      giveUp = connect(target, otherWays, (outcome) =>
+        finish(outcome instanceof Error ? explained : outcome),
+      );
   });
   return () => {
     isSettled = true;
@@ -118,9 +120,9 @@ function explain(
   error: Error & { readonly code?: string; readonly reason?: string },
   way: ClientTls | null,
 ): Error {
-  const isOfTls =
+  const isTlsError =
     error.reason !== undefined || error.code === 'EPROTO' || error.code?.startsWith('ERR_SSL') === true;
-  if (!isOfTls) return error;
+  if (!isTlsError) return error;
   if (way?.type === 'sharedKey') return new SharedKeyError({ cause: error });
   return new Error(`TLS failed: ${error.reason ?? error.message.split(':').at(-1)?.trim()}`, {
     cause: error,

@@ -4,7 +4,8 @@ import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import { expiryOf, findChain, readCertificates } from '../certificates/chain.ts';
 
 /**
- * Maximum number of issuers to remember. A certificate with a longer chain stays trusted only until `tls_ca` changes.
+ * Maximum number of issuers to remember. A longer chain can't be checked again, so its certificate stays trusted only
+ * until `tls_ca` changes.
  */
 const MAX_INTERMEDIATES = 8;
 const MAX_REMEMBERED_CERTIFICATES = 1024;

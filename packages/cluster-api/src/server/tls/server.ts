@@ -63,6 +63,8 @@ export class SecureConnections {
     this.#server = createTlsServer(options.tls, handshakeTimeoutMs, (socket, name) =>
       this.#findKey(socket, name),
     );
+    // Take the HTTP server's own listener away. It is called later: with the TLS socket after a handshake, or with the
+    // plain socket once its first byte shows that it is not TLS.
     const [serve] = http.listeners('connection');
     if (serve === undefined) throw new Error('an HTTP server serves its connections by a listener');
     http.removeAllListeners('connection');
@@ -73,7 +75,7 @@ export class SecureConnections {
      */
     const handshakes = new Map<string, PendingHandshake>();
     this.#server.on('secureConnection', (secure) => {
-      const client = clientOf(secure);
+      const client = remoteEndpointOf(secure);
       const pending = handshakes.get(client);
       handshakes.delete(client);
       if (pending === undefined || !this.#admitted.add(secure, this.#describeHandshake(secure, pending)))
@@ -84,8 +86,8 @@ export class SecureConnections {
     });
     // Node.js leaves a connection whose handshake fails or takes too long to this listener.
     this.#server.on('tlsClientError', (_error, failed) => failed.destroy());
-    const secure = (socket: Socket): void => {
-      const client = clientOf(socket);
+    const startTls = (socket: Socket): void => {
+      const client = remoteEndpointOf(socket);
       handshakes.set(client, { plain: socket, tls: this.#tls, certificates: this.#certificates });
       socket.once('close', () => {
         // The client may already have opened a new connection from the same port.
@@ -99,7 +101,7 @@ export class SecureConnections {
     http.on('connection', (socket: Socket) => {
       connections.add(socket);
       whenFirstByteArrives(socket, handshakeTimeoutMs, (byte) => {
-        if (byte === TLS_HANDSHAKE) return secure(socket);
+        if (byte === TLS_HANDSHAKE) return startTls(socket);
         if (!this.#admitted.add(socket, null)) connections.refuse(socket, TLS_REQUIRED);
         serve.call(http, socket);
         return socket.resume();
@@ -127,7 +129,8 @@ export class SecureConnections {
 
   #describeHandshake(secure: TLSSocket, { tls, certificates }: PendingHandshake): TlsHandshake {
     const verified = certificates.read(secure);
-    // A resumed session can outlive its certificate. Like any client with an invalid one, it then needs a token.
+    // A resumed session can outlive its certificate. Its client then counts as having no certificate, and needs a
+    // bearer token.
     const presented = verified?.isTrusted(this.#tls.ca) ? verified : null;
     // A resumed session does not tell which shared key it came from. On a port without a certificate, it depends on all
     // of them.
@@ -199,6 +202,6 @@ export function clientNameOf(socket: Socket | null): string | null {
   return handshake?.presented?.isTrusted() ? handshake.clientName : null;
 }
 
-function clientOf({ remoteAddress, remotePort }: Socket): string {
+function remoteEndpointOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`;
 }

@@ -5,8 +5,8 @@ import { type ConfigOutcome, loadConfig } from '../../config/load-config.ts';
 
 export interface ReaderAnswer {
   /**
-   * The version of the child process. It differs from the node's version if an upgrade has replaced the program's
-   * files.
+   * The release of metad that the child process runs. It differs from the node's release if an upgrade has replaced the
+   * program's files.
    */
   readonly version: string;
   readonly outcome: ConfigOutcome;

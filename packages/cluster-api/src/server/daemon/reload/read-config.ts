@@ -9,8 +9,8 @@ const TIMEOUT_SECONDS = 10;
 const TIMED_OUT = `the files were not read within ${TIMEOUT_SECONDS} s; look for a hung mount or a FIFO, then send SIGHUP`;
 
 /**
- * Runs `loadConfig` in a child process. A read from a hung mount or a FIFO may never return, and a process can be killed
- * then. A thread can't, and would keep the node from exiting.
+ * Runs `loadConfig` in a child process. A read from a hung mount or a FIFO may never return, and a process can be
+ * killed then. A blocked thread can't be killed, and would keep the node from exiting.
  */
 export async function readConfig(args: readonly string[], signal: AbortSignal): Promise<ConfigOutcome> {
   const { promise, resolve, reject } = Promise.withResolvers<ReaderAnswer>();

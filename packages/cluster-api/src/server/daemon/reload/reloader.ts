@@ -24,8 +24,8 @@ export class Reloader {
   readonly #options: ReloaderOptions;
   #config: NodeConfig;
   #retry: NodeJS.Timeout | undefined;
-  #isRunning = false;
-  #isWanted = false;
+  #isReloading = false;
+  #isReloadRequested = false;
 
   constructor(options: ReloaderOptions) {
     this.#options = options;
@@ -42,15 +42,15 @@ export class Reloader {
    * during a reload share one further reload.
    */
   async reload(daemon: Daemon): Promise<void> {
-    this.#isWanted = true;
-    if (this.#isRunning) return;
-    this.#isRunning = true;
-    while (this.#isWanted && !this.#options.signal.aborted) {
-      this.#isWanted = false;
+    this.#isReloadRequested = true;
+    if (this.#isReloading) return;
+    this.#isReloading = true;
+    while (this.#isReloadRequested && !this.#options.signal.aborted) {
+      this.#isReloadRequested = false;
       const plan = await this.#read();
       if (plan !== null) this.#apply(plan, daemon);
     }
-    this.#isRunning = false;
+    this.#isReloading = false;
   }
 
   async #read(): Promise<ReloadPlan | null> {

@@ -13,10 +13,11 @@ type CredentialSettings = Pick<NodeConfig, 'clusterTokens' | 'tls'>;
 export interface LinkSecurity {
   /**
    * Returns the TLS settings to try for the cluster port of a node, in order of preference. `node` is null when any
-   * node may answer. There are several only in the mode `both`, in which the peers may have other settings.
+   * node may answer. There are several only with `tls_cluster: both` (with and without TLS), because the peers may then
+   * have other settings.
    */
   waysToConnect(node: NodeId | null): WaysToConnect;
-  /** Returns why a link with that node may not open or stay open, or null. Does not check the token. */
+  /** Returns why a link with that node may not open or stay open, or null. Does not check the cluster token. */
   checkLink(proof: LinkProof, node: NodeId): string | null;
   /** The certificate that this node presents on new links, as a PEM text. */
   readonly certificate: string | null;

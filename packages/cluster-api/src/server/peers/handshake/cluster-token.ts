@@ -1,10 +1,10 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { type SharedKey, sharedKeyOf } from '../../tls/shared-key.ts';
 
-// Both ends of a peer connection prove that they know the cluster token, without sending it. The same holds for a
-// request to join. Each end signs a random number from the other end, together with its own identity. A node without
-// the token learns nothing about this node, and a recorded exchange can't be used again. Over TLS they also
-// sign a secret of the connection, so a proxy can't pass on their proofs.
+// Both ends of a peer connection prove that they know the cluster token, without sending it. A request to join a
+// cluster is signed in the same way. Each end signs a random number from the other end, together with its own identity.
+// A node without the token learns nothing about this node, and a recorded exchange can't be used again. Over TLS they
+// also sign a secret of the connection, so a proxy can't pass on their proofs.
 
 /** Header with the random number of the accepting node. A dialling node asks for it with the value {@link ASK}. */
 export const CHALLENGE = 'x-metad-challenge';
@@ -12,7 +12,7 @@ export const ASK = 'ask';
 /** Header with the random number of the dialling node. */
 export const NONCE = 'x-metad-nonce';
 export const PROOF = 'x-metad-proof';
-const PARTS: ReadonlySet<string> = new Set([CHALLENGE, NONCE, PROOF]);
+const PROOF_HEADERS: ReadonlySet<string> = new Set([CHALLENGE, NONCE, PROOF]);
 
 /** Time limit between the challenge and the signed request. */
 const CHALLENGE_LIFETIME_MS = 10_000;
@@ -59,6 +59,9 @@ export class TokenGate {
     this.#now = now;
   }
 
+  /**
+   * Returns a new challenge: `RANDOM.TIME.SEAL`. The seal is an HMAC, by which this gate recognizes its own challenges.
+   */
   challenge(): string {
     const text = `${randomBytes(24).toString('base64url')}.${Math.floor(this.#now())}`;
     return `${text}.${this.#seal(text)}`;
@@ -86,9 +89,9 @@ export class TokenGate {
   #use(challenge: string): boolean {
     const [random = '', issued = '', seal] = challenge.split('.');
     if (!isEqual(seal, this.#seal(`${random}.${issued}`))) return false;
-    const expired = this.#now() - CHALLENGE_LIFETIME_MS;
-    for (const [used, at] of this.#used) if (at < expired) this.#used.delete(used);
-    if (Number(issued) < expired || this.#used.has(challenge)) return false;
+    const oldestValid = this.#now() - CHALLENGE_LIFETIME_MS;
+    for (const [used, at] of this.#used) if (at < oldestValid) this.#used.delete(used);
+    if (Number(issued) < oldestValid || this.#used.has(challenge)) return false;
     this.#used.set(challenge, Number(issued));
     return true;
   }
@@ -134,7 +137,7 @@ function sign(token: string, words: readonly (string | null)[]): string {
 function signedFields(headers: SignedHeaders): string[] {
   return Object.entries(headers)
     .map(([name, value]) => [name.toLowerCase(), String(value)] as const)
-    .filter(([name]) => name === 'upgrade' || (name.startsWith('x-metad-') && !PARTS.has(name)))
+    .filter(([name]) => name === 'upgrade' || (name.startsWith('x-metad-') && !PROOF_HEADERS.has(name)))
     .map(([name, value]) => `${name}: ${value}`)
     .sort();
 }

@@ -2,8 +2,9 @@ import { decodeProposal, encodeProposal, type FoundingProposal } from '@metad/kv
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
 
-// Empty nodes agree on a new cluster before any of them writes an entry (node/founding/founding.ts). Each one sends its
-// view as JSON in a handshake header. The member names in `VIEW` are therefore part of the peer protocol.
+// To found (bootstrap) a cluster, empty nodes agree on it before any of them writes an entry
+// (node/founding/founding.ts). Each one sends its view as JSON in a handshake header. The field names in `VIEW` are
+// therefore part of the peer protocol.
 
 const NODE_ID = z.int().positive().transform(nodeId);
 const VIEW = z.object({
@@ -47,6 +48,9 @@ export interface FoundingView {
   readonly without: readonly NodeId[];
   /** Whether the operator has allowed a new cluster. It is enough if one member reports it. */
   readonly isAllowed: boolean;
-  /** The proposal that the node has agreed to. It is on disk. */
+  /**
+   * The id and the first membership of the new cluster, as the node has agreed to them and saved them on disk. Null: it
+   * has agreed to none yet.
+   */
   readonly proposal: FoundingProposal | null;
 }

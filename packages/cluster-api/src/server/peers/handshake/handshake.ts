@@ -16,9 +16,12 @@ import {
 import { ALL_MOVED, addAdvice, moveAdvice, replaceAdvice } from './repair-advice.ts';
 
 // A peer connection opens with an HTTP/1.1 Upgrade on the cluster port. The dialling node sends the protocols that it
-// supports, its identity, and the node that it expects. The answer contains the chosen protocol and the identity of
-// the node that answers. Both prove the cluster token (cluster-token.ts), and check the other's identity before any
-// frame is read.
+// supports, its identity, and the node that it expects. The answer contains the chosen protocol and the identity of the
+// node that answers. Both prove the cluster token (cluster-token.ts), and check the other's identity before any frame
+// is read.
+//
+// Besides the node id, an identity has an `instance` (a random id of the data directory) and a `run` (a random id of
+// the process).
 
 /** The purpose of a dial: a link to a certain member, or only the identity of the node that answers. */
 export type DialPurpose = ({ readonly type: 'link' } & ExpectedPeer) | { readonly type: 'identify' };
@@ -51,6 +54,7 @@ export interface Refusal {
   readonly type: 'refused';
   readonly status: 400 | 401 | 409 | 426 | 503;
   readonly reason: string;
+  /** The refused node. Null if its identity was not read. */
   readonly node: NodeId | null;
   /** More headers of the answer, signed. */
   readonly headers?: Readonly<Record<string, string>>;
@@ -77,10 +81,14 @@ export function dialHeaders(
   };
 }
 
-/** Decides about an Upgrade request. `admit` is called last, for a peer that has proved the token. */
+/**
+ * Decides about an Upgrade request. It checks, in this order: the protocol version, the cluster token, the link's TLS,
+ * the cluster id, and that this node is the one that the peer expects. `admit` is called last. A request for a
+ * challenge ends before the token is checked, and a request for the identity right after.
+ */
 export function checkUpgrade(options: {
   readonly headers: IncomingHttpHeaders;
-  /** null: no token is needed. */
+  /** Checks the proof of the cluster token. null: no token is needed. */
   readonly gate: TokenGate | null;
   /** The channel binding of the connection that carries the request; see `bindingOf`. */
   readonly binding?: string;
@@ -97,21 +105,21 @@ export function checkUpgrade(options: {
     if (gate !== null) return { type: 'challenge', challenge: gate.challenge() };
     return refuse(401, `this node has no cluster token: ${TOKEN_ADVICE}`);
   }
-  const proved = gate === null ? { token: null, sign: unsigned } : gate.verify(headers, binding);
+  const proved = gate === null ? { token: null, sign: leaveUnsigned } : gate.verify(headers, binding);
   if (proved === null) return refuse(401, `the cluster token is missing or wrong: ${TOKEN_ADVICE}`);
   const { token, sign } = proved;
   if (headers[IDENTIFY] !== undefined) return { type: 'identify', sign };
   const peer = readIdentity(headers);
   if (!peer)
     return refuse(400, `a peer must send its identity in the headers ${NODE}, ${INSTANCE} and ${RUN}`);
-  const insecure = options.checkLink?.(peer.node) ?? null;
-  if (insecure !== null) return refuse(401, insecure, peer.node);
+  const securityProblem = options.checkLink?.(peer.node) ?? null;
+  if (securityProblem !== null) return refuse(401, securityProblem, peer.node);
   // The cluster is checked before the instance. A restored node also has another data directory, but the advice to
   // replace it would be wrong.
-  const foreign = checkSameCluster(self, peer);
-  if (foreign !== null)
+  const clusterMismatch = checkSameCluster(self, peer);
+  if (clusterMismatch !== null)
     return {
-      ...refuse(409, foreign, peer.node),
+      ...refuse(409, clusterMismatch, peer.node),
       headers: sign({ [OTHER_CLUSTER]: '1' }),
       isOtherCluster: true,
     };
@@ -121,7 +129,9 @@ export function checkUpgrade(options: {
   if (admission.type === 'refused') {
     const refusal = refuse(409, printable(admission.reason), peer.node);
     const { without } = admission;
-    return without === null ? refusal : { ...refusal, headers: sign({ [WITHOUT]: logIdText(without) }) };
+    return without === null
+      ? refusal
+      : { ...refusal, headers: sign({ [MEMBERSHIP_WITHOUT_PEER]: logIdText(without) }) };
   }
   return { type: 'accepted', peer, protocol, token, sign };
 }
@@ -151,7 +161,7 @@ export function checkSameCluster(
 
 /** Reads why the dialling node was refused. The caller must have verified the signature of the headers. */
 export function readRefusal(headers: IncomingHttpHeaders): Pick<RefusedPeer, 'without' | 'isOtherCluster'> {
-  const without = readLogIdText(headers[WITHOUT]);
+  const without = readLogIdText(headers[MEMBERSHIP_WITHOUT_PEER]);
   return headers[OTHER_CLUSTER] === undefined ? { without } : { without, isOtherCluster: true };
 }
 
@@ -172,9 +182,10 @@ const TO_INSTANCE = 'x-metad-to-instance';
 const TO_MEMBERSHIP = 'x-metad-to-membership';
 const IDENTIFY = 'x-metad-identify';
 const OTHER_CLUSTER = 'x-metad-other-cluster';
-const WITHOUT = 'x-metad-without';
+/** In a refusal: the log id of a committed membership that does not contain the dialling node. */
+const MEMBERSHIP_WITHOUT_PEER = 'x-metad-without';
 export const TOKEN_ADVICE = 'start both nodes with the same cluster_token';
-const unsigned: SignAnswer = (headers) => headers;
+const leaveUnsigned: SignAnswer = (headers) => headers;
 const MAX_REASON_CHARS = 1000;
 
 function noCommonProtocol(offer: string | undefined, protocols: ProtocolRange): string {

@@ -25,20 +25,22 @@ export interface PeerIdentity {
   readonly instance: string;
   /** A random id of the process. It tells two processes with copies of one data directory apart. */
   readonly run: string;
-  /** null on a standby that has not joined a cluster. */
+  /** The id of the node's cluster. null on a node that has not joined or founded one yet. */
   readonly cluster: string | null;
   /** The log id of the last membership that the node knows to be committed, or ZERO_LOG_ID. */
   readonly membership: LogId;
   readonly levels: SupportedLevels;
-  /** The public key by which invited learners know this node. Absent before release 0.4.0. */
+  /** The public key by which invited learners (untrusted read replicas) know this node. Absent before release 0.4.0. */
   readonly key?: string;
-  /** Present while the node founds a cluster. */
+  /** Present while the node founds (bootstraps) a cluster. */
   readonly founding?: FoundingView;
   /** How much data the sender last knew to be on the receiver's disk. A receiver that has less was rolled back. */
   readonly remembers?: PeerDisk;
 }
 
-/** The feature levels that a node supports. */
+/**
+ * The feature levels that a node supports. A feature level is a number that says which commands a release understands.
+ */
 export interface SupportedLevels {
   /** The highest level that its release knows. */
   readonly known: number;
@@ -92,7 +94,12 @@ export function readIdentity(headers: IncomingHttpHeaders): PeerIdentity | null 
   const instance = headers[INSTANCE];
   const run = headers[RUN];
   const cluster = headers[CLUSTER] ?? null;
-  if (node === null || !isName(instance) || !isName(run) || (cluster !== null && !isName(cluster)))
+  if (
+    node === null ||
+    !isRandomId(instance) ||
+    !isRandomId(run) ||
+    (cluster !== null && !isRandomId(cluster))
+  )
     return null;
   const membership = readLogIdText(headers[MEMBERSHIP]) ?? ZERO_LOG_ID;
   const identity = { node, instance, run, cluster, membership, levels: readLevels(headers) };
@@ -144,9 +151,9 @@ function readPeerDiskText(value: string | string[] | undefined): PeerDisk | null
   const match =
     typeof value === 'string' ? /^([\w.:-]{1,128}) (\d{1,15})\.(\d{1,15})\.(\d{1,15})$/.exec(value) : null;
   if (!match) return null;
-  const [, instance = '', inTerm, matched, committed] = match;
+  const [, instance = '', markTerm, matched, committed] = match;
   const mark = {
-    term: term(Number(inTerm)),
+    term: term(Number(markTerm)),
     matched: logIndex(Number(matched)),
     committed: logIndex(Number(committed)),
   };
@@ -154,6 +161,6 @@ function readPeerDiskText(value: string | string[] | undefined): PeerDisk | null
 }
 
 /** Whether the value is an instance, run or cluster id. */
-function isName(value: string | string[] | undefined): value is string {
+function isRandomId(value: string | string[] | undefined): value is string {
   return typeof value === 'string' && /^[\w.:-]{1,128}$/.test(value);
 }

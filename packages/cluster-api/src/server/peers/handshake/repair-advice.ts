@@ -10,8 +10,8 @@ export function moveAdvice(node: NodeId): string {
 }
 
 /**
- * Ends the advice to move a member. A node that can reach no other node needs the new addresses of the others, not only
- * its own.
+ * The last words of each advice to run `metadctl member move`. If several nodes have new addresses, the node that gets
+ * the command may reach no other node. It then needs the new addresses of the others, not only its own.
  */
 export const ALL_MOVED = '(name all nodes that have moved in one command)';
 

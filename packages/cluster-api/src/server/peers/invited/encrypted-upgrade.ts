@@ -15,15 +15,16 @@ import {
   protocolOffer,
 } from '../wire/protocol.ts';
 
-// Opens the encrypted connection between an invited learner and a voter. It is a plain HTTP Upgrade with TLS 1.3
-// inside, so the learner needs to know nothing about the TLS settings of the cluster port.
+// Opens the encrypted connection between an invited learner (an untrusted read replica that joins by an invitation) and
+// a voter. It is a plain HTTP Upgrade with TLS 1.3 inside, so the learner needs to know nothing about the TLS settings
+// of the cluster port.
 //
 // The pre-shared key is public, and only spares the voter a certificate. The secrecy comes from the ephemeral key
 // exchange, which OpenSSL always combines with such a key. Neither end is authenticated yet: learner-handshake.ts does
 // that next.
 
 const WELL_KNOWN_KEY = sharedKeyOf('invited learners');
-const INVITED = 'x-metad-invited';
+const INVITED_HEADER = 'x-metad-invited';
 const PROTOCOLS: ProtocolRange = { oldest: 3, newest: PEER_PROTOCOL_VERSION };
 
 /** An encrypted connection whose ends are not authenticated yet. */
@@ -34,7 +35,7 @@ export interface EncryptedConnection {
 }
 
 export function isFromLearner({ headers }: IncomingMessage): boolean {
-  return headers[INVITED] !== undefined;
+  return headers[INVITED_HEADER] !== undefined;
 }
 
 /**
@@ -47,13 +48,13 @@ export function dialEncrypted(addr: string, self: NodeId, signal: AbortSignal): 
     const headers = {
       Connection: 'Upgrade',
       Upgrade: protocolOffer(PROTOCOLS),
-      [INVITED]: '1',
+      [INVITED_HEADER]: '1',
       [NODE]: self,
     };
     const request = httpRequest({ ...target, headers, agent: false, signal });
     request.on('error', reject).end();
     request.on('response', ({ statusCode }) => {
-      reject(new Error(`it answers HTTP ${statusCode}: ${MEANINGS[statusCode ?? 0] ?? NO_VOTER}`));
+      reject(new Error(`it answers HTTP ${statusCode}: ${STATUS_MEANINGS[statusCode ?? 0] ?? NO_VOTER}`));
       request.destroy();
     });
     request.on('upgrade', (response, plain) => {
@@ -70,7 +71,7 @@ export function dialEncrypted(addr: string, self: NodeId, signal: AbortSignal): 
 }
 
 const NO_VOTER = 'it is not the cluster port of a node that takes invited learners';
-const MEANINGS: Readonly<Record<number, string>> = {
+const STATUS_MEANINGS: Readonly<Record<number, string>> = {
   426: 'the releases are too far apart',
   503: 'it is starting, stopping or busy',
 };

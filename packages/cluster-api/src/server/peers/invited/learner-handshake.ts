@@ -15,12 +15,16 @@ import type { EncryptedConnection } from './encrypted-upgrade.ts';
 // 3. The learner checks that signature. It then signs the binding with its own key, and with the key of its invitation.
 // 4. The voter admits or refuses the learner.
 //
-// No secret is sent. verify-voter.ts is the learner's side, and learner-links.ts the voter's. The member names and the
-// roles are part of the peer protocol, so they must not change: `rosters` are voter lists.
+// No secret is sent. verify-voter.ts is the learner's side, and learner-links.ts the voter's. The field names and the
+// roles are part of the peer protocol, so they must not change: `rosters` are voter lists: the signed lists of the
+// addresses and public keys of the voters (voter-list.ts).
 
 const PROOF = z.object({ key: KEY, signature: SIGNATURE });
 const LEVEL = z.int().min(1).max(LAST_FEATURE_LEVEL);
-/** The fields with which each end describes itself. See `PeerIdentity` for `run` and `levels`. */
+/**
+ * The fields with which each end describes itself. `run` is a random id of its process, and `levels` are the feature
+ * levels that it supports.
+ */
 const PROCESS = {
   run: z.string().max(128),
   levels: z.object({ known: LEVEL, allowed: LEVEL }),
@@ -42,8 +46,9 @@ export const LEARNER_LINE = z.object({
  * no other voter would admit the learner, or the leader serves another process with its key. `isCopy` says that such a
  * process runs, and has a link with this voter.
  *
- * A voter admits a member at once. For any other learner it first passes a read barrier, and the leader checks a join
- * again. So a `final` refusal never comes from a stale voter, and the learner may act on it.
+ * A voter admits a member at once. For any other learner it first passes a read barrier, so that its state has all
+ * earlier writes, and the leader checks a join again. So a `final` refusal never comes from a stale voter, and the
+ * learner may act on it.
  */
 export const DECISION_LINE = z.union([
   z.object({ type: z.literal('admitted') }),

@@ -45,7 +45,8 @@ export interface LearnerLinksOptions {
 
 const LIMITS: PeerLimits = {
   ...DEFAULT_PEER_LIMITS,
-  // The largest frames of a learner are a report, its status and a page of its request log.
+  // The largest frames of a learner are a guest's report (such as SSH host keys), its status and a page of its request
+  // log.
   maxReceivedFrameBytes: 256 * 1024,
   maxQueuedBytes: 16 * 1024 * 1024,
   maxCallsPerLink: 1024,
@@ -58,12 +59,16 @@ const LIMITS: PeerLimits = {
 const MAX_HANDSHAKES = 64;
 const MAX_HANDSHAKES_PER_ADDRESS = 32;
 const MAX_LINE_BYTES = 4096;
-/** Time limit for the status call that tests whether a linked learner still runs. Without an answer, it may be dead. */
+/**
+ * Time limit for the status call that tests whether a linked learner still runs. Without an answer in time, it does not
+ * count as running.
+ */
 const COPY_CHECK_TIMEOUT_MS = 1_500;
 
 /**
- * A voter's end of the links with invited learners. It accepts their connections, runs the handshake
- * (learner-handshake.ts), and keeps one link for each learner. A voter never dials an invited learner.
+ * A voter's end of the links with invited learners (untrusted read replicas that join by an invitation). It accepts
+ * their connections, runs the handshake (learner-handshake.ts), and keeps one link for each learner. A voter never
+ * dials an invited learner.
  */
 export class LearnerLinks implements LearnerAcceptor {
   readonly refused = new RefusedLearners();
@@ -71,6 +76,7 @@ export class LearnerLinks implements LearnerAcceptor {
   readonly #links = new Map<NodeId, PeerLink>();
   /** The connections whose handshake is in progress, each with its client's IP address. */
   readonly #handshakes = new Map<Duplex, string>();
+  /** The timer of the pings. Null before `start` and after `stop`. */
   #pings: NodeJS.Timeout | null = null;
 
   constructor(options: LearnerLinksOptions) {
@@ -131,15 +137,15 @@ export class LearnerLinks implements LearnerAcceptor {
       .then((isLinked) => isLinked && release())
       .catch((error: unknown) => {
         socket.destroy();
-        this.#report(null, remote, printable(reasonOf(error)));
+        this.#reportRefusal(null, remote, printable(reasonOf(error)));
       });
   }
 
   #hasCapacityFor(address: string): boolean {
-    const open = [...this.#handshakes.values()];
+    const addresses = [...this.#handshakes.values()];
     return (
-      open.length < MAX_HANDSHAKES &&
-      open.filter((one) => one === address).length < MAX_HANDSHAKES_PER_ADDRESS
+      addresses.length < MAX_HANDSHAKES &&
+      addresses.filter((one) => one === address).length < MAX_HANDSHAKES_PER_ADDRESS
     );
   }
 
@@ -158,14 +164,14 @@ export class LearnerLinks implements LearnerAcceptor {
     if (cluster !== self.cluster) {
       handshake.send(VOTER_LINE, null);
       connection.socket.end();
-      this.#report(null, remote, 'an invited learner of another cluster has dialled this node');
+      this.#reportRefusal(null, remote, 'an invited learner of another cluster has dialled this node');
       return false;
     }
-    const later = this.#options.voterLists().filter((list) => list.serial > serial);
+    const laterLists = this.#options.voterLists().filter((list) => list.serial > serial);
     handshake.send(VOTER_LINE, {
       run: self.run,
       levels: self.levels,
-      rosters: later,
+      rosters: laterLists,
       proof: handshake.prove('voter', key),
     });
     const { proof, invitation, name, run, levels } = await handshake.receive(LEARNER_LINE);
@@ -201,7 +207,7 @@ export class LearnerLinks implements LearnerAcceptor {
     connection.socket.end();
     if (decision.type === 'final' || decision.isCopy)
       this.refused.note({ id: peer.node, name: learner.label, reason: decision.reason });
-    this.#report(peer.node, remote, decision.reason);
+    this.#reportRefusal(peer.node, remote, decision.reason);
     return false;
   }
 
@@ -219,15 +225,16 @@ export class LearnerLinks implements LearnerAcceptor {
 
   /**
    * Decides whether an admitted learner gets its link now. An existing link of another process with its key has
-   * priority.
+   * priority. `run` is a random id of the process, so it tells the two apart. If the other process has answered
+   * (`isCopy`), the newcomer is refused as a copy. If not, the newcomer must dial again until the old link has closed.
    */
   #decideOnLink({ node, instance, run }: PeerIdentity, isCopy: boolean): VoterDecision {
     if (!this.#options.isMember(node, instance)) return { type: 'later', reason: 'it was removed meanwhile' };
     if ((this.#links.get(node)?.peer.run ?? run) === run) return { type: 'admitted' };
     const reason = `another process has a link as node ${node}; give each learner a data directory that was empty at its first start`;
     if (!isCopy) return { type: 'later', reason };
-    // Two copies may each have links with some voters. Only the leader's refusal is final, or they could lock each
-    // other out.
+    // Two copies may each have links with some voters. A final refusal makes a learner close all its links. So only the
+    // leader's refusal is final; otherwise both copies could be refused.
     const type = this.#options.leads() ? 'final' : 'later';
     return { type, reason: `this node is a copy of a running learner: ${reason}`, isCopy };
   }
@@ -257,7 +264,7 @@ export class LearnerLinks implements LearnerAcceptor {
     return link;
   }
 
-  #report(node: NodeId | null, remote: string, reason: string): void {
+  #reportRefusal(node: NodeId | null, remote: string, reason: string): void {
     if (this.#pings !== null)
       this.#options.onEvent({ type: 'linkRefused', node, direction: 'accepted', remote, reason });
   }

@@ -2,15 +2,20 @@ import type { RefusedLearner } from '@metad/metad-api/client';
 
 /** How long a refusal stays listed. A refused learner that still runs dials again after two seconds. */
 const REMEMBER_MS = 6_000;
-/** Maximum number of entries. Anybody who knows the cluster's id can make any number of keys. */
+/**
+ * Maximum number of entries. Anybody who knows the cluster's id can dial with any number of new keys, and each key is
+ * another learner.
+ */
 const MAX_REFUSED = 32;
 
 /**
- * The invited learners that this voter has recently refused, for its status and the health check. They have no link, so
- * nobody can ask them why they serve nothing.
+ * The invited learners (untrusted read replicas) that this voter has recently refused, for its status and the health
+ * check. They have no link, so nobody can ask them why they serve nothing.
  */
 export class RefusedLearners {
-  /** By id and name, as copies share an id. The oldest comes first. */
+  /**
+   * By id and name, because learners that run on copies of one data directory have the same id. The oldest comes first.
+   */
   readonly #seen = new Map<string, { readonly learner: RefusedLearner; readonly at: number }>();
 
   note(learner: RefusedLearner): void {

@@ -13,6 +13,9 @@ import {
   type VoterDecision,
 } from './learner-handshake.ts';
 
+// The learner's side of the handshake in learner-handshake.ts. An invited learner (an untrusted read replica that joins
+// by an invitation) trusts only the keys in its voter list: the signed addresses and public keys of the voters.
+
 /** Enough for all voter lists that a voter keeps. */
 const MAX_LINE_BYTES = 1024 * 1024;
 
@@ -63,6 +66,7 @@ export async function verifyVoter(
       handshake.send(LEARNER_LINE, {
         run: self.run,
         levels: self.levels,
+        // The first label of this machine's host name, without the characters that `LEARNER_LINE` refuses.
         name:
           hostname()
             .replace(/\..*|[^\w-]/g, '')

@@ -33,8 +33,9 @@ const ignore = (): void => undefined;
 const LIMITS = DEFAULT_PEER_LIMITS;
 
 /**
- * The transport of an invited learner. It dials each voter in its voter list, and no other member. It accepts no
- * connection, because an invited learner has no cluster port.
+ * The transport of an invited learner (an untrusted read replica that joins by an invitation). It dials each voter in
+ * its voter list (the signed addresses and public keys of the voters), and no other member. It accepts no connection,
+ * because an invited learner has no cluster port.
  */
 export class VoterLinks extends LinkRouting implements TcpTransport {
   readonly #options: VoterLinksOptions;
@@ -98,7 +99,10 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
       if (!hasKey(trust.voterList, link.peer.instance)) link.destroy('the node is no longer a voter');
   }
 
-  /** Always null. Only peer queries need this value, and an invited learner sends none. */
+  /**
+   * Always null. Only peer queries (questions about another member's request log) need this value, and an invited
+   * learner sends none.
+   */
   awayMs(): null {
     return null;
   }
@@ -127,10 +131,15 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
     return () => attempt.abort();
   }
 
+  /**
+   * Makes one attempt to open a link with the voter at `addr`. It concludes with 'refused' if no link is needed, or if
+   * the cluster refuses this learner; in the second case all other links close too. It rejects on any other failure,
+   * such as the voter's decision `later`.
+   */
   async #connect(addr: string, signal: AbortSignal, conclude: (result: DialResult) => void): Promise<void> {
     const { handlers, trust, key, onDial, onRefused } = this.#options;
     const self = handlers.identity();
-    // A dialer expects its result later.
+    // `PeerDialer` must not get the result before its call of `open` has returned.
     await Promise.resolve();
     // No dial is needed while all voters have links. The result 'refused' makes the dialer take its longest pause.
     if (trust.voterList.voters.every(({ id }) => this.#links.has(id))) return conclude('refused');
@@ -156,7 +165,8 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
 
   /**
    * Whether this learner has no link and has not caught up. Only then does it believe a follower that refuses it as a
-   * copy. A real copy can reach a restarted follower first, and that must not stop the learner that is serving.
+   * copy: a second process with the same key. The real copy can reach a restarted follower first, and that must not
+   * stop the learner that is serving.
    */
   #isNotServing(): boolean {
     return this.#links.size === 0 && !this.#options.hasCaughtUp();

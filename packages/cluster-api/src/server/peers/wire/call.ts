@@ -20,8 +20,9 @@ import {
 // their encoding. The `type` strings are sent, so they must not change.
 
 /**
- * Lets a node find out what has become of a write that it has forwarded, even if the leader never answers. The leader
- * puts the tag into the entry, so the node finds the result in its own log (forwarded-writes.ts).
+ * Lets a node find out what has become of a write that it has forwarded, even if the leader never answers. The tag is
+ * `origin` (a random number for the forwarding process) and `serial` (which counts its writes). The leader puts the tag
+ * into the entry, so the node finds the result in its own log (forwarded-writes.ts).
  */
 export interface Ticket extends Tag {
   /** The leader appends the write only in this term, only once, and with the tag. */
@@ -30,7 +31,10 @@ export interface Ticket extends Tag {
   readonly oldest: number;
 }
 
-/** An invited learner's request to join: the keys that it has proved to a voter, and its unverified name and level. */
+/**
+ * The request to join of an invited learner (an untrusted read replica): the keys that it has proved to a voter, and
+ * its unverified name and level.
+ */
 export interface LearnerProof {
   /** The learner's public key. */
   readonly key: string;
@@ -136,7 +140,7 @@ export function readCall(reader: WireReader): Call {
   if (type === 'transferLeader' && fields === 1) {
     return { type, to: reader.skipNil() ? null : readNodeId(reader) };
   }
-  throw unknown('call', type, fields);
+  throw unknownTypeError('call', type, fields);
 }
 
 function readTicket(reader: WireReader): Ticket {
@@ -187,7 +191,7 @@ export function readCallOutcome(reader: WireReader): CallOutcome {
   }
   if (type === 'refused' && fields === 1) return { type, error: readCallError(reader) };
   if (type === 'unknown' && fields === 1) return { type, message: reader.string() };
-  throw unknown('call outcome', type, fields);
+  throw unknownTypeError('call outcome', type, fields);
 }
 
 function writeResult(result: WriteResult): unknown[] {
@@ -225,14 +229,19 @@ function readResult(reader: WireReader): WriteResult {
   if (fields === 4 && type === 'undoRefused')
     return { type, version: version(reader.integer()), obstacle: readObstacle(reader) };
   if (fields === 4 && type === 'hostConflict') {
-    const [at, named, host, address] = [reader.integer(), reader.string(), reader.string(), reader.string()];
-    const cause = CONFLICT_CAUSES.find((one) => one === named);
+    const [at, causeName, host, address] = [
+      reader.integer(),
+      reader.string(),
+      reader.string(),
+      reader.string(),
+    ];
+    const cause = CONFLICT_CAUSES.find((one) => one === causeName);
     if (cause !== undefined) return { type, version: version(at), conflict: { cause, host, address } };
   }
-  throw unknown('result', type, fields);
+  throw unknownTypeError('result', type, fields);
 }
 
-/** Encoded as three strings: the type, and two fields that may be empty. */
+/** Encodes the reason why an undo was refused as three strings: the type, and two fields that may be empty. */
 function writeObstacle(obstacle: Obstacle): readonly string[] {
   switch (obstacle.type) {
     case 'notKept':
@@ -309,14 +318,15 @@ function readCallError(reader: WireReader): CallError {
         return { type, message: reader.string() };
     }
   }
-  throw unknown('call error', type, fields);
+  throw unknownTypeError('call error', type, fields);
 }
 
+/** Starts to read `[type, …fields]`. `fields` is the number of values that follow the type. */
 function readType(reader: WireReader): { readonly type: string; readonly fields: number } {
   const fields = reader.array() - 1;
   return { type: reader.string(), fields };
 }
 
-function unknown(what: string, type: string, fields: number): WireError {
+function unknownTypeError(what: string, type: string, fields: number): WireError {
   return new WireError(`unknown ${what} ${JSON.stringify(type.slice(0, 40))} of ${fields} fields`);
 }

@@ -2,7 +2,10 @@ import { commandForLevel, FIRST_FEATURE_LEVEL } from '@metad/kv-store';
 import type { Call, CallOutcome } from './call.ts';
 import type { PeerFrame } from './frame.ts';
 
-/** The peer protocol of release 0.1.0. While a cluster is upgraded, nodes of both releases are in it. */
+/**
+ * The version of the peer protocol that release 0.1.0 speaks. While a cluster is upgraded, it has nodes of that release
+ * and of this one.
+ */
 export const FIRST_PROTOCOL = 2;
 
 /** Returns a frame as release 0.1.0 can read it, or null if it has no meaning there. */
@@ -33,6 +36,7 @@ function callForFirstProtocol(call: Call): Call | null {
   return command && { ...call, command };
 }
 
+/** Leaves out what release 0.1.0 does not know: the flag `isFinal` of a result, and the error `disksFull`. */
 function outcomeForFirstProtocol(outcome: CallOutcome): CallOutcome {
   if (outcome.type === 'done' && outcome.result.type === 'applied') {
     const { type, version } = outcome.result;

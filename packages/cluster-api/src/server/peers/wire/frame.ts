@@ -22,10 +22,14 @@ import {
   writeTokenOutcome,
 } from './token-call.ts';
 
-// The frames of a link, and their encoding. A frame is a 32-bit length, followed by a msgpack array whose first element
-// is the number of the frame type. Before you change any encoding, see protocol.ts.
+// The frames of a link (an open connection between two nodes), and their encoding. A frame is a 32-bit length, followed
+// by a msgpack array whose first element is the number of the frame type. Before you change any encoding, see
+// protocol.ts.
 
-/** The digest of all entries up to `index`, on one node. See `StateMachine.digest` of kv-store. */
+/**
+ * The digest (a hash) of all entries up to `index`, on one node. Nodes compare them to find diverged data. See
+ * `StateMachine.digest` of kv-store.
+ */
 export interface DigestMark {
   readonly index: LogIndex;
   readonly digest: string;
@@ -34,13 +38,18 @@ export interface DigestMark {
 /** The frames of a peer connection, in both directions. */
 export type PeerFrame =
   | { readonly type: 'messages'; readonly messages: readonly Message[] }
-  /** `id` is chosen by the caller, and is unique among its open calls on the connection. */
+  /**
+   * A node forwards a write or a membership change to the leader. `id` is chosen by the caller, and is unique among its
+   * open calls on the connection. The `answer` repeats it.
+   */
   | { readonly type: 'call'; readonly id: number; readonly call: Call }
   | { readonly type: 'answer'; readonly id: number; readonly outcome: CallOutcome }
-  /** A node asks a voter to sign an identity token. These ids are independent of those of `call`. */
-  | { readonly type: 'tokenCall'; readonly id: number; readonly order: SigningRequest }
+  /**
+   * A node asks a voter to sign an identity token (a JWT for a guest). These ids are independent of those of `call`.
+   */
+  | { readonly type: 'tokenCall'; readonly id: number; readonly request: SigningRequest }
   | { readonly type: 'tokenAnswer'; readonly id: number; readonly outcome: TokenOutcome }
-  /** A voter asks an invited learner for its status. The answer is JSON. */
+  /** A voter asks an invited learner (an untrusted read replica) for its status. The answer is JSON. */
   | { readonly type: 'statusCall'; readonly id: number }
   | { readonly type: 'statusAnswer'; readonly id: number; readonly text: string }
   /** A peer query: a node asks a member about its request log. Question and answer are JSON. */
@@ -54,7 +63,7 @@ export type PeerFrame =
   | { readonly type: 'disk'; readonly writableBytes: number }
   /**
    * Asks for the other node's wall clock, and shows that the sender is alive. `sentAt` is the sender's monotonic clock.
-   * It is null in the first protocol, in which a ping gets no answer.
+   * It is null in the protocol of release 0.1.0 (first-protocol.ts), in which a ping gets no answer.
    */
   | { readonly type: 'ping'; readonly sentAt: number | null }
   /** The answer to a ping, with its `sentAt` and the wall clock, both in whole milliseconds. */
@@ -76,6 +85,8 @@ export function encodeFrameParts(frame: PeerFrame): readonly Uint8Array[] {
   const { bytes } = frame.frame;
   // Short chunks have another msgpack header, and cost little to copy.
   if (bytes.byteLength <= MAX_UINT16) return [encodeFrame(frame)];
+  // Encode the frame with an empty chunk, which is its last value. Then put the header of the real chunk in its place,
+  // and correct both lengths.
   const empty = encodeFrame({ type: 'snapshot', frame: { ...frame.frame, bytes: NO_BYTES } });
   const head = Buffer.concat([empty.subarray(0, -EMPTY_BIN_BYTES), BIN32_HEADER]);
   head.writeUInt32BE(bytes.byteLength, head.length - 4);
@@ -100,6 +111,7 @@ const MAX_UINT16 = 0xffff;
 const EMPTY_BIN_BYTES = 2;
 const BIN32_HEADER = Buffer.from([0xc6, 0, 0, 0, 0]);
 
+// The numbers of the frame types.
 const MESSAGES = 0;
 const CALL = 1;
 const ANSWER = 2;
@@ -124,7 +136,7 @@ function writeFrame(frame: PeerFrame): unknown[] {
     case 'answer':
       return [ANSWER, frame.id, writeCallOutcome(frame.outcome)];
     case 'tokenCall':
-      return [TOKEN_CALL, frame.id, writeSigningRequest(frame.order)];
+      return [TOKEN_CALL, frame.id, writeSigningRequest(frame.request)];
     case 'tokenAnswer':
       return [TOKEN_ANSWER, frame.id, writeTokenOutcome(frame.outcome)];
     case 'statusCall':
@@ -161,7 +173,7 @@ function readFrame(reader: WireReader): PeerFrame {
     return { type: 'answer', id: reader.integer(), outcome: readCallOutcome(reader) };
   }
   if (kind === TOKEN_CALL && fields === 3)
-    return { type: 'tokenCall', id: reader.integer(), order: readSigningRequest(reader) };
+    return { type: 'tokenCall', id: reader.integer(), request: readSigningRequest(reader) };
   if (kind === TOKEN_ANSWER && fields === 3)
     return { type: 'tokenAnswer', id: reader.integer(), outcome: readTokenOutcome(reader) };
   if (kind === STATUS_CALL && fields === 2) return { type: 'statusCall', id: reader.integer() };

@@ -83,7 +83,7 @@ function entryBytesAtMost(entry: Entry): number {
 
 /** Maximum size of an encoded integer. */
 const INTEGER_BYTES = 9;
-/** Upper bound for the envelope, the round, and three log ids with their array headers. */
+/** Upper bound for the envelope, the number of the heartbeat round, and three log ids with their array headers. */
 const FIXED_BYTES = 192;
 
 function writeFields(message: Message): unknown[] {
@@ -128,6 +128,7 @@ interface MessageReader {
   readonly message: (reader: WireReader, envelope: Envelope) => Message;
 }
 
+/** Every message begins with `kind`, `from`, `to` and `term`. */
 const ENVELOPE_FIELDS = 4;
 
 // The fields are read in the order in which each literal lists them.
@@ -206,7 +207,10 @@ const READERS: ReadonlyMap<number, MessageReader> = new Map<number, MessageReade
   [KIND.timeoutNow, { fields: 0, message: (_, envelope) => ({ type: 'timeoutNow', ...envelope }) }],
   [
     KIND.readIndexRequest,
-    { fields: 1, message: (r, envelope) => ({ type: 'readIndexRequest', ...envelope, reads: readReads(r) }) },
+    {
+      fields: 1,
+      message: (r, envelope) => ({ type: 'readIndexRequest', ...envelope, reads: readReadIds(r) }),
+    },
   ],
   [
     KIND.readIndexResponse,
@@ -215,7 +219,7 @@ const READERS: ReadonlyMap<number, MessageReader> = new Map<number, MessageReade
       message: (r, envelope) => ({
         type: 'readIndexResponse',
         ...envelope,
-        reads: readReads(r),
+        reads: readReadIds(r),
         index: r.skipNil() ? null : logIndex(r.integer()),
       }),
     },
@@ -275,6 +279,6 @@ export function readSnapshotMeta(reader: WireReader): SnapshotMeta {
   };
 }
 
-function readReads(reader: WireReader): number[] {
+function readReadIds(reader: WireReader): number[] {
   return readList(reader, () => reader.integer());
 }

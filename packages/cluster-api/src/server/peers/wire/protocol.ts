@@ -11,7 +11,8 @@ export interface ProtocolRange {
 
 /**
  * The newest version of the peer protocol. Raise it with every change to the encoding of frames. The exception is an
- * addition that is never sent to older releases, because it depends on a feature level.
+ * addition that is never sent to older releases, because it depends on a feature level: the number that says which
+ * commands a release understands.
  */
 export const PEER_PROTOCOL_VERSION = 3;
 

@@ -63,7 +63,10 @@ export function readEntries(reader: WireReader, previous: LogId): Entry[] {
   });
 }
 
-/** Encodes a membership in the form of the cluster API: `{configs, nodes: {id: {addr, instance?, invitation?}}}`. */
+/**
+ * Encodes a membership in the form of the cluster API: `{configs, nodes: {id: {addr, instance?, invitation?}}}`.
+ * `configs` has one set of voters, or two during a joint change.
+ */
 export function writeMembership(membership: Membership): unknown {
   return { configs: membership.configs, nodes: Object.fromEntries(membership.nodes) };
 }

@@ -6,19 +6,20 @@ import { readMessage, readSnapshotMeta, writeMessage, writeSnapshotMeta } from '
  * Frames from the sender of a snapshot. `id` identifies a transfer on its connection, and is repeated in each answer.
  */
 export type SnapshotRequest =
-  /** The answer says how much the receiver already has. */
+  /** Begins or resumes a transfer. The answer says how much the receiver already has. */
   | {
       readonly type: 'offer';
       readonly id: number;
       /** The term of the sender. A later leader replaces an earlier one. */
       readonly term: Term;
       readonly meta: SnapshotMeta;
+      /** The size of the whole snapshot. */
       readonly bytes: number;
       /** SHA-256 in hex. Offers with the same checksum have the same bytes. */
       readonly checksum: string;
     }
   | { readonly type: 'chunk'; readonly id: number; readonly offset: number; readonly bytes: Uint8Array }
-  /** All bytes are sent. The receiver steps `message` after it has verified them. */
+  /** All bytes are sent. The receiver verifies them, and then passes `message` to its Raft core. */
   | { readonly type: 'finish'; readonly id: number; readonly message: InstallSnapshot };
 
 /** Frames from the receiver. */
@@ -27,7 +28,7 @@ export type SnapshotAnswer =
    * Everything before `offset` is written: continue there. Also sent during verification, to show that it goes on.
    */
   | { readonly type: 'progress'; readonly id: number; readonly offset: number }
-  /** The receiver has stepped the message. */
+  /** The receiver has passed the message of `finish` to its Raft core. */
   | { readonly type: 'done'; readonly id: number }
   | { readonly type: 'refused'; readonly id: number; readonly reason: string };
 

@@ -2,8 +2,9 @@ import { SIGNING_ALGORITHMS, WireError, type WireReader } from '@metad/kv-store/
 import type { Checked } from '@metad/metad-api';
 import type { SigningRequest } from '@metad/metad-api/internal';
 
-// A node without a signing key asks a voter to sign an identity token. It sends the client's address, the id of its
-// address lease, and the audience, but never the JWT claims: the voter reads those from its own state.
+// A node without a signing key asks a voter to sign an identity token: a JWT with which a guest proves who it is. It
+// sends the client's address, the id of the address lease (which is new each time that the address is assigned), and
+// the audience, but never the JWT claims: the voter reads those from its own state.
 //
 // Signing needs feature level 3, so no earlier release gets these frames, and they have no protocol version of their
 // own.
@@ -27,13 +28,13 @@ export function writeSigningRequest({
 
 export function readSigningRequest(reader: WireReader): SigningRequest {
   reader.tuple(4);
-  const [client, leaseId, audience, named] = [
+  const [client, leaseId, audience, algorithmName] = [
     reader.string(),
     reader.string(),
     reader.string(),
     reader.string(),
   ];
-  const algorithm = SIGNING_ALGORITHMS.find((one) => one === named);
+  const algorithm = SIGNING_ALGORITHMS.find((one) => one === algorithmName);
   if (algorithm === undefined) throw new WireError('unknown signing algorithm');
   return { client, tenure: leaseId, audience, algorithm };
 }

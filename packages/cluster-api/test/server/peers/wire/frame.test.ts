@@ -23,7 +23,7 @@ import {
   snapshotFrames,
 } from '../../../support/peer-arbitraries.ts';
 
-const tokenOrders = fc.record({
+const signingRequests = fc.record({
   client: fc.string(),
   tenure: fc.string(),
   audience: fc.string(),
@@ -41,7 +41,7 @@ const frames: fc.Arbitrary<PeerFrame> = fc.oneof(
   fc.record({ type: fc.constant('messages' as const), messages: fc.array(messages, { maxLength: 5 }) }),
   fc.record({ type: fc.constant('call' as const), id: fc.maxSafeNat(), call: calls }),
   fc.record({ type: fc.constant('answer' as const), id: fc.maxSafeNat(), outcome: callOutcomes }),
-  fc.record({ type: fc.constant('tokenCall' as const), id: fc.maxSafeNat(), order: tokenOrders }),
+  fc.record({ type: fc.constant('tokenCall' as const), id: fc.maxSafeNat(), request: signingRequests }),
   fc.record({ type: fc.constant('tokenAnswer' as const), id: fc.maxSafeNat(), outcome: tokenOutcomes }),
   fc.record({ type: fc.constant('snapshot' as const), frame: snapshotFrames }),
   fc.record({ type: fc.constant('digests' as const), marks: fc.array(digestMarks, { maxLength: 3 }) }),
