@@ -13,13 +13,16 @@ export class ClientMistakes {
     this.#limit = new LogLimit(logger);
   }
 
-  /** Logs a request that is refused because the network or the instance that it names is not accepted. */
+  /** Logs a request that is refused because the network or the instance id that it names is not accepted. */
   noteUnidentified(address: string, reason: string): void {
     if (this.#limit.allows('unidentified client'))
       this.#logger.warn({ address }, `cannot identify the client of a request from ${address}: ${reason}`);
   }
 
-  /** Logs a `wait` parameter that is neither true nor false. The client probably asks again at once, forever. */
+  /**
+   * Logs a `wait` parameter that is neither true nor false. Such a request is answered at once instead of as a long
+   * poll, so the client probably repeats it in a tight loop.
+   */
   noteIgnoredWait(address: string | null, value: string): void {
     if (!this.#limit.allows('ignored wait')) return;
     // The value is the client's text, and must not control a terminal.

@@ -10,7 +10,7 @@ const REFUSED_PART = 1 / 4;
 const MAX_REFUSED = 512;
 /**
  * A new connection without a request for this long can be closed to admit another. Also the minimum time between two
- * sweeps.
+ * sweeps for idle connections.
  */
 const MAX_UNUSED_MS = 1000;
 
@@ -55,7 +55,7 @@ class PipelinedRequests {
 interface Counted {
   readonly share: Share;
   /** When it was opened (`performance.now`), or LINKED. */
-  readonly since: number;
+  readonly openedAt: number;
 }
 
 /** Marks a link to another node, which no longer carries HTTP. */
@@ -67,7 +67,10 @@ const LINKED = Number.POSITIVE_INFINITY;
  */
 const PEERS: BudgetAccount = { name: 'peers', rank: 'proxy' };
 
-/** Limits the connections of one port: in total, and per client. */
+/**
+ * Limits the connections of one port: in total, and per client. Each connection is charged to a budget account, which
+ * is a client's address, an IPv6 subnet or a proxy, and counts towards that account's share of the limit.
+ */
 export class Connections {
   readonly budget: Budget;
   readonly pipelined = new PipelinedRequests();
@@ -95,8 +98,8 @@ export class Connections {
     socket.setTimeout(0);
     const account = this.#accountOf(socket.remoteAddress ?? '', network);
     let share = this.budget.take(account);
-    if (share.type === 'problem' && this.#sweep()) share = this.budget.take(account);
-    if (share.type === 'ok') this.#counted.set(socket, { share: share.value, since: performance.now() });
+    if (share.type === 'problem' && this.#maybeCloseIdle()) share = this.budget.take(account);
+    if (share.type === 'ok') this.#counted.set(socket, { share: share.value, openedAt: performance.now() });
     else this.refuse(socket, share.problem);
     socket.on('close', () => this.#remove(socket));
   }
@@ -122,24 +125,24 @@ export class Connections {
   becomeLink(socket: Socket): boolean {
     this.#remove(socket);
     const share = this.budget.take(PEERS);
-    if (share.type === 'ok') this.#counted.set(socket, { share: share.value, since: LINKED });
+    if (share.type === 'ok') this.#counted.set(socket, { share: share.value, openedAt: LINKED });
     return share.type === 'ok';
   }
 
   /** Closes connections without any request so far. Node.js does not close them as idle. */
   closeUnused(): void {
-    for (const [socket, { since }] of this.#counted.entries())
-      if (openResponseOf(socket) === undefined && since !== LINKED) socket.destroy();
+    for (const [socket, { openedAt }] of this.#counted.entries())
+      if (openResponseOf(socket) === undefined && openedAt !== LINKED) socket.destroy();
     for (const socket of this.#refused.keys()) socket.destroy();
   }
 
   #remove(socket: Socket): void {
     this.pipelined.forget(socket);
     this.#refused.delete(socket);
-    this.#giveBack(socket);
+    this.#releaseShare(socket);
   }
 
-  #giveBack(socket: Socket): void {
+  #releaseShare(socket: Socket): void {
     const counted = this.#counted.get(socket);
     if (counted === undefined) return;
     this.#counted.delete(socket);
@@ -150,19 +153,20 @@ export class Connections {
    * Closes idle connections of clients that have reached a limit. Returns whether there was any. Does nothing when it was
    * called a moment ago.
    */
-  #sweep(): boolean {
+  #maybeCloseIdle(): boolean {
     const now = performance.now();
     if (now - this.#lastSweep < MAX_UNUSED_MS) return false;
     this.#lastSweep = now;
-    const isIdle = (socket: Socket, since: number): boolean => {
-      if (since === LINKED) return false;
+    const isIdle = (socket: Socket, openedAt: number): boolean => {
+      if (openedAt === LINKED) return false;
       const response = openResponseOf(socket);
-      return response === null || (response === undefined && now - since >= MAX_UNUSED_MS);
+      return response === null || (response === undefined && now - openedAt >= MAX_UNUSED_MS);
     };
     const closed = this.#counted
       .entries()
       .filter(
-        ([socket, { share, since }]) => isIdle(socket, since) && this.budget.findProblem(share) !== null,
+        ([socket, { share, openedAt }]) =>
+          isIdle(socket, openedAt) && this.budget.findProblem(share) !== null,
       );
     for (const [socket] of closed) {
       this.#remove(socket);
@@ -175,7 +179,7 @@ export class Connections {
    * Answers all requests of a connection with a problem. When there are too many refused connections, closes the oldest one.
    */
   refuse(socket: Socket, problem: Problem): void {
-    this.#giveBack(socket);
+    this.#releaseShare(socket);
     this.#refused.set(socket, problem);
     const [oldest] = this.#refused.keys();
     if (this.#refused.size <= this.#maxRefused || oldest === undefined) return;

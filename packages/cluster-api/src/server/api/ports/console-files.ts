@@ -11,6 +11,7 @@ const BUILT = new URL(
   import.meta.url,
 );
 
+/** A file of the console, with its content type. */
 interface Source {
   readonly name: string;
   readonly type: string;
@@ -52,9 +53,9 @@ const HEADERS = {
 };
 
 interface Loaded {
-  readonly plain: Buffer;
+  readonly uncompressed: Buffer;
   readonly gzipped: Buffer;
-  readonly tag: string;
+  readonly etag: string;
 }
 
 interface Reply {
@@ -104,23 +105,27 @@ export function withConsole(next: RequestListener, folder: URL = BUILT): Request
 }
 
 async function load(file: URL): Promise<Loaded> {
-  const plain = await readFile(file);
+  const uncompressed = await readFile(file);
   // Most nodes never serve the console, and loading zlib would delay each start.
   const { gzip } = process.getBuiltinModule('node:zlib');
   const gzipped = await new Promise<Buffer>((resolve, reject) =>
-    gzip(plain, (error, result) => (error ? reject(error) : resolve(result))),
+    gzip(uncompressed, (error, result) => (error ? reject(error) : resolve(result))),
   );
-  return { plain, gzipped, tag: `W/"${hash('sha256', plain, 'base64url')}"` };
+  return { uncompressed, gzipped, etag: `W/"${hash('sha256', uncompressed, 'base64url')}"` };
 }
 
-function fileReply({ headers }: IncomingMessage, { type }: Source, { plain, gzipped, tag }: Loaded): Reply {
-  const common = { ETag: tag, Vary: 'Accept-Encoding' };
-  if (headers['if-none-match'] === tag) return { status: 304, headers: common };
+function fileReply(
+  { headers }: IncomingMessage,
+  { type }: Source,
+  { uncompressed, gzipped, etag }: Loaded,
+): Reply {
+  const common = { ETag: etag, Vary: 'Accept-Encoding' };
+  if (headers['if-none-match'] === etag) return { status: 304, headers: common };
   const takesGzip = /\bgzip\b(?!\s*;\s*q=0(?:\.0*)?\s*(?:,|$))/.test(headers['accept-encoding'] ?? '');
   return {
     status: 200,
     headers: { ...common, 'Content-Type': type, ...(takesGzip && { 'Content-Encoding': 'gzip' }) },
-    body: takesGzip ? gzipped : plain,
+    body: takesGzip ? gzipped : uncompressed,
   };
 }
 

@@ -14,7 +14,10 @@ const KEEP_ALIVE_TIMEOUT_MS = 75_000;
 /** How often to check for slow clients, as a part of the time that they have for their headers. */
 const CLIENT_CHECK_SHARE = 0.1;
 
-/** Health probes are answered even on a refused connection. Not so on a metadata port, where these paths can be data. */
+/**
+ * Health probes are answered even on a refused connection. A metadata port has no probes, because these paths can be
+ * data there.
+ */
 const PROBES: ReadonlySet<string | undefined> = new Set(['/ready', '/current', '/health']);
 const NO_PROBES: ReadonlySet<string | undefined> = new Set();
 
@@ -119,7 +122,8 @@ function requestListener(
 ): RequestListener {
   const probes = setting === 'listen' || setting === 'network_listen' ? NO_PROBES : PROBES;
   const begin: RequestListener = (request, response) => {
-    // Node.js drops the rest of the packet after a declined upgrade. So close the connection: the client must send it again.
+    // After a declined upgrade, Node.js drops the rest of the packet, which may contain further requests. So close the
+    // connection: the client then sends those requests again.
     if (declined.has(request)) response.shouldKeepAlive = false;
     handler(request, response);
   };

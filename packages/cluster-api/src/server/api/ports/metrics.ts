@@ -12,7 +12,10 @@ import { Counter, Histogram } from 'prom-client';
 import type { TlsConfig } from '../../config/tls.ts';
 import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';
 
-/** The two threads need different prefixes, because their metrics appear on the same page. */
+/**
+ * The HTTP thread (metadata and manage port) and the consensus thread (cluster port) need different prefixes, because
+ * their metrics appear on the same page.
+ */
 type Prefix = 'metad_http' | 'metad_cluster_http';
 
 /** The connections of a port. */
@@ -25,8 +28,8 @@ const BUCKETS_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0
 const BATCH_REQUESTS = 256;
 
 /**
- * Counts and times answered requests. prom-client gets them in batches, and before each scrape. Calling it after each
- * request took 5 µs, a tenth of a metadata read; in a loop it takes 0.7 µs.
+ * Counts and times answered requests. prom-client gets them in batches, and before each scrape. Calling prom-client
+ * after each request took 5 µs, a tenth of a metadata read; in a loop it takes 0.7 µs.
  */
 export class RequestMetrics extends MetricRegistry {
   readonly #count: Counter<'app' | 'route' | 'method' | 'status'>;
@@ -58,15 +61,15 @@ export class RequestMetrics extends MetricRegistry {
   #flush(): void {
     const reports = this.#batch.splice(0);
     // Consecutive requests with equal labels are counted in one call.
-    let alike = 0;
+    let runLength = 0;
     for (const [i, { app, route, method, status, seconds }] of reports.entries()) {
       const next = reports[i + 1];
-      alike += 1;
+      runLength += 1;
       if (next?.route !== route || next.status !== status || next.method !== method || next.app !== app) {
-        this.#count.inc({ app, route, method, status }, alike);
-        alike = 0;
+        this.#count.inc({ app, route, method, status }, runLength);
+        runLength = 0;
       }
-      // The time of a wait or a stream depends on the client, not on this node.
+      // The time of a long poll or a stream depends on the client, not on this node.
       if (!isHeldRoute(route) && route !== MALFORMED_ROUTE) this.#seconds.observe({ app, route }, seconds);
     }
   }
@@ -101,10 +104,12 @@ export class HttpMetrics extends RequestMetrics {
     this.#lag.set(this.#delay.percentile(99) / 1e9);
     this.#delay.reset();
     const sample = new MetricRegistry();
-    budget(sample, 'metad_waiters', 'Waits and streams that are open.').set(waits);
-    budget(sample, 'metad_large_answers_queued', 'Requests that wait until a large answer can begin.').set(
-      queue,
-    );
+    budgetGauges(sample, 'metad_waiters', 'Waits and streams that are open.').set(waits);
+    budgetGauges(
+      sample,
+      'metad_large_answers_queued',
+      'Requests that wait until a large answer can begin.',
+    ).set(queue);
     sampleHttpBudgets(sample, 'metad_http', transfers, [
       [{ port: 'metadata' }, connections.metadata],
       [{ port: 'manage' }, connections.manage],
@@ -131,11 +136,15 @@ export function sampleHttpBudgets(
   { received, sent }: TransfersInUse,
   ports: readonly (readonly [Labels, PortUse])[],
 ): void {
-  budget(sample, `${prefix}_request_body_bytes`, 'Bytes of large request bodies in progress.').set(received);
-  budget(sample, `${prefix}_answer_body_bytes`, 'Bytes of large answers that clients have not read yet.').set(
-    sent,
+  budgetGauges(sample, `${prefix}_request_body_bytes`, 'Bytes of large request bodies in progress.').set(
+    received,
   );
-  const open = budget(sample, `${prefix}_connections`, 'Open connections.');
+  budgetGauges(
+    sample,
+    `${prefix}_answer_body_bytes`,
+    'Bytes of large answers that clients have not read yet.',
+  ).set(sent);
+  const open = budgetGauges(sample, `${prefix}_connections`, 'Open connections.');
   const help = 'Connections with pipelined requests, which wait for an earlier answer.';
   const ahead = sample.gauge(`${prefix}_connections_ahead`, help, ['port']);
   for (const [labels, port] of ports) {
@@ -144,8 +153,8 @@ export function sampleHttpBudgets(
   }
 }
 
-/** A gauge with the used part of a budget, and a gauge with its limit. */
-function budget(sample: MetricRegistry, name: string, help: string) {
+/** Creates two gauges for a limited resource: one with the used amount, and one with the limit. */
+function budgetGauges(sample: MetricRegistry, name: string, help: string) {
   const used = sample.gauge(name, help, ['port']);
   // The unit must be the last part of a name.
   const limit = sample.gauge(name.replace(/(?=_bytes$)|$/, '_limit'), `Limit of ${name}.`, ['port']);

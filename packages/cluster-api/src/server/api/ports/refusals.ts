@@ -56,10 +56,10 @@ type ClientError = NodeJS.ErrnoException & { readonly rawPacket?: Buffer };
  * Returns why a request is malformed. Null if there was no request, as when a health check connects and then resets or
  * sends nothing.
  */
-function explain({ code, rawPacket }: ClientError, socket: Socket): string | null {
-  const isOfRequest =
+function explainMalformed({ code, rawPacket }: ClientError, socket: Socket): string | null {
+  const hasSentRequest =
     code?.startsWith('HPE_') || (code === 'ERR_HTTP_REQUEST_TIMEOUT' && socket.bytesRead > 0);
-  if (!isOfRequest) return null;
+  if (!hasSentRequest) return null;
   const start = rawPacket?.toString('latin1', 0, 16) ?? '';
   const foreign = FOREIGN_STARTS.find(([first]) => start.startsWith(first));
   return foreign?.[1] ?? REASON_OF_ERROR.get(code) ?? 'the request is not valid HTTP';
@@ -104,7 +104,7 @@ export function refuseMalformed(server: Server, onMalformed?: OnMalformed): void
     closeWhenIdle(socket);
     const status = STATUS_OF_ERROR.get(error.code) ?? 400;
     // A request whose body is malformed has reached its handler, which reports it.
-    const reason = socket[NEWEST]?.req.complete === false ? null : explain(error, socket);
+    const reason = socket[NEWEST]?.req.complete === false ? null : explainMalformed(error, socket);
     if (reason !== null) onMalformed?.(socket, { status, reason });
     whenInTurn(socket[NEWEST], (isAnswered) => {
       const head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`;
@@ -140,9 +140,12 @@ function closeWhenIdle(socket: Socket): void {
 }
 
 /**
- * Calls `refuse` when all requests before the malformed one are answered. `isAnswered` says whether the malformed request
- * itself already has an answer, which is possible when its body is malformed. `newest` is the response to the last request
- * with complete headers.
+ * Calls `refuse` when all requests before the malformed one are answered. `isAnswered` says whether the malformed
+ * request itself already has an answer, which is possible when its body is malformed. `newest` is the response to the
+ * last request with complete headers.
+ *
+ * If that request is complete, the malformed request is a later one, which waits until `newest` is finished. Otherwise
+ * the body of that request is the malformed part, and its turn comes when `newest` gets the socket.
  */
 function whenInTurn(newest: ServerResponse | undefined, refuse: (isAnswered: boolean) => void): void {
   if (newest === undefined) refuse(false);

@@ -64,7 +64,10 @@ export class ServerPort {
     return this.#isDraining;
   }
 
-  /** Requests that wait until the port has accepted all connections. Null: a request can begin at once. */
+  /**
+   * While the port closes: the requests that wait until it has accepted all pending connections. Null: a request can
+   * begin at once.
+   */
   get delayed(): (() => void)[] | null {
     return this.#delayed;
   }
@@ -73,10 +76,10 @@ export class ServerPort {
    * Accepts or refuses new connections from now on. Open connections stay. Rejects with a ListenError when the address can't
    * be used. Does nothing once the port is being closed.
    */
-  async accept(isWanted: boolean): Promise<void> {
-    if (this.#isClosing || this.#isAccepting === isWanted) return;
-    this.#isAccepting = isWanted;
-    if (isWanted) await this.#listen();
+  async accept(shouldAccept: boolean): Promise<void> {
+    if (this.#isClosing || this.#isAccepting === shouldAccept) return;
+    this.#isAccepting = shouldAccept;
+    if (shouldAccept) await this.#listen();
     else this.server.close();
   }
 
@@ -134,7 +137,7 @@ export class ServerPort {
 
   /**
    * Waits until no connection is waiting to be accepted: the system would reset it when the port closes. Clients that
-   * reconnect after each answer would never let that happen, so new requests are delayed until then.
+   * reconnect after each answer would never let the queue become empty, so new requests are delayed until then.
    */
   async #acceptAll(maxMs: number): Promise<void> {
     const deadline = performance.now() + maxMs;

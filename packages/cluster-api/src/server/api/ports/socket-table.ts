@@ -7,7 +7,8 @@ type SlottedSocket = Socket & { [SLOT]?: number };
 /**
  * A value for each of many short-lived sockets. A socket can be in one table at a time.
  *
- * A Map often replaces its storage, and the old one keeps the closed sockets alive until a full garbage collection.
+ * A Map would not do: it often replaces its internal storage, and the old storage keeps the closed sockets alive until
+ * a full garbage collection.
  */
 export class SocketTable<V> {
   readonly #rows: (readonly [Socket, V] | undefined)[] = [];

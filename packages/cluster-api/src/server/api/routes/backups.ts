@@ -36,7 +36,10 @@ export class Backups {
   readonly #closing = new AbortController();
   #isBusy = false;
 
-  /** Removes an unfinished copy of an earlier process. `spareBytes` returns the free disk space beyond the reserve. */
+  /**
+   * Removes an unfinished copy of an earlier process. `spareBytes` returns the free disk space beyond the reserve that
+   * the node keeps for deletions and restarts.
+   */
   constructor(store: BackupSource, dataDir: string, spareBytes: () => number) {
     this.#store = store;
     this.#spareBytes = spareBytes;
@@ -52,14 +55,14 @@ export class Backups {
     if (shortage !== null) return { type: 'noRoom', message: shortage };
     this.#isBusy = true;
     let isHandedOver = false;
-    const either = AbortSignal.any([signal, this.#closing.signal]);
+    const abortOrStop = AbortSignal.any([signal, this.#closing.signal]);
     try {
-      const manifest = await this.#store.writeBackup(this.#file, either);
+      const manifest = await this.#store.writeBackup(this.#file, abortOrStop);
       const handle = await this.#takeFile();
       isHandedOver = true;
       return { type: 'open', backup: { manifest, body: this.#stream(handle) } };
     } catch (error) {
-      if (either.aborted)
+      if (abortOrStop.aborted)
         return {
           type: 'aborted',
           message: 'the backup was aborted because this node is stopping: ask another node',

@@ -6,5 +6,5 @@ import type { ManagedCluster } from '@metad/metad-api/client';
 /** The arguments of a method. The client sends them as the request's body. */
 export type ClientArguments<Method extends keyof ManagedCluster> = Parameters<ManagedCluster[Method]>;
 
-/** The result of a method. The client takes it from the member `Ok` of the response. */
+/** The result of a method. The client takes it from the field `Ok` of the response. */
 export type ClientResult<Method extends keyof ManagedCluster> = Awaited<ReturnType<ManagedCluster[Method]>>;

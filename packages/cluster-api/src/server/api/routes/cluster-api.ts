@@ -56,11 +56,11 @@ export class ClusterApi {
     clusterTokens,
     tls,
   }: Pick<NodeConfig, 'manageTokens' | 'clusterTokens' | 'tls'>): void {
-    const started = this.#parts.config;
+    const startConfig = this.#parts.config;
     const ports = { ...tls.ports };
     for (const port of GUARDED_PORTS)
-      if (started.tls.ports[port].mode === 'off') ports[port] = started.tls.ports[port];
-    this.#config = { ...started, manageTokens, clusterTokens, tls: { ...tls, ports } };
+      if (startConfig.tls.ports[port].mode === 'off') ports[port] = startConfig.tls.ports[port];
+    this.#config = { ...startConfig, manageTokens, clusterTokens, tls: { ...tls, ports } };
   }
 
   /** Loads the code now. Otherwise the first request does. */
@@ -104,8 +104,9 @@ export class ClusterApi {
   }
 
   /**
-   * Returns the status as JSON, for a voter that asks this invited learner. It loads little code, because voters ask
-   * all their learners at once.
+   * Returns the status as JSON, for a voter that asks this node while it is an invited learner (an untrusted read
+   * replica without a cluster port). Returns an empty text if the node has stopped. This method loads little code,
+   * because voters ask all their learners at once.
    */
   async statusText(): Promise<string> {
     const [{ statusOf }, { statusAnswer, stringifyBigJson }] = await Promise.all([

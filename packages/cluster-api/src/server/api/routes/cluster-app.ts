@@ -34,7 +34,7 @@ export interface ClusterAppDeps extends KvDeps, Omit<JoinDeps, 'hasCredentials'>
   readonly addressOf: (node: number) => string | null;
   /** The cluster's time, by which credentials expire. Null or absent: this node's clock counts. */
   readonly now?: () => number | null;
-  /** Whether a host name in a request is one of this node. */
+  /** Whether a host name in a request is a name of this node. */
   readonly isOwnName: (name: string) => boolean;
   /** Called for each answered request. */
   readonly onRequest: (report: RequestReport) => void;
@@ -50,8 +50,9 @@ export interface ClusterApp {
 }
 
 /**
- * Creates the KV and cluster API of the cluster port: a Hono app like that of the manage port, with the same guard. The
- * credentials are in the state of each node, so clients are identified without a leader.
+ * Creates the KV and cluster API of the cluster port: a Hono app like that of the manage port, with the same guard (the
+ * check that authenticates each request). The credentials are in the state of each node, so clients are identified
+ * without a leader.
  */
 export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
   const credentials = storedCredentials({ state: deps.state, now: () => deps.now?.() ?? Date.now() });
@@ -72,7 +73,7 @@ export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
     }),
   };
   const app = createPortApp(port);
-  // This also reports on the HTTP thread, whose own ports don't answer while it is stuck.
+  // This route also reports on the HTTP thread, whose own ports don't answer while it is stuck.
   addRoute(app, HEALTH, (c) => {
     const [stuck] = stuckThreads();
     const health = stuck === undefined ? UP : unavailable(`the ${stuck} thread is stuck: restart this node`);
@@ -124,7 +125,7 @@ export function nodeTaskDepsOf(parts: TaskParts): NodeTaskDeps {
   return {
     ...parts,
     status: () => statusOf(parts),
-    memberStatuses: (own) => readMemberStatuses(parts, own),
+    memberStatuses: (ownStatus) => readMemberStatuses(parts, ownStatus),
     takeSnapshot: () => parts.snapshots.take(),
     shrink: () => shrink(parts),
   };

@@ -12,7 +12,8 @@ import type { MetricRegistry } from '../../node/metrics/metric-registry.ts';
 import { EXPIRY } from './status-schema.ts';
 
 // Lists everything whose expiry would stop service, and decides which of it is due for replacement. The status and the
-// metrics show the result. Signing keys are not listed, because voters replace them by themselves.
+// metrics show the result. The keys that sign identity tokens are not listed, because voters replace them by
+// themselves.
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -62,6 +63,7 @@ export function readExpiries({ tls, stored, membership, now }: ExpirySources): T
     .sort((a, b) => a.until - b.until);
 }
 
+/** How long before its expiry an item becomes due. */
 function noticeMs({ kind, from, until }: Lifetime): number {
   return Math.min((until - from) * NOTICE_SHARE, kind === 'authority' ? AUTHORITY_NOTICE_MS : NOTICE_MS);
 }
@@ -131,15 +133,16 @@ function readCertificateLifetimes({ ports, ca }: TlsConfig): Lifetime[] {
 }
 
 /**
- * Returns the reusable invitations, which serve groups of learners. Nothing records which group uses an invitation, so
- * a later one may be another group's. It counts as a replacement only once the earlier invitation has no members.
+ * Returns the reusable invitations: secrets with which whole groups of learners join by themselves. Nothing records
+ * which group uses an invitation, so a later invitation may belong to another group. It replaces the earlier invitation
+ * in this list only once no member is left that joined by the earlier one.
  */
 function invitations(stored: SettingsReader, { nodes }: Membership, now: number): Lifetime[] {
   const withMembers = new Set([...nodes.values()].map(({ invitation }) => invitation));
   const reusable = stored
     .settings(INVITATION_SETTING)
     .map(([, text]): StoredInvitation => JSON.parse(text))
-    // At the time 0 nothing has expired, so this drops those that are revoked or used up.
+    // At the time 0 nothing has expired, so the state check drops only the invitations that are revoked or used up.
     .filter((one) => one.uses !== 1 && stateOf(stored, one, 0) === 'valid');
   return reusable.flatMap(({ key, createdAt: from, expiresAt: until }) => {
     if (until === null) return [];
@@ -155,8 +158,8 @@ function invitations(stored: SettingsReader, { nodes }: Membership, now: number)
 }
 
 /**
- * Returns the credentials that expire. Of several tokens with one name, the last to expire counts. A credential for a
- * day or less is meant to run out, and is not listed.
+ * Returns the credentials that expire. If a credential has several tokens under its name, the last token to expire
+ * counts. A credential for a day or less is meant to run out, and is not listed.
  */
 function credentials(stored: SettingsReader): Lifetime[] {
   const last = new Map<string, Lifetime>();

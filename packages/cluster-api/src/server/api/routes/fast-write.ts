@@ -23,13 +23,15 @@ import { JSON_FORM, WRITE_PATH } from './openraft-json.ts';
 
 /**
  * Answers a small `POST /write` of a permitted sender without Hono, which would cost a cluster of three nodes a quarter
- * of its write rate. This path uses the same guard, schema and handler as the route. All other requests go to `app`.
+ * of its write rate. This path uses the same guard (authentication), schema and handler as the route. All other
+ * requests go to `app`.
  */
 export function withFastWrite(app: RequestListener, port: PortOptions, deps: KvDeps): RequestListener {
   const { guard, observer, problems } = port;
   const bodies = { maxBytes: port.limits.maxBodyBytes, budget: port.transfers.received };
   const serve = async (http: NodeExchange, identity: Identity, key: string | undefined): Promise<void> => {
     const exchange = observer.begin(port.name, http.method);
+    // Returns a problem if the sender has lost a right since the request began.
     const findWithdrawal = () => withdrawalBetween(identity, guard(http));
     let result: Answer | Problem = INTERNAL_ERROR;
     try {
@@ -57,9 +59,9 @@ export function withFastWrite(app: RequestListener, port: PortOptions, deps: KvD
     const http = new NodeExchange(incoming, outgoing, accountOfPeer);
     const [sender, key] = [guard(http), http.header('idempotency-key')];
     // FEW_VALUES limits the number of JSON values. A body has fewer values than bytes, so its length is a safe test.
-    const isPlain =
+    const fitsFastPath =
       Number(http.header('content-length')) <= FEW_VALUES && (key === undefined || isIdempotencyKey(key));
-    if (!isPlain || 'reason' in sender || findLack(sender, { scopes: ['write'], path: null }) !== null)
+    if (!fitsFastPath || 'reason' in sender || findLack(sender, { scopes: ['write'], path: null }) !== null)
       return app(incoming, outgoing);
     void serve(http, sender, key);
   };

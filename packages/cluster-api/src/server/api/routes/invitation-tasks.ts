@@ -23,8 +23,10 @@ import { type ReplicatedState, write } from '../../node/learners/replicated-stat
 import type { VoterLists } from '../../node/learners/voter-lists.ts';
 import { jsonAnswer } from './openraft-json.ts';
 
-// Lists, makes and revokes invitations in the consensus thread. The routes are in api/worker/invitation-routes.ts.
+// Lists, makes and revokes invitations in the consensus thread. An invitation is a secret string with which learners
+// join by themselves. The routes are in api/worker/invitation-routes.ts.
 
+/** What an invitation allows. `expires` is a duration or a date as the operator gave it; null means never. */
 type Terms = Pick<StoredInvitation, 'uses' | 'removeAfterMs' | 'reports' | 'tokens'> & {
   readonly expires: string | null;
 };
@@ -47,6 +49,10 @@ export interface InvitationTaskDeps {
 const MAX_INVITATIONS = 1000;
 /** Of the invitations that have ended and have no member, this many are kept to tell a learner why it is refused. */
 const KEPT_ENDED = 100;
+/**
+ * How long a new invitation waits for the voter list: the voters' addresses and public keys, which the invitation
+ * string contains.
+ */
 const VOTER_LIST_WAIT_MS = 5_000;
 
 export async function runInvitationTask(task: InvitationTask, deps: InvitationTaskDeps): Promise<Result> {
@@ -70,11 +76,11 @@ async function make({ expires, ...terms }: Terms, author: string, deps: Invitati
   const expiresAt = expires === null ? null : readExpiry(expires, createdAt);
   if (expiresAt !== null && expiresAt <= createdAt)
     return badRequest(`expires: ${JSON.stringify(expires)} is in the past`);
-  const present = list(replicated);
-  const dropped = present
+  const existing = list(replicated);
+  const dropped = existing
     .filter(({ state, learners }) => state !== 'valid' && learners.length === 0)
     .slice(0, -KEPT_ENDED);
-  if (present.length - dropped.length >= MAX_INVITATIONS)
+  if (existing.length - dropped.length >= MAX_INVITATIONS)
     return conflict(
       `there are ${MAX_INVITATIONS} invitations already; revoke some with metadctl member revoke`,
     );
@@ -87,6 +93,7 @@ async function make({ expires, ...terms }: Terms, author: string, deps: Invitati
     expiresAt,
     isRevoked: false,
   };
+  // An empty value deletes a setting.
   const removals = dropped.flatMap(({ id }) =>
     [INVITATION_SETTING, INVITATION_USES_SETTING].map((kind): Setting => [`${kind}${id}`, '']),
   );

@@ -54,8 +54,8 @@ export function readLastBackup(
     ...record,
     time: new Date(time).toISOString(),
     age_ms: Math.max(0, Math.round(now - time)),
-    // A record of another cluster came with a restore. That has dropped the credential of the backup timers, so they
-    // fail.
+    // A record of another cluster came with a restore. The restore has dropped the credential that the scheduled
+    // backups use, so they fail.
     overdue: isOld || record.cluster !== cluster,
   };
 }

@@ -7,8 +7,9 @@ const { shape } = NODE_STATUS;
 const TEXT = z.string().transform((text) => printable(text).slice(0, 200));
 
 /**
- * The fields that an invited learner may report about itself, with bounds on its texts. The learner is not trusted, so
- * other fields are dropped, and none of these says anything binding about another node.
+ * The fields that an invited learner (a read replica that joined by an invitation) may report about itself, with bounds
+ * on its texts. The learner is not trusted, so other fields are dropped, and none of these fields says anything binding
+ * about another node.
  */
 const REPORTED = z.object({
   current_term: shape.current_term,
@@ -40,14 +41,14 @@ interface LearnerContext {
   /** The learner. */
   readonly id: NodeId;
   /** The status of the voter that has asked. */
-  readonly own: NodeStatus;
+  readonly voterStatus: NodeStatus;
   readonly membership: Membership;
 }
 
 /** Converts the answer of an invited learner to a member's status. Returns null if the answer is malformed. */
 export function readLearnerStatus(
   text: string,
-  { id, own, membership }: LearnerContext,
+  { id, voterStatus, membership }: LearnerContext,
 ): MemberStatus | null {
   const reported = REPORTED.safeParse(parse(text)).data;
   if (reported === undefined) return null;
@@ -57,8 +58,8 @@ export function readLearnerStatus(
     ...reported,
     id,
     state: 'Learner',
-    cluster: own.cluster,
-    erased_version: Math.min(reported.erased_version, own.erased_version),
+    cluster: voterStatus.cluster,
+    erased_version: Math.min(reported.erased_version, voterStatus.erased_version),
     links: byVoter((voter) => reported.links[voter] === true),
     // The learners are left out. Otherwise the list of all statuses would grow with the square of their number.
     membership_config: {

@@ -49,49 +49,55 @@ export interface MemberStatusesParts {
 }
 
 /**
- * Returns `own`, which is the status of this node, and then the status of each member that answers. The field `silent`
- * of the first status lists the unreachable members, each with the cause. Members without a link are asked too: a node
- * in quarantine has none, but can say so.
+ * Returns `ownStatus`, the status of this node, and then the status of each member that answers. The field `silent` of
+ * the first status lists the unreachable members, each with the cause. Members without a link are asked too: a node in
+ * quarantine has none, but can say so.
  */
 export async function readMemberStatuses(
   parts: MemberStatusesParts,
-  own: NodeStatus,
+  ownStatus: NodeStatus,
 ): Promise<MemberStatus[]> {
   const { node, transport, clusterToken } = parts;
   const ask = async (id: NodeId, { addr, invitation }: NodeRecord): Promise<StatusOutcome> => {
-    if (invitation !== undefined) return await askLearner(id, own, parts);
+    if (invitation !== undefined) return await askLearner(id, ownStatus, parts);
     const isFirstRelease = transport.linkedPeer(id)?.levels.known === FIRST_FEATURE_LEVEL;
-    if (isFirstRelease && clusterToken.value !== null) return inferStatus(id, own, parts);
+    if (isFirstRelease && clusterToken.value !== null) return inferStatus(id, ownStatus, parts);
     const answer = await readStatus(id, addr, parts);
-    return ('status' in answer ? findImpostor(answer.status, id, own) : null) ?? answer;
+    return ('status' in answer ? findImpostor(answer.status, id, ownStatus) : null) ?? answer;
   };
   const others = [...node.status().membership.membership.nodes].filter(([id]) => id !== node.id);
   const answers = await Promise.all(others.map(async ([id, record]) => [id, await ask(id, record)] as const));
   const unreachable = answers.flatMap(([id, answer]) => ('status' in answer ? [] : [[id, answer] as const]));
   const statuses = answers.flatMap(([, answer]) => ('status' in answer ? [answer.status] : []));
-  return [{ ...own, silent: Object.fromEntries(unreachable) }, ...statuses];
+  return [{ ...ownStatus, silent: Object.fromEntries(unreachable) }, ...statuses];
 }
 
 async function askLearner(
   id: NodeId,
-  own: NodeStatus,
+  ownStatus: NodeStatus,
   { node, learners }: MemberStatusesParts,
 ): Promise<StatusOutcome> {
   const text = await learners.links.linkTo(id)?.askStatus(STATUS_TIMEOUT_MS);
   if (typeof text !== 'string') return { cause: text === null ? 'timeout' : 'noLink' };
-  const status = readLearnerStatus(text, { id, own, membership: node.status().membership.membership });
+  const status = readLearnerStatus(text, {
+    id,
+    voterStatus: ownStatus,
+    membership: node.status().membership.membership,
+  });
   return status === null ? { cause: 'failed', detail: 'its status is malformed' } : { status };
 }
 
 /** Returns why the node that has answered at the address of a member is not that member, or null. */
-function findImpostor(found: MemberStatus, id: NodeId, own: NodeStatus): Silence | null {
-  if (found.cluster && own.cluster && found.cluster !== own.cluster) return { cause: 'otherCluster' };
+function findImpostor(found: MemberStatus, id: NodeId, ownStatus: NodeStatus): Silence | null {
+  if (found.cluster && ownStatus.cluster && found.cluster !== ownStatus.cluster)
+    return { cause: 'otherCluster' };
   if (found.id !== id) return { cause: 'otherNode', detail: printable(String(found.id)) };
-  const recorded = own.instances[id];
-  // A later membership may have recorded its new data directory.
-  const isSame =
-    !recorded || recorded === found.instance || membershipIndexOf(found) > membershipIndexOf(own);
-  return isSame ? null : { cause: 'otherDisk' };
+  const recorded = ownStatus.instances[id];
+  // An instance is the id of a data directory. If the answering node knows a later membership than this node, that
+  // membership may record its new data directory.
+  const isExpectedDisk =
+    !recorded || recorded === found.instance || membershipIndexOf(found) > membershipIndexOf(ownStatus);
+  return isExpectedDisk ? null : { cause: 'otherDisk' };
 }
 
 function membershipIndexOf({ membership_config: config }: MemberStatus): number {
@@ -100,23 +106,23 @@ function membershipIndexOf({ membership_config: config }: MemberStatus): number 
 
 /**
  * Makes up the status of a member that runs release 0.1.0. That release has no TLS, so asking it would reveal the
- * token. This node knows the member's role, but not its progress. It reports its own last log index, which matches the
- * leader's only after this node has caught up.
+ * cluster token. This node knows the member's role, but not its progress. This node reports its own last log index,
+ * which matches the leader's only after this node has caught up.
  */
-function inferStatus(id: NodeId, own: NodeStatus, { node }: MemberStatusesParts): StatusOutcome {
+function inferStatus(id: NodeId, ownStatus: NodeStatus, { node }: MemberStatusesParts): StatusOutcome {
   if (!node.state.caughtUp) return { cause: 'noTls' };
   const { leader, membership } = node.status();
   const role = isVoter(membership.membership, id) ? 'Follower' : 'Learner';
   const status: MemberStatus = {
-    ...Object.fromEntries(Object.keys(own).map((name) => [name, null])),
+    ...Object.fromEntries(Object.keys(ownStatus).map((name) => [name, null])),
     // These are equal on all members that have caught up.
-    cluster: own.cluster,
-    current_term: own.current_term,
-    current_leader: own.current_leader,
-    last_log_index: own.last_log_index,
-    membership_config: own.membership_config,
-    feature_level: own.feature_level,
-    removed: own.removed,
+    cluster: ownStatus.cluster,
+    current_term: ownStatus.current_term,
+    current_leader: ownStatus.current_leader,
+    last_log_index: ownStatus.last_log_index,
+    membership_config: ownStatus.membership_config,
+    feature_level: ownStatus.feature_level,
+    removed: ownStatus.removed,
 
     last_applied: null,
     replication: null,
@@ -135,8 +141,9 @@ async function readStatus(
   { clusterToken, security }: MemberStatusesParts,
 ): Promise<StatusOutcome> {
   const token = clusterToken.value;
-  // Another program may listen there. It gets the token only after it has proved itself, by a certificate with the
-  // member's id or by the TLS key derived from the token.
+  // Another program may listen at the member's address. Whoever answers gets the cluster token only after it has proved
+  // itself, by a certificate with the member's id or by the TLS key derived from the token. A `way` of null is a
+  // connection without TLS.
   const ways = security.waysToConnect(id).filter((way) => way !== null || token === null);
   if (ways.length === 0) return { cause: 'noTls' };
   const signal = AbortSignal.timeout(2 * STATUS_TIMEOUT_MS);

@@ -36,6 +36,7 @@ export interface StatusParts {
   readonly disk: Pick<DiskReserve, 'space'>;
   readonly diskReports: Pick<DiskReports, 'writableBytes'>;
   readonly syncProbe: Pick<SyncProbe, 'fault'>;
+  /** Nodes of other clusters that have lately taken this node for one of their members. */
   readonly strays: Pick<OtherClusterNodes, 'list'>;
   /** The cluster's time; null if it is not known yet. */
   readonly now: () => number | null;
@@ -50,8 +51,8 @@ const STATE_OF: Readonly<Record<Role, NodeStatus['state']>> = {
 };
 
 /**
- * Returns the status of this node: the fields of openraft's RaftMetrics, then our own. It has only facts; metadctl and
- * the console derive the health of the cluster from them.
+ * Returns the status of this node: the fields of RaftMetrics in openraft (a Raft library for Rust), then metad's own.
+ * It has only facts; metadctl and the console derive the health of the cluster from them.
  */
 export function statusOf(parts: StatusParts): NodeStatus {
   const { node, store, disk } = parts;
@@ -154,7 +155,8 @@ function healthOf(membership: Membership, parts: StatusParts) {
     stuck_threads: [...stuckThreads()],
     dropped_log_lines: droppedLogLines(),
     exposures: exposures.map(({ fault, remedy }) => ({ fault, remedy })),
-    // The same barriers and the same bound as in `/current`.
+    // `proofAgeMs` is the age of the last successful read barrier. The probe `/current` uses the same barriers and the
+    // same limit.
     stale: !node.state.caughtUp || node.proofAgeMs > staleAfterMs(config),
     sync_fault: parts.syncProbe.fault,
     state_bytes: parts.store.state.bytes,

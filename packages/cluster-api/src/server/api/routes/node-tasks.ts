@@ -12,23 +12,29 @@ import { callAnswer, jsonAnswer, snapshotAnswer, statusAnswer } from './openraft
 import { BACKUP_TYPE, type NodeTask } from './operator-routes.ts';
 import type { MemberStatus, NodeStatus } from './status-schema.ts';
 
-/** Sends calls to the leader. */
+/** Sends calls (writes and membership changes) to the leader. */
 export type CallExecutor = Pick<CallRouter, 'execute'>;
 
 export interface NodeTaskDeps extends Pick<KvDeps, 'node'> {
   readonly router: CallExecutor;
   readonly status: () => NodeStatus;
-  /** Returns `own`, which is the status of this node, and then that of each other member that answers. */
-  readonly memberStatuses: (own: NodeStatus) => Promise<readonly MemberStatus[]>;
+  /** Returns `ownStatus`, and then the status of each other member that answers. */
+  readonly memberStatuses: (ownStatus: NodeStatus) => Promise<readonly MemberStatus[]>;
   /** The cluster's time. Null: it is not known yet. */
   readonly now?: () => number | null;
   readonly backups: Pick<Backups, 'open'>;
-  /** Rejects with a StoreError when none can be taken. */
+  /** Rejects with a StoreError when no snapshot can be taken. */
   readonly takeSnapshot: () => Promise<SnapshotManifest>;
-  /** Rewrites the files. Resolves to their size in bytes, or to the reason why that failed. */
+  /**
+   * Rewrites the database files without their free pages. Resolves to their size in bytes, or to the reason why that
+   * failed.
+   */
   readonly shrink: () => Promise<{ readonly before: number; readonly after: number } | StoreError>;
+  /** Takes the new addresses of members that have moved. */
   readonly moved: Pick<MovedMembers, 'accept'>;
-  /** Allows this node to found a cluster without some members. Returns null, or why that is not possible. */
+  /**
+   * Allows this node to found (bootstrap) a cluster without some members. Returns null, or why that is not possible.
+   */
   readonly allowFounding: (without: readonly NodeId[]) => string | null;
 }
 
@@ -46,9 +52,9 @@ export async function runNodeTask(
     case 'call':
       return execute(deps.router, task.call);
     case 'moved': {
-      const unknown = deps.moved.accept(new Map(task.addresses));
-      if (unknown === null) return jsonAnswer({ Ok: null });
-      return { reason: 'learnerNotFound', message: `node ${unknown} is not a member, or has no address` };
+      const unknownNode = deps.moved.accept(new Map(task.addresses));
+      if (unknownNode === null) return jsonAnswer({ Ok: null });
+      return { reason: 'learnerNotFound', message: `node ${unknownNode} is not a member, or has no address` };
     }
     case 'found': {
       const message = deps.allowFounding(task.without);

@@ -23,17 +23,20 @@ export type NodeTask =
   | { readonly type: 'status' }
   /** Asks for the status of this node and of all members that answer it. */
   | { readonly type: 'members' }
-  /** Sends a call to the leader. */
+  /** Sends a call to the leader: a membership change or a transfer of the leadership. */
   | { readonly type: 'call'; readonly call: Call }
+  /** Tells this node the new addresses of members. */
   | { readonly type: 'moved'; readonly addresses: readonly (readonly [NodeId, string])[] }
+  /** Allows the empty nodes to found (bootstrap) a cluster, leaving out the nodes in `without`. */
   | { readonly type: 'found'; readonly without: readonly NodeId[] }
   | { readonly type: 'snapshot' }
+  /** Rewrites the database files without their free pages. */
   | { readonly type: 'shrink' }
   | { readonly type: 'lastBackup' }
   | { readonly type: 'recordBackup'; readonly record: BackupRecord }
   | { readonly type: 'backup'; readonly consistency: 'local' | 'linearizable' };
 
-/** Carries out a task. The signal of a long one is aborted when its client has disconnected. */
+/** Carries out a task. The signal of a long task is aborted when its client has disconnected. */
 export type RunTask = (task: NodeTask, signal?: AbortSignal) => Promise<Result>;
 
 const NODE_ID = z

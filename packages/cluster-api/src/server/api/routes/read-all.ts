@@ -20,7 +20,7 @@ export interface AllKeys {
 /** Streams all keys and values of one version. Reads them in pages, to block the thread only for a moment. */
 export class ReadAll {
   readonly #state: StateDatabase;
-  #open = 0;
+  #openStreams = 0;
 
   constructor(state: StateDatabase) {
     this.#state = state;
@@ -28,12 +28,12 @@ export class ReadAll {
 
   /** Returns null when too many streams are open. */
   open(): AllKeys | null {
-    if (this.#open >= MAX_OPEN) return null;
+    if (this.#openStreams >= MAX_OPEN) return null;
     const cursor = this.#state.openCursor();
-    this.#open += 1;
+    this.#openStreams += 1;
     return streamPages(cursor, () => {
       cursor.close();
-      this.#open -= 1;
+      this.#openStreams -= 1;
     });
   }
 }
@@ -68,7 +68,7 @@ function streamPages({ view }: StateCursor, release: () => void): AllKeys {
           controller.enqueue(encoder.encode(opening + items + (isLast ? ']}' : '')));
           begun = true;
           after = rows.at(-1)?.[0] ?? after;
-          limit = pageLike(items.length / rows.length);
+          limit = nextPageRows(items.length / rows.length);
           if (!isLast) return;
         } catch (error) {
           close();
@@ -85,8 +85,8 @@ function streamPages({ view }: StateCursor, release: () => void): AllKeys {
 }
 
 /** Returns the number of rows for the next page, given the average length of the last rows. */
-function pageLike(characters: number): number {
-  return Math.max(1, Math.min(MAX_PAGE_ROWS, Math.floor(PAGE_CHARACTERS / characters)));
+function nextPageRows(rowCharacters: number): number {
+  return Math.max(1, Math.min(MAX_PAGE_ROWS, Math.floor(PAGE_CHARACTERS / rowCharacters)));
 }
 
 /** Returns the key of the KV API for a path: the path without its first slash. */

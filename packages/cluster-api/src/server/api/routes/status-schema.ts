@@ -32,6 +32,7 @@ export const MEMBERSHIP = z.object({
 });
 const MEMBERSHIP_CONFIG = z.object({ log_id: LOG_ID.nullable(), membership: MEMBERSHIP });
 
+/** An invited learner: an untrusted read replica that joined by an invitation. */
 const INVITED = z.object({
   invitation: z.string().describe('The id of its invitation'),
   admits: z.boolean().describe('Whether that invitation would admit a new learner now'),
@@ -79,6 +80,7 @@ const LAST_BACKUP = z.object({
     ),
 } satisfies ShapeOf<LastBackup>);
 
+/** Why a member gave no status. */
 const SILENCE = z.object({
   cause: z.enum([
     'down',
@@ -178,7 +180,7 @@ export const STATUS_ANSWER = z.object({
 /** A status in the list of all members. An older release, or an invited learner, reports only some of the fields. */
 export const MEMBER_STATUS = z
   .object({
-    ...unreported(NODE_STATUS.shape),
+    ...optionalFields(NODE_STATUS.shape),
     ...NODE_STATUS.pick({
       id: true,
       state: true,
@@ -212,12 +214,12 @@ export const MEMBER_STATUS = z
   .meta({ id: 'MemberStatus' }) satisfies SchemaOf<ClusterStatus>;
 export type MemberStatus = z.input<typeof MEMBER_STATUS>;
 
-type Unreported<Shape extends Record<string, z.ZodType>> = {
+type OptionalFields<Shape extends Record<string, z.ZodType>> = {
   [Name in keyof Shape]: z.ZodOptional<z.ZodNullable<Shape[Name]>>;
 };
 
 /** Lets each field be null or absent. */
-function unreported<Shape extends Record<string, z.ZodType>>(shape: Shape): Unreported<Shape> {
+function optionalFields<Shape extends Record<string, z.ZodType>>(shape: Shape): OptionalFields<Shape> {
   const fields = Object.entries(shape).map(([name, field]) => [name, field.nullable().optional()]);
   return Object.fromEntries(fields);
 }

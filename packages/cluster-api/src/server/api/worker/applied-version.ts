@@ -1,8 +1,9 @@
 import { type Version, version } from '@metad/kv-store';
 
 /**
- * The version of this node's state, in memory that both threads share. Applied batches reach the HTTP thread with a delay.
- * This version changes at once, so a read never returns an older state than this node has confirmed.
+ * The version of this node's state, in memory that the consensus thread and the HTTP thread share. The version is the
+ * number by which clients order changes. Messages with the applied batches reach the HTTP thread with a delay. The
+ * shared version changes at once, so a read never returns an older state than this node has confirmed.
  */
 export class AppliedVersion {
   /** The shared memory, for the constructor in the other thread. Its cells are: version, replacements, isWatched. */
@@ -22,7 +23,7 @@ export class AppliedVersion {
     Atomics.store(this.#cell, 0, BigInt(applied));
   }
 
-  /** How often a snapshot has replaced the file of the state. */
+  /** How often a snapshot or a rewrite has replaced the file of the state. */
   get replacements(): bigint {
     return Atomics.load(this.#cell, 1);
   }

@@ -4,14 +4,15 @@ import type { RequestListener } from 'node:http';
 export const QUIET_MS = 1_000;
 
 export interface ChangeDemandOptions {
-  /** Number of requests and streams that wait for changes now. */
+  /** Number of long polls and streams that wait for changes now. */
   readonly waiting: () => number;
   readonly onChange: (isWatched: boolean) => void;
 }
 
 /**
  * Decides whether the HTTP thread needs each change at once. It does from the first request until there was no request
- * and no waiting client for a while. Otherwise `Outbox` holds changes back, so that writes don't wake an idle thread.
+ * and no waiting client for a while. Otherwise `Outbox` in the consensus thread holds changes back, so that writes
+ * don't wake an idle thread.
  */
 export class ChangeDemand {
   readonly #options: ChangeDemandOptions;

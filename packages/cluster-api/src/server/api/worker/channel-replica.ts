@@ -45,7 +45,7 @@ export class ChannelReplica implements Replica {
     openCursor: () => this.#openCursor(),
   };
   /** Takes the request of another node for an identity token. */
-  onTokenOrder = (_order: SigningRequest, answer: (outcome: TokenOutcome) => void): void =>
+  onSigningRequest = (_request: SigningRequest, answer: (outcome: TokenOutcome) => void): void =>
     answer(unsigned('this node signs no tokens'));
   readonly peerQueries = new PeerQueryChannel((message) => this.#post(message));
   readonly #database: StateDatabase;
@@ -64,14 +64,17 @@ export class ChannelReplica implements Replica {
   readonly #tasks = new Map<number, (result: Result | Error) => void>();
   readonly #tokens = new Map<number, (outcome: TokenOutcome) => void>();
   readonly #watch = new ThreadWatch('consensus', () => this.#post({ type: 'ping' }));
+  /** The read barrier that callers can still share, because it has not begun yet. */
   #openBarrier: Promise<BarrierOutcome> | null = null;
-  /** The commands of this turn of the event loop. `#lastProposal` is the id of the last one. */
+  /** The commands of this turn of the event loop. `#lastProposal` is the id of the last command. */
   #commands: Uint8Array[] = [];
   #lastProposal = 0;
   #status: ReplicaStatus;
   #isStopping = false;
   #lastId = 0;
+  /** How far the cluster's time is ahead of `sharedMonotonicMs`. Null before the first read barrier brings it. */
   #clockOffsetMs: number | null = null;
+  /** The version of the last batch that the subscribers got. The state may be ahead of it. */
   #batchVersion: Version;
   /** How often this thread has opened a replaced file. */
   #replacements = 0n;
@@ -102,8 +105,8 @@ export class ChannelReplica implements Replica {
 
   /** Handles a message of the consensus thread. */
   receive(message: ToHttp): void {
-    // The message may report a write that has made no new version, so the next read must not reuse the open
-    // transaction.
+    // Reads share one transaction while the version stays the same. But the message may report a write that has made no
+    // new version, so the next read must begin a new transaction.
     this.#database.renewTurn();
     switch (message.type) {
       case 'ping':
@@ -147,7 +150,7 @@ export class ChannelReplica implements Replica {
         settle(this.#tokens, message.id, message.outcome);
         return;
       case 'signToken':
-        this.onTokenOrder(message.order, (outcome) =>
+        this.onSigningRequest(message.request, (outcome) =>
           this.#post({ type: 'tokenDone', id: message.id, outcome }),
         );
         return;
@@ -179,7 +182,7 @@ export class ChannelReplica implements Replica {
   preview(write: WriteCommand, options: PreviewOptions = {}): Promise<PreviewOutcome> {
     const bytes = encodeCommand(write);
     if (bytes.byteLength > this.#maxEntryBytes) return this.#refuseSize(bytes);
-    // The bytes may be a view of a larger buffer, and postMessage would copy all of that.
+    // The bytes may be a view of a larger buffer, and postMessage would copy that whole buffer.
     return this.#ask(this.#previews, (id) => ({
       type: 'preview',
       id,
@@ -202,7 +205,10 @@ export class ChannelReplica implements Replica {
     return this.version() > this.#batchVersion;
   }
 
-  /** Publishes the pending changes to the subscribers now. The event loop would first handle many more requests. */
+  /**
+   * Publishes the pending changes to the subscribers now. Otherwise the event loop would handle many more requests
+   * before the message with the changes.
+   */
   takeChanges(): void {
     this.#receiveWhile(() => this.isAheadOfBatches);
   }
@@ -219,16 +225,17 @@ export class ChannelReplica implements Replica {
   }
 
   /**
-   * The cluster's time, for tokens, keys and credentials. Each read barrier brings it as an offset from the monotonic
-   * clock, so setting this machine's clock changes nothing. Before the first barrier, it is this machine's time.
+   * The cluster's time (the median of the voters' clocks), by which tokens, signing keys and credentials expire. Each
+   * read barrier brings it as an offset from the monotonic clock, so setting this machine's clock changes nothing.
+   * Before the first barrier, it is this machine's time.
    */
   clusterTime(): number {
     return this.#clockOffsetMs === null ? Date.now() : sharedMonotonicMs() + this.#clockOffsetMs;
   }
 
   /** Lets another node sign an identity token. */
-  forwardToken(to: number, order: SigningRequest): Promise<TokenOutcome> {
-    return this.#ask(this.#tokens, (id) => ({ type: 'forwardToken', id, to, order }));
+  forwardToken(to: number, request: SigningRequest): Promise<TokenOutcome> {
+    return this.#ask(this.#tokens, (id) => ({ type: 'forwardToken', id, to, request }));
   }
 
   /** Sends a peer query: asks another member about its request log. */
@@ -277,8 +284,9 @@ export class ChannelReplica implements Replica {
   }
 
   /**
-   * Opens a replaced state file before the next read: the other thread may already have confirmed a write that only the new
-   * file has. The batch with its name is still in the channel, so this handles all messages before it.
+   * Opens a replaced state file before the next read: the other thread may already have confirmed a write that only the
+   * new file has. The batch with the new file's name is still in the channel, so this handles all messages up to that
+   * batch.
    */
   #takeReplacement(): void {
     // A listener of a batch may read as well. It gets the state of that batch, and is called again for the next one.

@@ -31,7 +31,7 @@ const NEW_BACKUP = z.strictObject(BACKUP_RECORD.shape satisfies ShapeOf<ClientAr
  */
 export function clusterRoutes(app: PortApp, run: RunTask): void {
   statusRoute(app, `${PREFIX}/status`, run);
-  // Only operators need this: a program that watches the cluster asks each node for itself.
+  // Only operators need this: a program that watches the cluster asks each node for its own status.
   const route = createRoute({
     method: 'get',
     path: `${PREFIX}/members`,

@@ -7,7 +7,7 @@ import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.
 const MAX_NETWORKS = 50;
 const OTHERS = '(others)';
 
-/** After a count, the next one waits this many times as long as it took, within these limits. */
+/** After a count, the next count waits this many times as long as the last took, within these limits. */
 const REST_FACTOR = 20;
 const MIN_REST_MS = 1000;
 const MAX_REST_MS = 30_000;
@@ -15,8 +15,8 @@ const MAX_REST_MS = 30_000;
 const MAX_AGE_MS = 5 * 60_000;
 
 /**
- * The metrics of served and refused guests in the whole cluster. A count sends a peer query to all members. A scrape
- * must not wait for them, so it shows the last count and begins the next.
+ * The metrics of served and refused guests (the VMs that read metadata) in the whole cluster. A count asks every member
+ * about its request log. A scrape must not wait for the members, so it shows the last count and begins the next.
  */
 export class GuestMetrics {
   readonly #count: () => Promise<GuestCounts>;
@@ -62,13 +62,13 @@ function guestsText(networks: GuestCounts['networks']): Promise<string> {
     '1 for a network with so many refused guests that metadctl check health warns, else 0.',
     ['network'],
   );
-  const locked = new Set<string>();
+  const lockedNetworks = new Set<string>();
   for (const [at, one] of networks.entries()) {
     const network = at < MAX_NETWORKS ? one.network : OTHERS;
-    if (one.lockedOut) locked.add(network);
+    if (one.lockedOut) lockedNetworks.add(network);
     served.inc({ network }, one.served);
     for (const { cause, count } of one.causes) refused.inc({ network, cause }, count);
-    lockedOut.set({ network }, Number(locked.has(network)));
+    lockedOut.set({ network }, Number(lockedNetworks.has(network)));
   }
   return metricsText(sample);
 }

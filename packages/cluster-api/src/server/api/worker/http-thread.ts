@@ -35,7 +35,7 @@ import { Outbox } from './outbox.ts';
 import { unpackProposals } from './packing.ts';
 import { PEER_QUERY_TIMEOUT_MS, PeerQueryChannel } from './peer-query-channel.ts';
 
-/** How long a voter may take to sign a token. It may have to wait for an election. */
+/** How long a voter may take to sign an identity token. It may have to wait for an election. */
 const TOKEN_TIMEOUT_MS = 2500;
 
 export interface HttpThreadOptions {
@@ -68,8 +68,8 @@ export interface ServedNode {
  * Starts the HTTP thread and represents it in the consensus thread. Sends it all applied batches, and executes its
  * proposals and read barriers.
  *
- * The HTTP thread (http-worker.ts) serves the metadata and the manage port, and reads `state.db` by itself. So many
- * reads never delay a heartbeat. The two threads ping each other, and each reports when the other is stuck.
+ * The HTTP thread (http-worker.ts) serves the metadata and the manage port, and reads `state.db` by itself. So even a
+ * flood of reads never delays a heartbeat. The two threads ping each other, and each reports when the other is stuck.
  */
 export class HttpThread {
   readonly #options: HttpThreadOptions;
@@ -82,7 +82,8 @@ export class HttpThread {
   readonly #peerQueries = new PeerQueryChannel((message) => this.#outbox.post(message));
   #served: ServedNode | null = null;
   #watch: ThreadWatch | null = null;
-  #opened: { done: (ports: HttpPorts) => void; failed: (error: Error) => void } | null = null;
+  /** Settles the promise of `listening`. Null once the ports are open. */
+  #pendingListen: { done: (ports: HttpPorts) => void; failed: (error: Error) => void } | null = null;
   #onServing = (): void => undefined;
   #stopping = false;
   readonly #exited: Promise<void>;
@@ -95,7 +96,7 @@ export class HttpThread {
     this.#outbox = new Outbox(port1, this.#appliedVersion);
     this.#channel.on('message', (message: ToConsensus) => this.#receive(message));
     const data: HttpThreadData = { config: options.config, appliedVersion: this.#appliedVersion.buffer };
-    // Otherwise the HTTP thread might start the log thread, which must outlive it.
+    // Otherwise the HTTP thread might start the log thread, which must outlive the HTTP thread.
     startLogThread();
     this.#worker = startWorker(import.meta.url, 'http-worker', {
       workerData: { ...data, channel: port2 },
@@ -117,7 +118,7 @@ export class HttpThread {
   /** Resolves when both ports are open. Rejects with a ListenError when one can't be opened. */
   listening(): Promise<HttpPorts> {
     return new Promise((resolve, reject) => {
-      this.#opened = { done: resolve, failed: reject };
+      this.#pendingListen = { done: resolve, failed: reject };
     });
   }
 
@@ -144,7 +145,7 @@ export class HttpThread {
     node.onMembership(postStatus);
     node.onState((state, last) => {
       postStatus();
-      // A removed node gets no more changes. This makes every waiting request read again, and fail.
+      // A removed node gets no more changes. This makes every long poll read again, and fail.
       if (state.isRemoved && !last.isRemoved) this.#outbox.postBatch(node.resetBatch());
     });
     return new Promise((resolve) => {
@@ -153,10 +154,10 @@ export class HttpThread {
   }
 
   /** Lets the thread sign an identity token for another node. */
-  signToken(order: SigningRequest): Promise<TokenOutcome> {
+  signToken(request: SigningRequest): Promise<TokenOutcome> {
     if (this.#served === null || this.#stopping) return Promise.resolve(unsigned('this node is not serving'));
     const { id, outcome } = this.#tokenCalls.expect(TOKEN_TIMEOUT_MS);
-    this.#outbox.post({ type: 'signToken', id, order });
+    this.#outbox.post({ type: 'signToken', id, request });
     return outcome;
   }
 
@@ -175,7 +176,7 @@ export class HttpThread {
     this.#outbox.post({ type: 'reload', logLevel, manageTokens, neutronSecrets, tls });
   }
 
-  /** Answers all open requests, waits included, and closes the ports. Resolves when the thread has ended. */
+  /** Answers all open requests, long polls included, and closes the ports. Resolves when the thread has ended. */
   async stop(): Promise<void> {
     this.#stopping = true;
     this.#outbox.post({ type: 'stop' });
@@ -196,7 +197,7 @@ export class HttpThread {
 
   #noteReplacement(version: Version): void {
     this.#service.onBehind();
-    // Set the version last: a thread that sees it must also see the replacement.
+    // Set the version last: when the HTTP thread sees the new version, it must also see that the file was replaced.
     this.#appliedVersion.noteReplacement();
     this.#appliedVersion.set(version);
   }
@@ -225,7 +226,7 @@ export class HttpThread {
         return;
       case 'forwardToken':
         void this.#service.transport
-          .signToken(nodeId(message.to), message.order, TOKEN_TIMEOUT_MS)
+          .signToken(nodeId(message.to), message.request, TOKEN_TIMEOUT_MS)
           .then((outcome) => this.#outbox.post({ type: 'tokenDone', id: message.id, outcome }));
         return;
       case 'tokenDone':
@@ -245,8 +246,8 @@ export class HttpThread {
         this.#service.onReopened();
         return;
       case 'listening':
-        this.#opened?.done(message.ports);
-        this.#opened = null;
+        this.#pendingListen?.done(message.ports);
+        this.#pendingListen = null;
         return;
       case 'task':
         void this.#runTask(message.id, message.task);
@@ -300,12 +301,12 @@ export class HttpThread {
 
   /** A port can't be opened, either at the start or after it refused clients for a while. */
   #refuseToListen(error: ListenError): void {
-    if (this.#opened === null) {
+    if (this.#pendingListen === null) {
       this.#fail(error);
       return;
     }
     this.#stopping = true;
-    this.#opened.failed(error);
+    this.#pendingListen.failed(error);
   }
 
   #fail(error: unknown): void {
@@ -321,12 +322,12 @@ function replicaStatus(node: Node): ReplicaStatus {
   const memberHosts = [...node.memberHosts];
   const hasLeader = leader !== null;
   const { membership } = node.status().membership;
-  const votes = isVoter(membership, node.id);
+  const isThisNodeVoter = isVoter(membership, node.id);
   return {
     caughtUp,
     showsLastState,
     hasLeader,
-    isVoter: votes,
+    isVoter: isThisNodeVoter,
     removal,
     waitsFor,
     lackOfRoom: lackOfSpace,

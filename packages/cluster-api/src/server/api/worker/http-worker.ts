@@ -118,12 +118,12 @@ async function openAll(config: NodeConfig, ports: Ports, service: () => Service 
     ports.open[kind].push(port);
     return port.number;
   };
-  const noting =
+  const onMalformedIn =
     (network?: string): OnMalformed =>
     (socket, refusal) =>
       service()?.noteMalformed({ peerAddress: socket.remoteAddress, network, ...refusal });
   const metadata = await open('metadata', {
-    onMalformed: noting(),
+    onMalformed: onMalformedIn(),
     setting: 'listen',
     address: config.listen,
     handler: (request, response) => (service()?.metadata ?? resetWhileStarting)(request, response),
@@ -136,7 +136,7 @@ async function openAll(config: NodeConfig, ports: Ports, service: () => Service 
       network,
       address,
       handler,
-      onMalformed: noting(network),
+      onMalformed: onMalformedIn(network),
     });
   }
   const manage = await open('manage', {
@@ -150,7 +150,7 @@ async function openAll(config: NodeConfig, ports: Ports, service: () => Service 
 }
 
 /**
- * Returns the TLS settings of a port. Clients of the manage port may show a certificate; those of the metadata port
+ * Returns the TLS settings of a port. Clients of the manage port may show a certificate; clients of the metadata port
  * have none.
  */
 function serverTls({ ports, ca }: TlsConfig, port: 'metadata' | 'manage'): ServerTls {
@@ -214,7 +214,7 @@ function serveNode(
       port
         .accept(isServing)
         .catch((error: unknown) => post({ type: 'notListening', message: reasonOf(error) }));
-    // A quarantined node gets no more changes. So end all waits: their clients must ask another node.
+    // A quarantined node gets no more changes. So end all long polls: their clients must ask another node.
     if (replica.status().quarantine) apps.stop();
   };
   /** Publishes pending changes before a read. Cached answers are used only while no change is pending. */
@@ -225,7 +225,7 @@ function serveNode(
       post(faultOf(error));
     }
   };
-  const reading = (listener: RequestListener): RequestListener =>
+  const withFreshChanges = (listener: RequestListener): RequestListener =>
     demand.noting((request, response) => {
       if (replica.isAheadOfBatches) outsideRequest(takeChanges);
       listener(request, response);
@@ -233,9 +233,9 @@ function serveNode(
   followStatus();
   post({ type: 'serving' });
   return {
-    metadata: reading(apps.metadataListener),
+    metadata: withFreshChanges(apps.metadataListener),
     networks: new Map(
-      config.networkListen?.map(({ network }) => [network, reading(apps.networkListener(network))]),
+      config.networkListen?.map(({ network }) => [network, withFreshChanges(apps.networkListener(network))]),
     ),
     manage: demand.noting(manageListener(apps, replica, config)),
     accounts: apps.claimants,
@@ -259,8 +259,8 @@ function startSigner(
 ): Signer {
   const forward = replica.forwardToken.bind(replica);
   const signer = new Signer({ node: config.id, dataDir: config.dataDir, replica, forward, logger, onError });
-  replica.onTokenOrder = (order, answer) => {
-    signer.signForPeer(order).then(answer, (error: unknown) => {
+  replica.onSigningRequest = (request, answer) => {
+    signer.signForPeer(request).then(answer, (error: unknown) => {
       onError(error);
       answer(unsigned('this node has failed to sign'));
     });
@@ -288,7 +288,7 @@ function createApps(
 ): MetadApps {
   const metrics = new HttpMetrics();
   const mistakes = new ClientMistakes(logger);
-  // The metrics of an invited learner need no token, so they must name no network.
+  // An invited learner (an untrusted read replica) serves its metrics without a token, so they must name no network.
   const guests =
     config.start.type === 'invited' ? null : new GuestMetrics(() => apps.observations.countGuests(), onError);
   const apps: MetadApps = createMetadApps({
@@ -297,10 +297,10 @@ function createApps(
     settings: metadSettings(config),
     staleAfterMs: staleAfterMs(config),
     metrics: async () => {
-      const own = await metrics.text(apps.budgets(), ports.connections, apps.readsWithoutToken());
+      const httpMetrics = await metrics.text(apps.budgets(), ports.connections, apps.readsWithoutToken());
       const parts = [
         await replica.consensusMetrics(),
-        own,
+        httpMetrics,
         await stalenessMetrics(apps.staleness),
         await cacheMetrics(apps),
         await signer.metricsText(),

@@ -82,8 +82,8 @@ const okWith = (description: string, schema: z.ZodType) => ({
 });
 
 /**
- * `/v1/cluster/invitations`: lets learners join by themselves. The consensus thread does the work, in
- * routes/invitation-tasks.ts.
+ * `/v1/cluster/invitations`: an invitation is a secret string with which learners join by themselves. The consensus
+ * thread does the work, in routes/invitation-tasks.ts.
  */
 export function invitationRoutes(
   app: PortApp,
@@ -91,7 +91,7 @@ export function invitationRoutes(
 ): void {
   /**
    * Runs a task after a read barrier. An invitation outlasts the credential that made it, so this node must first learn
-   * whether that credential was revoked.
+   * whether that credential was revoked. `findWithdrawal` checks that.
    */
   const run = async ({ findWithdrawal }: RequestVariables, task: InvitationTask): Promise<Result> => {
     const barrier = await replica.readBarrier();

@@ -43,26 +43,29 @@ export type ToConsensus =
       /** Milliseconds since 1970. */
       readonly postedAt: number;
     }
+  /** Asks for a dry run of a write. */
   | {
       readonly type: 'preview';
       readonly id: number;
       readonly command: Uint8Array;
       readonly options: PreviewOptions;
     }
+  /** Asks for a read barrier. */
   | { readonly type: 'barrier'; readonly id: number }
   | { readonly type: 'metrics'; readonly id: number }
+  /** A request of an operator that came through the manage port. */
   | { readonly type: 'task'; readonly id: number; readonly task: NodeTask | InvitationTask }
   /** Lets another node sign an identity token. */
   | {
       readonly type: 'forwardToken';
       readonly id: number;
       readonly to: number;
-      readonly order: SigningRequest;
+      readonly request: SigningRequest;
     }
   | TokenDone
   /** The client of the task has disconnected. */
   | { readonly type: 'abortTask'; readonly id: number }
-  /** A client needs changes: send the held batches. */
+  /** A client needs changes: send the batches that `Outbox` holds back. */
   | { readonly type: 'watching' }
   /** The HTTP thread now reads the file of the last snapshot. */
   | { readonly type: 'reopened' }
@@ -101,7 +104,7 @@ export type ToHttp =
     }
   | { readonly type: 'previewed'; readonly id: number; readonly outcome: PreviewOutcome }
   /** Another node asks for an identity token. */
-  | { readonly type: 'signToken'; readonly id: number; readonly order: SigningRequest }
+  | { readonly type: 'signToken'; readonly id: number; readonly request: SigningRequest }
   | TokenDone
   | { readonly type: 'metrics'; readonly id: number; readonly text: string }
   /** An error means that the task failed because of a bug or a fault. */

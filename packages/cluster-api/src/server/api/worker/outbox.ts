@@ -8,22 +8,24 @@ import { type PackedBatch, packChange } from './packing.ts';
 const MAX_HELD_CHANGES = 1024;
 
 interface Channel {
-  postMessage(message: ToHttp, moved?: readonly ReadableStream[]): void;
+  postMessage(message: ToHttp, transferred?: readonly ReadableStream[]): void;
 }
 
 /**
- * Sends messages from the consensus thread to the HTTP thread, in order. Each message wakes the HTTP thread, so the batches
- * and outcomes of one turn of the event loop become one message. While no client needs changes, batches are held back
- * longer, until the next other message at the latest.
+ * Sends messages from the consensus thread to the HTTP thread, in order. Each message wakes the HTTP thread, so the
+ * batches and outcomes of one turn of the event loop become one message. A batch lists the changes of applied entries;
+ * an outcome answers a proposal. While no client needs changes, batches are held back longer, at most until another
+ * message is sent.
  */
 export class Outbox {
   readonly #channel: Channel;
   readonly #appliedVersion: Pick<AppliedVersion, 'isWatched'>;
   #changes: (string | number)[] = [];
   #changeCount = 0;
-  #last: AppliedBatch | null = null;
-  #applied: number[] = [];
-  #others: { id: number; outcome: ProposeOutcome }[] = [];
+  #lastBatch: AppliedBatch | null = null;
+  /** Proposal ids and versions in turn: the short form for ordinary applied writes. See `PackedOutcomes`. */
+  #appliedPairs: number[] = [];
+  #otherOutcomes: { id: number; outcome: ProposeOutcome }[] = [];
   #isScheduled = false;
 
   constructor(channel: Channel, appliedVersion: Pick<AppliedVersion, 'isWatched'>) {
@@ -31,28 +33,28 @@ export class Outbox {
     this.#appliedVersion = appliedVersion;
   }
 
-  /** `moved` lists the streams in the message, which only the other thread can read from now on. */
+  /** `transferred` lists the streams in the message, which only the other thread can read from now on. */
   post(
     message: Exclude<ToHttp, { type: 'applied' | 'outcomes' }>,
-    moved: readonly ReadableStream[] = [],
+    transferred: readonly ReadableStream[] = [],
   ): void {
     this.flush();
-    this.#channel.postMessage(message, moved);
+    this.#channel.postMessage(message, transferred);
   }
 
   postBatch(batch: AppliedBatch): void {
     if (batch.stateFile !== undefined) this.flush();
     for (const change of batch.changes) packChange(change, this.#changes);
     this.#changeCount += batch.changes.length;
-    this.#last = batch;
+    this.#lastBatch = batch;
     if (batch.stateFile !== undefined || this.#changeCount >= MAX_HELD_CHANGES) this.flush();
     else if (this.#appliedVersion.isWatched) this.#flushAfterTurn();
   }
 
   postOutcome(id: number, outcome: ProposeOutcome): void {
     if (outcome.type === 'applied' && !outcome.repeated && !outcome.isFinal)
-      this.#applied.push(id, outcome.version);
-    else this.#others.push({ id, outcome });
+      this.#appliedPairs.push(id, outcome.version);
+    else this.#otherOutcomes.push({ id, outcome });
     this.#flushAfterTurn();
   }
 
@@ -80,19 +82,19 @@ export class Outbox {
   }
 
   #takeBatch(): PackedBatch | null {
-    if (this.#last === null) return null;
-    const batch = { ...this.#last, changes: this.#changes };
-    this.#last = null;
+    if (this.#lastBatch === null) return null;
+    const batch = { ...this.#lastBatch, changes: this.#changes };
+    this.#lastBatch = null;
     this.#changes = [];
     this.#changeCount = 0;
     return batch;
   }
 
   #takeOutcomes(): PackedOutcomes | null {
-    const [applied, others] = [this.#applied, this.#others];
+    const [applied, others] = [this.#appliedPairs, this.#otherOutcomes];
     if (applied.length === 0 && others.length === 0) return null;
-    this.#applied = [];
-    this.#others = [];
+    this.#appliedPairs = [];
+    this.#otherOutcomes = [];
     return { applied, others };
   }
 }

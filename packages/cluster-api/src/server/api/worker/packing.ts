@@ -2,8 +2,9 @@ import { type AppliedBatch, type Change, version } from '@metad/kv-store';
 import { unreachable } from '@metad/raft-core';
 
 /**
- * An applied batch in the form that the threads exchange. All changes are in one flat list: type, version, number of new
- * leaves, number of names, and the names. One object for each change would take five times as long to copy.
+ * An applied batch in the form that the threads exchange. All changes are in one flat list: type, version, number of
+ * new leaves, number of names, and the names. The names are the paths of a data change, with the new leaves first, or
+ * the `hosts` of any other change. One object for each change would take five times as long to copy.
  */
 export interface PackedBatch extends Omit<AppliedBatch, 'changes'> {
   readonly changes: PackedChanges;

@@ -3,8 +3,8 @@ import { OpenCalls } from '../../peers/open-calls.ts';
 import { unresponsive } from '../../peers/wire/peer-query-call.ts';
 
 /**
- * A peer query or its answer, between the two threads. The HTTP thread sends a query for the member `to`. The consensus
- * thread sends a query that another member has for this node.
+ * A peer query or its answer, between the HTTP thread and the consensus thread. The HTTP thread sends a query for the
+ * member `to`. The consensus thread sends a query that another member has for this node.
  */
 export type PeerQueryMessage =
   | { readonly type: 'peerQuery'; readonly id: number; readonly to: number; readonly question: string }
@@ -15,8 +15,9 @@ export const PEER_QUERY_TIMEOUT_MS = 2000;
 
 /**
  * Carries peer queries between the two threads; each thread has one instance. A peer query asks another member about
- * its request log, which lives in that member's HTTP thread. So a query crosses this node's channel, the peer link and
- * the member's channel. Query and answer are text that the consensus threads don't parse.
+ * its request log (its record of guests' recent requests), which lives in that member's HTTP thread. So a query crosses
+ * this node's channel, the peer link and the member's channel. Query and answer are text that the consensus threads
+ * don't parse.
  */
 export class PeerQueryChannel {
   /** Answers the questions of the other thread. Must not reject. */

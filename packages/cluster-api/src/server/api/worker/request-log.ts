@@ -9,7 +9,10 @@ export function accessLog(logger: Logger): (entry: AccessEntry) => void {
   return (access) => lines.info({ access }, 'access');
 }
 
-/** Answers peer queries: the questions of other members about the request log of this node. */
+/**
+ * Answers peer queries: the questions of other members about this node's request log, its record of guests' recent
+ * requests. That record is in memory, and is not the access log.
+ */
 export function answerPeerQueries(
   channel: PeerQueryChannel,
   { observations }: MetadApps,

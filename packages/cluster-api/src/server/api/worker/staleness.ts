@@ -6,8 +6,8 @@ import type { Logger } from '../../process/logger.ts';
 const CHECK_INTERVAL_MS = 500;
 
 /**
- * Warns when this node becomes stale, and when the cause changes. It runs in the HTTP thread, so it also notices a
- * stuck consensus thread.
+ * Warns when this node becomes stale, and when the cause changes. A node is stale, and may miss writes, when its last
+ * successful read barrier is too old. The check runs in the HTTP thread, so it also notices a stuck consensus thread.
  */
 export function logStaleness(
   staleness: MetadApps['staleness'],
@@ -17,14 +17,14 @@ export function logStaleness(
     logger,
   }: { readonly replica: Replica; readonly config: NodeConfig; readonly logger: Logger },
 ): void {
-  let logged: string | null = null;
+  let loggedCause: string | null = null;
   setInterval(() => {
     const status = replica.status();
     // A node that is stopping, is quarantined or has no cluster serves nothing, and has logged why.
     if (status.isStopping || status.quarantine || status.memberHosts?.length === 0) return;
     const cause = staleness.ageMs > staleAfterMs(config) ? causeOf(status) : null;
-    if (cause === logged) return;
-    logged = cause;
+    if (cause === loggedCause) return;
+    loggedCause = cause;
     if (cause === null) logger.info('this node is current again');
     else logger.warn(`this node is stale: ${cause}`);
   }, CHECK_INTERVAL_MS).unref();

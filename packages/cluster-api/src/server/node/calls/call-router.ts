@@ -29,7 +29,7 @@ export interface CallRouterOptions extends ForwarderOptions {
  * The way of a write:
  * 1. The HTTP thread, or `/write` on the cluster port, encodes the request as one command.
  * 2. This class gives it to `LeaderCalls`, directly or through `Forwarder` and the peer link.
- * 3. `LeaderCalls` checks the quota and the disks, adds the cluster's time, and proposes the command.
+ * 3. `LeaderCalls` checks the state's size limit and the disks, adds the cluster's time, and proposes the command.
  * 4. `Proposals` settles the call when the entry is applied.
  * 5. The node that the client has called answers after it has applied the entry too.
  */
@@ -82,21 +82,22 @@ export class CallRouter {
     const timeoutMs = this.#timeoutMs(call);
     const startedAt = performance.now();
     const deadline = startedAt + timeoutMs;
-    const waitUntil = startedAt + Math.min(leaderWaitMs, timeoutMs);
+    const leaderDeadline = startedAt + Math.min(leaderWaitMs, timeoutMs);
     for (;;) {
       if (node.isStopped) return { type: 'refused', error: { type: 'stopping' } };
       const { leader, term, isRemoved } = node.state;
       if (isRemoved) return { type: 'refused', error: { type: 'unreachable', message: REMOVED } };
       const remainingMs = deadline - performance.now();
-      const isSent = leader !== null && remainingMs > 0;
-      const outcome = isSent ? await this.#send(call, leader, remainingMs) : refusedWithoutLeader;
+      const canSend = leader !== null && remainingMs > 0;
+      const outcome = canSend ? await this.#send(call, leader, remainingMs) : refusedWithoutLeader;
       if (!mayRetry(outcome)) return outcome;
-      const ticks = Math.floor((waitUntil - performance.now()) / tickMs);
+      const ticks = Math.floor((leaderDeadline - performance.now()) / tickMs);
       if (ticks < 1) return outcome;
       // Wait for a new leader. If this node still takes the refusing node for the leader, ask that node again after a
       // tick.
-      const isNew = (now: RaftStatus) => now.leader !== null && (now.leader !== leader || now.term !== term);
-      await node.until(isNew, leader === null ? ticks : 1);
+      const hasNewLeader = (now: RaftStatus) =>
+        now.leader !== null && (now.leader !== leader || now.term !== term);
+      await node.until(hasNewLeader, leader === null ? ticks : 1);
     }
   }
 

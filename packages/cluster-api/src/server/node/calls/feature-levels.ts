@@ -8,6 +8,7 @@ export interface FeatureLevelsOptions {
   readonly node: Node;
   /** The feature level of this node's state. */
   readonly currentLevel: () => number;
+  /** The levels that this node supports. */
   readonly own: SupportedLevels;
   /** The levels that a connected peer has reported. null: the peer is not connected. */
   readonly levelsOf: (peer: NodeId) => SupportedLevels | null;
@@ -16,14 +17,18 @@ export interface FeatureLevelsOptions {
   readonly logger: Logger;
 }
 
-/** After this time the leader logs which members hold the level back. It logs again when that changes. */
+/**
+ * After this time the leader logs which members hold the level back. It logs again when those members or their reasons
+ * change.
+ */
 const LOG_OBSTACLES_TICKS = 100;
 
 /**
- * Raises the cluster's feature level. The leader proposes the highest level that all members, including learners,
- * allow. A member that is not connected holds the level back, because it could come back with an older release. An
- * invited learner holds it back only for the few seconds in which it can reconnect: if it returns later with an older
- * release, it is refused.
+ * Raises the cluster's feature level: the number that says which commands all members understand. The leader proposes
+ * the highest level that all members, including learners, allow. A member that is not connected holds the level back,
+ * because it could come back with an older release. An invited learner (an untrusted read replica that joined by an
+ * invitation) holds the level back only for the few seconds in which it can reconnect: if it returns later with an
+ * older release, it is refused.
  */
 export class FeatureLevels {
   readonly #options: FeatureLevelsOptions;

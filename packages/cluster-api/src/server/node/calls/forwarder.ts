@@ -20,12 +20,12 @@ interface UntaggedWrite {
 const LAST_ANSWER_TICKS = 3;
 
 /**
- * Sends a call to the leader on another node. `done` is answered once this node has applied the entry too, so that its
- * clients can read what they wrote.
+ * Sends a call (a write or a membership change) to the leader on another node. `done` is answered once this node has
+ * applied the entry too, so that its clients can read what they wrote.
  *
- * A write has a ticket, by which this node finds the result in its own log (see `ForwardedWrites`). So it does not
- * depend on the leader's answer. If the link breaks, the write goes to the same leader again, which takes each ticket
- * once (`UsedTickets`).
+ * A write has a ticket: a unique tag that the leader puts into the entry. By the tag this node finds the result in its
+ * own log (see `ForwardedWrites`), so it does not depend on the leader's answer. If the link breaks, the write goes to
+ * the same leader again, which takes each ticket once (`UsedTickets`).
  */
 export class Forwarder {
   readonly #options: ForwarderOptions;
@@ -82,7 +82,7 @@ export class Forwarder {
 
   /**
    * Ends the writes without a ticket that went to an earlier leader. A leader that hangs keeps its connection open and
-   * never answers. Calls to it must not wait until their time limit.
+   * never answers. Writes to such a leader must not wait until their time limit.
    */
   async #abandonCallsToOthers(leader: NodeId): Promise<void> {
     const replaced = [...this.#untagged].filter((write) => write.leader !== leader);

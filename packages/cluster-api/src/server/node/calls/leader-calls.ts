@@ -30,11 +30,11 @@ export interface LeaderCallsOptions extends MemberCallsOptions {
 type Proposal = Extract<Call, { type: 'propose' }>;
 
 /**
- * Carries out calls on the leader. Any other node refuses them and names the leader.
+ * Carries out calls (writes and membership changes) on the leader. Any other node refuses them and names the leader.
  *
- * The state's quota and the free space of the disks are checked here, before the proposal, and never when an entry is
- * applied: applying must have the same result on every node. The outcome `refused` promises that a call has no effect,
- * now or later. If in doubt, return `unknown`.
+ * The state's quota (its size limit) and the free space of the disks are checked here, before the proposal, and never
+ * when an entry is applied: applying must have the same result on every node. The outcome `refused` promises that a
+ * call has no effect, now or later. If in doubt, return `unknown`.
  */
 export class LeaderCalls {
   readonly #options: LeaderCallsOptions;
@@ -69,20 +69,24 @@ export class LeaderCalls {
     }
     const { ticket } = call;
     if (ticket === undefined) return this.#propose(call).then(withoutMembership);
+    // A ticket lets the sender repeat a write safely. It is valid in one term only, and is carried out once.
     if (state.leader !== id || state.term !== ticket.term)
       return refuse({ type: 'forwardToLeader', leader: state.leader });
     return this.#tickets.once(ticket, () => this.#propose(call).then(withoutMembership));
   }
 
-  /** For a preview on any node: the write as this node would append it as the leader, or why it would not. */
+  /**
+   * For a preview (dry run) on any node: returns the write as this node would append it as the leader, or why it would
+   * not.
+   */
   async admit(proposed: Uint8Array): Promise<WriteCommand | CallError> {
     const { node, currentLevel, now } = this.#options;
     const forLevel = () => commandForLevel(proposed, currentLevel());
     if (forLevel() === null) await node.until(() => forLevel() !== null, LEVEL_WAIT_TICKS);
     const command = forLevel();
     if (command === null) return { type: 'conflict', message: LEVEL_TOO_LOW };
-    const full = this.#findLackOfSpace(command);
-    if (full !== null) return full;
+    const lackOfSpace = this.#findLackOfSpace(command);
+    if (lackOfSpace !== null) return lackOfSpace;
     stampWrite(command, { time: now() ?? 0, undoBytes: this.#undoBytes });
     const write = decodeCommand(command);
     assert(write.type === 'write', 'only writes are previewed');
@@ -95,12 +99,17 @@ export class LeaderCalls {
     if (command === null) return this.#proposeAtHigherLevel(call);
     if (command.byteLength > maxEntryBytes) return refuse({ type: 'tooLarge', maxBytes: maxEntryBytes });
     // Only the leader's limit counts, not that of the node which the client has called.
-    const full = node.state.leader === node.id ? this.#findLackOfSpace(command) : null;
-    const ready = { ...call, command };
-    return full === null ? this.#stampAndPropose(ready) : this.#proposeRepeat(ready, full);
+    const lackOfSpace = node.state.leader === node.id ? this.#findLackOfSpace(command) : null;
+    const proposal = { ...call, command };
+    return lackOfSpace === null
+      ? this.#stampAndPropose(proposal)
+      : this.#proposeOnlyIfRepeat(proposal, lackOfSpace);
   }
 
-  /** A new or restored cluster raises its level right after its first election. Its first writes wait for that. */
+  /**
+   * A new or restored cluster raises its feature level right after its first election. A write that needs a higher
+   * level waits a moment for that rise.
+   */
   async #proposeAtHigherLevel(call: Proposal): Promise<CallOutcome> {
     const { node, currentLevel } = this.#options;
     const level = currentLevel();
@@ -148,11 +157,11 @@ export class LeaderCalls {
    * Handles a write that does not fit. It is refused with `error`, unless it repeats an earlier request by its
    * idempotency key. A repeat needs no space, and gets its first result again.
    */
-  async #proposeRepeat(call: Proposal, error: CallError): Promise<CallOutcome> {
+  async #proposeOnlyIfRepeat(call: Proposal, error: CallError): Promise<CallOutcome> {
     const { node, now } = this.#options;
-    const full: CallOutcome = { type: 'refused', error };
+    const refusal: CallOutcome = { type: 'refused', error };
     const key = keyOf(decodeCommand(call.command));
-    if (key === '') return full;
+    if (key === '') return refusal;
     if (node.hasRequest(key, now() ?? 0)) return this.#stampAndPropose(call);
     // The first request may be in the log and not applied yet.
     const isApplied = await node.appliedHere(node.status().lastLog.index);
@@ -161,7 +170,7 @@ export class LeaderCalls {
         type: 'unknown',
         message: 'an earlier request with this idempotency key may still be in progress',
       };
-    return node.hasRequest(key, now() ?? 0) ? this.#stampAndPropose(call) : full;
+    return node.hasRequest(key, now() ?? 0) ? this.#stampAndPropose(call) : refusal;
   }
 }
 

@@ -25,13 +25,16 @@ export interface MemberCallsOptions {
   readonly identifyTimeoutMs: number;
   /** Time limit of a membership change, in ticks. New voters catch up in that time. */
   readonly membershipPatienceTicks: number;
-  /** See `Admissions`. */
+  /**
+   * Adds and removes invited learners (untrusted read replicas), and queues all other membership changes behind those.
+   * See `Admissions`.
+   */
   readonly admissions: {
     admit(proof: LearnerProof): Promise<CallOutcome>;
     remove(learner: NodeId): Promise<CallOutcome>;
     startBetweenTurns(change: Change): Promise<CallOutcome>;
   };
-  /** See `VoterListKeeper`. */
+  /** Adds new voters to the signed list that invited learners trust, before `change` runs. See `VoterListKeeper`. */
   readonly voterListKeeper: { announcing(added: readonly NodeId[], change: Change): Promise<CallOutcome> };
 }
 
@@ -77,8 +80,8 @@ export class MemberCalls {
     if (barrier.type === 'unavailable') return refuse({ type: 'unreachable', message: barrier.message });
     return admissions.startBetweenTurns(() => {
       // No `await` may come between this check and the append, or this leader might raise the level in between.
-      const unfit = this.#checkLevel(id, addr, answer.levels) ?? this.#checkAddress(id, addr);
-      if (unfit !== null) return refuse(unfit);
+      const refusal = this.#checkLevel(id, addr, answer.levels) ?? this.#checkAddress(id, addr);
+      if (refusal !== null) return refuse(refusal);
       const change = { type: 'addLearner', node: id, record: answer.found } as const;
       return node.changeMembership(change, membershipPatienceTicks);
     });
@@ -129,6 +132,10 @@ export class MemberCalls {
     return { type: 'conflict', message };
   }
 
+  /**
+   * Checks that the node at `addr` has the id `id`, runs only once, belongs to no other cluster, and has the data
+   * directory that the membership records for it, if any.
+   */
   async #identify(id: NodeId, addr: string): Promise<Identified | { refusal: CallError }> {
     const outcome = await this.#ask(addr);
     const { clusterId } = this.#options;
@@ -139,10 +146,10 @@ export class MemberCalls {
     }
     const { node, cluster, instance, levels } = outcome.identity;
     if (node !== id) return conflict(`the node at ${addr} has the id ${node}, not ${id}`);
-    const twin = await this.#findTwin(outcome.identity, addr);
-    if (twin !== null) {
+    const copyAddr = await this.#findRunningCopy(outcome.identity, addr);
+    if (copyAddr !== null) {
       return conflict(
-        `node ${id} runs twice, at ${twin} and at ${addr}, with copies of one data directory: stop one of them first`,
+        `node ${id} runs twice, at ${copyAddr} and at ${addr}, with copies of one data directory: stop one of them first`,
       );
     }
     if (cluster !== null && cluster !== clusterId()) {
@@ -158,14 +165,15 @@ export class MemberCalls {
    * Returns the old address of a member if another process still runs there with the same data directory, or null. A
    * node that moves must be stopped at its old address first.
    */
-  async #findTwin({ node: id, instance, run }: PeerIdentity, addr: string): Promise<string | null> {
+  async #findRunningCopy({ node: id, instance, run }: PeerIdentity, addr: string): Promise<string | null> {
     const { transport, identifyTimeoutMs } = this.#options;
-    const known = this.#recordOf(id);
-    if (known === undefined || known.addr === addr || known.invitation !== undefined) return null;
-    const there = await transport.identify(known.addr, identifyTimeoutMs);
-    if (there.type === 'failed') return null;
-    const { identity } = there;
-    return identity.instance === instance && identity.run !== run ? known.addr : null;
+    const record = this.#recordOf(id);
+    if (record === undefined || record.addr === addr || record.invitation !== undefined) return null;
+    const atOldAddress = await transport.identify(record.addr, identifyTimeoutMs);
+    if (atOldAddress.type === 'failed') return null;
+    const { identity } = atOldAddress;
+    // `instance` identifies the data directory, and `run` the process.
+    return identity.instance === instance && identity.run !== run ? record.addr : null;
   }
 
   #recordOf(id: NodeId): NodeRecord | undefined {
@@ -186,9 +194,10 @@ export class MemberCalls {
   /** Sets the voters, after the new ones have caught up. A voter that is far behind would delay every commit. */
   async #setVoters(voters: readonly NodeId[]): Promise<CallOutcome> {
     const { node, admissions } = this.#options;
+    // Half of the time is for catching up, and half for the change itself.
     const halfTicks = Math.floor(this.#options.membershipPatienceTicks / 2);
     const { lastLog, membership } = node.status();
-    // The core refuses an invited learner, so nobody needs to wait for it.
+    // Raft refuses to make an invited learner a voter, so nobody needs to wait for it.
     const added = voters.filter(
       (id) => !isVoter(membership.membership, id) && this.#recordOf(id)?.invitation === undefined,
     );
@@ -203,7 +212,7 @@ export class MemberCalls {
     const outcome = await this.#options.voterListKeeper.announcing(added, () =>
       admissions.startBetweenTurns(() => node.changeMembership({ type: 'setVoters', voters }, halfTicks)),
     );
-    if (outcome.type !== 'done' || isChosen(voters, outcome.membership)) return outcome;
+    if (outcome.type !== 'done' || hasExactlyVoters(voters, outcome.membership)) return outcome;
     const message =
       'a majority of the new voters stopped answering: the change was undone, and no data is lost';
     return refuse({ type: 'unreachable', message });
@@ -238,7 +247,7 @@ interface Identified {
   readonly levels: SupportedLevels;
 }
 
-function isChosen(voters: readonly NodeId[], { configs: [config = []] }: Membership): boolean {
+function hasExactlyVoters(voters: readonly NodeId[], { configs: [config = []] }: Membership): boolean {
   return new Set(voters).size === config.length && voters.every((node) => config.includes(node));
 }
 

@@ -43,7 +43,7 @@ export class MovedMembers {
     this.#running = { node, router };
     node.onMembership(() => this.#removeRecorded(node));
     this.#removeRecorded(node);
-    void this.#ask({ node, router });
+    void this.#askLeader({ node, router });
   }
 
   /** Takes new addresses. If one of the nodes is not a member with an address, returns its id and accepts none of them. */
@@ -53,7 +53,7 @@ export class MovedMembers {
     for (const id of addresses.keys()) if (!trustedNodes(membership).has(id)) return id;
     this.#addresses.add(addresses, membership);
     this.#logger.info({ addresses: Object.fromEntries(addresses) }, 'received new addresses of members');
-    void this.#ask(this.#running);
+    void this.#askLeader(this.#running);
     return null;
   }
 
@@ -70,7 +70,7 @@ export class MovedMembers {
   }
 
   /** Sends one request at a time. Several nodes may ask for the same change; that does no harm. */
-  async #ask({ node, router }: Running): Promise<void> {
+  async #askLeader({ node, router }: Running): Promise<void> {
     if (this.#isAsking) return;
     this.#isAsking = true;
     const addresses = this.#addresses;
@@ -126,10 +126,13 @@ export class NewAddresses {
     this.#save([...others, ...added.filter(({ from, to }) => from !== to)]);
   }
 
-  /** Removes the entries whose member has a new record in the committed membership. The record is newer. */
+  /**
+   * Removes each entry whose member no longer has the address `from` in the committed membership. The membership is
+   * then more recent than the entry.
+   */
   removeRecorded({ nodes }: Membership): void {
-    const left = this.#moves.filter(({ node, from }) => nodes.get(node)?.addr === from);
-    if (left.length < this.#moves.length) this.#save(left);
+    const stillPending = this.#moves.filter(({ node, from }) => nodes.get(node)?.addr === from);
+    if (stillPending.length < this.#moves.length) this.#save(stillPending);
   }
 
   #save(moves: readonly Move[]): void {

@@ -10,8 +10,9 @@ import { problemOf } from './problem.ts';
 const MAX_OPEN = 64;
 const MAX_OPEN_BYTES = 64 * 1024 * 1024;
 /**
- * The pause after a preview. This node applies no entries during a preview, so they get as much time afterwards as the
- * preview took: nothing up to `min`, at most `max`, and at most `alone` if no other preview waits.
+ * Limits of the pause after a preview. This node applies no entries during a preview, so the next preview waits as long
+ * as the last one took, and the entries get that time. A pause of up to `min` is skipped. A pause lasts at most `max`,
+ * or at most `alone` if no other preview waits.
  */
 const REST_MS = { min: 2, alone: 10, max: 2000 };
 

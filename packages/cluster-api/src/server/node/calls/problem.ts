@@ -2,7 +2,10 @@ import { type Problem, unknownOutcome } from '@metad/metad-api';
 import { unreachable } from '@metad/raft-core';
 import type { CallError, CallOutcome } from '../../peers/wire/call.ts';
 
-/** The problem that a client receives for a call that was not done. It is the same on every port. */
+/**
+ * The problem that a client receives for a call (a write or a membership change) that was refused or has an unknown
+ * outcome. It is the same on every port.
+ */
 export function problemOf(outcome: Exclude<CallOutcome, { type: 'done' }>): Problem {
   return outcome.type === 'unknown' ? unknownOutcome(outcome.message) : refusalProblem(outcome.error);
 }

@@ -15,6 +15,7 @@ export class StateQuota {
    * command.
    */
   #remainingBytes = 0;
+  /** When the size was last read, by `performance.now`. 0 = never. */
   #checkedAt = 0;
 
   constructor(options: { readonly maxBytes: number; readonly usedBytes: () => number }) {
@@ -46,14 +47,14 @@ export class StateQuota {
 const MAX_CHECK_AGE_MS = 1_000;
 const PAGE_BYTES = 4096;
 
-/** An upper bound: each leaf takes at least four bytes of the command, and can fill a new page. */
+/** An upper bound: each value of the tree takes at least four bytes of the command, and can fill a new SQLite page. */
 function growthAtMost(command: Uint8Array): number {
   return PAGE_BYTES * (4 + Math.ceil(command.byteLength / 4));
 }
 
 /**
- * Whether the leader proposes the command even without quota or free space, as it only removes data or changes
- * settings.
+ * Whether the leader proposes the command even without quota or free space, because the command only removes data or
+ * changes settings.
  */
 export function isExemptFromQuota(command: Command): boolean {
   return !mayGrowState(command);

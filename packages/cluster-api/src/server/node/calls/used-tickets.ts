@@ -10,9 +10,10 @@ interface Sender {
 const FORGOTTEN: CallOutcome = { type: 'unknown', message: 'the leader no longer remembers this write' };
 
 /**
- * The tickets of forwarded writes (see `ForwardedWrites`) that a leader has taken in its term. After a broken link a
- * node sends its open writes again, so a write may arrive twice. The tickets need not be on disk: a ticket is void in
- * any other term, and a restart ends the term.
+ * The tickets of forwarded writes (see `ForwardedWrites`) that a leader has taken in its term. A ticket identifies a
+ * write by the sending process (`origin`) and a serial number. After a broken link a node sends its open writes again,
+ * so a write may arrive twice. The tickets need not be on disk: a ticket is void in any other term, and a restart ends
+ * the term.
  */
 export class UsedTickets {
   readonly #senders = new Map<number, Sender>();

@@ -26,16 +26,16 @@ const RIGHT_SECONDS = 0.5;
 const JUMP_SECONDS = 10;
 
 /**
- * Keeps the cluster's time on this node. Warns once of each clock that differs from it, until that clock agrees
- * again, and of each jump of the time.
+ * Keeps the cluster's time on this node: the median of the voters' clocks, see `ClusterClock`. Warns once of each clock
+ * that differs from that time, until that clock agrees again, and of each jump of the time.
  */
 export class ClockCheck {
   readonly #options: ClockCheckOptions;
   readonly #clock: ClusterClock;
-  readonly #wrong = new Set<NodeId>();
+  readonly #nodesWithWrongClock = new Set<NodeId>();
   /** How far the cluster's time was ahead of the monotonic clock at the last check. */
   #offsetMs: number | null = null;
-  /** The time of the state at the start. */
+  /** The time of the last write in the state when this node started. */
   readonly #firstStamp: number;
   #ticker: NodeJS.Timeout | null = null;
 
@@ -43,7 +43,7 @@ export class ClockCheck {
     this.#options = options;
     this.#firstStamp = options.lastStamp();
     this.#clock = new ClusterClock({ ...options, monotonic: () => performance.now() });
-    this.#readOwn();
+    this.#readOwnClock();
   }
 
   start(): void {
@@ -64,39 +64,41 @@ export class ClockCheck {
     return this.#clock.now();
   }
 
-  #readOwn(): void {
+  #readOwnClock(): void {
     const now = performance.now();
     this.#clock.observe(this.#options.self, { time: Date.now(), askedAt: now, answeredAt: now });
   }
 
   #check(): void {
     const { self, onSkew } = this.#options;
-    this.#readOwn();
+    this.#readOwnClock();
     for (const [node, skewMs] of this.#clock.skews()) {
       const skewSeconds = Math.round(skewMs) / 1000;
       if (node === self) onSkew(skewSeconds);
       this.#checkClock(node, skewSeconds);
     }
-    this.#checkTime();
+    this.#warnIfTimeJumped();
   }
 
   #checkClock(node: NodeId, skewSeconds: number): void {
     const { logger } = this.#options;
     const fields = { clockOf: node, skewSeconds };
-    if (!this.#wrong.has(node) && Math.abs(skewSeconds) > WRONG_SECONDS) {
-      this.#wrong.add(node);
+    if (!this.#nodesWithWrongClock.has(node) && Math.abs(skewSeconds) > WRONG_SECONDS) {
+      this.#nodesWithWrongClock.add(node);
       const message = `the clock of node ${node} is ${describe(skewSeconds)} the cluster's time: check NTP there`;
       logger.warn(fields, message);
-    } else if (this.#wrong.has(node) && Math.abs(skewSeconds) < RIGHT_SECONDS) {
-      this.#wrong.delete(node);
+    } else if (this.#nodesWithWrongClock.has(node) && Math.abs(skewSeconds) < RIGHT_SECONDS) {
+      this.#nodesWithWrongClock.delete(node);
       logger.info(fields, `the clock of node ${node} agrees with the cluster's time again`);
     }
   }
 
-  #checkTime(): void {
+  #warnIfTimeJumped(): void {
     const now = this.#clock.now();
     if (now === null) return;
     const at = performance.now();
+    // The time should have advanced with the monotonic clock since the last check. The first check can only notice a
+    // jump back: a time that is earlier than the last write.
     const expected =
       this.#offsetMs === null
         ? Math.max(now, this.#firstStamp, this.#options.lastStamp())

@@ -24,7 +24,8 @@ const UNKNOWN: Offset = { least: Number.NEGATIVE_INFINITY, most: Number.POSITIVE
 const SETTLING_MS = 10_000;
 /**
  * After this time without a reading, a clock may show any time. Must be well below SETTLING_MS. Otherwise, when one
- * clock is corrected and another one becomes wrong, the last reading of the first would still support the second.
+ * clock is corrected and another one becomes wrong, the old reading of the corrected clock and the newly wrong clock
+ * could form a majority.
  */
 const MAX_READING_AGE_MS = 5_000;
 /** If the cluster's time is further ahead of the median's range, wrong clocks have set it, and it jumps back. */
@@ -37,8 +38,8 @@ const MAX_LEAD_MS = 1_000;
  * One wrong clock of three changes nothing.
  *
  * If the time is outside the range, it jumps there. If it is only a little ahead, it runs at half speed instead, so
- * that the drift of clocks never sets it back. When most clocks are set, the time jumps with them, also back: it can't
- * tell an error from its correction.
+ * that the drift of clocks never sets it back. When most clocks are set, the time jumps with them, also back: this node
+ * can't tell whether the clocks became wrong or were corrected.
  */
 export class ClusterClock {
   readonly #options: ClusterClockOptions;
@@ -82,8 +83,11 @@ export class ClusterClock {
     if (this.#time === null && least === UNKNOWN.least) return null;
     const last = this.#time ?? UNKNOWN.least;
     const elapsed = at - this.#timeAt;
+    // `at + least` and `at + most` are the ends of the median's range. The time advances at full speed up to the upper
+    // end, and at half speed beyond it.
     const slowed = Math.max(last + elapsed / 2, Math.min(last + elapsed, at + most));
     const stamp = lastStamp();
+    // It jumps forward to the lower end, or to a time stamp that is new in the state.
     const time = Math.max(slowed, at + least, stamp === this.#seenStamp ? 0 : stamp);
     this.#time = time > at + most + MAX_LEAD_MS ? at + most : time;
     this.#seenStamp = stamp;
@@ -97,12 +101,13 @@ export class ClusterClock {
     const now = this.now();
     if (now === null) return skews;
     const at = this.#options.monotonic();
-    const right = Math.min(now - at, this.#median.most);
+    const clusterOffset = Math.min(now - at, this.#median.most);
     for (const node of this.#readings.keys()) {
       const reading = this.#lastReading(node, at);
       if (reading === null) continue;
       const { least, most } = offsetOf(reading);
-      skews.set(node, least > right ? least - right : Math.min(most - right, 0));
+      // A reading is a range. Take the end nearest to the cluster's time, or 0 if the range contains that time.
+      skews.set(node, least > clusterOffset ? least - clusterOffset : Math.min(most - clusterOffset, 0));
     }
     return skews;
   }

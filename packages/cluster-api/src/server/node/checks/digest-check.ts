@@ -5,7 +5,7 @@ import type { DigestMark } from '../../peers/wire/frame.ts';
 
 /**
  * A mark is a log index that is a multiple of this number. Applied batches end at each mark, so that every node has a
- * digest there.
+ * digest at that index.
  */
 export const MARK_INTERVAL_ENTRIES = 4096;
 /** How often nodes report their digests. This finds differences while nobody writes. */
@@ -35,10 +35,10 @@ export interface DigestCheckOptions {
  */
 export class DigestCheck {
   readonly #options: DigestCheckOptions;
-  readonly #own = new Map<LogIndex, string>();
-  readonly #reported = new Map<LogIndex, Map<NodeId, string>>();
+  readonly #ownDigests = new Map<LogIndex, string>();
+  readonly #peerDigests = new Map<LogIndex, Map<NodeId, string>>();
   /** The peers that differ, and the index where that was last found. */
-  readonly #differing = new Map<NodeId, LogIndex>();
+  readonly #differingPeers = new Map<NodeId, LogIndex>();
   #lastMark: DigestMark | null = null;
   #ticker: NodeJS.Timeout | null = null;
   #hasDiverged = false;
@@ -62,7 +62,7 @@ export class DigestCheck {
   report(): void {
     const now = this.#options.current();
     if (now.index === 0) return;
-    this.#note(now);
+    this.#rememberOwn(now);
     this.#options.send(this.#lastMark === null ? [now] : [this.#lastMark, now]);
     this.#compare(now.index);
   }
@@ -71,13 +71,13 @@ export class DigestCheck {
   applied({ applied: { index }, stateFile }: Pick<AppliedBatch, 'applied' | 'stateFile'>): void {
     // A snapshot has replaced the state, so the earlier digests don't apply any more.
     if (stateFile !== undefined) {
-      this.#own.clear();
+      this.#ownDigests.clear();
       this.#lastMark = null;
     }
     const isMark = index % MARK_INTERVAL_ENTRIES === 0;
-    if (!isMark && !this.#reported.has(index)) return;
+    if (!isMark && !this.#peerDigests.has(index)) return;
     const now = this.#options.current();
-    this.#note(now);
+    this.#rememberOwn(now);
     if (isMark) {
       this.#lastMark = now;
       this.#options.send([now]);
@@ -87,23 +87,23 @@ export class DigestCheck {
 
   receive(marks: readonly DigestMark[], from: NodeId): void {
     for (const { index, digest } of marks) {
-      const reports = this.#reported.get(index) ?? new Map<NodeId, string>();
+      const reports = this.#peerDigests.get(index) ?? new Map<NodeId, string>();
       reports.set(from, digest);
-      remember(this.#reported, index, reports);
+      remember(this.#peerDigests, index, reports);
       this.#compare(index);
     }
   }
 
-  #note({ index, digest }: DigestMark): void {
-    remember(this.#own, index, digest);
+  #rememberOwn({ index, digest }: DigestMark): void {
+    remember(this.#ownDigests, index, digest);
   }
 
   #compare(index: LogIndex): void {
-    const own = this.#own.get(index);
-    const reports = this.#reported.get(index);
+    const own = this.#ownDigests.get(index);
+    const reports = this.#peerDigests.get(index);
     if (own === undefined || reports === undefined || this.#hasDiverged) return;
     for (const [peer, digest] of reports) {
-      if (digest === own) this.#differing.delete(peer);
+      if (digest === own) this.#differingPeers.delete(peer);
       else this.#reportDifference(peer, { index, own, digest });
     }
     const theirs = [...new Set(reports.values())].find(
@@ -121,16 +121,19 @@ export class DigestCheck {
   /** Logs a difference once while it lasts, and counts it once for each index. */
   #reportDifference(peer: NodeId, found: { index: LogIndex; own: string; digest: string }): void {
     const { index, own, digest: theirs } = found;
-    const last = this.#differing.get(peer);
+    const last = this.#differingPeers.get(peer);
     if (last === index) return;
-    this.#differing.set(peer, index);
+    this.#differingPeers.set(peer, index);
     this.#options.onMismatch(peer);
     if (last !== undefined) return;
     const message = `node ${peer} has applied other entries than this node: a node that differs from a quorum stops by itself; if none does, compare both with a backup, and replace the wrong node`;
     this.#options.logger.error({ peer, index, own, theirs }, message);
   }
 
-  /** Whether a majority of each config has reported the digest. Learners don't count. */
+  /**
+   * Whether a majority of each voter set (there are two during a joint change) has reported the digest. Learners don't
+   * count.
+   */
   #isHeldByQuorum(digest: string, reports: ReadonlyMap<NodeId, string>): boolean {
     const { self, membership } = this.#options;
     const { configs } = membership();

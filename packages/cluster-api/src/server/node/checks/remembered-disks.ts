@@ -14,9 +14,12 @@ import type { PeerIdentity } from '../../peers/handshake/peer-identity.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 import type { DigestMark } from '../../peers/wire/frame.ts';
 
+// A disk mark (`DiskMark`) is a lower bound for what a node has on its disk: a term and log indexes, taken from the
+// node's own messages. An instance is the random id of a data directory.
+
 /**
- * How often the peers' marks are saved. A killed process loses at most this much of them. A power failure also loses
- * everything since the last sync of the log.
+ * How often the peers' marks are saved. A killed process loses at most the marks of this interval. A power failure also
+ * loses everything since the last sync of the log.
  */
 const SAVE_INTERVAL_MS = 100;
 
@@ -34,24 +37,26 @@ export interface RememberedDisksOptions {
 
 /**
  * Remembers how much each peer has had on its disk, and tells the peer when they connect. This is how a node learns
- * that its own disk was set back in time. It then goes into quarantine; no node ever quarantines another.
+ * that its own disk was set back in time, as by a restored VM snapshot. It then goes into quarantine; no node ever
+ * quarantines another.
  */
 export class RememberedDisks {
   readonly #options: RememberedDisksOptions;
   readonly #disks: Map<NodeId, PeerDisk>;
-  readonly #found: DiskMark;
+  readonly #markAtStart: DiskMark;
   /**
-   * What this node must have on its disk: what it found there at its start, and what it has reported to others since.
+   * What this node must have on its disk: what it found on the disk at its start, and what it has reported to others
+   * since.
    */
-  #own: DiskMark;
+  #ownMark: DiskMark;
   #isSaved = true;
   #ticker: NodeJS.Timeout | null = null;
 
   constructor(options: RememberedDisksOptions) {
     this.#options = options;
     this.#disks = new Map(options.log.peerDisks());
-    this.#found = markDisk(options.log);
-    this.#own = this.#found;
+    this.#markAtStart = markDisk(options.log);
+    this.#ownMark = this.#markAtStart;
   }
 
   start(): void {
@@ -81,11 +86,11 @@ export class RememberedDisks {
     return {
       setPeers: (...peers) => transport.setPeers(...peers),
       send: (messages) => {
-        this.#own = messages.reduce(markMessage, this.#own);
+        this.#ownMark = messages.reduce(markMessage, this.#ownMark);
         transport.send(messages);
       },
       sendDigests: (marks) => {
-        this.#own = marks.reduce(markApplied, this.#own);
+        this.#ownMark = marks.reduce(markApplied, this.#ownMark);
         transport.sendDigests(marks);
       },
     };
@@ -109,10 +114,10 @@ export class RememberedDisks {
   ): string | null {
     if (remembers?.instance !== instance) return null;
     const { mark } = remembers;
-    if (!hasForgotten(this.#own, mark)) return null;
+    if (!hasForgotten(this.#ownMark, mark)) return null;
     return (
       'its disk was set back in time, as by an old snapshot or copy: when it started it had entry ' +
-      `${this.#found.matched} and was in term ${this.#found.term}, and node ${node} remembers entry ` +
+      `${this.#markAtStart.matched} and was in term ${this.#markAtStart.term}, and node ${node} remembers entry ` +
       `${Math.max(mark.matched, mark.committed)} and term ${mark.term}`
     );
   }
@@ -126,7 +131,10 @@ export class RememberedDisks {
     this.#isSaved = false;
   }
 
-  /** Keeps only members. A node that is added again starts with the leader's data. */
+  /**
+   * Saves the marks of members, and drops all others. A node that is added again starts with the leader's data, so its
+   * old mark does not apply.
+   */
   #save(): void {
     if (this.#isSaved) return;
     const { nodes } = this.#options.membership();

@@ -7,13 +7,15 @@ import type { AppendEntries, AppendEntriesResponse, Message, NodeId } from '@met
 const HOLD_MS = 3;
 
 /**
- * Sends the core's messages, in order for each peer. While writes follow each other closely, it holds back commit
+ * Sends the Raft core's messages, in order for each peer. While writes follow each other closely, it holds back commit
  * notices for a moment. A notice is an append without entries. It only carries the new commit index, and so does the
- * next append. This saves each peer a message, a turn and an answer per write. To Raft, a held append is one that was
- * lost or delayed. After a single write the commit index leaves at once, because a client of any node may wait for it.
+ * next append. This saves each peer a message, a turn of its loop and an answer per write. To Raft, a held append is
+ * one that was lost or delayed. After a single write the commit index leaves at once, because a client of any node may
+ * wait for it.
  *
- * A follower's answer to such an append usually repeats its last one. It is dropped, which saves the leader a turn. If
- * the first was lost, the leader asks again after its next heartbeat, and that round gets its own answer.
+ * A follower's answer to such an append usually repeats the follower's previous answer. The repeat is dropped, which
+ * saves the leader a turn. If the previous answer was lost, the leader asks again after its next heartbeat, and that
+ * round gets its own answer.
  */
 export class CommitNotices {
   readonly #send: (messages: readonly Message[]) => void;

@@ -29,15 +29,18 @@ export interface DriverOptions {
   readonly fail: (error: unknown) => void;
 }
 
-/** The Ready that is being carried out. */
+/** The Ready that is being carried out, and its progress. */
 interface Turn {
   readonly ready: Ready;
   /** Whether its entries are on disk and its messages are sent. */
   isOnDisk: boolean;
   /** How many of its committed entries are applied. */
   applied: number;
-  /** Whether a thread applies the next entry. The core hands out the entries after it again. */
-  isHeldUp: boolean;
+  /**
+   * Whether the next entry is so large that a worker thread applies it. The turn then ends early, and the core hands
+   * out the entries after the large one again in a later Ready.
+   */
+  stoppedAtLargeEntry: boolean;
 }
 
 /** A step that waits for free space on the disk. */
@@ -85,7 +88,7 @@ export class Driver {
   carryOut(ready: Ready): void {
     this.#sendEarly(ready);
     this.#options.trace.writing(ready.entries);
-    this.#turn = { ready, isOnDisk: false, applied: 0, isHeldUp: false };
+    this.#turn = { ready, isOnDisk: false, applied: 0, stoppedAtLargeEntry: false };
     this.#persist(this.#turn);
   }
 
@@ -105,11 +108,11 @@ export class Driver {
   #persist(turn: Turn): void {
     const { storage, resume, fail } = this.#options;
     const { ready } = turn;
-    const full = this.#attempt(() => this.#write(ready));
-    if (full !== null) {
-      // Half of the snapshot may be installed. Only a restart can find out what is there.
-      if (ready.snapshot !== null) throw full;
-      this.#blocked = { step: () => this.#persist(turn), reason: full.message };
+    const diskFull = this.#catchDiskFull(() => this.#write(ready));
+    if (diskFull !== null) {
+      // Half of the snapshot may be installed. Only a restart can find out what is on the disk.
+      if (ready.snapshot !== null) throw diskFull;
+      this.#blocked = { step: () => this.#persist(turn), reason: diskFull.message };
       return;
     }
     const isSyncing = ready.mustSync && ready.snapshot === null;
@@ -166,7 +169,7 @@ export class Driver {
     this.#outgoing.send(others);
   }
 
-  /** Does what had to wait for the disk. Does nothing if that is done already. */
+  /** Does what had to wait for the disk. Does nothing if the turn is past this step. */
   #finish(turn: Turn): void {
     if (this.#turn !== turn || turn.isOnDisk) return;
     turn.isOnDisk = true;
@@ -177,9 +180,9 @@ export class Driver {
 
   #advance(turn: Turn): void {
     const { ready } = turn;
-    const full = this.#apply(turn, ready.committed.length);
-    if (full !== null) {
-      this.#blocked = { step: () => this.#advance(turn), reason: full.message };
+    const diskFull = this.#apply(turn, ready.committed.length);
+    if (diskFull !== null) {
+      this.#blocked = { step: () => this.#advance(turn), reason: diskFull.message };
       return;
     }
     this.#turn = null;
@@ -188,7 +191,7 @@ export class Driver {
   }
 
   /** Returns the error if the disk is full, with nothing done. Returns null if `action` has succeeded. */
-  #attempt(action: () => void): StoreError | null {
+  #catchDiskFull(action: () => void): StoreError | null {
     try {
       action();
       return null;
@@ -223,9 +226,9 @@ export class Driver {
    */
   #apply(turn: Turn, count: number): StoreError | null {
     for (const part of partsUpToMarks(turn.ready.committed.slice(turn.applied, count))) {
-      if (turn.isHeldUp) return null;
-      const full = this.#attempt(() => this.#applyPart(turn, part));
-      if (full !== null) return full;
+      if (turn.stoppedAtLargeEntry) return null;
+      const diskFull = this.#catchDiskFull(() => this.#applyPart(turn, part));
+      if (diskFull !== null) return diskFull;
     }
     return null;
   }
@@ -240,7 +243,7 @@ export class Driver {
     turn.applied += applied.length;
     const large = entries[results.length];
     if (large === undefined) return;
-    turn.isHeldUp = true;
+    turn.stoppedAtLargeEntry = true;
     this.#applyLarge(large);
   }
 

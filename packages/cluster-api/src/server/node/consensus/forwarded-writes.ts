@@ -27,10 +27,11 @@ const ORIGINS = 2 ** 48 - 1;
  *
  * Each forwarded write has a ticket: a tag (origin and serial), and the only term in which the leader may append it.
  * The leader puts the tag into the entry. Terms never decrease along the log. So once an entry of a later term is
- * applied, a write that was not seen never will be, and can go to the next leader.
+ * applied, a write that has not appeared in the log never will, and can go to the next leader.
  *
- * Tags are not part of the state, so they push out no idempotency keys. But a snapshot hides them, and without the
- * leader's answer the outcome then stays unknown.
+ * Tags are only in the log. Unlike idempotency keys, they take no space in the state, which keeps a limited number of
+ * those keys. But if this node gets a snapshot instead of the entry, it never sees the tag. Without the leader's answer
+ * the outcome then stays unknown.
  */
 export class ForwardedWrites {
   readonly #origin = randomInt(ORIGINS);
@@ -69,7 +70,10 @@ export class ForwardedWrites {
       if (write.ticket.term < term && !write.mayBeSkipped) write.end(lost);
   }
 
-  /** Called when a snapshot has replaced the log. Only the leader's answer can settle the writes in it. */
+  /**
+   * Called when a snapshot has replaced the log. Only the leader's answer can settle the writes that the snapshot
+   * contains.
+   */
   skip(): void {
     for (const write of this.#open.values()) write.mayBeSkipped = true;
   }

@@ -17,8 +17,8 @@ import type { PeerTransport } from '../../peers/transport.ts';
 // Views of the membership: which nodes to dial, which of them are connected, and how many more may fail.
 
 /**
- * The members that have a cluster port: all but the invited learners. Learners that an operator added can be promoted,
- * so they are trusted.
+ * The members that have a cluster port: all but the invited learners, which are untrusted read replicas that joined by
+ * an invitation. Learners that an operator added can be promoted, so they are trusted.
  */
 export function trustedNodes({ nodes }: Membership): ReadonlyMap<NodeId, NodeRecord> {
   return new Map([...nodes].filter(([, { invitation }]) => invitation === undefined));
@@ -108,8 +108,8 @@ export function linksOf(
 ): ReadonlyMap<NodeId, boolean> {
   const isInvited = (node: NodeId) => membership.nodes.get(node)?.invitation !== undefined;
   const votes = (node: NodeId) => isVoter(membership, node);
-  const isDue = (node: NodeId) => votes(id) || votes(node) || !(isInvited(id) || isInvited(node));
-  const others = [...membership.nodes.keys()].filter((node) => node !== id && isDue(node));
+  const needsLink = (node: NodeId) => votes(id) || votes(node) || !(isInvited(id) || isInvited(node));
+  const others = [...membership.nodes.keys()].filter((node) => node !== id && needsLink(node));
   return new Map(others.map((node) => [node, transport.linkedPeer(node) !== null]));
 }
 

@@ -28,9 +28,12 @@ export interface NodeState {
   readonly showsLastState: boolean;
   /** Whether this node knows that it was removed from its cluster. It still listens, so that it can be added again. */
   readonly isRemoved: boolean;
-  /** Why the cluster refuses this invited learner, which then counts as removed. null: it does not, or a leader is known. */
+  /**
+   * Only on an invited learner (an untrusted read replica that joined by an invitation): why the cluster refuses this
+   * node, which then counts as removed. null: it is not refused, or a leader is known.
+   */
   readonly refusal: string | null;
-  /** Why this empty node has no cluster yet, and what to do. null: it has one, or waits to be added. */
+  /** Why this empty node has no cluster yet, and what to do. null: it has a cluster, or waits to be added. */
   readonly waitsFor: string | null;
   /** Why the disk has no free space for the entries of the leader. null: it has free space. */
   readonly lackOfSpace: string | null;
@@ -59,7 +62,11 @@ export class StateTracker {
   #current: NodeState;
   /** Ticks without a leader, while this node has not caught up. */
   #leaderlessTicks = 0;
-  /** The cluster's last refusal of this invited learner. Any voter may be stale, so only a later read barrier ends it. */
+  /**
+   * The cluster's last refusal of this invited learner. A stale voter may still admit a removed learner, so only a read
+   * barrier that began later ends the refusal. Each refusal is a new object, by which `#catchUp` notices one that
+   * arrives during a barrier.
+   */
   #refusal: { readonly reason: string } | null = null;
   #stopped = false;
 
@@ -210,18 +217,19 @@ export function removalMessage(node: NodeId, isLeftBehind = false): string {
 }
 
 /**
- * Finds out whether this node was removed from its cluster. Its own log can't tell: it may lack the entry that removed
- * the node, and a new node reads old memberships without itself. So a member must have refused this node, by a
- * committed membership that is not older than the one that this node knows. A leader that sends messages has added the
- * node again. A lack of messages never means a removal: the node may be behind a partition.
+ * Finds out whether this node was removed from its cluster. Its own log can't tell: the log may lack the entry that
+ * removed the node, and a new node reads old memberships without itself. So a member must have refused this node, by a
+ * committed membership that is not older than the committed membership that this node knows. A leader that sends
+ * messages has added the node again. A lack of messages never means a removal: the node may be behind a partition.
  *
- * A node that a restore has left behind counts as removed, too. Its data would never be current again.
+ * A node is "left behind" when most of its voters belong to another cluster, as after they were restored from a backup.
+ * It counts as removed, too, because its data would never be current again.
  */
 export class Removal {
   /** The latest committed membership by which a member has refused this node. */
-  #without: LogId = ZERO_LOG_ID;
+  #refusingMembership: LogId = ZERO_LOG_ID;
   /** The members at whose addresses another cluster has answered, since this node last had a leader. */
-  readonly #foreign = new Set<NodeId>();
+  readonly #membersOfOtherCluster = new Set<NodeId>();
   #isLeftBehind = false;
 
   /** Whether another cluster answers at the addresses of most voters, as of the last `isRemoved`. */
@@ -230,22 +238,24 @@ export class Removal {
   }
 
   learnOtherCluster(member: NodeId): void {
-    this.#foreign.add(member);
+    this.#membersOfOtherCluster.add(member);
   }
 
-  /** A member has refused this node, by the committed membership at `without`, which does not contain it. */
+  /** A member has refused this node, by the committed membership at `without`, which does not contain this node. */
   learn(without: LogId): void {
-    if (compareLogId(without, this.#without) > 0) this.#without = without;
+    if (compareLogId(without, this.#refusingMembership) > 0) this.#refusingMembership = without;
   }
 
   /** Whether this node counts as removed, given its current leader and committed membership. */
   isRemoved({ leader, committedMembership }: Pick<RaftPlace, 'leader' | 'committedMembership'>): boolean {
-    if (leader !== null && this.#foreign.size > 0) this.#foreign.clear();
-    const areForeign = (voters: readonly NodeId[]) =>
-      2 * voters.filter((voter) => this.#foreign.has(voter)).length > voters.length;
-    this.#isLeftBehind = this.#foreign.size > 0 && committedMembership.membership.configs.some(areForeign);
+    if (leader !== null && this.#membersOfOtherCluster.size > 0) this.#membersOfOtherCluster.clear();
+    const areMostlyOfOtherCluster = (voters: readonly NodeId[]) =>
+      2 * voters.filter((voter) => this.#membersOfOtherCluster.has(voter)).length > voters.length;
+    this.#isLeftBehind =
+      this.#membersOfOtherCluster.size > 0 &&
+      committedMembership.membership.configs.some(areMostlyOfOtherCluster);
     if (this.#isLeftBehind) return true;
-    if (this.#without.index === 0 || leader !== null) return false;
-    return compareLogId(this.#without, committedMembership.logId) >= 0;
+    if (this.#refusingMembership.index === 0 || leader !== null) return false;
+    return compareLogId(this.#refusingMembership, committedMembership.logId) >= 0;
   }
 }

@@ -62,7 +62,8 @@ const MAX_TURN_MS = 20;
  * ready: persist, send, apply, answer, advance. Inputs that arrive while the disk syncs are handled together in the
  * next turn: that is the group commit. `Driver` has the order of the steps.
  *
- * The core knows only ticks. A stalled process loses ticks, which delays an election but never allows a stale read.
+ * The core (`Raft`) knows only ticks, and no clock. A stalled process loses ticks, which delays an election but never
+ * allows a stale read.
  */
 export class Node {
   readonly contact = new QuorumContact();
@@ -150,12 +151,12 @@ export class Node {
     return this.#options.store.state.version;
   }
 
-  /** See `StateMachine.hasRequest` of kv-store. */
+  /** Whether a write with this idempotency key was applied, so that a repeat at `now` would change nothing. */
   hasRequest(idempotencyKey: string, now: number): boolean {
     return this.#options.store.state.hasRequest(idempotencyKey, now);
   }
 
-  /** A batch that makes every waiter read again. */
+  /** A batch that says "anything may have changed", so that every long poll and stream reads again. */
   resetBatch(): AppliedBatch {
     const { applied, version } = this.#options.store.state;
     return { applied, version, changes: [{ type: 'reset', version }] };
@@ -237,7 +238,10 @@ export class Node {
     this.#membershipListeners.add(listener);
   }
 
-  /** Steps messages, up to the first one that no correct node can have sent. Returns what is wrong with it, or null. */
+  /**
+   * Steps messages, up to the first that no correct node can have sent. Returns what is wrong with that message, or
+   * null.
+   */
   receive(messages: readonly Message[]): string | null {
     let problem: string | null = null;
     this.#loop.enter(() => {
@@ -266,7 +270,7 @@ export class Node {
   }
 
   /**
-   * Removes the log's entries up to `upTo`, but only those whose effects are on disk in the state. Resolves when that
+   * Removes the log's entries up to `upTo`, but only entries whose effects are on disk in the state. Resolves when that
    * is done, or the node has stopped. It waits for the write that is under way, so that a disk that hangs does not
    * block the thread.
    */
@@ -274,7 +278,7 @@ export class Node {
     return this.betweenTurns(() => this.#raft.compacted(this.#options.store.compact(upTo)));
   }
 
-  /** See `Store.adoptCopy`. Resolves to undefined if the node has stopped. */
+  /** Replaces the state by a rewritten copy; see `Store.adoptCopy`. Resolves to undefined if the node has stopped. */
   adoptCopy(copy: StateCopy): Promise<ReturnType<Storage['adopt']> | undefined> {
     return this.betweenTurns(() => (this.#driver.isApplyingLarge ? 'behind' : this.#storage.adopt(copy)));
   }
@@ -294,7 +298,10 @@ export class Node {
     this.#loop.enter(() => this.#state.learnRemoval(without));
   }
 
-  /** The cluster has refused this invited learner, and its links are closed. */
+  /**
+   * The cluster has refused this node, which is an invited learner (an untrusted read replica), and its links are
+   * closed.
+   */
   reportRefusal(reason: string): void {
     this.#loop.enter(() => {
       const { leader } = this.#raft.place();
@@ -322,7 +329,10 @@ export class Node {
     this.#loop.enter(() => this.#raft.forgetLeader(peer));
   }
 
-  /** Makes a ticket for a write that goes to `state.leader`. Null: the feature level is too low for tickets. */
+  /**
+   * Makes a ticket for a write that goes to `state.leader`: a tag by which this node finds the write in its own log.
+   * Null: the feature level is too low for tickets.
+   */
   watchForwarded(ticks: number): ForwardedWrite | null {
     if (this.#options.store.state.featureLevel < TAGS_LEVEL) return null;
     return this.#proposals.watchForwarded(term(this.state.term), this.#tick + ticks);
@@ -372,11 +382,11 @@ export class Node {
     if (result.type !== 'started') return result.type;
     // The core gives up after this time.
     const { electionTimeoutTicks } = this.#options.raft;
-    const moved = await this.until(
+    const hasNewLeader = await this.until(
       ({ leader }) => leader !== null && leader !== this.id,
       electionTimeoutTicks,
     );
-    return moved ? 'transferred' : 'timedOut';
+    return hasNewLeader ? 'transferred' : 'timedOut';
   }
 
   /** Resolves to `ready` once this node has applied everything that was committed on any node before the call. */
@@ -465,7 +475,7 @@ export class Node {
   #leaderChanged(leader: NodeId | null): void {
     this.contact.clear();
     if (leader === null) return;
-    // After a false alarm this node follows the same leader again.
+    // This node may lose its leader and find it again in the same term. That is no change of leader.
     if (this.state.term > this.#lastLedTerm) this.#options.metrics.leaderChanges.inc();
     this.#lastLedTerm = this.state.term;
     // Reads that found no leader ask again now.

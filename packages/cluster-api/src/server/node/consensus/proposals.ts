@@ -16,8 +16,8 @@ import { type ForwardedWrite, ForwardedWrites, SKIPPED, TOO_LATE } from './forwa
 
 interface Pending {
   /**
-   * The entry that was appended for the call. If another term's entry is applied at its index, this one never will
-   * be.
+   * The entry that was appended for the call. If another term's entry is applied at its index, the call's entry never
+   * will be.
    */
   readonly logId: LogId;
   /** A membership change is done when the first config that is not joint is applied, at or after `logId`. */
@@ -27,8 +27,8 @@ interface Pending {
 }
 
 /**
- * The calls whose entries are in the log but not applied yet. Each call ends exactly once: `done`, definitely
- * refused, or `unknown` after a timeout or when the node stops.
+ * The calls (writes and membership changes) whose entries are in the log but not applied yet. Each call ends exactly
+ * once: `done`, definitely refused, or `unknown` after a timeout or when the node stops.
  */
 export class Proposals {
   readonly #forwarded = new ForwardedWrites();
@@ -59,7 +59,7 @@ export class Proposals {
     });
   }
 
-  /** Looks for a write that this node forwards to the leader of `term`. */
+  /** Starts to watch the applied entries for a write that this node forwards to the leader of `term`. */
   watchForwarded(term: Term, deadlineTick: number): ForwardedWrite {
     const write = this.#forwarded.open(term, deadlineTick);
     if (term < this.#appliedTerm) write.end(superseded());
@@ -78,7 +78,10 @@ export class Proposals {
     if (entry.term > this.#appliedTerm) this.#beginTerm(entry.term);
   }
 
-  /** Refuses the open writes of earlier terms. Terms never decrease along the log, so their entries can't follow. */
+  /**
+   * Refuses the open writes of earlier terms. Terms never decrease along the log, so the entries of those writes can no
+   * longer be applied.
+   */
   #beginTerm(term: Term): void {
     this.#appliedTerm = term;
     this.#forwarded.endBefore(term, superseded());

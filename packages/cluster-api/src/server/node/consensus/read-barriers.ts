@@ -14,36 +14,37 @@ interface Group {
  * core drops a request (no leader, or a change of leader), it is repeated until its deadline.
  */
 export class ReadBarriers {
-  readonly #ask: (id: ReadId) => void;
+  readonly #askForReadIndex: (id: ReadId) => void;
   readonly #groups = new Map<ReadId, Group>();
   readonly #retries: Group[] = [];
-  #open: Group | null = null;
+  /** The group that new requests join, until `flush` sends it. */
+  #openGroup: Group | null = null;
   #lastId = 0;
 
   constructor(ask: (id: ReadId) => void) {
-    this.#ask = ask;
+    this.#askForReadIndex = ask;
   }
 
   /** Resolves to `ready` once this node has applied everything that was committed on any node before the call. */
   request(deadlineTick: number): Promise<BarrierOutcome> {
     return new Promise((resolve) => {
-      this.#open ??= { deadlineTick, resolvers: [], index: null };
-      this.#open.resolvers.push(resolve);
+      this.#openGroup ??= { deadlineTick, resolvers: [], index: null };
+      this.#openGroup.resolvers.push(resolve);
     });
   }
 
   /** Asks the core for one read index for all requests since the last turn. */
   flush(): void {
-    if (this.#open === null) return;
-    const group = this.#open;
-    this.#open = null;
+    if (this.#openGroup === null) return;
+    const group = this.#openGroup;
+    this.#openGroup = null;
     this.#send(group);
   }
 
   #send(group: Group): void {
     this.#lastId += 1;
     this.#groups.set(this.#lastId, group);
-    this.#ask(this.#lastId);
+    this.#askForReadIndex(this.#lastId);
   }
 
   /** The core has confirmed the read index. The reads are served when it is applied. */
@@ -84,11 +85,15 @@ export class ReadBarriers {
   }
 
   abandon(): void {
-    const groups = [...this.#groups.values(), ...this.#retries, ...(this.#open ? [this.#open] : [])];
+    const groups = [
+      ...this.#groups.values(),
+      ...this.#retries,
+      ...(this.#openGroup ? [this.#openGroup] : []),
+    ];
     for (const group of groups) end(group, 'this node is stopping');
     this.#groups.clear();
     this.#retries.length = 0;
-    this.#open = null;
+    this.#openGroup = null;
   }
 
   #finish(id: ReadId, group: Group): void {

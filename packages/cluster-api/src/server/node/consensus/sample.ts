@@ -123,7 +123,7 @@ function samplePeers(sample: MetricRegistry, { node, transport }: SampleSources)
     'On the leader: index of the last entry that is known to be on the disk of each peer.',
   );
   const lag = gauge('metad_peer_lag_entries', 'On the leader: how many entries each peer is behind.');
-  // Invited learners come and go, so they have no series of their own.
+  // Invited learners (read replicas that join by themselves) come and go, so they have no series of their own.
   const invited = invitedNodes(status.membership.membership);
   const links = [...linksOf(status, transport)];
   for (const [peer, isLinked] of links) if (!invited.has(peer)) link.set({ peer }, Number(isLinked));

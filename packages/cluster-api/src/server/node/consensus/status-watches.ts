@@ -21,7 +21,7 @@ export class StatusWatches {
     return this.#watches.size;
   }
 
-  /** Called after each turn. */
+  /** Called after each turn of the consensus loop. */
   check(status: RaftStatus, tick: number): void {
     for (const watch of this.#watches) {
       const held = watch.holds(status);

@@ -11,10 +11,11 @@ import type { DiskAccess } from '../disk/disk-watch.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 
 /**
- * Writes and applies the entries of a Ready, measures the time, and reports each applied batch.
+ * Writes and applies the entries of a Ready (the work that raft-core hands out), measures the time, and reports each
+ * applied batch.
  *
  * Writing the log and applying ordinary entries are synchronous calls on the data directory. So a disk that stalls in
- * one of them blocks the consensus thread: a node is no better than its disk.
+ * such a call blocks the whole consensus thread.
  */
 export class Storage {
   readonly #store: Store;
@@ -49,15 +50,15 @@ export class Storage {
       return null;
     }
     const installed = this.#store.write(ready);
-    if (installed !== null) this.#tell(installed);
+    if (installed !== null) this.#publish(installed);
     return installed;
   }
 
-  /** See `Store.adoptCopy`. */
+  /** Replaces the state by a rewritten copy; see `Store.adoptCopy`. */
   adopt(copy: StateCopy): 'done' | 'behind' | 'full' {
     const batch = this.#store.adoptCopy(copy);
     if (typeof batch === 'string') return batch;
-    this.#tell(batch);
+    this.#publish(batch);
     return 'done';
   }
 
@@ -82,7 +83,7 @@ export class Storage {
    */
   apply(entries: readonly Entry[]): readonly WriteResult[] {
     const started = performance.now();
-    return this.#note(
+    return this.#reportApplied(
       started,
       this.#disk.spendReserveOn(() => this.#store.state.applyUpToLarge(entries)),
     );
@@ -95,18 +96,18 @@ export class Storage {
   async applyLarge(entry: Entry): Promise<readonly WriteResult[]> {
     const started = performance.now();
     const { state } = this.#store;
-    return this.#note(started, await this.#disk.spendReserveLater(() => state.applyLarge(entry)));
+    return this.#reportApplied(started, await this.#disk.spendReserveLater(() => state.applyLarge(entry)));
   }
 
   /** Records the time of an applied batch, and passes the batch to the listeners. */
-  #note(started: number, { batch, results }: AppliedEntries): readonly WriteResult[] {
+  #reportApplied(started: number, { batch, results }: AppliedEntries): readonly WriteResult[] {
     if (results.length === 0) return results;
     this.#metrics.applySeconds.observe((performance.now() - started) / 1000);
-    this.#tell(batch);
+    this.#publish(batch);
     return results;
   }
 
-  #tell(batch: AppliedBatch): void {
+  #publish(batch: AppliedBatch): void {
     for (const listener of this.#listeners) listener(batch);
   }
 }

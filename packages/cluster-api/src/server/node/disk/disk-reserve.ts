@@ -11,13 +11,13 @@ export interface DiskSpace {
   readonly reserveBytes: number;
   /** How many bytes of writes fit without touching the reserve. */
   readonly writableBytes: number;
-  /** Whether there is hardly any free space for writes. Large writes are refused, or all. */
+  /** Whether there is hardly any free space for writes. Then large writes are refused, or even all writes. */
   readonly isShort: boolean;
   /** Space for snapshots and backups. They are deleted soon, so they may use half of the reserve. */
   readonly spareBytes: number;
   /** Whether to delete data that can be created again: snapshots, old log entries, and long write-ahead logs. */
   readonly isTight: boolean;
-  /** Whether so little is left that it must be kept for the next start. */
+  /** Whether so little is left that the rest must be kept for the next start. */
   readonly isUsedUp: boolean;
 }
 
@@ -36,7 +36,7 @@ const LEFT_FREE_BYTES = 4 * 1024 ** 2;
 /**
  * Measures the free space of a node's disk, and keeps its reserve: the space that data must leave free. The reserve is
  * needed for deletions, for a restart, and for the writes in progress when the limit is reached. A file occupies half
- * of it, because other programs may fill the disk within a moment.
+ * of the reserve, because other programs may fill the disk within a moment.
  */
 export class DiskReserve {
   readonly #options: DiskReserveOptions;
@@ -56,8 +56,8 @@ export class DiskReserve {
   }
 
   /**
-   * Announces a write of `bytes`. Checks the disk again before such writes could have filled it. Returns whether it
-   * did.
+   * Announces a write of `bytes`. Checks the disk again once the announced writes exceed a quarter of the writable
+   * space. Returns whether it has checked.
    */
   expect(bytes: number): boolean {
     this.#uncheckedBytes -= bytes;
@@ -80,6 +80,7 @@ export class DiskReserve {
     const { log, state } = this.#options.store;
     const { freeBytes, reserveBytes } = this.check();
     const outsideFile = freeBytes - this.#file.bytes;
+    // The database files grow by this much when their write-ahead logs are next checkpointed.
     const owed = log.room.owedBytes + state.room.owedBytes;
     if (outsideFile < owed && owed > LEFT_FREE_BYTES) {
       // Checkpoint with the help of the reserve. A long write-ahead log that can't be checkpointed would keep growing.
@@ -131,9 +132,10 @@ export function evaluateSpace({ freeBytes, reserveBytes, log, state }: MeasuredS
 }
 
 /**
- * Returns how many bytes of writes fit into `bytes` of free space. Each write goes into both database files and both
- * write-ahead logs. A file uses its own reusable space first. The files never shrink, so deletions create only
- * reusable space.
+ * Returns how many bytes of writes fit into `bytes` of free space. Each write goes into both database files (log and
+ * state) and both write-ahead logs. A database file uses its own reusable space (free pages) first. So a written byte
+ * takes two bytes of the disk while both files have reusable space, three while one has, and then four. The files never
+ * shrink, so deletions create only reusable space.
  */
 function capacity(bytes: number, reusable: readonly [number, number]): number {
   const [less, more] = [Math.min(...reusable), Math.max(...reusable)];

@@ -20,9 +20,10 @@ const CHECK_INTERVAL_MS = 250;
 const REPORT_CHECKS = 4;
 
 /**
- * Watches this node's disk: keeps the reserve, tells the other nodes how much fits, and logs when the disk is nearly
- * full. While a majority has free space, a node with a full disk gives up the leadership and falls behind. It catches
- * up once it has space again. If no quorum has free space, the leader refuses writes, but not deletions.
+ * Watches this node's disk: keeps the reserve (space that data must leave free, for deletions and restarts), tells the
+ * other nodes how much fits, and logs when the disk is nearly full. While a majority has free space, a node with a full
+ * disk gives up the leadership and falls behind. It catches up once it has space again. If no quorum has free space,
+ * the leader refuses writes, but not deletions.
  */
 export class DiskWatch implements DiskAccess {
   readonly reports: DiskReports;
@@ -48,8 +49,8 @@ export class DiskWatch implements DiskAccess {
   }
 
   /**
-   * See {@link DiskAccess.admits}. If the reserve is used up, the node takes entries only while a quorum needs it.
-   * The leader accepts only deletions then, and they must get through.
+   * See {@link DiskAccess.admits}. If the reserve is used up, the node takes entries only while no quorum is possible
+   * without a voter that is short of space. The leader accepts only deletions then, and those must get through.
    */
   admits(bytes: number): boolean {
     const { reserve, reports } = this.#options;
@@ -84,7 +85,10 @@ export class DiskWatch implements DiskAccess {
     send(reserve.space.writableBytes);
   }
 
-  /** Transfers the leadership, but only to a much emptier disk. Between equal disks it would move in circles. */
+  /**
+   * Transfers the leadership, but only to a much emptier disk. Between equally full disks the leadership would move in
+   * circles.
+   */
   async #giveUpLead({ writableBytes, reserveBytes }: DiskSpace): Promise<void> {
     const { reports, handOver } = this.#options;
     const leastBytes = reserveBytes / 8 + 2 * writableBytes;
@@ -126,7 +130,8 @@ export interface DiskReportsOptions {
 export class DiskReports {
   readonly #options: DiskReportsOptions;
   readonly #writable = new Map<NodeId, number>();
-  #least = Number.POSITIVE_INFINITY;
+  /** The smallest of all reports. */
+  #leastWritableBytes = Number.POSITIVE_INFINITY;
 
   constructor(options: DiskReportsOptions) {
     this.#options = options;
@@ -139,7 +144,7 @@ export class DiskReports {
 
   note(node: NodeId, writableBytes: number): void {
     this.#writable.set(node, writableBytes);
-    this.#least = Math.min(...this.#writable.values());
+    this.#leastWritableBytes = Math.min(...this.#writable.values());
   }
 
   /**
@@ -147,7 +152,7 @@ export class DiskReports {
    * that have space and are connected form a majority.
    */
   neededVotersShortOfSpace(bytes = 0): readonly NodeId[] {
-    if (this.#least > bytes) return NOBODY;
+    if (this.#leastWritableBytes > bytes) return NOBODY;
     const { configs } = this.#options.membership();
     const fits = (id: NodeId) => this.#fits(id, bytes) && this.#isConnected(id);
     if (configs.every((config) => 2 * config.filter(fits).length > config.length)) return NOBODY;
@@ -159,8 +164,10 @@ export class DiskReports {
   voterWithMostSpace(leastBytes: number): NodeId | null {
     const { configs } = this.#options.membership();
     const writable = (id: NodeId) => this.#writable.get(id) ?? 0;
-    const fit = (configs.at(-1) ?? []).filter((id) => writable(id) > leastBytes && this.#isConnected(id));
-    return fit.sort((a, b) => writable(b) - writable(a))[0] ?? null;
+    const candidates = (configs.at(-1) ?? []).filter(
+      (id) => writable(id) > leastBytes && this.#isConnected(id),
+    );
+    return candidates.sort((a, b) => writable(b) - writable(a))[0] ?? null;
   }
 
   #fits(id: NodeId, bytes: number): boolean {
@@ -183,6 +190,6 @@ export interface DiskAccess {
    * Runs a write. If the disk is full, uses the reserve and tries again. `action` must have no effect when it fails.
    */
   spendReserveOn<T>(action: () => T): T;
-  /** The same for an asynchronous write. */
+  /** Like `spendReserveOn`, for an asynchronous write. */
   spendReserveLater<T>(action: () => Promise<T>): Promise<T>;
 }

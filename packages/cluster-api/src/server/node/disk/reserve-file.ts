@@ -17,8 +17,9 @@ import type { Logger } from 'pino';
 const FILE = 'disk-reserve';
 const KIB = 1024;
 /** Maximum growth in one step, so that the thread does not wait long. */
-const MAX_TAKEN_BYTES = 1024 * KIB;
-const FIRST_GIVEN_BYTES = 256 * KIB;
+const MAX_GROWTH_BYTES = 1024 * KIB;
+/** How much of the file is released when a write first finds the disk full. Each retry doubles the amount. */
+const FIRST_RELEASED_BYTES = 256 * KIB;
 /**
  * Free space that SQLite needs to open a database. It maps a file into memory, and on a full disk the process would
  * crash.
@@ -48,7 +49,7 @@ export class ReserveFile {
   /** Enlarges the file by a small step, up to `maxBytes`, if the disk has free space. */
   grow(maxBytes: number): void {
     const { bytes } = this;
-    const missing = Math.min(maxBytes - bytes, MAX_TAKEN_BYTES);
+    const missing = Math.min(maxBytes - bytes, MAX_GROWTH_BYTES);
     if (missing > 0) unlessFull(() => this.#lengthen(bytes, missing), undefined);
   }
 
@@ -57,7 +58,7 @@ export class ReserveFile {
    * left. `action` must have no effect when it fails.
    */
   spendOn<T>(action: () => T): T {
-    for (let step = FIRST_GIVEN_BYTES; ; step *= 2) {
+    for (let step = FIRST_RELEASED_BYTES; ; step *= 2) {
       try {
         return action();
       } catch (error) {
@@ -66,9 +67,9 @@ export class ReserveFile {
     }
   }
 
-  /** The same for an asynchronous write. */
+  /** Like `spendOn`, for an asynchronous write. */
   async spendOnLater<T>(action: () => Promise<T>): Promise<T> {
-    for (let step = FIRST_GIVEN_BYTES; ; step *= 2) {
+    for (let step = FIRST_RELEASED_BYTES; ; step *= 2) {
       try {
         return await action();
       } catch (error) {
@@ -84,7 +85,7 @@ export class ReserveFile {
   async waitFor<T>(action: () => T, { logger, signal }: { logger: Logger; signal: AbortSignal }): Promise<T> {
     for (let isLogged = false; ; isLogged = true) {
       try {
-        this.#clearStart();
+        this.#freeSpaceForStart();
         return this.spendOn(action);
       } catch (error) {
         if (!isFull(error)) throw error;
@@ -107,7 +108,7 @@ export class ReserveFile {
   }
 
   /** Frees the space that a start needs. Throws a StoreError `full` if that is not possible. */
-  #clearStart(): void {
+  #freeSpaceForStart(): void {
     const isFree = () => {
       const { bavail, bsize } = statfsSync(this.#dataDir);
       return bavail * bsize >= START_BYTES;

@@ -5,15 +5,15 @@ import { reasonOf } from '../../../common/process/reason.ts';
 
 export interface SyncProbeOptions {
   readonly dataDir: string;
-  /** The last index of the log. While it grows, the log's own syncs return. */
+  /** The last index of the log. While it grows, the log's own syncs evidently work, and no probe is needed. */
   readonly lastIndex: () => number;
   readonly logger: Logger;
 }
 
 const INTERVAL_MS = 1_000;
 /**
- * An fsync counts as hanging after this many intervals. The probe counts them instead of reading a clock, so a pause of
- * the whole process raises no alarm.
+ * An fsync counts as hanging after this many intervals. The probe counts intervals instead of reading a clock, so a
+ * pause of the whole process raises no alarm.
  */
 const HANGING_INTERVALS = 4;
 
@@ -55,7 +55,7 @@ export class SyncProbe {
 
   /**
    * Syncs the log's write-ahead file through a separate handle, so that the log's own handle still gets each error.
-   * SQLite has no lock on this file, so closing the handle releases none.
+   * SQLite has no lock on this file, so closing the handle releases no lock.
    */
   async #probe(): Promise<void> {
     this.#intervals = 0;

@@ -22,16 +22,17 @@ export interface FoundingLoopOptions {
   readonly identify: (addr: string, timeoutMs: number) => Promise<IdentifyOutcome>;
   /** Whether this node still has no cluster. A member may have added it meanwhile. */
   readonly isEmpty: () => boolean;
-  /** Saves the proposal on disk. */
+  /** Saves the proposal (the id and the membership of the new cluster) on disk. */
   readonly agree: (proposal: FoundingProposal) => void;
+  /** Starts the cluster of the proposal on this node, after all members have agreed. */
   readonly found: (proposal: FoundingProposal) => void;
   /** Reports what this node waits for, for the log and `/ready`. null: nothing any more. */
   readonly onWait: (reason: string | null) => void;
 }
 
 /**
- * Founds a cluster with the other members of `--initial_cluster`, unless one of them already has a cluster. The rules
- * are in {@link Founding}.
+ * Founds (bootstraps) a cluster with the other members of `--initial_cluster`, unless one of them already has a
+ * cluster. The rules are in {@link Founding}.
  */
 export class FoundingLoop {
   readonly #options: FoundingLoopOptions;

@@ -8,7 +8,9 @@ export type MemberProbe =
   | {
       readonly type: 'answered';
       readonly node: NodeId;
+      /** The random id of its data directory. */
       readonly instance: string;
+      /** The id of its cluster. null: it has none. */
       readonly cluster: string | null;
       /** null: the node is not founding a cluster. */
       readonly founding: FoundingView | null;
@@ -28,9 +30,9 @@ export type FoundingStep =
  * have the same list of members. The others save the proposal, then show that they agree. The lowest member founds the
  * cluster once it has seen that all have agreed. The others follow when they see a member with that cluster.
  *
- * No cluster is founded while a member belongs to another one. An operator may leave out a minority of the list. Then a
- * second proposal is possible, but only one cluster can work: the nodes that remain are a majority of the full list, so
- * a cluster without them never gets a leader.
+ * No cluster is founded while a member belongs to another cluster. An operator may leave out a minority of the list.
+ * Then a second proposal is possible, but only one cluster can work: the nodes that remain are a majority of the full
+ * list, so a cluster without them never gets a leader.
  *
  * This class has no clock and does no I/O. `FoundingLoop` probes the members repeatedly and carries out the steps.
  */
@@ -39,7 +41,9 @@ export class Founding {
   readonly #instance: string;
   readonly #members: ReadonlyMap<NodeId, string>;
   readonly #newClusterId: () => string;
+  /** The members that the operator leaves out of the new cluster. */
   readonly #without = new Set<NodeId>();
+  /** Whether founding is allowed on this node, or on a member that it has seen: see `NOT_ALLOWED`. */
   #isAllowed: boolean;
   #proposal: FoundingProposal | null;
 
@@ -78,8 +82,8 @@ export class Founding {
     const unknown = without.find((node) => !this.#members.has(node));
     if (unknown !== undefined)
       return `node ${unknown} is not in --initial_cluster ${listText(this.#members)}`;
-    const left = new Set([...this.#without, ...without]);
-    if (!this.#isMajority(this.#members.size - left.size)) {
+    const leftOut = new Set([...this.#without, ...without]);
+    if (!this.#isMajority(this.#members.size - leftOut.size)) {
       return `a new cluster needs a majority of its ${this.#members.size} members: leave out fewer`;
     }
     for (const node of without) this.#without.add(node);
@@ -97,7 +101,7 @@ export class Founding {
     return this.#followFounded(probes) ?? this.#findMismatch(probes) ?? this.#agree(probes);
   }
 
-  /** If a member has a cluster, either it has just founded this one, or there is nothing to found. */
+  /** If a member has a cluster, either it has just founded the proposed cluster, or there is nothing to found. */
   #followFounded(probes: ReadonlyMap<NodeId, MemberProbe>): FoundingStep | null {
     for (const [node, probe] of probes) {
       if (probe.type !== 'answered' || probe.cluster === null) continue;
@@ -121,12 +125,14 @@ export class Founding {
         return wait(`node ${probe.node} answers for ${where}: correct --initial_cluster`);
       if (probe.founding === null)
         return wait(`${where} was started without --initial_cluster: restart it with this option`);
-      const [own, other] = [listText(this.#members), listText(probe.founding.members)];
-      if (own !== other) return wait(`${where} has another --initial_cluster: ${other} there, ${own} here`);
+      const [ownList, otherList] = [listText(this.#members), listText(probe.founding.members)];
+      if (ownList !== otherList)
+        return wait(`${where} has another --initial_cluster: ${otherList} there, ${ownList} here`);
     }
     return null;
   }
 
+  /** Adopts what the operator has told the other members, then acts as the lowest member or as one of the others. */
   #agree(probes: ReadonlyMap<NodeId, MemberProbe>): FoundingStep {
     const views = [...probes.values()].flatMap((probe) => foundingOf(probe) ?? []);
     for (const node of views.flatMap(({ without }) => without)) this.#without.add(node);
@@ -155,13 +161,13 @@ export class Founding {
       ]),
     );
     const membership: Membership = { configs: [nodes], nodes: records };
-    const present = this.#proposal;
-    const isSame = present !== null && isSameMembership(present.membership, membership);
-    const proposal = isSame ? present : { cluster: this.#newClusterId(), membership };
+    const savedProposal = this.#proposal;
+    const canKeepProposal = savedProposal !== null && isSameMembership(savedProposal.membership, membership);
+    const proposal = canKeepProposal ? savedProposal : { cluster: this.#newClusterId(), membership };
     const others = nodes.filter((node) => node !== this.#node);
     const hasAgreed = (node: NodeId) => foundingOf(probes.get(node))?.proposal?.cluster === proposal.cluster;
     if (others.every(hasAgreed)) return { type: 'found', proposal };
-    if (!isSame) return { type: 'agree', proposal };
+    if (!canKeepProposal) return { type: 'agree', proposal };
     return wait(
       `waiting for node ${others.filter((node) => !hasAgreed(node)).join(', ')} to agree to the new cluster`,
     );

@@ -18,14 +18,16 @@ export interface AbsencesOptions {
 const REMOVAL_PAUSE_MS = 60_000;
 
 /**
- * Knows how long each invited learner has had no link with this node. On the leader, it removes those that stay away. A
- * new leader counts afresh from its election, so nobody is removed for the time without a quorum.
+ * Knows how long each invited learner (an untrusted read replica that joined by an invitation) has had no link with
+ * this node. On the leader, it removes the learners that stay away. A new leader counts afresh from its election, so
+ * nobody is removed for the time without a quorum.
  */
 export class Absences {
   readonly #options: AbsencesOptions;
   /** When this node last had a link with each learner, or first knew of it. */
   readonly #seenAt = new Map<NodeId, number>();
-  #led: { readonly term: number | null; readonly since: number } = { term: null, since: 0 };
+  /** The term in which this node leads, and since when. A term of null: it does not lead. */
+  #leadership: { readonly term: number | null; readonly since: number } = { term: null, since: 0 };
   #pausedUntil = 0;
 
   constructor(options: AbsencesOptions) {
@@ -46,11 +48,11 @@ export class Absences {
     for (const learner of this.#seenAt.keys()) if (!learners.has(learner)) this.#seenAt.delete(learner);
     for (const learner of learners.keys())
       if (isLinked(learner) || !this.#seenAt.has(learner)) this.#seenAt.set(learner, now);
-    if (term !== this.#led.term) this.#led = { term, since: now };
+    if (term !== this.#leadership.term) this.#leadership = { term, since: now };
     if (term === null || now < this.#pausedUntil) return;
     for (const [learner, limitMs] of learners) {
       // Before its election, this node may have been the one that was cut off.
-      if (limitMs === null || Math.min(this.lengthMs(learner) ?? 0, now - this.#led.since) < limitMs)
+      if (limitMs === null || Math.min(this.lengthMs(learner) ?? 0, now - this.#leadership.since) < limitMs)
         continue;
       this.#pausedUntil = now + Math.min(limitMs, REMOVAL_PAUSE_MS);
       remove(learner);

@@ -20,8 +20,9 @@ export interface AdmissionsOptions {
 }
 
 /**
- * Adds and removes invited learners on the leader. Raft allows one change of the membership at a time, so the changes
- * take turns. Each is decided on a state that has applied the one before.
+ * Adds and removes invited learners (untrusted read replicas that join by an invitation) on the leader. Raft allows one
+ * change of the membership at a time, so the changes take turns. Each change is decided on a state that has applied the
+ * previous change.
  *
  * A join is one membership entry. Applying it counts a use of the invitation and stores the learner's rejoin record
  * (see kv-store). That record outlasts a leave and a removal for absence, and lets the same key return while the
@@ -65,13 +66,15 @@ export class Admissions {
   }
 
   /**
-   * An operator removes a learner of either kind. An invited one loses its rejoin record, even if it has left already.
+   * An operator removes a learner, invited or not. An invited learner loses its rejoin record, even if it has left
+   * already.
    */
   remove(learner: NodeId): Promise<CallOutcome> {
     const { state } = this.#options;
     const hasRejoinRecord = state.read((stored) => readRejoinRecord(stored, learner)) !== null;
     if (!hasRejoinRecord) return this.startBetweenTurns(() => this.#takeOut(learner));
     return this.#inTurn(async () => {
+      // An empty value deletes the setting.
       const settings = [[`${REJOIN_SETTING}${learner}`, '']] as const;
       const outcome = await write(
         state,
@@ -84,7 +87,10 @@ export class Admissions {
     });
   }
 
-  /** Starts another change of the membership between two turns. Otherwise a wave of joins would make it fail. */
+  /**
+   * Starts any other change of the membership after the queued joins and removals. Otherwise Raft would refuse it while
+   * a join is in progress, and in a wave of joins there always is one.
+   */
   async startBetweenTurns(change: () => Promise<CallOutcome>): Promise<CallOutcome> {
     const started = this.#lastTurn.then(() => ({ outcome: change() }));
     this.#lastTurn = started;
@@ -99,10 +105,12 @@ export class Admissions {
   #inTurn(change: () => Promise<CallOutcome>): Promise<CallOutcome> {
     const { node, patienceTicks } = this.#options;
     const outcome = this.#lastTurn.then(async () => {
-      if (!isSettled(node.status())) await node.until(isSettled, patienceTicks);
+      if (!hasAppliedMembership(node.status())) await node.until(hasAppliedMembership, patienceTicks);
       const status = node.status();
       if (status.role !== 'leader') return refuse({ type: 'forwardToLeader', leader: status.leader });
-      return isSettled(status) ? change() : refuse({ type: 'inProgress', change: status.membership.logId });
+      return hasAppliedMembership(status)
+        ? change()
+        : refuse({ type: 'inProgress', change: status.membership.logId });
     });
     this.#lastTurn = outcome;
     return outcome;
@@ -116,6 +124,6 @@ export class Admissions {
 }
 
 /** Whether a leader has applied the entries of its predecessors and the last membership, or the node does not lead. */
-function isSettled({ firstIndex, applied, membership }: RaftStatus): boolean {
+function hasAppliedMembership({ firstIndex, applied, membership }: RaftStatus): boolean {
   return firstIndex === null || applied >= Math.max(firstIndex, membership.logId.index);
 }

@@ -6,7 +6,8 @@ import { invitationIdOf, learnerIdOf } from '../../invitations/key-pair.ts';
 import type { LearnerProof } from '../../peers/wire/call.ts';
 import { invitedNodes } from '../consensus/members.ts';
 
-// Invitations as the state stores them, and the rules that decide whether a learner may join.
+// Invitations as the state stores them, and the rules that decide whether a learner may join. An invitation is a secret
+// string with which learners join by themselves, as untrusted read replicas.
 
 /** The prefix of an invitation's setting key. The id of the invitation follows. */
 export const INVITATION_SETTING = 'invitation/';
@@ -25,9 +26,13 @@ export interface StoredInvitation {
   /** In ms since 1970. */
   readonly createdAt: number;
   readonly expiresAt: number | null;
+  /** How many learners may join. */
   readonly uses: number | null;
+  /** How long one of its learners may be absent before the leader removes it. */
   readonly removeAfterMs: number | null;
+  /** Whether its learners may pass on guests' reports: the SSH host keys or the password that a VM posts. */
   readonly reports: boolean;
+  /** Whether its learners may pass on requests for identity tokens. */
   readonly tokens: boolean;
   readonly isRevoked: boolean;
 }
@@ -88,15 +93,20 @@ export function decideJoin(proof: LearnerProof, context: JoinContext): JoinDecis
   );
 }
 
-/** Decides about a learner that is no member: first by its rejoin record, then by the invitation that it shows. */
+/**
+ * Decides about a learner that is no member: first by its rejoin record, then by the invitation that it shows. The
+ * rejoin record names the invitation by which this key joined before. An empty `invitationKey` means that the learner
+ * shows no invitation.
+ */
 function decideNewLearner({ key, invitationKey }: LearnerProof, { stored, now }: JoinContext): JoinDecision {
   const rejoinRecord = readRejoinRecord(stored, learnerIdOf(key));
-  const first = rejoinRecord?.key === key ? readInvitation(stored, rejoinRecord.invitation) : null;
-  if (first !== null) {
-    const state = stateOf(stored, first, now);
+  const earlierInvitation =
+    rejoinRecord?.key === key ? readInvitation(stored, rejoinRecord.invitation) : null;
+  if (earlierInvitation !== null) {
+    const state = stateOf(stored, earlierInvitation, now);
     // A learner that returns does not count as another use.
     if (state === 'valid' || state === 'used')
-      return { type: 'joins', invitation: invitationIdOf(first.key) };
+      return { type: 'joins', invitation: invitationIdOf(earlierInvitation.key) };
     if (invitationKey === '')
       return refuse(
         `this node has left or was absent for too long, and its invitation ${ENDS[state]}; ${ADVICE}`,

@@ -43,7 +43,7 @@ export function openNodeKey(dataDir: string): KeyPair | null {
   return unlessFull(() => KeyPair.inFile(join(dataDir, NODE_KEY_FILE)), null);
 }
 
-/** Learners dial at least every two seconds. So after this time those that run have reached a restarted voter. */
+/** Learners dial at least every two seconds. So after this time all running learners have reached a restarted voter. */
 const RECONNECT_MS = 15_000;
 
 /**
@@ -78,7 +78,8 @@ export class InvitedLearners {
       leads: () => node.state.role === 'leader',
       handlersFor: (learner) => new LearnerRights(learner, { ...options, admissions: this.admissions }),
       onEvent: (event) => {
-        // Each new link resets the leader's view of the learner's log, so a disk that was set back needs no quarantine.
+        // Each new link resets the leader's view of the learner's log, so a learner whose disk was set back in time
+        // just gets the entries again, and needs no quarantine.
         if (event.type === 'linkOpened') node.reportReconnected(event.node);
         if (event.type === 'linkClosed') node.reportUnreachable(event.node);
         options.onEvent(event);
@@ -91,11 +92,11 @@ export class InvitedLearners {
       remove: (learner) => void this.admissions.release(learner, 'absent'),
       now: () => performance.now(),
     });
-    let reviewed = state.membership();
+    let reviewedMembership = state.membership();
     node.onApplied(() => {
-      if (reviewed === state.membership()) return;
-      reviewed = state.membership();
-      // A learner that leaves gets its answer first.
+      if (reviewedMembership === state.membership()) return;
+      reviewedMembership = state.membership();
+      // Close the links of removed learners, but only after a learner that leaves has got its answer.
       setImmediate(() => this.links.review());
     });
   }
@@ -106,7 +107,7 @@ export class InvitedLearners {
     this.#absences.tick();
   }
 
-  /** See `Absences.lengthMs`. 0 for any other member. */
+  /** How long an invited learner has had no link with this node; null while it has one. 0 for any other member. */
   awayMs(member: NodeId): number | null {
     return this.#absences.lengthMs(member);
   }

@@ -22,7 +22,7 @@ export interface RightsOptions {
   readonly state: ReplicatedState;
   readonly admissions: Pick<Admissions, 'release'>;
   readonly leaderCalls: Pick<LeaderCalls, 'executeForwarded'>;
-  readonly signToken: (order: SigningRequest) => Promise<TokenOutcome>;
+  readonly signToken: (request: SigningRequest) => Promise<TokenOutcome>;
   readonly snapshot: PeerHandlers['snapshot'];
 }
 
@@ -30,12 +30,13 @@ export interface RightsOptions {
 const MAX_READS_PER_SECOND = 10_000;
 
 /**
- * All that a voter accepts from an invited learner, which it does not trust. The learner may acknowledge entries and
- * snapshots, ask for read indexes, and leave. If its invitation allows, it may also pass on guests' reports and
- * requests for identity tokens. Anything else closes the link, is refused, or is ignored.
+ * All that a voter accepts from an invited learner: a read replica that joined by an invitation, and that the voter
+ * does not trust. The learner may acknowledge entries and snapshots, ask for read indexes, and leave. If its invitation
+ * allows, it may also pass on guests' reports (the SSH host keys or the password that a VM posts) and requests for
+ * identity tokens. Anything else closes the link, is refused, or is ignored.
  *
- * Voters ask a learner for its status and about its request log, but it can't ask them: this class has neither `status`
- * nor `answerPeerQuery`.
+ * Voters ask a learner for its status and about its request log, but the learner can't ask them: this class has neither
+ * `status` nor `answerPeerQuery`.
  *
  * The link has checked the sender and the receiver of each message.
  */
@@ -84,8 +85,9 @@ export class LearnerRights implements LinkHandlers {
 
   /**
    * Checks the fields of a guest's report, and proposes them in a new command. The learner's own command could have a
-   * tag that makes another node take the entry for its own write. Without a tag the learner can't find the entry in its
-   * log, and sends the report again after a fail-over. So a repeat is `done` as well.
+   * tag, by which a node recognizes a write that it has forwarded. A forged tag would make another node take the entry
+   * for its own write. Without a tag the learner can't find the entry in its log, and sends the report again after a
+   * fail-over. So a report that is already stored is answered with `done` as well.
    */
   async #addReport({ address, tenure, instanceId, part, value }: GuestReport): Promise<CallOutcome> {
     const { node, state } = this.#options;
@@ -124,8 +126,8 @@ export class LearnerRights implements LinkHandlers {
    * Signs an identity token for a guest of the learner. The right is checked again afterwards: signing passes a read
    * barrier, and only then does this voter know whether the learner was removed.
    */
-  async signToken(order: SigningRequest): Promise<TokenOutcome> {
-    const outcome = this.#may('tokens') ? await this.#options.signToken(order) : NO_TOKENS;
+  async signToken(request: SigningRequest): Promise<TokenOutcome> {
+    const outcome = this.#may('tokens') ? await this.#options.signToken(request) : NO_TOKENS;
     return this.#may('tokens') ? outcome : NO_TOKENS;
   }
 
@@ -165,8 +167,9 @@ type GuestReport = Extract<ReportCommand, { type: 'addReport' }>;
 const NOT_DUE = { type: 'conflict', message: 'no guest can send this report now' } as const;
 
 /**
- * Classifies a report. `due`: the host has no such report yet; only these may get into the log. `reported`: it has one.
- * `foreign`: the report's address lease or instance id is not that of the host which has the address now.
+ * Classifies a report. `due`: the host (the record of the guest) has no such report yet; only due reports may get into
+ * the log. `reported`: the host already has such a report. `foreign`: the report's address lease (`tenure`, new each
+ * time that a host gets the address) or instance id is not that of the host which has the address now.
  */
 function classifyReport(
   view: StateView,

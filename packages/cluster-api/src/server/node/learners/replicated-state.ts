@@ -2,7 +2,10 @@ import { type ContentCommand, encodeCommand, type StateView, writeOf } from '@me
 import type { LogId, StoredMembership } from '@metad/raft-core';
 import type { Call, CallOutcome } from '../../peers/wire/call.ts';
 
-/** The state of this node, for the code that looks after invited learners in the consensus thread. */
+/**
+ * The state of this node, for the code that looks after invited learners (untrusted read replicas) in the consensus
+ * thread.
+ */
 export interface ReplicatedState {
   read<T>(reader: (view: StateView) => T): T;
   /** The last membership that the state of `read` has applied. */

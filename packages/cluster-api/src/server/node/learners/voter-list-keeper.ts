@@ -21,8 +21,9 @@ export interface VoterListKeeperOptions {
  * Writes a new voter list when the voters, their addresses or their keys differ from the last list. It begins with the
  * cluster's first invitation.
  *
- * Invited learners trust the voters of that list. Each list is signed by a voter of the list before it, so a learner
- * can follow the chain even after all voters are replaced.
+ * Invited learners (untrusted read replicas without the cluster token) recognize voters by the addresses and public
+ * keys in that list. Each list is signed by a voter of the list before it, so a learner can follow the chain even after
+ * all voters are replaced.
  */
 export class VoterListKeeper {
   readonly #options: VoterListKeeperOptions;
@@ -68,11 +69,12 @@ export class VoterListKeeper {
       return null;
     const wanted = this.#listVoters(last);
     if (wanted.length === 0 || isDeepStrictEqual(wanted, last?.voters)) return null;
-    const trusted = wanted.filter((voter) => last !== undefined && hasKey(last, voter.key));
-    // The leader signs, unless only others have a key that learners trust. If nobody has, a new chain begins.
-    const isLeadersTurn = trusted.length === 0 || trusted.some(({ id }) => id === leader);
-    const signs = isLeadersTurn ? leads : hasKey({ voters: trusted }, key?.publicKey);
-    return signs ? { cluster, serial: (last?.serial ?? 0) + 1, voters: wanted } : null;
+    const alreadyTrusted = wanted.filter((voter) => last !== undefined && hasKey(last, voter.key));
+    // The leader signs, unless only others have a key that learners trust. If no voter has such a key, the leader
+    // begins a new chain.
+    const isLeadersTurn = alreadyTrusted.length === 0 || alreadyTrusted.some(({ id }) => id === leader);
+    const isThisNodeSigner = isLeadersTurn ? leads : hasKey({ voters: alreadyTrusted }, key?.publicKey);
+    return isThisNodeSigner ? { cluster, serial: (last?.serial ?? 0) + 1, voters: wanted } : null;
   }
 
   /**
@@ -87,9 +89,9 @@ export class VoterListKeeper {
       .sort((a, b) => a - b)
       .flatMap((id) => {
         const addr = memberships.findLast(({ nodes }) => nodes.has(id))?.nodes.get(id)?.addr;
-        const known = id === node.id ? key?.publicKey : keyOf(id);
-        const found = known ?? last?.voters.find((voter) => voter.id === id)?.key;
-        return addr === undefined || found === undefined ? [] : [{ id, addr, key: found }];
+        const currentKey = id === node.id ? key?.publicKey : keyOf(id);
+        const voterKey = currentKey ?? last?.voters.find((voter) => voter.id === id)?.key;
+        return addr === undefined || voterKey === undefined ? [] : [{ id, addr, key: voterKey }];
       });
   }
 }

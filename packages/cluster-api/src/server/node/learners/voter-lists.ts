@@ -4,12 +4,16 @@ import type { SignedVoterList } from '../../invitations/voter-list.ts';
 /** The prefix of a voter list's setting key. The serial follows. */
 const VOTER_LIST_SETTING = 'roster/';
 /**
- * How many voter lists the state keeps. Each replacement of a voter makes two. A learner with an older list can still
- * follow the chain if one of that list's voters has signed a kept list.
+ * How many voter lists the state keeps. Each replacement of a voter makes two lists. A learner with an older list can
+ * still follow the chain if one of that list's voters has signed a kept list.
  */
 const KEPT_VOTER_LISTS = 200;
 
-/** Reads the signed voter lists from the state of this node. `VoterListKeeper` writes them. */
+/**
+ * Reads the signed voter lists from the state of this node. A list has the voters' addresses and public keys, by which
+ * invited learners recognize them. Each list is signed by a voter of the list before it, so the lists form a chain.
+ * `VoterListKeeper` writes them.
+ */
 export class VoterLists {
   readonly #state: Pick<StateReader, 'read'>;
   readonly #version: () => Version;
@@ -36,8 +40,8 @@ export class VoterLists {
 }
 
 /**
- * Returns the operations that store a voter list and drop the oldest one. Of two voters that write the same serial, the
- * first wins.
+ * Returns the operations that store a voter list and drop the oldest list (an empty value deletes a setting). Of two
+ * voters that write the same serial, the first wins.
  */
 export function addVoterList(voterList: SignedVoterList): ContentCommand[] {
   const settingOf = (serial: number) =>

@@ -7,17 +7,17 @@ import { addAdvice, replaceAdvice } from '../../peers/handshake/repair-advice.ts
 export type KnownMemberships = Pick<RaftStatus, 'membership' | 'committedMembership'>;
 
 /**
- * Decides whether this node accepts a connection with a peer. Refuses nodes of another cluster, removed nodes, and members
- * with another data directory than the membership says. Admits a peer that knows a later membership: this node may not know
- * yet that the peer was added, or that it has a new data directory.
+ * Decides whether this node accepts a connection with a peer. Refuses nodes of another cluster, removed nodes, and
+ * members with another data directory (`instance`) than the membership says. Admits a peer that knows a later
+ * membership: this node may not know yet that the peer was added, or that it has a new data directory.
  */
 export function admitPeer(self: NodeIdentity, peer: PeerIdentity, known: KnownMemberships): Admission {
   if (peer.node === self.node)
     return refuse(
       `two nodes have the id ${self.node}; start the newer one with another --id and its own data directory`,
     );
-  const foreign = checkSameCluster(self, peer);
-  if (foreign !== null) return refuse(foreign);
+  const otherClusterReason = checkSameCluster(self, peer);
+  if (otherClusterReason !== null) return refuse(otherClusterReason);
   const { logId, membership } = known.membership;
   // A node that is being removed is still a member until its removal is committed.
   const record = membership.nodes.get(peer.node) ?? known.committedMembership.membership.nodes.get(peer.node);
@@ -48,6 +48,9 @@ function membershipWithout(
   return isMember ? null : logId;
 }
 
+/**
+ * `without` is the log id of a committed membership that lacks the peer. From it the peer learns that it was removed.
+ */
 function refuse(reason: string, without: LogId | null = null): Admission {
   return { type: 'refused', reason, without };
 }

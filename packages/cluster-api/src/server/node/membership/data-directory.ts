@@ -85,7 +85,10 @@ interface RestoredNode {
   readonly node: NodeId;
   /** `HOST:PORT` at which other nodes will reach this node. */
   readonly addr: string;
-  /** Keeps the session modes of an older backup, too. */
+  /**
+   * Keeps the session modes (whether guests need session tokens) even if the backup is from before
+   * `KEPT_SESSIONS_LEVEL`.
+   */
   readonly keepsSessions?: boolean | undefined;
 }
 

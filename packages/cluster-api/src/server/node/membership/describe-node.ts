@@ -54,6 +54,10 @@ function tokenText(tokens: readonly string[]): string {
   return tokens.length > 0 ? 'with a token' : 'no token';
 }
 
+/**
+ * Describes how the node would start: from a backup, as an invited learner, in its cluster, by founding (bootstrapping)
+ * a cluster, or by waiting to be added.
+ */
 function planOf(config: NodeConfig): string {
   const { id, dataDir, restore, start } = config;
   refuseQuarantined(dataDir);
@@ -61,16 +65,16 @@ function planOf(config: NodeConfig): string {
     refuseExistingData(dataDir);
     return `node ${id} restores ${restore.file} to a new cluster`;
   }
-  const remembered = readIdentity(dataDir);
+  const savedIdentity = readIdentity(dataDir);
   if (start.type === 'invited') {
-    const { voters, cluster } = firstVoterList(dataDir, start.invitation, remembered?.cluster ?? null);
-    const action = remembered?.cluster ? `node ${remembered.node} continues in` : 'this node joins';
+    const { voters, cluster } = firstVoterList(dataDir, start.invitation, savedIdentity?.cluster ?? null);
+    const action = savedIdentity?.cluster ? `node ${savedIdentity.node} continues in` : 'this node joins';
     return `${action} the cluster ${cluster} as an invited learner; it dials ${voters.map(({ addr }) => addr).join(', ')}`;
   }
-  const identity = remembered ?? { node: id, instance: '', cluster: null };
+  const identity = savedIdentity ?? { node: id, instance: '', cluster: null };
   refuseOtherNode(identity, config);
   const advertise = config.advertiseCluster ?? localAddress(config.listenCluster);
-  const isRemembered = remembered !== null || waitsToBeAdded(start);
+  const isRemembered = savedIdentity !== null || waitsToBeAdded(start);
   const founders = foundingMembers(identity, config, { isRemembered, advertise });
   const plan = describeStart(identity, founders !== null);
   if (identity.cluster !== null) return `${plan}, ${identity.cluster}`;

@@ -26,12 +26,15 @@ export interface OwnIdentityOptions {
 
 /**
  * The identity of this node: its id, its instance (the id of its data directory) and its cluster. If the node has no
- * cluster yet, it founds one, asks to be added to one, or waits.
+ * cluster yet, it founds (bootstraps) one, asks to be added to one, or waits.
  */
 export class OwnIdentity {
   readonly #options: OwnIdentityOptions;
   #identity: NodeIdentity;
-  /** Made before the first connection, so that other members never take this node for one that founds no cluster. */
+  /**
+   * Made before the first connection, so that this node shows its founding view from the start. Otherwise the other
+   * members would conclude that it was started without `--initial_cluster`.
+   */
   readonly #loop: FoundingLoop | JoinLoop | null;
 
   /** Throws an IdentityError when the data directory belongs to another node. */
@@ -144,18 +147,18 @@ export class IdentityError extends Error {
 }
 
 /**
- * Returns the identity in the data directory. An empty data directory gets a new instance id. A node that waits to be added
- * saves it at once. A node that founds a cluster saves it when the members have agreed.
+ * Returns the identity in the data directory. An empty data directory gets a new instance id. A node that waits to be
+ * added saves the identity at once. A node that founds a cluster saves it when the members have agreed.
  */
 export function establishIdentity(store: Store, config: NodeConfig): NodeIdentity {
-  const remembered = store.log.identity();
-  if (remembered === null) {
+  const savedIdentity = store.log.identity();
+  if (savedIdentity === null) {
     const identity = { node: config.id, instance: randomUUID(), cluster: null };
     if (waitsToBeAdded(config.start)) store.log.saveIdentity(identity);
     return identity;
   }
-  refuseOtherNode(remembered, config);
-  return remembered;
+  refuseOtherNode(savedIdentity, config);
+  return savedIdentity;
 }
 
 export function waitsToBeAdded({ type }: Start): boolean {
@@ -172,8 +175,9 @@ export function refuseOtherNode({ node }: NodeIdentity, { dataDir, id }: NodeCon
 }
 
 /**
- * Returns the members, this node included, of the cluster that this node founds, with their `HOST:PORT`. Returns null if it
- * has a cluster, or waits to be added to one.
+ * Returns the members, this node included, of the cluster that this node founds, with their `HOST:PORT`. Returns null
+ * if the node has a cluster, or waits to be added to one. `isRemembered` says whether the identity is saved in the data
+ * directory. An identity that was saved without a cluster and without a founding proposal belongs to a node that waits.
  */
 export function foundingMembers(
   { cluster, proposal }: NodeIdentity,
@@ -199,13 +203,13 @@ export function describeIgnoredStart(start: Start, membership: Membership): stri
   const nodes = trustedNodes(membership);
   if (start.type === 'join') return 'join has no effect, because this node already belongs to a cluster';
   if (start.type !== 'initialCluster') return null;
-  const present = [...nodes].map(([node, { addr }]) => `${node}=${addr}`).join(',');
-  const isSame =
+  const memberList = [...nodes].map(([node, { addr }]) => `${node}=${addr}`).join(',');
+  const matchesMembership =
     nodes.size === start.members.size &&
     [...start.members].every(([node, addr]) => nodes.get(node)?.addr === addr);
-  return isSame
+  return matchesMembership
     ? null
-    : `initial_cluster has no effect, because this node already belongs to a cluster with the members ${present}; ` +
+    : `initial_cluster has no effect, because this node already belongs to a cluster with the members ${memberList}; ` +
         'if their addresses have changed, run metadctl member move';
 }
 

@@ -18,6 +18,7 @@ export const JOIN = 'x-metad-join';
 export const JOINED = 'x-metad-joined';
 
 const RETRY_MS = 1_000;
+/** Longer than the 30 seconds that the cluster allows for a membership change. */
 const ANSWER_TIMEOUT_MS = 35_000;
 const MAX_ANSWER_BYTES = 2_048;
 
@@ -87,7 +88,7 @@ export class JoinLoop {
     }
   }
 
-  /** Gets a challenge to sign. The token itself is never sent, because the address may be wrong. */
+  /** Gets a challenge to sign. The cluster token itself is never sent, because the address may be wrong. */
   async #challenge(member: string): Promise<string | JoinAnswer> {
     const { headers, text } = await this.#send(member, { [CHALLENGE]: ASK });
     const challenge = headers[CHALLENGE];

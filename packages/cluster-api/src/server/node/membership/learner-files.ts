@@ -11,8 +11,10 @@ import { VOTER_LIST, type VoterList } from '../../invitations/voter-list.ts';
 import type { TrustedVoters } from '../../peers/invited/verify-voter.ts';
 import { IdentityError } from './identity.ts';
 
-// The files of an invited learner: its key, and the voter list that it trusts. The key is saved before the learner
-// dials, so it knows its id from the start, and a repeated join finds its own membership record.
+// The files of an invited learner (an untrusted read replica that joined by an invitation): its key, and the voter list
+// that it trusts, with the voters' addresses and public keys. The learner's node id is derived from its key. The key is
+// saved before the learner dials, so the learner knows its id from the start, and a repeated join finds its own
+// membership record.
 
 const VOTER_LIST_FILE = 'voters.json';
 
@@ -29,7 +31,7 @@ export function withLearnerId(config: NodeConfig): NodeConfig {
 }
 
 /**
- * Returns the voter list with which an invited learner starts: the saved list, or a later one in its invitation.
+ * Returns the voter list with which an invited learner starts: the saved list, or a later list in its invitation.
  * `cluster` is the cluster that it has joined, if any. Throws an IdentityError or a StoreError.
  */
 export function firstVoterList(
@@ -37,14 +39,15 @@ export function firstVoterList(
   invitation: Invitation | null,
   cluster: string | null,
 ): VoterList {
-  const [saved, given] = [readVoterList(join(dataDir, VOTER_LIST_FILE)), invitation?.roster];
-  if (given !== undefined && (cluster ?? given.cluster) !== given.cluster)
+  const [saved, fromInvitation] = [readVoterList(join(dataDir, VOTER_LIST_FILE)), invitation?.roster];
+  if (fromInvitation !== undefined && (cluster ?? fromInvitation.cluster) !== fromInvitation.cluster)
     throw new IdentityError(
       `the invitation is for another cluster than the data in ${dataDir}, as after a restore; use an empty data_dir`,
     );
   const isSavedBetter =
-    given === undefined || (saved?.cluster === given.cluster && saved.serial > given.serial);
-  const voterList = isSavedBetter ? saved : given;
+    fromInvitation === undefined ||
+    (saved?.cluster === fromInvitation.cluster && saved.serial > fromInvitation.serial);
+  const voterList = isSavedBetter ? saved : fromInvitation;
   if (voterList !== null) return voterList;
   throw new IdentityError(
     `the invited learner in ${dataDir} knows no voters; start it with --invitation_file`,

@@ -31,13 +31,13 @@ export interface LearnerMembershipOptions {
 const LEAVE_TIMEOUT_MS = 5_000;
 
 /**
- * All that an invited learner does to become a member, to stay one, and to leave. The voters' side is
- * `InvitedLearners`.
+ * All that an invited learner (an untrusted read replica that joins by an invitation) does to become a member, to stay
+ * one, and to leave. The voters' side is `InvitedLearners`.
  */
 export class LearnerMembership {
   readonly transport: VoterLinks;
   readonly #options: LearnerMembershipOptions;
-  readonly #trust: SavedVoterList;
+  readonly #trustedVoters: SavedVoterList;
   readonly #refusal: SavedRefusal;
   /** The last problem that was logged for each address. */
   readonly #problems = new Map<string, string>();
@@ -49,11 +49,11 @@ export class LearnerMembership {
     const { invitation, addresses } = start;
     this.#options = options;
     const first = firstVoterList(dataDir, invitation, clusterId());
-    this.#trust = new SavedVoterList(dataDir, first, () => this.transport.reviewLinks());
+    this.#trustedVoters = new SavedVoterList(dataDir, first, () => this.transport.reviewLinks());
     this.#refusal = new SavedRefusal(dataDir);
     this.transport = new VoterLinks({
       ...options,
-      trust: this.#trust,
+      trust: this.#trustedVoters,
       key: openLearnerKey(dataDir),
       invitation: invitation && new KeyPair(invitation.secret),
       addresses,
@@ -78,13 +78,14 @@ export class LearnerMembership {
   }
 
   /**
-   * Follows the voter list in the state, and saves what has changed. Call it a few times a second. Throws a StoreError.
+   * Follows the voter list (the voters' addresses and public keys) in the state, and saves what has changed. Call it a
+   * few times a second. Throws a StoreError.
    */
   tick(): void {
     // The signature of this list needs no check, because the state has come from a voter.
     const { last } = this.#options.voterLists;
-    if (last !== undefined) this.#trust.follow(last);
-    this.#trust.save();
+    if (last !== undefined) this.#trustedVoters.follow(last);
+    this.#trustedVoters.save();
     this.#refusal.save();
   }
 
@@ -117,7 +118,7 @@ export class LearnerMembership {
     const { start, node, state, logger } = this.#options;
     if (!start.leavesOnStop) return;
     const id = state.membership().membership.nodes.get(node.id)?.invitation;
-    const limit = state.read((stored) => {
+    const returnLimit = state.read((stored) => {
       const invitation = readInvitation(stored, id);
       if (invitation === null) return null;
       const status = stateOf(stored, invitation, state.now());
@@ -127,9 +128,9 @@ export class LearnerMembership {
         ? null
         : `can come back with it only until ${new Date(invitation.expiresAt).toISOString()}`;
     });
-    if (limit === null) return;
+    if (returnLimit === null) return;
     logger.warn(
-      `leave_on_stop: this node has joined by the invitation ${id}. After it has left, it ${limit}; ` +
+      `leave_on_stop: this node has joined by the invitation ${id}. After it has left, it ${returnLimit}; ` +
         'a later start needs a new invitation. Without leave_on_stop it stays a member when it stops',
     );
   }
@@ -145,7 +146,7 @@ export class LearnerMembership {
   }
 
   /**
-   * Handles the cluster's refusal. A node that has never joined ends, so that whoever started it sees why. Any other
+   * Handles the cluster's refusal. A node that has never joined exits, so that whoever started it sees why. Any other
    * node stays up to say why it serves nothing.
    */
   #takeRefusal(reason: string): void {

@@ -7,9 +7,9 @@ import { writeDurably } from '../../../common/files/text-file.ts';
 const REFUSAL_FILE = 'refused.txt';
 
 /**
- * The reason why the cluster has refused this invited learner. It is kept in the data directory, so that the learner
- * serves nothing after a restart either. Only a later read barrier ends a refusal, because a stale voter still admits a
- * removed member. All methods can throw a StoreError.
+ * The reason why the cluster has refused this invited learner (an untrusted read replica that joined by an invitation).
+ * The reason is kept in the data directory, so that the learner serves nothing after a restart either. Only a later
+ * read barrier ends a refusal, because a stale voter still admits a removed member. All methods can throw a StoreError.
  */
 export class SavedRefusal {
   readonly #file: string;

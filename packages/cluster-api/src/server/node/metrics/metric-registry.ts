@@ -7,7 +7,7 @@ const LATENCY_BUCKETS = [
 
 /**
  * A prom-client registry that creates its metrics. Events are counted in a long-lived registry. Values that are read at
- * a scrape go into a new one, so that no series outlives its peer or its certificate.
+ * a scrape go into a new registry, so that no series outlives its peer or its certificate.
  */
 export class MetricRegistry extends Registry {
   counter<L extends string = never>(name: string, help: string, labelNames: readonly L[] = []): Counter<L> {
@@ -30,8 +30,8 @@ export class MetricRegistry extends Registry {
 const BATCH_OBSERVATIONS = 256;
 
 /**
- * Takes its observations in batches, and before each scrape. A single write makes ten of them, and between two writes
- * prom-client's code leaves the processor's cache.
+ * Takes its observations in batches, and before each scrape. A single write makes ten observations. Between two writes
+ * prom-client's code leaves the processor's cache, so the calls are cheaper in one loop.
  */
 class BatchedHistogram<L extends string> extends Histogram<L> {
   constructor(configuration: HistogramConfiguration<L>) {

@@ -48,7 +48,7 @@ export class WriteTrace {
   /** Called when a client's write arrives on this thread. Its first stage began at `since` (`performance.now`). */
   begin(command: Uint8Array, { stage, since }: { stage: 'http' | 'hop'; since: number }): void {
     const now = performance.now();
-    if (!this.#isFree(now)) return;
+    if (!this.#mayBeginTrace(now)) return;
     this.#traced = { command, startedAt: now, isLocal: true, at: since, logId: null, stage };
     this.#end(stage, 'propose', now);
   }
@@ -60,26 +60,26 @@ export class WriteTrace {
       return;
     }
     const now = performance.now();
-    if (!this.#isFree(now)) return;
+    if (!this.#mayBeginTrace(now)) return;
     this.#traced = { command, startedAt: now, isLocal: false, at: now, logId, stage: 'propose' };
   }
 
   /** These entries are sent to the peers and are about to be written. */
   writing(entries: readonly Entry[]): void {
-    if (this.#isAmong(entries, 'propose')) this.#end('propose', 'sync');
+    if (this.#isTracedAmong(entries, 'propose')) this.#end('propose', 'sync');
   }
 
   written(entries: readonly Entry[]): void {
-    if (this.#isAmong(entries, 'sync')) this.#end('sync', 'network');
+    if (this.#isTracedAmong(entries, 'sync')) this.#end('sync', 'network');
   }
 
   /** These entries are committed and about to be applied. */
   applying(entries: readonly Entry[]): void {
-    if (this.#isAmong(entries, 'network')) this.#end('network', 'apply');
+    if (this.#isTracedAmong(entries, 'network')) this.#end('network', 'apply');
   }
 
   applied(entries: readonly Entry[]): void {
-    if (!this.#isAmong(entries, 'apply')) return;
+    if (!this.#isTracedAmong(entries, 'apply')) return;
     this.#end('apply', 'answer');
     if (this.#traced?.isLocal === false) this.#traced = null;
   }
@@ -91,12 +91,12 @@ export class WriteTrace {
     this.#traced = null;
   }
 
-  #isFree(now: number): boolean {
+  #mayBeginTrace(now: number): boolean {
     return this.#traced === null || now - this.#traced.startedAt > MAX_TRACED_MS;
   }
 
   /** Whether the traced write is in this stage and its entry is one of `entries`. */
-  #isAmong(entries: readonly Entry[], stage: WriteStage): boolean {
+  #isTracedAmong(entries: readonly Entry[], stage: WriteStage): boolean {
     const logId = this.#traced?.logId;
     if (logId == null || this.#traced?.stage !== stage) return false;
     const [first] = entries;

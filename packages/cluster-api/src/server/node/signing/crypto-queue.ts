@@ -1,6 +1,6 @@
 /**
- * jose computes in libuv's pool of four threads, which also runs the log's fsync. With fewer jobs than threads, no signature
- * is ever queued there ahead of an fsync.
+ * The JWT library jose computes in libuv's pool of four threads, which also runs the log's fsync. With fewer jobs than
+ * threads, no signature is ever queued there ahead of an fsync.
  */
 const MAX_RUNNING = 3;
 /** Maximum number of waiting jobs: less than a second of RS256 signatures. */

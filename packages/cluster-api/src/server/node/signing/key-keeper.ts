@@ -15,6 +15,7 @@ import type { OwnKeys } from './own-keys.ts';
 export interface KeyKeeperOptions {
   readonly node: number;
   readonly replica: Replica;
+  /** The published keys of all nodes, and the issuer: the settings for identity tokens, or null while they are off. */
   readonly keySet: () => KeySet;
   readonly keys: OwnKeys;
   readonly logger: Logger;
@@ -23,16 +24,20 @@ export interface KeyKeeperOptions {
 interface KeyChanges {
   /** The ids of the private keys that will never sign again. */
   readonly spent: readonly string[];
-  /** The keys to make. `follows` is the id of the key that a new one succeeds, or empty. */
+  /**
+   * The keys to make. `follows` is the id of the key after which the new key signs, or empty if the new key signs at
+   * once.
+   */
   readonly due: readonly { readonly algorithm: SigningAlgorithm; readonly follows: string }[];
 }
 
 /**
- * Makes this node's private keys agree with the state. It deletes the keys that will not sign again. On a voter, it
- * makes a key for each algorithm, and a successor before that key ends.
+ * Keeps the private keys with which this node signs identity tokens (JWTs) in step with the public keys in the
+ * replicated state. It deletes the keys that will not sign again. On a voter, it makes a key for each algorithm, and a
+ * successor before that key ends.
  *
- * A key is saved first, and then its public half is proposed. An old file is never proposed, so a withdrawn key stays
- * withdrawn. Voters need no agreement beyond that.
+ * A key is saved first, and then its public half is proposed. A key that is found in a file is never proposed again, so
+ * a key that an operator has withdrawn stays withdrawn. Each voter has its own keys, so the voters need not coordinate.
  */
 export class KeyKeeper {
   readonly #options: KeyKeeperOptions;
@@ -53,7 +58,7 @@ export class KeyKeeper {
     // A removed node may never apply the entry that withdraws its keys.
     if (replica.status().removal) return await this.#remove(keys.ids);
     if (!this.#hasWrongDates() && this.#findChanges() === null) return;
-    // A node that is behind would take its newest key for a withdrawn one.
+    // A node that is behind would not find its newest key in the state, and would delete it as withdrawn.
     if ((await replica.readBarrier()).type !== 'ready') return;
     // This comes first, because wrong dates make good keys look spent.
     if (this.#hasWrongDates()) return await this.#redate();
@@ -74,8 +79,8 @@ export class KeyKeeper {
   }
 
   /**
-   * Proposes to fit the keys' dates to the cluster's time, after that has jumped. The leader's time decides. If it is
-   * not corrected yet, nothing changes, and the next check proposes this again.
+   * Proposes to fit the keys' dates to the cluster's time, after that time has jumped. The leader's time stamp decides.
+   * If the leader's time is not corrected yet, nothing changes, and the next check proposes this again.
    */
   async #redate(): Promise<void> {
     const { node, replica, logger } = this.#options;
@@ -88,16 +93,20 @@ export class KeyKeeper {
     const { node, replica, keySet, keys } = this.#options;
     const { issuer, keys: published } = keySet();
     const now = clusterTimeOf(replica);
-    const own = published.filter((key) => key.node === node && keyExpiry(key) > now);
-    const usable = own.filter((key) => key.signsUntil > now && keys.get(key.id) !== null);
+    const ownPublished = published.filter((key) => key.node === node && keyExpiry(key) > now);
+    const usable = ownPublished.filter((key) => key.signsUntil > now && keys.get(key.id) !== null);
     const spent = keys.ids.filter((id) => !usable.some((key) => key.id === id));
-    const mayAdd = issuer !== null && replica.status().isVoter === true && own.length < MAX_NODE_KEYS;
+    const mayAdd =
+      issuer !== null && replica.status().isVoter === true && ownPublished.length < MAX_NODE_KEYS;
     const due = (mayAdd ? issuer.algorithms : []).flatMap((algorithm) => {
-      const line = keysInLine(usable, { node, algorithm }, now);
-      const end = line.at(-1)?.signsUntil ?? now;
-      const isCovered = issuer !== null && end - now > noticeMs(issuer);
+      const signingOrder = keysInLine(usable, { node, algorithm }, now);
+      const end = signingOrder.at(-1)?.signsUntil ?? now;
+      // A successor must be published `noticeMs` before it signs, so that the caches of verifiers have it.
+      const lastsLongEnough = issuer !== null && end - now > noticeMs(issuer);
       // Of keys that end together, only the first one ever signs.
-      return isCovered ? [] : { algorithm, follows: line.find((key) => key.signsUntil === end)?.id ?? '' };
+      return lastsLongEnough
+        ? []
+        : { algorithm, follows: signingOrder.find((key) => key.signsUntil === end)?.id ?? '' };
     });
     return spent.length + due.length === 0 ? null : { spent, due };
   }

@@ -15,7 +15,10 @@ export const KEY_FOLDER = 'signing-keys';
 
 const FILE_NAME = /^([0-9a-f]{32})\.json$/;
 
-/** The private keys of this node, in memory and in files. A fault of a file never stops the node: it makes a new key. */
+/**
+ * The private keys with which this node signs identity tokens, in memory and in files. A fault of a file never stops
+ * the node: the node makes a new key instead.
+ */
 export class OwnKeys {
   readonly #folder: string;
   readonly #queue: CryptoQueue;
@@ -44,7 +47,7 @@ export class OwnKeys {
     for (const id of (names ?? []).flatMap((name) => FILE_NAME.exec(name)?.[1] ?? [])) {
       const { readKeyText } = await import('./private-key.ts');
       const text = await this.#orWarn(readFile(this.#fileOf(id), 'utf8'), 'cannot read a signing key');
-      // The error is not logged, as it may quote the file.
+      // The error is not logged, because it may quote the private key.
       const [read] = await Promise.allSettled([readKeyText(text ?? '')]);
       const key = read.status === 'fulfilled' && read.value.id === id ? read.value : null;
       if (key === null)

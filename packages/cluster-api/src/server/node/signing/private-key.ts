@@ -2,9 +2,9 @@ import type { SigningAlgorithm } from '@metad/kv-store/internal';
 import type { TokenClaims } from '@metad/metad-api/internal';
 import { CompactSign, calculateJwkThumbprint, exportJWK, generateKeyPair, importJWK, type JWK } from 'jose';
 
-// The only file of a node that loads jose. It is imported when the first key is needed.
+// The only file of a node that loads jose, the JWT library. The file is imported when the first key is needed.
 
-/** A voter's key. Its private half can't be read from this object. */
+/** A key with which a voter signs identity tokens. Its private half can't be read from this object. */
 export interface PrivateKey {
   /** The first half of the public key's thumbprint (RFC 7638), in hexadecimal. */
   readonly id: string;

@@ -23,7 +23,7 @@ export interface SignerOptions {
   readonly dataDir: string;
   readonly replica: Replica;
   /** Calls `signForPeer` on another node. Never rejects. */
-  readonly forward: (to: number, order: SigningRequest) => Promise<Checked<string>>;
+  readonly forward: (to: number, request: SigningRequest) => Promise<Checked<string>>;
   readonly logger: Logger;
   /** For a bug or a fault outside of a request. */
   readonly onError: (error: unknown) => void;
@@ -40,11 +40,12 @@ const NO_KEY = refuse(unavailable('no node can sign a token now; try again'));
 const BUSY = refuse(unavailable('too many tokens wait to be signed; try again'));
 
 /**
- * Signs identity tokens with this node's key, or lets another voter do that. It runs in the HTTP thread, so a flood of
- * requests never delays a heartbeat.
+ * Signs identity tokens (JWTs that name a guest's host) with this node's key, or lets another voter do that. It runs in
+ * the HTTP thread, so a flood of requests never delays a heartbeat.
  *
- * A node without a key sends a voter the client's address, its lease id and the audience, but never the JWT claims. The
- * node that signs reads them from its own state.
+ * A node without a key sends a voter the client's address, the id of its address lease (new each time that a host gets
+ * the address) and the JWT audience, but never the JWT claims. The node that signs reads the JWT claims from its own
+ * state.
  */
 export class Signer implements TokenSigner {
   readonly #options: SignerOptions;
@@ -68,6 +69,7 @@ export class Signer implements TokenSigner {
   /** By node, when it last failed to sign. */
   readonly #failedAt = new Map<number, number>();
   #cached: (KeySet & { readonly version: Version }) | null = null;
+  /** Counts the requests, so that the other voters take turns. */
   #turn = 0;
   #loading: Promise<void> | null = null;
   #timer: NodeJS.Timeout | null = null;
@@ -107,16 +109,17 @@ export class Signer implements TokenSigner {
     return this.#metrics.metrics();
   }
 
-  async sign(order: SigningRequest): Promise<Checked<string>> {
+  async sign(request: SigningRequest): Promise<Checked<string>> {
     const { node: self } = this.#options;
-    const voters = this.#votersFor(order.algorithm);
-    if (voters[0] === self) return await this.#signHere(order);
-    const claims = this.#readClaims(order);
+    const voters = this.#votersFor(request.algorithm);
+    if (voters[0] === self) return await this.#signHere(request);
+    const claims = this.#readClaims(request);
     if (claims.type === 'problem') return claims;
     for (const [attempt, voter] of voters.slice(0, MAX_ATTEMPTS).entries()) {
-      // An election can outlast the time limits of all attempts. So wait for it here, as long as a voter would.
+      // An election can outlast the time limits of all attempts. So wait for a leader here with a read barrier, as long
+      // as a voter would.
       if (attempt > 0 && (await this.#passBarrier()).type !== 'ready') break;
-      const outcome = await (voter === self ? this.#signHere(order) : this.#forward(voter, order));
+      const outcome = await (voter === self ? this.#signHere(request) : this.#forward(voter, request));
       if (outcome.type === 'ok' || outcome.problem.reason !== 'unavailable') return outcome;
     }
     return NO_KEY;
@@ -126,39 +129,39 @@ export class Signer implements TokenSigner {
    * Signs a token for another node. It passes a read barrier first, because the peer's state may be old, and so may
    * this node's.
    */
-  async signForPeer(order: SigningRequest): Promise<Checked<string>> {
+  async signForPeer(request: SigningRequest): Promise<Checked<string>> {
     const barrier = await this.#passBarrier();
-    return barrier.type === 'ready' && !this.#isStopped ? await this.#signHere(order) : NO_KEY;
+    return barrier.type === 'ready' && !this.#isStopped ? await this.#signHere(request) : NO_KEY;
   }
 
-  async #signHere(order: SigningRequest): Promise<Checked<string>> {
-    const claims = this.#readClaims(order);
+  async #signHere(request: SigningRequest): Promise<Checked<string>> {
+    const claims = this.#readClaims(request);
     if (claims.type === 'problem') return claims;
-    const key = this.#ownKey(order.algorithm);
+    const key = this.#ownKey(request.algorithm);
     if (key === null) return NO_KEY;
     if (this.#queue.isFull) return BUSY;
     const { name: host, sub, aud, jti, exp } = claims.value;
-    const audit = { app: 'identity', address: order.client, host, sub, aud, jti, exp, key: key.id };
+    const audit = { app: 'identity', address: request.client, host, sub, aud, jti, exp, key: key.id };
     this.#options.logger.info({ audit }, 'audit');
     const token = await this.#queue.run(() => key.sign(claims.value));
-    this.#signed.inc({ algorithm: order.algorithm });
+    this.#signed.inc({ algorithm: request.algorithm });
     return ok(token);
   }
 
-  async #forward(voter: number, order: SigningRequest): Promise<Checked<string>> {
-    const outcome = await this.#options.forward(voter, order);
+  async #forward(voter: number, request: SigningRequest): Promise<Checked<string>> {
+    const outcome = await this.#options.forward(voter, request);
     const hasFailed = outcome.type === 'problem' && outcome.problem.reason === 'unavailable';
     if (hasFailed) this.#failedAt.set(voter, performance.now());
     this.#forwarded.inc({ outcome: outcome.type === 'ok' ? 'signed' : hasFailed ? 'failed' : 'refused' });
     return outcome;
   }
 
-  #readClaims(order: SigningRequest): Checked<TokenClaims> {
+  #readClaims(request: SigningRequest): Checked<TokenClaims> {
     const { replica } = this.#options;
     const { issuer } = this.#keySet();
     if (issuer === null) return NO_KEY;
     return replica.state.read((view) =>
-      readTokenClaims(view, order, { issuer, now: clusterTimeOf(replica) }),
+      readTokenClaims(view, request, { issuer, now: clusterTimeOf(replica) }),
     );
   }
 
@@ -168,19 +171,20 @@ export class Signer implements TokenSigner {
    */
   #ownKey(algorithm: SigningAlgorithm): PrivateKey | null {
     const { node, replica } = this.#options;
-    const key = this.#firstInLine({ node, algorithm }, clusterTimeOf(replica));
+    const key = this.#currentKeyOf({ node, algorithm }, clusterTimeOf(replica));
     return key === undefined ? null : this.#keys.get(key.id);
   }
 
   /** Returns the published key with which a node signs now. For this node, it skips keys whose private half is lost. */
-  #firstInLine(of: Pick<SigningKey, 'node' | 'algorithm'>, now: number): SigningKey | undefined {
-    const line = keysInLine(this.#keySet().keys, of, now);
-    return line.find(({ id, node }) => node !== this.#options.node || this.#keys.get(id) !== null);
+  #currentKeyOf(of: Pick<SigningKey, 'node' | 'algorithm'>, now: number): SigningKey | undefined {
+    const signingOrder = keysInLine(this.#keySet().keys, of, now);
+    return signingOrder.find(({ id, node }) => node !== this.#options.node || this.#keys.get(id) !== null);
   }
 
   /**
-   * The voters that can sign, the best first. One with a very new key comes after the others, because caches and copies of
-   * the key set may lack that key. Among equals this node comes first, and the others take turns.
+   * The voters that can sign, the best first. A voter that has failed lately comes last. Otherwise, a voter with a very
+   * new key comes after the others, because caches and copies of the key set may lack that key. Among equals this node
+   * comes first, and the others take turns.
    */
   #votersFor(algorithm: SigningAlgorithm): number[] {
     const { node: self, replica } = this.#options;
@@ -190,19 +194,19 @@ export class Signer implements TokenSigner {
     const nodes = [...new Set(keys.map(({ node }) => node))];
     this.#turn += 1;
     const ranked = nodes.flatMap((node, at) => {
-      const key = this.#firstInLine({ node, algorithm }, now);
+      const key = this.#currentKeyOf({ node, algorithm }, now);
       if (key === undefined) return [];
       const hasFailed = performance.now() - (this.#failedAt.get(node) ?? -AVOID_MS) < AVOID_MS;
-      const isNew = now - key.published < noticeMs(issuer) / 2;
+      const isKeyNew = now - key.published < noticeMs(issuer) / 2;
       const position = node === self ? 0 : 1 + ((at + this.#turn) % nodes.length);
-      return { node, rank: (2 * Number(hasFailed) + Number(isNew)) * (nodes.length + 1) + position };
+      return { node, rank: (2 * Number(hasFailed) + Number(isKeyNew)) * (nodes.length + 1) + position };
     });
     return ranked.sort((a, b) => a.rank - b.rank).map(({ node }) => node);
   }
 
   /**
-   * Returns the issuer and the published keys. They are cached by version, because each change of them makes a new
-   * version.
+   * Returns the issuer (the settings for identity tokens; null while they are off) and the published keys. Both are
+   * cached by the state's version, because each change of them makes a new version.
    */
   #keySet(): KeySet {
     const { replica } = this.#options;

@@ -9,7 +9,10 @@ export interface SnapshotBuildsOptions {
   readonly store: Pick<Store, 'snapshots' | 'takeSnapshot' | 'state'>;
   /** Free space on the disk for snapshots, in bytes. */
   readonly spareBytes: () => number;
-  /** Called after each attempt. A replaced state file can be removed only then, not while it is being copied. */
+  /**
+   * Called after each attempt. A state file that was replaced meanwhile can be removed only then, because the attempt
+   * was copying it.
+   */
   readonly onEnd: () => void;
   readonly logger: Logger;
   readonly metrics: ConsensusMetrics;

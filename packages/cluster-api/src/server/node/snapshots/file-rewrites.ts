@@ -30,11 +30,12 @@ const SHORT_LOG_BYTES = 4 * 1024 * 1024;
 
 /**
  * Writes the node's state and log anew, and removes its older snapshots, while the node goes on. The new files have
- * neither erased values nor free pages. Also converts a state with the old layout, which leaves the log and the
- * snapshots alone.
+ * neither free pages nor erased values: secrets that an operator has removed for good with `metadctl erase`. This class
+ * also converts a state whose tables have the old layout. A conversion leaves the log and the snapshots alone.
  *
- * Each node starts a rewrite by itself when its state has a later erase than its files. So a node that was down needs
- * no reminder, and `metadctl erase` only watches the two versions in the status.
+ * Each node starts a rewrite by itself when the last erase in its state (`erasedVersion`) is later than the last erase
+ * that has left its files (`clearedVersion`). So a node that was down needs no reminder, and `metadctl erase` only
+ * watches the two versions in the status.
  */
 export class FileRewrites {
   /** What the rewrite is doing, or why the last one failed. Null: neither. */
@@ -127,6 +128,10 @@ export class FileRewrites {
     }
   }
 
+  /**
+   * Copies the state while the node goes on, replays the entries that were applied meanwhile, and switches to the copy.
+   * If the switch is not possible yet (`behind`), it replays more and tries again.
+   */
   async #replaceState({ converts }: { readonly converts: boolean }): Promise<StateCopy> {
     const { store, node, conversion, spareBytes, removeReplaced } = this.#options;
     const { signal } = this.#stopping;
@@ -161,6 +166,7 @@ export class FileRewrites {
     }
   }
 
+  /** Removes the snapshots and state files from before `index`, once nobody reads them. */
   async #removeOldFiles(index: LogIndex): Promise<void> {
     const { store, sender, removeReplaced } = this.#options;
     this.progress = 'waiting for the transfer of a snapshot, or for readers of the old state';
@@ -171,6 +177,7 @@ export class FileRewrites {
     }
   }
 
+  /** Compacts the log at least up to `index`, so that it has no entry with an erased value. */
   async #shortenLog(index: LogIndex): Promise<void> {
     const { store, compaction } = this.#options;
     const waitUntil = performance.now() + PEER_WAIT_MS;
@@ -180,8 +187,8 @@ export class FileRewrites {
       await compaction.compactAll({ sparesPeers });
       this.#stopping.signal.throwIfAborted();
       while (store.log.purge()) await this.#pause();
-      const isShort = !sparesPeers || store.log.size().bytes <= SHORT_LOG_BYTES;
-      if (store.log.compacted.index >= index && isShort) return;
+      const isLogShortEnough = !sparesPeers || store.log.size().bytes <= SHORT_LOG_BYTES;
+      if (store.log.compacted.index >= index && isLogShortEnough) return;
       await this.#pause();
     }
   }

@@ -26,11 +26,11 @@ const COPY_BYTES_PER_SECOND = 8 * MIB;
 
 /**
  * Decides when `FileRewrites` converts a state with the old layout of its tables (see kv-store). The copy must leave
- * the disk's reserve alone and the state below its quota, and voters with a large state take turns.
+ * the disk's reserve alone and the state below its quota (`max_state_size`), and voters with a large state take turns.
  */
 export class LayoutConversion {
   readonly #options: LayoutConversionOptions;
-  /** The size of a copy that was too large, relative to its state. */
+  /** By what factor the last converted copy exceeded the state, if that copy was too large for the quota. Else 1. */
   #growth = 1;
   #retryAt = 0;
   #warned: string | null = null;
@@ -86,8 +86,9 @@ export class LayoutConversion {
 }
 
 /**
- * Whether a node may begin now. The voters take turns by the clock, which needs no messages and no release that knows
- * them. A pause as long as a turn follows each one, for the copy to end. Overlapping copies only cost latency.
+ * Whether a node may begin now. The voters take turns by the clock, so they need no messages, which an older release
+ * would not understand. Each turn is followed by a pause of the same length, for the copy to end. Overlapping copies
+ * only cost latency.
  */
 export function hasTurn(node: {
   readonly self: NodeId;

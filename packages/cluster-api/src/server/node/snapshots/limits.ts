@@ -2,7 +2,7 @@
 export interface SnapshotLimits {
   /** The number of voters that receive a snapshot at the same time. Other voters wait. */
   readonly maxTransfers: number;
-  /** The same for learners. They also wait for the voters. */
+  /** The number of learners that receive a snapshot at the same time. Learners also wait for the voters. */
   readonly maxLearnerTransfers: number;
   /** A transfer that advances by less than `chunksAhead` chunks in this time goes on, but no longer makes others wait. */
   readonly slowMs: number;
@@ -19,7 +19,7 @@ export interface SnapshotLimits {
   readonly confirmMs: number;
   /** A transfer fails if the receiver does not answer for this long. */
   readonly stallMs: number;
-  /** Pause after a peer has refused a snapshot, or none could be taken. It doubles each time … */
+  /** Pause after a peer has refused a snapshot, or no snapshot could be taken. It doubles each time … */
   readonly retryMs: number;
   /** … up to this. */
   readonly maxRetryMs: number;
@@ -29,7 +29,7 @@ export interface SnapshotLimits {
   readonly maxReceivedBytes: number;
   /** How long a partly received snapshot is kept. */
   readonly partialMs: number;
-  /** Interval of the progress messages during verification. */
+  /** Interval of the receiver's progress messages while it verifies the file. They keep the sender from giving up. */
   readonly progressMs: number;
 }
 

@@ -9,7 +9,7 @@ export interface LogCompactionOptions {
   readonly status: () => RaftStatus;
   /** Entries after this one are needed for the snapshots that are being sent. null: none are. */
   readonly neededForSnapshots: () => LogIndex | null;
-  /** Removes the entries up to `upTo` from the log. Keeps those that the state does not have on disk. */
+  /** Removes the entries up to `upTo` from the log. Keeps the entries that the state does not have on disk. */
   readonly compact: (upTo: LogIndex) => Promise<void>;
   /** Whether the disk has so little free space that data which can be created again should be deleted. */
   readonly isTight: () => boolean;
@@ -31,14 +31,14 @@ const TIGHT_LOG_BYTES = 1024 * 1024;
 
 /**
  * Keeps the log short. If it exceeds its limits, removes entries that the state has on disk, in small steps between
- * other work. Keeps the last ones for peers that are a little behind. If the disk is nearly full, it also keeps all
- * other files short.
+ * other work. Keeps the last entries for peers that are a little behind. Compacting only marks entries as removed;
+ * purging then deletes their rows. If the disk is nearly full, it also keeps all other files short.
  */
 export class LogCompaction {
   readonly #options: LogCompactionOptions;
   #isCompacting = false;
   #isPurging = false;
-  #lastSeen = 0;
+  #lastIndexAtTick = 0;
   #stopped = false;
 
   constructor(options: LogCompactionOptions) {
@@ -58,10 +58,10 @@ export class LogCompaction {
   tick(): void {
     if (this.#stopped) return;
     const { store, isTight } = this.#options;
-    this.#carryOut(() => {
+    this.#runOrFail(() => {
       const { index } = store.log.lastLog;
-      if (index === this.#lastSeen || isTight()) store.log.checkpointBeyond(QUIET_WAL_PAGES);
-      this.#lastSeen = index;
+      if (index === this.#lastIndexAtTick || isTight()) store.log.checkpointBeyond(QUIET_WAL_PAGES);
+      this.#lastIndexAtTick = index;
       if (isTight()) this.#freeDiskSpace();
       const { entries, bytes } = store.log.size();
       const { logEntries, logBytes } = this.#settings;
@@ -72,7 +72,8 @@ export class LogCompaction {
   get #settings(): SnapshotSettings {
     const { settings, store, isTight } = this.#options;
     if (!isTight()) return settings;
-    // The file never shrinks. One half is for peers that are behind, the other for new entries.
+    // The file never shrinks, so the log should stay within its present size. One half is for peers that are behind,
+    // the other for new entries.
     const tightBytes = Math.max(store.log.size().fileBytes / 2, TIGHT_LOG_BYTES);
     return { ...settings, logBytes: Math.min(settings.logBytes, tightBytes) };
   }
@@ -112,7 +113,10 @@ export class LogCompaction {
     }
   }
 
-  /** Compacts all applied entries. With `sparesPeers`, it keeps those that an active peer or a transfer still needs. */
+  /**
+   * Compacts all applied entries. With `sparesPeers`, it keeps the entries that an active peer or a transfer still
+   * needs.
+   */
   compactAll({ sparesPeers }: { readonly sparesPeers: boolean }): Promise<void> {
     const { store, neededForSnapshots, status } = this.#options;
     return this.compact(() => {
@@ -130,10 +134,13 @@ export class LogCompaction {
     const { logEntries, logBytes, keepEntries } = this.#settings;
     const { entries, bytes } = store.log.size();
     if (entries === 0) return null;
+    // Keep `keepEntries`, but no more than fill half of `logBytes` at the average size of an entry.
     const keep = Math.min(keepEntries, Math.floor((logBytes / 2) * (entries / bytes)));
-    const tail = store.state.applied.index - keep;
+    const lastRemovable = store.state.applied.index - keep;
     const isTooLong = entries > MAX_EXCESS_FACTOR * logEntries || bytes > MAX_EXCESS_FACTOR * logBytes;
-    const target = isTooLong ? tail : Math.min(tail, neededForSnapshots() ?? tail, neededByPeers(status()));
+    const target = isTooLong
+      ? lastRemovable
+      : Math.min(lastRemovable, neededForSnapshots() ?? lastRemovable, neededByPeers(status()));
     // Each compaction costs a sync, so it must remove enough entries.
     return target - store.log.compacted.index > entries / 8 ? logIndex(target) : null;
   }
@@ -141,13 +148,13 @@ export class LogCompaction {
   async #purge(): Promise<void> {
     if (this.#isPurging) return;
     this.#isPurging = true;
-    while (!this.#stopped && this.#carryOut(() => this.#options.store.log.purge())) {
+    while (!this.#stopped && this.#runOrFail(() => this.#options.store.log.purge())) {
       await new Promise((resolve) => setTimeout(resolve, PURGE_PAUSE_MS));
     }
     this.#isPurging = false;
   }
 
-  #carryOut<T>(action: () => T): T | undefined {
+  #runOrFail<T>(action: () => T): T | undefined {
     try {
       return action();
     } catch (error) {
@@ -159,8 +166,8 @@ export class LogCompaction {
 
 /** The last entry that all active peers of a leader have. Peers that receive a snapshot are handled separately. */
 function neededByPeers({ peers }: RaftStatus): number {
-  const fed = [...peers.values()].filter(
+  const activePeers = [...peers.values()].filter(
     ({ recentlyActive, state }) => recentlyActive && state !== 'snapshot',
   );
-  return Math.min(...fed.map(({ matched }) => matched));
+  return Math.min(...activePeers.map(({ matched }) => matched));
 }

@@ -14,7 +14,7 @@ export interface SnapshotReceivingOptions {
   /** Free space on the disk for snapshots, in bytes. */
   readonly spareBytes: () => number;
   readonly status: () => RaftStatus;
-  /** Steps the message and installs the snapshot, before it returns. */
+  /** Passes the message to Raft and installs the snapshot, before it returns. */
   readonly install: (message: InstallSnapshot) => void;
   /** Called for an unexpected error. The node stops. */
   readonly onFault: (error: unknown) => void;
@@ -33,8 +33,11 @@ interface Incoming {
 }
 
 /**
- * Receives snapshots from a leader, one at a time. A newer offer replaces an older one. A snapshot that does not fit
- * on the disk is refused.
+ * Receives snapshots from a leader, one at a time. A newer offer replaces an older one. A snapshot that does not fit on
+ * the disk is refused.
+ *
+ * The leader sends an `offer`, then `chunk`s, then `finish`. This node answers with `progress` (the offset that it
+ * needs next), and ends with `done` or `refused`.
  */
 export class SnapshotReceiving {
   readonly #options: SnapshotReceivingOptions;
@@ -112,20 +115,20 @@ export class SnapshotReceiving {
     const { status, logger } = this.#options;
     const { term, committed } = status();
     const { index } = offer.meta.last;
-    const isOld = offer.term < Math.max(term, this.#incoming?.offer.term ?? 0);
-    const isKnown = index <= committed;
-    const obstacle = isOld ? LATER_LEADER : isKnown ? null : this.#findObstacle(offer);
+    const isOfEarlierTerm = offer.term < Math.max(term, this.#incoming?.offer.term ?? 0);
+    const hasAllEntries = index <= committed;
+    const obstacle = isOfEarlierTerm ? LATER_LEADER : hasAllEntries ? null : this.#findObstacle(offer);
     if (obstacle !== null) {
       this.#refuse(offer.id, channel, obstacle);
       return;
     }
     this.#tellReplaced(channel);
-    const receiver = isKnown ? null : await this.#receiverOf(offer);
+    const receiver = hasAllEntries ? null : await this.#receiverOf(offer);
     this.#incoming = { offer, channel, receiver, startedAt: performance.now() };
     const { bytes, id } = offer;
     const offset = receiver?.offset ?? bytes;
     const peer = channel.peer.node;
-    if (!isKnown) logger.info({ peer, index, bytes, offset }, `receiving a snapshot from node ${peer}`);
+    if (!hasAllEntries) logger.info({ peer, index, bytes, offset }, `receiving a snapshot from node ${peer}`);
     channel.send({ type: 'progress', id, offset });
   }
 
@@ -153,11 +156,11 @@ export class SnapshotReceiving {
     const { limits, spareBytes } = this.#options;
     if (bytes > limits.maxReceivedBytes)
       return `the snapshot has ${bytes} bytes, and the limit is ${limits.maxReceivedBytes}`;
-    const here = this.#partial?.hasEnded === false ? this.#partial.offset : 0;
-    const isSame = this.#partial?.offer.checksum === checksum;
+    const partialBytes = this.#partial?.hasEnded === false ? this.#partial.offset : 0;
+    const resumesPartial = this.#partial?.offer.checksum === checksum;
     // The data of another offer will be deleted.
-    const spare = spareBytes() + (isSame ? 0 : here);
-    const wanted = bytes - (isSame ? here : 0);
+    const spare = spareBytes() + (resumesPartial ? 0 : partialBytes);
+    const wanted = bytes - (resumesPartial ? partialBytes : 0);
     return spare >= wanted ? null : describeLackOfSpace(wanted, Math.max(spare, 0));
   }
 
@@ -190,14 +193,14 @@ export class SnapshotReceiving {
 
   /** Verifies the received file, which takes a while for a large one. */
   async #verify(receiver: SnapshotReceiver, { channel, offer }: Incoming) {
-    const alive = setInterval(
+    const keepAlive = setInterval(
       () => channel.send({ type: 'progress', id: offer.id, offset: offer.bytes }),
       this.#options.limits.progressMs,
     );
     try {
       return await receiver.finish();
     } finally {
-      clearInterval(alive);
+      clearInterval(keepAlive);
     }
   }
 

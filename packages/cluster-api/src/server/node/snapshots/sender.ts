@@ -31,12 +31,13 @@ export interface SnapshotSenderOptions {
 
 /** A peer that needs a snapshot. */
 interface Task {
-  readonly votes: boolean;
+  readonly isToVoter: boolean;
+  /** Whether the peer is an invited learner: an untrusted read replica that joined by an invitation. */
   readonly isInvited: boolean;
   readonly abort: AbortController;
   /** The last message of the core for this peer. */
   message: InstallSnapshot;
-  /** Entries after this one must stay in the log for the peer. null while it waits. */
+  /** Entries after this one must stay in the log for the peer. null while the task waits for its turn. */
   needed: LogIndex | null;
   running: {
     readonly channel: SnapshotChannel;
@@ -59,7 +60,7 @@ export class SnapshotSender {
   readonly #stopping = new AbortController();
   /** Number of consecutive failures of each peer. */
   readonly #failures = new Map<NodeId, number>();
-  /** The tasks that make others wait. */
+  /** The running tasks that count towards the limits. A slow task runs on, but leaves this set. */
   readonly #active = new Set<Task>();
   /** See `endInvitedBefore`. */
   #oldestForInvited = logIndex(0);
@@ -89,7 +90,7 @@ export class SnapshotSender {
     }
     const membership = this.#options.membership();
     const task: Task = {
-      votes: isVoter(membership, message.to),
+      isToVoter: isVoter(membership, message.to),
       isInvited: membership.nodes.get(message.to)?.invitation !== undefined,
       abort: new AbortController(),
       message,
@@ -108,8 +109,8 @@ export class SnapshotSender {
   }
 
   /**
-   * Aborts the transfers to invited learners whose snapshots are older than `index`, and starts no more of them. An
-   * untrusted learner could keep a transfer open, and with it a file that has an erased value.
+   * Aborts the transfers to invited learners whose snapshots are older than `index`, and starts no more such transfers.
+   * An untrusted learner could keep a transfer open, and with it a file that has a value which an operator has erased.
    */
   endInvitedBefore(index: LogIndex): void {
     this.#oldestForInvited = index;
@@ -134,8 +135,8 @@ export class SnapshotSender {
   #next(): Task | undefined {
     if (this.#stopping.signal.aborted) return undefined;
     const { maxTransfers, maxLearnerTransfers } = this.#options.limits;
-    const toVoters = [...this.#active].filter(({ votes }) => votes).length;
-    const voter = this.#waiting.find(({ votes }) => votes);
+    const toVoters = [...this.#active].filter(({ isToVoter }) => isToVoter).length;
+    const voter = this.#waiting.find(({ isToVoter }) => isToVoter);
     if (voter !== undefined) return toVoters < maxTransfers ? voter : undefined;
     return toVoters === 0 && this.#active.size < maxLearnerTransfers ? this.#waiting[0] : undefined;
   }

@@ -128,8 +128,8 @@ export class Snapshots {
   }
 
   /**
-   * The state file was replaced, and a reader (the HTTP thread) must open the new one. It calls `readerReopened` when
-   * it has done so.
+   * The state file was replaced, and a reader (the HTTP thread) must open the new one. The old file is kept until
+   * `readerReopened` reports that the reader has done so.
    */
   readerBehind(): void {
     this.#readersBehind += 1;

@@ -5,7 +5,7 @@ import type { SnapshotAnswer } from '../../peers/wire/snapshot-frame.ts';
 import type { SnapshotLimits } from './limits.ts';
 
 export type TransferOutcome =
-  /** The peer has stepped the message. */
+  /** The peer has received everything, and has passed the `InstallSnapshot` message to its Raft core. */
   | { readonly type: 'sent' }
   /** The connection is closed. A later transfer of the same snapshot continues where this one ended. */
   | { readonly type: 'broken' }
@@ -32,18 +32,18 @@ export class SnapshotTransfer {
   readonly #answers: SnapshotAnswer[] = [];
   readonly #window: SendWindow;
   readonly #chunks: ReadAhead;
-  readonly #ends: AbortSignal;
+  readonly #closedOrAborted: AbortSignal;
   #wake: (() => void) | null = null;
   /** Offset of the next chunk. */
   #next = 0;
   #confirmed = 0;
-  #isFinished = false;
+  #hasSentFinish = false;
 
   constructor(options: TransferOptions) {
     this.#options = options;
     this.#window = new SendWindow(options.limits);
     this.#chunks = new ReadAhead(options.reader, options.limits);
-    this.#ends = AbortSignal.any([options.channel.closed, options.signal]);
+    this.#closedOrAborted = AbortSignal.any([options.channel.closed, options.signal]);
   }
 
   /** The offset up to which the peer has confirmed the data. It can go back. */
@@ -70,20 +70,20 @@ export class SnapshotTransfer {
     const { id, channel, reader, message, signal } = this.#options;
     const { meta, bytes, checksum } = reader.manifest;
     channel.send({ type: 'offer', id, term: message().term, meta, bytes, checksum });
-    let isOpen = false;
+    let isOfferAccepted = false;
     while (!signal.aborted) {
       const answer = this.#answers.shift();
       if (answer?.type === 'done') return { type: 'sent' };
       if (answer?.type === 'refused') return { type: 'refused', reason: answer.reason };
       if (answer?.type === 'progress') {
-        const isRight = isOpen ? this.#confirm(answer.offset) : this.#begin(answer.offset);
-        if (!isRight)
+        const isOffsetValid = isOfferAccepted ? this.#confirm(answer.offset) : this.#begin(answer.offset);
+        if (!isOffsetValid)
           return {
             type: 'failed',
             reason: `the peer confirms ${answer.offset} bytes, but only ${this.#next} were sent`,
           };
-        isOpen = true;
-      } else if (isOpen && this.#maySend()) {
+        isOfferAccepted = true;
+      } else if (isOfferAccepted && this.#maySend()) {
         await this.#sendNext();
       } else {
         const end = await this.#wait();
@@ -93,6 +93,7 @@ export class SnapshotTransfer {
     return { type: 'failed', reason: String(signal.reason) };
   }
 
+  /** Continues from the offset that the peer asks for. Returns false if that is beyond the end of the snapshot. */
   #begin(offset: number): boolean {
     if (offset > this.#options.reader.manifest.bytes) return false;
     this.#next = offset;
@@ -100,11 +101,14 @@ export class SnapshotTransfer {
     return true;
   }
 
-  /** A lower offset than before means that the peer has lost data and starts again there. */
+  /**
+   * Takes the peer's confirmation. Returns false if it confirms more than was sent. A lower offset than before means
+   * that the peer has lost data and starts again at that offset.
+   */
   #confirm(offset: number): boolean {
     if (offset > this.#next) return false;
     if (offset < this.#confirmed) {
-      this.#isFinished = false;
+      this.#hasSentFinish = false;
       return this.#begin(offset);
     }
     this.#confirmed = offset;
@@ -114,14 +118,14 @@ export class SnapshotTransfer {
 
   #maySend(): boolean {
     const { bytes } = this.#options.reader.manifest;
-    if (this.#next >= bytes) return this.#confirmed >= bytes && !this.#isFinished;
+    if (this.#next >= bytes) return this.#confirmed >= bytes && !this.#hasSentFinish;
     return this.#next - this.#confirmed < this.#window.bytes;
   }
 
   async #sendNext(): Promise<void> {
     const { id, channel, reader, message, onSent } = this.#options;
     if (this.#next >= reader.manifest.bytes) {
-      this.#isFinished = true;
+      this.#hasSentFinish = true;
       channel.send({ type: 'finish', id, message: { ...message(), snapshot: reader.manifest.meta } });
       return;
     }
@@ -145,16 +149,16 @@ export class SnapshotTransfer {
   }
 
   #answered(): Promise<void> {
-    if (this.#ends.aborted) return Promise.resolve();
+    if (this.#closedOrAborted.aborted) return Promise.resolve();
     return new Promise((resolve) => {
       const wake = () => {
         clearTimeout(timer);
-        this.#ends.removeEventListener('abort', wake);
+        this.#closedOrAborted.removeEventListener('abort', wake);
         this.#wake = null;
         resolve();
       };
       const timer = setTimeout(wake, this.#options.limits.stallMs);
-      this.#ends.addEventListener('abort', wake);
+      this.#closedOrAborted.addEventListener('abort', wake);
       this.#wake = wake;
     });
   }
