@@ -202,7 +202,7 @@ test('a host like another may read its own data as that one may, and nothing els
     const rules = withDerivedRules(own);
     const like = copyGrant(
       { mapping: new Map([['/node', '/nodes/old']]), rules },
-      { model: 'old', name: 'new' },
+      { original: 'old', name: 'new' },
     );
     const [old, next] = [Access.ofRules(rules), Access.ofRules(like.rules ?? [])];
     expect(like.mapping.get('/node')).toBe('/nodes/new');

@@ -25,7 +25,10 @@ export interface Member {
   readonly isWorking: boolean;
 }
 
-/** A learner that joined by an invitation. It has links with voters only, so `isConnected` is the opposite of `isAbsent`. */
+/**
+ * A learner that joined by an invitation. It has links with voters only, and the node that was asked may be a learner.
+ * So here `isConnected` does not describe the link with that node, but is the opposite of `isAbsent`.
+ */
 export interface InvitedMember extends Member {
   readonly invitation: string;
   /** Whether its invitation would admit a new learner now. */
@@ -67,6 +70,7 @@ export function viewOf(asked: ClusterStatus, others: readonly ClusterStatus[]): 
   const statuses = [asked, ...others];
   const leader = leaderAmong(statuses);
   const statusOf = (id: number) => statuses.find((found) => found.id === id) ?? null;
+  // Only voters have links with invited learners, so the status of a voter says which of them are absent.
   const voter = leader ?? statuses.find(({ id }) => configs.flat().includes(id)) ?? asked;
   const members: Member[] = [];
   const invited: InvitedMember[] = [];
@@ -109,10 +113,10 @@ type StatusSources = Pick<ClusterView, 'asked' | 'leader'>;
 function memberOf(id: number, status: ClusterStatus | null, { asked, leader }: StatusSources): Member {
   const { configs, nodes } = asked.membership_config.membership;
   const isVoter = configs.flat().includes(id);
-  const role = roleOf({ status, isVoter, leads: leader === null && asked.current_leader === id });
+  const role = roleOf({ status, isVoter, isReportedLeader: leader === null && asked.current_leader === id });
   const isConnected = id === asked.id || asked.links[id] === true;
   const noAnswer = status === null ? (asked.silent?.[id] ?? guessNoAnswer(asked, isConnected)) : null;
-  const isHidden = isStatusHidden({ noAnswer, isConnected });
+  const hasHiddenStatus = isStatusHidden({ noAnswer, isConnected });
   // If the leader has a link with the member, it runs, and only the node that was asked is cut off from it.
   const runsElsewhere = !isConnected && noAnswer?.cause !== 'down' && leader?.links[id] === true;
   return {
@@ -123,9 +127,10 @@ function memberOf(id: number, status: ClusterStatus | null, { asked, leader }: S
     isConnected,
     status,
     noAnswer,
-    lag: isHidden ? unreplicated(id, leader) : lagOf(status, leader),
-    isStale: status === null ? isHidden && isUnheard(id, leader) : isStaleBy(status, leader),
-    isWorking: status === null ? isHidden || runsElsewhere : role !== 'quarantined' && !status.sync_fault,
+    lag: hasHiddenStatus ? countUnreplicated(id, leader) : lagOf(status, leader),
+    isStale: status === null ? hasHiddenStatus && isUnheard(id, leader) : isStaleBy(status, leader),
+    isWorking:
+      status === null ? hasHiddenStatus || runsElsewhere : role !== 'quarantined' && !status.sync_fault,
   };
 }
 
@@ -140,7 +145,7 @@ function invitedOf(
   const usesLeaderStatus = !isAbsent && noAnswer?.cause === 'noLink';
   return {
     ...member,
-    ...(usesLeaderStatus && { lag: unreplicated(id, leader), isStale: isUnheard(id, leader) }),
+    ...(usesLeaderStatus && { lag: countUnreplicated(id, leader), isStale: isUnheard(id, leader) }),
     isConnected: !isAbsent,
     invitation,
     admits,
@@ -161,7 +166,10 @@ function guessNoAnswer({ exposures }: ClusterStatus, isConnected: boolean): Sile
   return { cause: lacksToken ? 'noToken' : 'timeout' };
 }
 
-/** Whether the member is connected, but the settings keep the others from reading its status. */
+/**
+ * Whether the member is connected, but the other members can't read its status: the cluster has no cluster token, or no
+ * TLS to send it safely.
+ */
 export function isStatusHidden({ noAnswer, isConnected }: Pick<Member, 'noAnswer' | 'isConnected'>): boolean {
   return isConnected && (noAnswer?.cause === 'noToken' || noAnswer?.cause === 'noTls');
 }
@@ -180,10 +188,10 @@ function leaderAmong(statuses: readonly ClusterStatus[]): ClusterStatus | null {
 function roleOf({
   status,
   isVoter,
-  leads,
-}: Pick<Member, 'status' | 'isVoter'> & { readonly leads: boolean }): string {
+  isReportedLeader,
+}: Pick<Member, 'status' | 'isVoter'> & { readonly isReportedLeader: boolean }): string {
   if (status !== null) return status.state === 'Shutdown' ? 'quarantined' : status.state.toLowerCase();
-  if (leads) return 'leader';
+  if (isReportedLeader) return 'leader';
   return isVoter ? 'voter' : 'learner';
 }
 
@@ -194,10 +202,10 @@ function lagOf(status: ClusterStatus | null, leader: ClusterStatus | null): numb
 }
 
 /**
- * Returns how many entries the leader has not replicated to a member. This stands in for the lag if the member has no
- * status.
+ * Returns how many log entries the leader has not replicated to a member. This stands in for the lag if the member has
+ * no status.
  */
-function unreplicated(id: number, leader: ClusterStatus | null): number | null {
+function countUnreplicated(id: number, leader: ClusterStatus | null): number | null {
   return leader?.replication ? leader.last_log_index - (leader.replication[id]?.index ?? 0) : null;
 }
 
@@ -214,7 +222,7 @@ function isStaleBy(status: ClusterStatus, leader: ClusterStatus | null): boolean
 /** The default time after which a node is stale. */
 const UNHEARD_NANOS = 5e9;
 
-/** Whether the member has stopped answering the leader, as it does while its disk hangs or is full. */
+/** Whether the member has stopped answering the leader, as a member does while its disk hangs or is full. */
 function isUnheard(id: number, leader: ClusterStatus | null): boolean {
   if (!leader?.heartbeat) return false;
   const nanosOf = (node: number): number => {

@@ -10,6 +10,7 @@ import { printable, ruleText } from './text.ts';
 // The common form in which metadctl and the console show changes, whether of a plan, a preview or the history. A record
 // is a stored object outside the data, mappings and rules, such as a host, a range or a network's settings.
 
+/** A text, or the rules of an address or a range. Null means no content. */
 export type Content = string | readonly AccessRule[] | null;
 
 /**
@@ -26,18 +27,18 @@ export interface Difference {
   readonly place: string;
   readonly from: Content | undefined;
   readonly to: Content | undefined;
-  /** Set if one member of a record changes. `record` is the label of the whole record. */
+  /** Set if one field of a record changes. `name` names the field, and `record` is the label of the whole record. */
   readonly member?: { readonly name: string; readonly record: string };
   /** For the kind `file`. */
   readonly file?: { readonly host: string; readonly name: string };
 }
 
 /** This lists the harmless kinds, so that a new kind is secret until somebody decides otherwise. */
-const OPEN_KINDS: ReadonlySet<Difference['kind']> = new Set(['mapping', 'rule', 'record']);
+const NON_SECRET_KINDS: ReadonlySet<Difference['kind']> = new Set(['mapping', 'rule', 'record']);
 
 /** Whether the contents may be passwords or keys. */
 export function isSecret({ kind }: Difference): boolean {
-  return !OPEN_KINDS.has(kind);
+  return !NON_SECRET_KINDS.has(kind);
 }
 
 /** Converts the changes that the API lists in a preview or a version. */
@@ -69,13 +70,13 @@ function isKnownRecord(recordKind: string, { member }: Difference): boolean {
   return ['host', 'session', 'range', 'network'].includes(recordKind);
 }
 
-/** One difference for each member of a record that changes. Null means no record, undefined an unknown one. */
+/** One difference for each field of a record that changes. Null means no record, undefined an unknown one. */
 export function recordDifferences(record: string, before: unknown, after: unknown): Difference[] {
-  const [from, to] = [membersOf(before), membersOf(after)];
-  // A record with only default members is listed as a whole. That is a difference only if the record is added or
-  // removed.
+  const [from, to] = [fieldTextsOf(before), fieldTextsOf(after)];
+  // A record whose fields all have their defaults has the key null, with the text `(defaults)`. That is a difference
+  // only if the record is added or removed.
   if ([before, after].every((one) => typeof one === 'object' && one !== null))
-    for (const members of [from, to]) members.delete(null);
+    for (const fields of [from, to]) fields.delete(null);
   const differences = differencesBetween(from, to, (name) =>
     name === null
       ? { kind: 'record', place: record }
@@ -85,22 +86,22 @@ export function recordDifferences(record: string, before: unknown, after: unknow
 }
 
 /**
- * Returns the texts of a record's members, without those that are unset, false or empty. The key null stands for the
+ * Returns the texts of a record's fields, without those that are unset, false or empty. The key null stands for the
  * record itself.
  */
-function membersOf(record: unknown): Map<string | null, string> {
+function fieldTextsOf(record: unknown): Map<string | null, string> {
   if (record === null || record === undefined) return new Map();
   if (typeof record !== 'object') return new Map([[null, String(record)]]);
-  const members = Object.entries(record)
-    .map(([member, value]) => [member, memberText(value)] as const)
+  const fields = Object.entries(record)
+    .map(([field, value]) => [field, fieldText(value)] as const)
     .filter(([, text]) => text !== '');
-  return new Map<string | null, string>(members.length === 0 ? [[null, '(defaults)']] : members);
+  return new Map<string | null, string>(fields.length === 0 ? [[null, '(defaults)']] : fields);
 }
 
-function memberText(value: unknown): string {
+function fieldText(value: unknown): string {
   if (value === null || value === undefined || value === false) return '';
   if (Array.isArray(value))
-    return value.map((item) => (item?.mode === undefined ? memberText(item) : ruleText(item))).join(', ');
+    return value.map((item) => (item?.mode === undefined ? fieldText(item) : ruleText(item))).join(', ');
   return typeof value === 'string' ? value : JSON.stringify(value);
 }
 

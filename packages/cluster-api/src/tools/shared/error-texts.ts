@@ -7,8 +7,8 @@ import type { MetadError, ProblemDetails, Remedy, Warned } from '@metad/metad-ap
 export type RemedyTexts = { readonly [remedy in Remedy]?: string };
 
 /**
- * Returns the details of a MetadError, or null. It avoids `instanceof`, because most commands of metadctl don't load
- * the client.
+ * Returns the details of a MetadError, or null. It avoids `instanceof`, which would import the API client: most
+ * commands of metadctl don't load that module.
  */
 export function detailsOf(error: Error): ProblemDetails | null {
   return (error as Partial<MetadError>).details ?? null;
@@ -53,6 +53,6 @@ export function warningsExcept(
 }
 
 export function textOf({ parameter, cause, advice, remedy }: ProblemDetails, wordings: RemedyTexts): string {
-  const own = (remedy && wordings[remedy]) ?? advice;
-  return `${parameter === undefined ? '' : `${parameter}: `}${cause}${own ? `; ${own}` : ''}`;
+  const shownAdvice = (remedy && wordings[remedy]) ?? advice;
+  return `${parameter === undefined ? '' : `${parameter}: `}${cause}${shownAdvice ? `; ${shownAdvice}` : ''}`;
 }

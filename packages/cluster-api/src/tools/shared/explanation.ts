@@ -10,7 +10,7 @@ import { printable, ruleText } from './text.ts';
 /** The most values that the API explains in one answer. */
 export const MAX_VALUES = 1000;
 
-/** Returns the highest branches that the rules allow, except those that the host sees at `/self`. */
+/** Returns the highest branches that a client's rules allow, except those that its mapping shows at `/self`. */
 export function allowedOutsideSelf({ mapping, rules }: Grant): string[] {
   const targets = targetsOf({ mapping });
   const allowed = (rules ?? [])

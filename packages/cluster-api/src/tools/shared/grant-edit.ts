@@ -1,4 +1,4 @@
-import { ALLOW } from '@metad/kv-store/internal/host-model';
+import { ALLOW, FORBID } from '@metad/kv-store/internal/host-model';
 import { canonicalPath, isAtOrBelow } from '@metad/kv-store/internal/path';
 import type { AccessRule } from '@metad/metad-api/client';
 import { ownRules, withDerivedRules } from './derived-rules.ts';
@@ -9,6 +9,7 @@ export type MappingKeyEdit = readonly [key: string, target: Target | null];
 
 /** The changes of a mapping and its rules, named like the flags of metadctl. */
 export interface GrantFlags {
+  /** The keys of the mapping to set or remove. */
   readonly path?: readonly MappingKeyEdit[];
   readonly allow?: readonly string[];
   readonly forbid?: readonly string[];
@@ -16,8 +17,9 @@ export interface GrantFlags {
 }
 
 /**
- * Applies changes to a grant, and lets its rules follow its mapping. A new target gets a rule that allows it, unless it
- * has a rule. A target that no key has any more loses the allowing rule. The derived rules are renewed.
+ * Applies changes to a grant (a mapping with its access rules), and lets the rules follow the mapping. A target is a
+ * path of the data that a key of the mapping leads to. A new target gets a rule that allows it, unless it has a rule. A
+ * target that no key has any more loses the allowing rule. The derived rules (see derived-rules.ts) are made anew.
  */
 export function editGrant(grant: Grant, flags: GrantFlags): Grant {
   const { path = [], allow = [], forbid = [], remove_rule: removed = [] } = flags;
@@ -33,18 +35,19 @@ export function editGrant(grant: Grant, flags: GrantFlags): Grant {
   // Without rules, a client may read the targets of its mapping. The first rule ends that, so the targets then get
   // rules too.
   if (grant.rules === null && allow.length + forbid.length === 0) return { mapping, rules: null };
-  const before = new Set(targetsOf(grant).map(canonicalPath));
-  const after = new Set(targetsOf({ mapping }).map(canonicalPath));
-  const given = [...new Map(path).values()].flatMap((target) => target ?? []).map(canonicalPath);
-  const current = ownRules(grant.rules ?? [...before].map((target) => ({ path: target, mode: ALLOW })));
-  const unruled = given.filter((target) => !current.some((rule) => rule.path === target));
+  const oldTargets = new Set(targetsOf(grant).map(canonicalPath));
+  const newTargets = new Set(targetsOf({ mapping }).map(canonicalPath));
+  const givenTargets = [...new Map(path).values()].flatMap((target) => target ?? []).map(canonicalPath);
+  const current = ownRules(grant.rules ?? [...oldTargets].map((target) => ({ path: target, mode: ALLOW })));
+  const targetsWithoutRule = givenTargets.filter((target) => !current.some((rule) => rule.path === target));
   const added = new Map<string, AccessRule['mode']>([
-    ...[...unruled, ...allow].map((allowed) => [allowed, 1] as const),
-    ...forbid.map((forbidden) => [forbidden, 0] as const),
+    ...[...targetsWithoutRule, ...allow].map((allowed) => [allowed, ALLOW] as const),
+    ...forbid.map((forbidden) => [forbidden, FORBID] as const),
   ]);
-  const isLost = (rule: AccessRule) => rule.mode === ALLOW && before.has(rule.path) && !after.has(rule.path);
+  const allowsRemovedTarget = (rule: AccessRule) =>
+    rule.mode === ALLOW && oldTargets.has(rule.path) && !newTargets.has(rule.path);
   const kept = current.filter((rule) =>
-    added.has(rule.path) ? added.get(rule.path) === rule.mode : !isLost(rule),
+    added.has(rule.path) ? added.get(rule.path) === rule.mode : !allowsRemovedTarget(rule),
   );
   for (const rule of kept) added.delete(rule.path);
   const rules = [...kept, ...[...added].map(([to, mode]) => ({ path: to, mode }))];
@@ -55,7 +58,8 @@ export function editGrant(grant: Grant, flags: GrantFlags): Grant {
 export function parseKey(text: string): MappingKeyEdit | null {
   const [, key, target] = /^\/?([^=/]+)=(\/.*|)$/.exec(text) ?? [];
   if (key === undefined || target === undefined) return null;
-  // Only a comma before a slash separates layers, as names may contain commas.
+  // Only a comma before a slash separates layers (the paths that are merged into one key), because names may contain
+  // commas.
   const layers = target.split(/,(?=\/)/);
   return [`/${key}`, layers.length > 1 ? layers : target || null];
 }

@@ -7,16 +7,18 @@ import {
 import type { AccessRule, Grant as GrantDocument, ManagedHost, Mapping } from '@metad/metad-api/client';
 import { type Difference, differencesBetween } from './differences.ts';
 
-// A grant is a mapping together with its rules. It has three forms: the API's nested `GrantDocument`, the `StoredGrant`
-// of kv-store, and the flat `Grant` that the tools edit and compare. This file converts between them.
+// A grant is a client's mapping (the keys of its `/self`, and the data that they lead to) together with its access
+// rules. It has three forms: the API's nested `GrantDocument`, the `StoredGrant` of kv-store, and the flat `Grant` that
+// the tools edit and compare. This file converts between them.
 
-/** A path, or layers of which later ones win. */
+/** The data that a key leads to: one path, or several paths (layers) that are merged, of which later ones win. */
 export type Target = string | readonly string[];
 
 /** The mapping and the rules of an address or a range. */
 export interface Grant {
   /** Targets by key: `/node` leads to `/nodes/web-1`. */
   readonly mapping: ReadonlyMap<string, Target>;
+  /** Null: the client may read the targets of its mapping. An empty list allows nothing. */
   readonly rules: readonly AccessRule[] | null;
 }
 
@@ -26,9 +28,9 @@ export function grantOf({ mapping, rules }: GrantDocument): Grant {
   return { mapping: new Map(keysOf(mapping, '')), rules };
 }
 
-function keysOf(node: Mapping[string], path: string): [key: string, target: Target][] {
-  if (typeof node === 'string' || Array.isArray(node)) return [[path, node]];
-  return Object.entries(node).flatMap(([name, member]) => keysOf(member, `${path}/${name}`));
+function keysOf(part: Mapping[string], path: string): [key: string, target: Target][] {
+  if (typeof part === 'string' || Array.isArray(part)) return [[path, part]];
+  return Object.entries(part).flatMap(([name, child]) => keysOf(child, `${path}/${name}`));
 }
 
 /** Converts a grant of kv-store's host model. */
@@ -42,8 +44,8 @@ function toStored(grant: Grant): StoredGrant {
 }
 
 /**
- * Returns the grant that a new address of the host would get in this network. It runs the cluster's own function for
- * that.
+ * Returns the grant that a new address of the host would get in this network. It calls `nextGrant`, which the cluster
+ * uses too.
  */
 export function grantForNext(
   host: {
@@ -62,8 +64,8 @@ export function grantForNext(
 }
 
 /**
- * Returns the grants of a host's released addresses, by network. The next address in such a network gets no more than
- * that grant. Empty if they equal the grant of all its addresses.
+ * Returns the grants of a host's released addresses, by network. The next address in such a network gets no more access
+ * than the released one had. A grant that equals that of all the host's addresses is not listed.
  */
 export function releasedGrantsOf(host: ManagedHost | null): Map<string, Grant> {
   return new Map(Object.entries(host?.next ?? {}).map(([network, grant]) => [network, grantOf(grant)]));
@@ -78,9 +80,9 @@ export function grantDocument({ mapping, rules }: Grant) {
 }
 
 function nested(keys: readonly (readonly [names: readonly string[], target: Target])[]): Mapping {
-  const groups = [...Map.groupBy(keys, ([[first]]) => first)].map(([name, members]) => {
-    const own = members.find(([names]) => names.length === 1);
-    return [name, own?.[1] ?? nested(members.map(([names, target]) => [names.slice(1), target]))];
+  const groups = [...Map.groupBy(keys, ([[first]]) => first)].map(([name, group]) => {
+    const leaf = group.find(([names]) => names.length === 1);
+    return [name, leaf?.[1] ?? nested(group.map(([names, target]) => [names.slice(1), target]))];
   });
   return Object.fromEntries(groups);
 }
@@ -110,12 +112,12 @@ export function targetsOf({ mapping }: Pick<Grant, 'mapping'>): string[] {
 /** Compares two grants. `owner` is the address, host or range that has the grant, for the labels. */
 export function grantDifferences(owner: string, before: Grant, after: Grant): Difference[] {
   if (isSame(before, after)) return [];
-  const mapped = differencesBetween(textsOf(before), textsOf(after), (key) => ({
+  const mappingDifferences = differencesBetween(textsOf(before), textsOf(after), (key) => ({
     kind: 'mapping',
     place: `mapping of ${owner}${key}`,
   }));
   const rules: Difference = { kind: 'rule', place: `rules of ${owner}`, from: before.rules, to: after.rules };
-  return hasSameRules(before, after) ? mapped : [...mapped, rules];
+  return hasSameRules(before, after) ? mappingDifferences : [...mappingDifferences, rules];
 }
 
 function textsOf({ mapping }: Grant): Map<string, string> {

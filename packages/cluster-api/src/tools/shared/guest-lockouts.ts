@@ -8,8 +8,8 @@ import {
 import type { Fault } from './member-checks.ts';
 import { printable } from './text.ts';
 
-// The health warning for a lock-out: a network in which many guests that were served are now refused. The node decides
-// which networks are locked out. This file words the cause and the remedy.
+// The health warning for a lock-out: a network in which many guests (running VMs) that were served are now refused. The
+// node decides which networks are locked out. This file words the cause and the remedy.
 
 const MAX_NAMED_NETWORKS = 10;
 /** Enough for one attempt in a large fleet. */
@@ -73,7 +73,7 @@ export async function readGuestFaults(
     return faultsOf(networks.filter(({ lockedOut }) => lockedOut));
   } catch (error) {
     if (!(error instanceof MetadError)) throw error;
-    // An older node lacks this route. It answers 404 to an admin, and 403 to other tokens.
+    // An older node lacks this route. It answers 404 to an admin, and 403 to other credentials.
     if (error.kind === 'notFound' || error.kind === 'forbidden') return [];
     return [
       {

@@ -31,9 +31,7 @@ import { formatBytes } from './text.ts';
 // member-checks.ts. `metadctl check health`, `status --wait`, the `member` commands and the console all use these three
 // files, and decide nothing about health by themselves.
 
-/**
- * The result of one test, or one warning. `metadctl check health` prints it as JSON, so the member names are public.
- */
+/** The result of one test, or one warning. `metadctl check health` prints it as JSON, so the field names are public. */
 export interface Finding extends Partial<Fault> {
   readonly test: string;
   readonly passed: boolean;
@@ -106,11 +104,11 @@ function findWriteFault(view: ClusterView): Fault | null {
   const { asked, leader, members, hasQuorum } = view;
   if (!hasQuorum) return { fault: describeTolerance(view), remedy: quorumRemedy(view) };
   if (leader === null) {
-    // A node that is current has passed a read barrier. That proves a working leader, even if the node may not read its
-    // status.
-    const isProven =
+    // A node that is current has passed a read barrier. That proves a working leader, even if the node may not read the
+    // leader's status.
+    const hasWorkingLeader =
       !asked.stale && members.some((member) => member.role === 'leader' && isStatusHidden(member));
-    return isProven ? null : findLeaderFault(view);
+    return hasWorkingLeader ? null : findLeaderFault(view);
   }
   if (leader.stale && !isStuck({ status: leader }))
     return {
@@ -131,14 +129,15 @@ function findWriteFault(view: ClusterView): Fault | null {
 /** Returns a fault if the cluster could not survive the failure of another voter. */
 function findToleranceFault(view: ClusterView): Fault | null {
   const { voters, members, hasQuorum, faultTolerance } = view;
-  // A single node is a cluster by choice.
+  // A cluster with one voter never tolerates a failure. Its operator has chosen that, so it is no fault.
   if (faultTolerance > 0 || voters.length < 2) return null;
   const fault = describeTolerance(view);
   if (!hasQuorum) return { fault, remedy: quorumRemedy(view) };
   if (view.leader === null && view.asked.current_leader === null) return findLeaderFault(view);
-  const idle = members.filter((member) => member.isVoter && !member.isWorking);
-  const missing = idle.length > 0 ? idle : members.filter((member) => member.isVoter && member.isStale);
-  if (missing.length > 0) return { fault, remedy: bringBack(missing) };
+  const notWorking = members.filter((member) => member.isVoter && !member.isWorking);
+  const missing =
+    notWorking.length > 0 ? notWorking : members.filter((member) => member.isVoter && member.isStale);
+  if (missing.length > 0) return { fault, remedy: bringBackRemedy(missing) };
   if (voters.length === 2) return { fault, remedy: 'add nodes with metadctl member add until three vote' };
   return { fault, remedy: 'check again in some seconds: a voter has just stopped answering the leader' };
 }
@@ -147,7 +146,7 @@ function isVoter(member: Member): boolean {
   return member.isVoter;
 }
 
-function bringBack(voters: readonly Member[]): string {
+function bringBackRemedy(voters: readonly Member[]): string {
   const down = voters.filter(({ noAnswer }) => noAnswer?.cause === 'down');
   const others = voters.filter((voter) => !down.includes(voter));
   return [
@@ -158,9 +157,9 @@ function bringBack(voters: readonly Member[]): string {
 
 function quorumRemedy({ asked, members }: ClusterView): string {
   const missing = members.filter((member) => member.isVoter && !member.isWorking);
-  if (missing.every(({ status }) => status !== null)) return bringBack(missing);
+  if (missing.every(({ status }) => status !== null)) return bringBackRemedy(missing);
   return (
-    `${bringBack(missing)}. If they run, node ${asked.id} is cut off: repair its network. If their addresses have ` +
+    `${bringBackRemedy(missing)}. If they run, node ${asked.id} is cut off: repair its network. If their addresses have ` +
     'changed, run metadctl member move. If a majority is lost for good, restore a backup'
   );
 }
@@ -188,14 +187,17 @@ function findForeignNodes({ members }: ClusterView): Fault | null {
   );
 }
 
-/** Returns the warnings: problems that leave the cluster working. `ofGuests` comes from `readGuestFaults`. */
-export function warningsOf(view: ClusterView, ofGuests: readonly Fault[] = []): Finding[] {
+/** Returns the warnings: problems that leave the cluster working. `guestFaults` comes from `readGuestFaults`. */
+export function warningsOf(view: ClusterView, guestFaults: readonly Fault[] = []): Finding[] {
   if (findNonMemberFault(view) !== null) return [];
-  const closed = view.leader === null ? null : checkMembers(STATUS_HIDDEN, view);
-  const unread = closed && { ...closed, fault: `${closed.fault}. Only the leader vouches for them` };
+  const hiddenStatusFault = view.leader === null ? null : checkMembers(STATUS_HIDDEN, view);
+  const hiddenStatusWarning = hiddenStatusFault && {
+    ...hiddenStatusFault,
+    fault: `${hiddenStatusFault.fault}. Only the leader vouches for them`,
+  };
   return [
-    ...ofGuests.map((fault) => warningOf('guests', fault)),
-    ...(unread === null ? [] : [warningOf('current', unread)]),
+    ...guestFaults.map((fault) => warningOf('guests', fault)),
+    ...(hiddenStatusWarning === null ? [] : [warningOf('current', hiddenStatusWarning)]),
     ...view.members.flatMap((member) => warningsAbout(member, view)),
     ...[...findRefusedFaults(view), ...findInvitedFaults(view)].map((fault) => warningOf('learners', fault)),
     ...findExpiryFaults(view).map((fault) => warningOf('expiry', fault)),
@@ -223,10 +225,12 @@ function warningsAbout({ id, status, role }: Member, { asked, members }: Cluster
       warn('clocks', fault, `check NTP on node ${id}. If its clock is right, check it on the voters`),
     );
   }
-  // The test `connections` covers the links of the node that was asked.
-  const isWell = (other: Member) => other.id !== asked.id && other.status !== null && other.isConnected;
+  // The test `connections` covers the links of the node that was asked. Each other link is reported once, by the end
+  // with the lower id.
+  const isOtherReachable = (other: Member) =>
+    other.id !== asked.id && other.status !== null && other.isConnected;
   const unlinked = members.filter(
-    (other) => other.id > id && isWell(other) && status.links[other.id] === false,
+    (other) => other.id > id && isOtherReachable(other) && status.links[other.id] === false,
   );
   if (id !== asked.id && role !== 'quarantined' && unlinked.length > 0)
     warnings.push(

@@ -16,8 +16,9 @@ import type { Values } from './values.ts';
 // stored. Deleting the last value below it uncovers it, so that clients can read it again, although it may be an old
 // secret. metadctl and the console therefore look for such values before a write, and delete them too.
 
-/** The part of the data that a plan is based on. */
+/** The part of the data that was read to plan a write. */
 export interface PlanBase {
+  /** The paths that were read. */
   readonly roots: readonly string[];
   /** The values at and below the roots. */
   readonly values: Values;
@@ -42,7 +43,12 @@ const MAX_WARNINGS = 10;
 
 /**
  * Finds the hidden values that these changes would uncover. A node of release 0.3.0 can't list hidden values. Then each
- * branch that becomes empty is treated as if it had one.
+ * branch that becomes empty is treated as if it had a hidden value.
+ *
+ * For each such branch with a hidden value, there are three cases:
+ * - It keeps a value outside the roots. The hidden value stays hidden, and a condition requires that other value.
+ * - Otherwise, if the credential may read and write the branch, the whole branch is deleted.
+ * - Otherwise the hidden value will come back, which gives a warning.
  */
 export async function findUncovered(
   client: MetadManageClient,
@@ -55,23 +61,25 @@ export async function findUncovered(
   const changed = branchesAbove(removed);
   const changedRoots = roots.filter((root) => changed.has(root) || removed.has(root));
   const hidden = await readHidden(client, changedRoots, options);
-  const suspects = emptied.filter((branch) => hidden?.has(branch) ?? true);
-  const mayAccess = await readRights(client, suspects, options);
+  const branchesAtRisk = emptied.filter((branch) => hidden?.has(branch) ?? true);
+  const mayAccess = await readRights(client, branchesAtRisk, options);
   const branches = new Set<string>();
   const conditions: BatchCondition[] = [];
   const warnings: string[] = [];
-  for (const branch of suspects) {
+  for (const branch of branchesAtRisk) {
     if (findAtOrAbove(branch, branches) !== null) continue;
     const isInRoots = roots.some((root) => isAtOrBelow(branch, root));
     const other =
-      isInRoots || !mayAccess('read', branch) ? null : await findOther(client, branch, roots, options);
+      isInRoots || !mayAccess('read', branch)
+        ? null
+        : await findPathOutsideRoots(client, branch, roots, options);
     if (other !== null) {
       // Two deletions at once must not each rely on the value that the other one removes.
       if (hidden !== null) conditions.push({ path: other, present: true });
     } else if (mayAccess('read', branch) && mayAccess('write', branch)) {
       branches.add(branch);
       if (!isInRoots) conditions.push({ path: branch, version });
-    } else if (hidden !== null && warnings.length < MAX_WARNINGS) warnings.push(comesBack(branch));
+    } else if (hidden !== null && warnings.length < MAX_WARNINGS) warnings.push(comesBackWarning(branch));
   }
   const differences = [...(hidden ?? [])]
     .filter(([path]) => findAtOrAbove(path, branches) !== null)
@@ -89,7 +97,7 @@ function emptiedBranches(removed: ReadonlySet<string>, paths: readonly string[])
     .sort((a, b) => a.length - b.length);
 }
 
-function comesBack(path: string): string {
+function comesBackWarning(path: string): string {
   return `${printable(path)} has a hidden value, which this credential may not remove; clients can read it again once no value is below it`;
 }
 
@@ -115,7 +123,7 @@ async function readHidden(
 }
 
 /** Returns a path with content that is below the branch, but outside the roots. */
-async function findOther(
+async function findPathOutsideRoots(
   client: MetadManageClient,
   branch: string,
   roots: readonly string[],
@@ -125,7 +133,7 @@ async function findOther(
     const child = joinPath(branch, `/${name.replace(/\/$/, '')}`);
     if (roots.includes(child)) continue;
     const hasRoots = name.endsWith('/') && roots.some((root) => isAtOrBelow(root, child));
-    const other = hasRoots ? await findOther(client, child, roots, options) : child;
+    const other = hasRoots ? await findPathOutsideRoots(client, child, roots, options) : child;
     if (other !== null) return other;
   }
   return null;

@@ -2,8 +2,9 @@ import { type ClusterView, hasCaughtUp, type InvitedMember, listNodes } from './
 import { BAD_DISK, FAR_BEHIND, type Fault, hasWrongClock, type MemberCheck, STUCK } from './member-checks.ts';
 import { formatSpan, printable } from './text.ts';
 
-// The health of invited learners. A cluster may have hundreds, and does not trust them or depend on them. So their
-// problems are only warnings, and are summarized by kind instead of by node.
+// The health of invited learners: read replicas that have joined by an invitation. A cluster may have hundreds, and
+// does not trust them or depend on them. So their problems are only warnings, and are summarized by kind instead of by
+// node.
 
 /**
  * A check for one problem of an invited learner. Its texts quote nothing that a learner reports, so one line can cover
@@ -43,6 +44,8 @@ const LEARNER_CHECKS: readonly LearnerCheck[] = [
   },
   { name: 'with a stuck thread', has: anyOf(STUCK), remedy: 'restart them' },
   { name: 'with a full or failing disk', has: anyOf(...BAD_DISK), remedy: 'check their disks' },
+  // Stale: it has no recent proof that it has all committed writes, however small its lag. Far behind: very many log
+  // entries are still to be applied.
   { name: 'stale', has: ({ isStale }) => isStale, remedy: WAIT_OR_CHECK },
   { name: 'far behind', has: anyOf(FAR_BEHIND), remedy: WAIT_OR_CHECK },
   {
@@ -91,12 +94,16 @@ export function findRefusedFaults({ members }: ClusterView): Fault[] {
       fault: printable(
         `the cluster refuses ${names.slice(0, MAX_REFUSED_NAMES).join(', ')}${more}: ${reason}`,
       ),
+      // "That advice" refers to `reason`, which the refusing voter has worded, and which may say what to do.
       remedy: 'follow that advice, or stop metad there. A refused learner serves nothing',
     };
   });
 }
 
-/** Whether the learner is behind, and nothing shows that it will stay there. */
+/**
+ * Whether the learner lags or is stale, but can be expected to catch up: it is present, has no stuck thread and no bad
+ * disk, and has not stopped answering.
+ */
 export function isCatchingUp(learner: InvitedMember, view: ClusterView): boolean {
   const { status, lag, isAbsent, isStale } = learner;
   if (isAbsent || lag === null || (status === null && isStale)) return false;
@@ -145,8 +152,8 @@ export function describeMissingStatus(learner: InvitedMember, { asked }: Cluster
 }
 
 /**
- * Says how long a learner has been absent, and when it is removed at the earliest. That can be later: a new leader
- * counts afresh, and removals are spaced out.
+ * Says how long a learner has been absent, and when it is removed at the earliest. The removal can come later: a new
+ * leader counts afresh, and removals are spaced out.
  */
 function describeAbsence({ absentMs, removeAfterMs }: InvitedMember): string {
   if (absentMs === null) return 'absent';

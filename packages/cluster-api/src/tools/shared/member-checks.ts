@@ -1,8 +1,9 @@
 import { type ClusterView, isStatusHidden, isStuck, listNodes, type Member } from './cluster-view.ts';
 import { formatBytes } from './text.ts';
 
-// Lists each problem that a member can have, with its remedy. health.ts makes its tests of these checks, and metadctl
-// uses them to say why it is waiting for a member. In a list of checks, the order matters: the first match counts.
+// Lists each problem that a member of the cluster can have, with its remedy. health.ts makes its tests of these checks,
+// and metadctl uses them to say why it is waiting for a member. In a list of checks, the order matters: the first match
+// counts.
 
 /** What is wrong, and what the operator should do. Both are sentence parts, without a final full stop. */
 export interface Fault {
@@ -78,11 +79,11 @@ const hasNoAnswerCause =
 /** Follows "start node 2" in a remedy. */
 export const START_EMPTY = 'with --standby and a new, empty data directory (keep the old one)';
 
-function rebuild({ nodes, id, address, learner }: AffectedMembers): string {
+function rebuildRemedy({ nodes, id, address, learner }: AffectedMembers): string {
   return `start ${nodes} ${START_EMPTY}, and run metadctl member replace ${id} ${id} ${address}${learner}`;
 }
 
-function ifLost({ id, learner }: AffectedMembers): string {
+function ifLostRemedy({ id, learner }: AffectedMembers): string {
   return learner === ''
     ? `If a voter is lost for good, run metadctl member replace ${id} NEW_ID ADDRESS`
     : `If a learner is lost for good, run metadctl member remove ${id}`;
@@ -90,7 +91,7 @@ function ifLost({ id, learner }: AffectedMembers): string {
 
 const DOWN: MemberCheck['describe'] = (affected, { asked }) => ({
   fault: `node ${asked.id} can't reach ${affected.nodes}`,
-  remedy: `start ${affected.nodes}. ${ifLost(affected)}`,
+  remedy: `start ${affected.nodes}. ${ifLostRemedy(affected)}`,
 });
 
 /** The reasons why the node that was asked has no status from a member, or no link with it. */
@@ -100,7 +101,7 @@ export const UNREACHABLE: readonly MemberCheck[] = [
     describe: (affected, { asked }) => ({
       fault: `a node of another cluster answers at the address of ${affected.nodes}`,
       remedy:
-        `decide which cluster stays. To keep that of node ${asked.id}, ${rebuild(affected)}. ` +
+        `decide which cluster stays. To keep that of node ${asked.id}, ${rebuildRemedy(affected)}. ` +
         `To keep the other one, as after a restore, stop node ${asked.id} and add it there with an empty data directory`,
     }),
   },
@@ -127,7 +128,8 @@ export const UNREACHABLE: readonly MemberCheck[] = [
     }),
   },
   {
-    // A node without the token that the other one demands gets no link either.
+    // If one node demands a cluster token that the other lacks, they get no link. With a link, `noToken` only hides the
+    // status (`STATUS_HIDDEN`).
     has: ({ noAnswer, isConnected }) =>
       noAnswer?.cause === 'failed' || (noAnswer?.cause === 'noToken' && !isConnected),
     describe: (affected, { asked }) => ({
@@ -141,9 +143,10 @@ export const UNREACHABLE: readonly MemberCheck[] = [
       fault: `node ${asked.id} gets no answer from ${affected.nodes}`,
       remedy:
         `check that the machine of ${affected.nodes} runs, and that the network passes packets both ways. ` +
-        `Resume or restart a process that is paused or hangs. ${ifLost(affected)}`,
+        `Resume or restart a process that is paused or hangs. ${ifLostRemedy(affected)}`,
     }),
   },
+  // Voters and learners have a check each, so that they are grouped apart: their remedies differ.
   { has: (member) => member.status === null && !isStatusHidden(member) && member.isVoter, describe: DOWN },
   { has: (member) => member.status === null && !isStatusHidden(member), describe: DOWN },
   {
@@ -161,7 +164,7 @@ export const QUARANTINED: MemberCheck = {
   has: ({ role }) => role === 'quarantined',
   describe: (affected) => ({
     fault: `the data of ${affected.nodes} differs from that of the others, or was set back`,
-    remedy: rebuild(affected),
+    remedy: rebuildRemedy(affected),
   }),
 };
 
@@ -226,7 +229,10 @@ function staleBy(
   };
 }
 
-/** The causes of a stale member. The last check matches any stale member. */
+/**
+ * The causes of a stale member: one without a recent proof that it has all committed writes. The last check matches any
+ * stale member.
+ */
 export const STALE: readonly MemberCheck[] = [
   ...[STUCK, ...BAD_DISK].map(({ has, describe }) => staleBy(has, (...args) => describe(...args).remedy)),
   staleBy(

@@ -20,8 +20,8 @@ export interface BatchPlan {
   readonly batch: Batch<BatchOperation | BatchPatch>;
 }
 
-/** The members of a host that the cluster may change although the write does not name them. */
-const DERIVED = ['networks', 'instanceId', 'tenant'];
+/** The fields of a host that the cluster may change although the write does not name them. */
+const DERIVED_FIELDS = ['networks', 'instanceId', 'tenant'];
 
 /**
  * Returns the changes in a preview that the plan does not list. `planned` has the `place` of each difference in the
@@ -34,10 +34,10 @@ export function unplannedDifferences(
 ): Difference[] {
   const derived = records.flatMap(({ kind, path, before, after }) =>
     kind === 'host' && before && after
-      ? recordDifferences(`host ${path}`, derivedOf(before), derivedOf(after))
+      ? recordDifferences(`host ${path}`, derivedFieldsOf(before), derivedFieldsOf(after))
       : [],
   );
-  return [...differencesIn(changes), ...derived, ...departures(changes, records)].filter(
+  return [...differencesIn(changes), ...derived, ...departureDifferences(changes, records)].filter(
     ({ place }) => !planned.has(place),
   );
 }
@@ -54,8 +54,11 @@ export function undoDifferences(
   return entry?.changed ? differencesIn(entry.changed, entry.records).map(reversed) : null;
 }
 
-/** Returns a difference for each address that leaves its host because its key `node` gets another target. */
-function departures(changes: readonly Change[], records: readonly RecordChange[]): Difference[] {
+/**
+ * Returns a difference for each address that leaves its host because the key `node` of its mapping, which leads to the
+ * host's data at `/nodes/NAME`, gets another target.
+ */
+function departureDifferences(changes: readonly Change[], records: readonly RecordChange[]): Difference[] {
   const ownersIn = (side: 'before' | 'after') =>
     new Map(
       records.flatMap((one) =>
@@ -75,6 +78,6 @@ function addressesOf(host: JsonValue | undefined): readonly string[] {
   return Object(host).addresses ?? [];
 }
 
-function derivedOf(host: JsonValue): object {
-  return Object.fromEntries(Object.entries(Object(host)).filter(([member]) => DERIVED.includes(member)));
+function derivedFieldsOf(host: JsonValue): object {
+  return Object.fromEntries(Object.entries(Object(host)).filter(([field]) => DERIVED_FIELDS.includes(field)));
 }

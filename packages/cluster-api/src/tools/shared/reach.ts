@@ -7,7 +7,7 @@ function counted(count: number, noun: string, nouns = `${noun}s`): string {
   return `${count.toLocaleString('en')} ${count === 1 ? noun : nouns}`;
 }
 
-/** A sentence on the machines that a write reaches. */
+/** A sentence on the hosts, addresses and ranges that a write reaches. */
 export function describeReach({ hosts, addresses, ranges, exact }: Reach): string {
   const parts = [
     counted(hosts, 'host'),
@@ -23,23 +23,24 @@ export function describeReach({ hosts, addresses, ranges, exact }: Reach): strin
  */
 export function joinReach(one: Reach | undefined, other: Reach | undefined): Reach | undefined {
   if (one === undefined || other === undefined) return one ?? other;
-  const [some, none] = isNobody(one) ? [other, one] : [one, other];
+  const [kept, maybeNobody] = reachesNobody(one) ? [other, one] : [one, other];
   const most = (name: 'hosts' | 'addresses' | 'ranges' | 'refused') =>
     Math.max(one[name] ?? 0, other[name] ?? 0);
   const counts = { hosts: most('hosts'), addresses: most('addresses'), ranges: most('ranges') };
-  const exact = some.exact && isNobody(none);
+  const exact = kept.exact && reachesNobody(maybeNobody);
+  // `refused` counts the guests that a write would lock out. Older nodes don't report it.
   if (one.refused === undefined || other.refused === undefined) return { ...counts, exact };
   const refusedExact = [one, other].every((part) => part.refusedExact) && one.refused * other.refused === 0;
   return { ...counts, exact, refused: most('refused'), refusedExact };
 }
 
-function isNobody({ hosts, addresses, ranges, exact }: Reach): boolean {
+function reachesNobody({ hosts, addresses, ranges, exact }: Reach): boolean {
   return exact && hosts + addresses + ranges === 0;
 }
 
 export const MORE_EFFECTS = 'More mappings or rules change. Their gains and losses are not shown.';
 
-/** Names the machines that gain or lose values, in the words of the list of changes. */
+/** Names the host, address or range that gains or loses values, in the words of the list of changes. */
 export function subjectOf({ host, address, range }: AccessEffect): string {
   if (range !== null) return `range ${range}`;
   if (host === null) return `address ${address}`;

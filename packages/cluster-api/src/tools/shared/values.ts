@@ -33,8 +33,8 @@ export function differencesOf({ before, after }: PathChange): Difference[] {
  * Returns the document that writes these values at `path`. It is flat, because the API accepts relative paths as names.
  */
 export function documentOf(path: string, values: Values): MetadataValue {
-  const own = values.get(path);
-  if (own !== undefined) return own;
+  const ownValue = values.get(path);
+  if (ownValue !== undefined) return ownValue;
   const start = path === '/' ? 1 : path.length + 1;
   return Object.fromEntries([...values].map(([leaf, value]) => [leaf.slice(start), value]));
 }

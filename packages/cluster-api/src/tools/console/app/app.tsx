@@ -10,7 +10,7 @@ type State =
   | { readonly type: 'starting' }
   /** `error` is the reason for the sign-out, or null if nothing went wrong. */
   | { readonly type: 'signedOut'; readonly error: unknown }
-  | { readonly type: 'signedIn'; readonly session: Session; readonly first: SessionStatus };
+  | { readonly type: 'signedIn'; readonly session: Session; readonly firstStatus: SessionStatus };
 
 /**
  * The root component: the sign-in form, or the signed-in console. It first tries the token in the tab's storage, or no
@@ -26,10 +26,10 @@ export function App() {
   const signIn = async (token: string | null): Promise<void> => {
     const session = new Session(token);
     try {
-      const first: SessionStatus = { ...(await session.identify()), contact: 'live' };
+      const firstStatus: SessionStatus = { ...(await session.identify()), contact: 'live' };
       writeStored('sessionStorage', 'token', token);
-      setDraftOwner(first.name);
-      setState({ type: 'signedIn', session, first });
+      setDraftOwner(firstStatus.name);
+      setState({ type: 'signedIn', session, firstStatus });
     } catch (error) {
       const asksForToken = token === null && isKind(error, 'forbidden') && error.status === 401;
       signOut(asksForToken ? null : error);
@@ -51,18 +51,18 @@ export function App() {
  */
 function SignedInApp({
   session,
-  first,
+  firstStatus,
   onEnd,
 }: {
   readonly session: Session;
-  readonly first: SessionStatus;
+  readonly firstStatus: SessionStatus;
   readonly onEnd: (error: unknown) => void;
 }) {
-  const [status, setStatus] = useState(first);
+  const [status, setStatus] = useState(firstStatus);
   useEffect(() => {
     const leaving = new AbortController();
     const follow = async () => {
-      for await (const next of session.follow(first, leaving.signal)) setStatus(next);
+      for await (const next of session.follow(firstStatus, leaving.signal)) setStatus(next);
     };
     follow().catch((error: unknown) => leaving.signal.aborted || onEnd(error));
     return () => {

@@ -7,7 +7,8 @@ import { isKind } from '../state/session.ts';
 const MAX_TOKEN_CHARACTERS = 4096;
 
 /**
- * The form that asks for a token. `error` says why the last attempt or session ended, and is null if nothing failed.
+ * The form that asks for the manage token, or the token of a credential. `error` says why the last attempt or session
+ * ended, and is null if nothing failed.
  */
 export function SignIn({
   error,

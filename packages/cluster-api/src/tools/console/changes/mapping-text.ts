@@ -3,7 +3,8 @@ import { type MappingKeyEdit, parseKey } from '../../shared/grant-edit.ts';
 import { printable } from '../../shared/text.ts';
 import { findLengthError, MAX_LIST_CHARACTERS } from '../parts/limits.ts';
 
-// A mapping is edited as lines of KEY=PATH. Only the lines that differ are applied, so that other keys keep a colleague's changes.
+// A mapping says which data a client sees at each key of its `/self`. It is edited as lines of KEY=PATH. Only the lines
+// that differ are applied, so that other keys keep a colleague's changes.
 
 export const MAPPING_HINT = 'One KEY=PATH on each line. Of several paths, later ones win.';
 
@@ -23,21 +24,23 @@ export function changedKeys(
 ): { readonly keys: readonly MappingKeyEdit[]; readonly fault: string | null } {
   const lengthError = findLengthError(text, MAX_LIST_CHARACTERS);
   if (lengthError !== null) return { keys: [], fault: lengthError };
-  const old = new Map([...mapping].map((key) => [mappingText({ mapping: new Map([key]) }).trim(), key[0]]));
+  const keysByOldLine = new Map(
+    [...mapping].map((key) => [mappingText({ mapping: new Map([key]) }).trim(), key[0]]),
+  );
   const lines = [...new Set(linesIn(text))];
-  const added = lines.filter((line) => !old.has(line));
+  const added = lines.filter((line) => !keysByOldLine.has(line));
   const invalid = added.find((line) => parseKey(line) === null);
   if (invalid !== undefined)
     return {
       keys: [],
       fault: `“${printable(invalid.slice(0, 100))}” is not KEY=PATH, such as role=/roles/web.`,
     };
-  const names = lines.map((line) => old.get(line) ?? parseKey(line)?.[0]);
-  const twice = names.find((name, i) => names.indexOf(name) < i);
-  if (twice !== undefined)
+  const names = lines.map((line) => keysByOldLine.get(line) ?? parseKey(line)?.[0]);
+  const repeatedKey = names.find((name, i) => names.indexOf(name) < i);
+  if (repeatedKey !== undefined)
     return {
       keys: [],
-      fault: `${printable(twice.slice(1, 100))} has two lines. For layers, write KEY=/A,/B.`,
+      fault: `${printable(repeatedKey.slice(1, 100))} has two lines. For layers, write KEY=/A,/B.`,
     };
   const removed = [...mapping.keys()]
     .filter((key) => !names.includes(key))

@@ -12,7 +12,7 @@ interface Hunk {
 
 export interface MergedText {
   readonly text: string;
-  /** Whether both sides changed the same lines. The user's lines have then replaced the colleague's. */
+  /** Whether both sides changed the same lines differently. The user's lines have then replaced the colleague's. */
   readonly overrides: boolean;
 }
 

@@ -2,18 +2,19 @@ import { networkNameOf } from '@metad/kv-store/internal/host-model';
 import type { PlanContext } from './review.tsx';
 
 /**
- * Warns of each network in these addresses or ranges that does not exist yet. A network is created by its first address
- * or range, so a typing error would create one unnoticed.
+ * Warns of each network in these addresses or ranges that does not exist yet. `10.0.0.5@red` names the network `red`;
+ * without `@`, it is `default`. A network is created by its first address or range, so a typing error would create one
+ * unnoticed.
  */
 export async function newNetworkWarnings(
   addresses: readonly string[],
   { client, signal }: PlanContext,
 ): Promise<string[]> {
-  const named = [...new Set(addresses.filter((address) => address.includes('@')).map(networkNameOf))];
-  if (named.length === 0) return [];
+  const givenNetworks = [...new Set(addresses.filter((address) => address.includes('@')).map(networkNameOf))];
+  if (givenNetworks.length === 0) return [];
   const { networks, truncated } = await client.fleet.counts({ signal });
   const known = new Set(['default', ...networks.map(({ name }) => name)]);
-  return named
+  return givenNetworks
     .filter((name) => !known.has(name) && !truncated)
     .map(
       (name) =>

@@ -56,6 +56,7 @@ interface Props {
  */
 export function Review({ title, words, isRemoval, plan, choices = '', children, onDone, onClose }: Props) {
   const { client } = useSession();
+  // Counts the clicks on "Review again". Each makes a new plan.
   const [round, setRound] = useState(0);
   const key = `${round} ${choices}`;
   const read = useRead(key, ({ signal }) => previewPlan(plan, { client, signal }), ONCE);

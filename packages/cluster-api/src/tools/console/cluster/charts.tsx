@@ -12,7 +12,10 @@ const MIN_SPAN_SECONDS = 30;
 /** A node keeps no past metrics. The console collects them, and keeps them while another page is open. */
 const collected = new WeakMap<Session, readonly Sample[]>();
 
-/** Charts of reads, writes and waiting requests. `node` is the id of the node that serves the console. */
+/**
+ * Charts of reads, writes and waiting requests, such as long polls. `node` is the id of the node that serves the
+ * console.
+ */
 export function Charts({ node }: { readonly node: number }) {
   const { client, session } = useSession();
   const { value: samples = [] } = useRead(
@@ -47,11 +50,11 @@ interface Series {
 function Chart({ title, scope, times, values }: Series) {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
-  const [pointed, setPointed] = useState<number | null>(null);
+  const [hoveredIndex, setHoveredIndex] = useState<number | null>(null);
   useLayoutEffect(() => {
     const element = box.current;
     if (element === null) return undefined;
-    const chart = new uPlot(optionsFor(element, setPointed), [[], []], element);
+    const chart = new uPlot(optionsFor(element, setHoveredIndex), [[], []], element);
     const resizing = new ResizeObserver(() => chart.setSize({ width: element.clientWidth, height: HEIGHT }));
     resizing.observe(element);
     const stopRedrawing = onThemeChange(() => chart.redraw(false));
@@ -66,8 +69,8 @@ function Chart({ title, scope, times, values }: Series) {
     () => plot.current?.setData([times.map((time) => time - (times.at(-1) ?? 0)), values]),
     [times.at(-1)],
   );
-  const value = values.at(pointed ?? -1) ?? null;
-  const ago = Math.round((times.at(-1) ?? 0) - (times.at(pointed ?? -1) ?? 0));
+  const value = values.at(hoveredIndex ?? -1) ?? null;
+  const ago = Math.round((times.at(-1) ?? 0) - (times.at(hoveredIndex ?? -1) ?? 0));
   return (
     <figure class="card chart">
       <figcaption>

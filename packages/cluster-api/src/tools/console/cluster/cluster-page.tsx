@@ -37,20 +37,20 @@ export function ClusterPage() {
   const read = useClusterView(REFRESH_MS);
   const asked = read.value?.asked;
   // The session notices a dead node long before this read gives up.
-  const isOld = read.error !== undefined || contact === 'lost';
+  const isViewOutdated = read.error !== undefined || contact === 'lost';
   return (
     <>
       <PageHead title="Cluster">
         {asked && (
           <span class="muted">
-            as node {asked.id} {isOld ? 'last saw it' : 'sees it'}
+            as node {asked.id} {isViewOutdated ? 'last saw it' : 'sees it'}
           </span>
         )}
       </PageHead>
       <Loaded read={read}>
         {(view) =>
           view.members.length > 0 ? (
-            <Overview view={view} isOld={isOld} />
+            <Overview view={view} isViewOutdated={isViewOutdated} />
           ) : (
             <Empty icon="cluster" title="This node has no cluster yet">
               <p>
@@ -66,12 +66,21 @@ export function ClusterPage() {
   );
 }
 
-/** The content of the page. With `isOld`, the node no longer answers, so nothing is shown that could look healthy. */
-function Overview({ view, isOld }: { readonly view: ClusterView; readonly isOld: boolean }) {
+/**
+ * The content of the page. With `isViewOutdated`, the node no longer answers, so nothing is shown that could look
+ * healthy.
+ */
+function Overview({
+  view,
+  isViewOutdated,
+}: {
+  readonly view: ClusterView;
+  readonly isViewOutdated: boolean;
+}) {
   const { scopes } = useSession();
   return (
     <>
-      {isOld ? (
+      {isViewOutdated ? (
         <Card title="Health" actions={<Badge tone="bad">unknown</Badge>}>
           <p class="padded">Node {view.asked.id} does not answer. The members had these cluster addresses:</p>
           <Facts
@@ -93,12 +102,17 @@ function Overview({ view, isOld }: { readonly view: ClusterView; readonly isOld:
           <Members view={view} />
         </>
       )}
-      {scopes.admin && view.asked.feature_level >= INVITATION_LEVEL && <Invitations isHidden={isOld} />}
+      {scopes.admin && view.asked.feature_level >= INVITATION_LEVEL && (
+        <Invitations isHidden={isViewOutdated} />
+      )}
     </>
   );
 }
 
-/** The table of members. Of many invited learners, it first shows only those that need attention. */
+/**
+ * The table of members. Of many invited learners (read replicas that joined by an invitation), it first shows only
+ * those that need attention.
+ */
 function Members({ view }: { readonly view: ClusterView }) {
   const [showsAll, setShowsAll] = useState(false);
   const chosen = chooseRows(view, (learner) => isUnwell(learner, view));
@@ -138,6 +152,7 @@ function Summary({ view }: { readonly view: ClusterView }) {
   // The leader may be known, although it does not answer.
   const leaderId = leader?.id ?? asked.current_leader;
   const backup = lastBackupOf(view);
+  // Each tile is a name, a value, a note and a CSS class for the value's colour.
   const tiles = [
     leaderId === null
       ? ['Leader', 'None', 'nothing can be written', 'bad']

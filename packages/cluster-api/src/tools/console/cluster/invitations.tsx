@@ -9,19 +9,20 @@ import { Block, count, shortened, Text } from '../parts/text.tsx';
 import { isKind, useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
-const MAX_TERM_CHARACTERS = 40;
+const MAX_FIELD_CHARACTERS = 40;
 /** The defaults of `metadctl member invite`. */
 const DEFAULT_FORM = { uses: '1', expires: '1h', removeAfter: '1d', reports: false, tokens: false };
 const REFRESH_MS = 5000;
 
 /**
  * The card that lists, creates and revokes the invitations of learners, like `metadctl member invite`, `invitations`
- * and `revoke`. It needs the scope `admin`. `isHidden` hides only the list: an open dialog stays, as it may show a new
- * secret.
+ * and `revoke`. An invitation is a secret with which a read replica joins the cluster by itself. The card needs the
+ * scope `admin`. `isHidden` hides only the list: an open dialog stays, as it may show a new secret.
  */
 export function Invitations({ isHidden }: { readonly isHidden: boolean }) {
   const { client } = useSession();
   const [isInviting, setInviting] = useState(false);
+  // Counts this card's writes. It is the key of the read, so each write reads the list again.
   const [changes, setChanges] = useState(0);
   const [error, setError] = useState<unknown>(null);
   const read = useRead(String(changes), ({ signal }) => client.cluster.invitations({ signal }), {
@@ -102,7 +103,7 @@ function InviteDialog({ onCreated, onClose }: Readonly<Record<'onCreated' | 'onC
   const [form, setForm] = useState(DEFAULT_FORM);
   const [state, setState] = useState<{ isBusy?: true; error?: unknown; created?: NewInvitation }>({});
   const bind = (part: 'uses' | 'expires' | 'removeAfter') => ({
-    limit: MAX_TERM_CHARACTERS,
+    limit: MAX_FIELD_CHARACTERS,
     value: form[part],
     onInput: (text: string) => setForm({ ...form, [part]: text }),
   });

@@ -2,12 +2,13 @@
 export const MAX_SAMPLES = 150;
 export const SAMPLE_MS = 2000;
 
-/** The counters of one node at a moment. */
+/** The metrics of one node at a moment. They are null in a sample that marks a gap. */
 export interface Sample {
   readonly seconds: number;
   readonly reads: number | null;
   /** Each write makes one version, whichever node received it. */
   readonly writes: number | null;
+  /** The number of waiting requests, such as long polls. Unlike the other two, it is a gauge. */
   readonly waits: number | null;
 }
 

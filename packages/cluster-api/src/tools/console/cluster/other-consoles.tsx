@@ -7,8 +7,8 @@ const LOOPBACK = /^\w+:\/\/(?:127\.|localhost:|\[::1\])/;
 
 /**
  * Links to the same page in the consoles of the other members, for when this node fails. The component stays mounted
- * while hidden, because it must learn their addresses while this node still answers. It leaves out invited learners:
- * they are not trusted with the user's token.
+ * while hidden, because it must learn their addresses while this node still answers. It leaves out invited learners
+ * (replicas that joined by an invitation): they are not trusted with the user's token.
  */
 export function OtherConsoles({ isShown }: { readonly isShown: boolean }) {
   const { value: view } = useClusterView(REFRESH_MS);
@@ -23,7 +23,8 @@ export function OtherConsoles({ isShown }: { readonly isShown: boolean }) {
     <nav class="card padded row" aria-label="Other consoles">
       Other consoles:
       {links.map(({ id, address, url }) =>
-        // Such a link would lead to the browser's own machine.
+        // This console listens only on the loopback address of another machine. A link would lead to the browser's
+        // machine.
         LOOPBACK.test(url) && !LOOPBACK.test(`http://${address}`) ? (
           <span key={id} class="muted">
             node {id} needs a tunnel to {url}

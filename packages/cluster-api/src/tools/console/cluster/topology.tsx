@@ -18,7 +18,8 @@ interface PositionedMember {
 }
 
 /**
- * Returns the colour for a member's health. An invited learner is never `bad`, as the cluster does not depend on it.
+ * Returns the colour for a member's health. An invited learner (a replica that joined by an invitation) is never `bad`,
+ * as the cluster does not depend on it.
  */
 export function toneOf(member: Member, view: ClusterView): Tone {
   if (isInvited(member)) return isUnwell(member, view) ? 'warn' : 'plain';
@@ -45,13 +46,14 @@ export function Topology({ view }: { readonly view: ClusterView }) {
     view.members.filter(({ isVoter }) => isVoter),
     learners.length === 0 ? WIDTH / 2 : 175,
   );
-  const isFine = (member: Member): number => Number(toneOf(member, view) === 'plain');
-  const chosen = learners.toSorted((a, b) => isFine(a) - isFine(b)).slice(0, MAX_LEARNERS);
+  const healthRank = (member: Member): number => Number(toneOf(member, view) === 'plain');
+  const chosen = learners.toSorted((a, b) => healthRank(a) - healthRank(b)).slice(0, MAX_LEARNERS);
   const drawn = grid(learners.filter((learner) => chosen.includes(learner)));
-  const source = voters.find(({ member }) => member.id === (view.leader ?? view.asked).id);
+  // The links of learners are drawn to the leader, or else to the node that was asked if it votes.
+  const learnerSource = voters.find(({ member }) => member.id === (view.leader ?? view.asked).id);
   const pairs = [
     ...voters.flatMap((one, i) => voters.slice(i + 1).map((other) => [one, other] as const)),
-    ...(source === undefined ? [] : drawn.map((learner) => [source, learner] as const)),
+    ...(learnerSource === undefined ? [] : drawn.map((learner) => [learnerSource, learner] as const)),
   ];
   const label = [...view.members, ...chosen.filter(isInvited)]
     .map((member) => `node ${member.id}: ${noteOf(member) ?? member.role}`)
@@ -120,6 +122,7 @@ function noteOf(member: Member): string | null {
   return member.noAnswer === null || member.noAnswer.cause === 'noLink' ? null : 'no answer';
 }
 
+/** One member's circle and labels. The id of an invited learner has nine digits, so only the last three are shown. */
 function NodeMark({ member, x, y, isLabelAbove, tone }: PositionedMember & { readonly tone: Tone }) {
   const { id, role, status, lag, isVoter } = member;
   const free = status?.disk_free_bytes ?? null;

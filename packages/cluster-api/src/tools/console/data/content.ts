@@ -56,7 +56,8 @@ export async function readContent(
 }
 
 /**
- * Returns the path above a missing path that holds a value, or null. A write to the missing path would hide that value.
+ * Returns the path above a missing path that holds a value, or null. A write to the missing path would hide that value
+ * from reads, because no read shows a value that has values below it.
  */
 export async function findValueAbove(
   client: MetadManageClient,
@@ -120,8 +121,8 @@ export function mergeValues({
     const [old, my, their] = [base.get(path), mine.get(path), theirs.get(path)];
     let value = my === old ? their : my;
     if (my !== old && isTheirChange(path)) {
-      const hasAll = old !== undefined && my !== undefined && their !== undefined;
-      const lines = hasAll ? mergeText({ base: old, mine: my, theirs: their }) : null;
+      const existsInAllThree = old !== undefined && my !== undefined && their !== undefined;
+      const lines = existsInAllThree ? mergeText({ base: old, mine: my, theirs: their }) : null;
       value = lines?.text ?? my;
       if (lines?.overrides ?? true) overridden.push(path);
     }
@@ -132,18 +133,20 @@ export function mergeValues({
 }
 
 /**
- * Returns the batch operations that write only the differences. Replacing the whole path would also delete hidden
- * values, which no read shows: those that untouched branches hide. An emptied branch is deleted as a whole, so that its
- * hidden value does not come back.
+ * Returns the batch operations that write only the differences. A value is hidden from reads while there are values
+ * below it (`/a` while `/a/b` exists). Replacing the whole path would also delete the hidden values of untouched
+ * branches. An emptied branch is deleted as a whole, so that its hidden value does not come back.
  */
 export function operationsOf(change: PathChange): BatchOperation[] {
   const differences = differencesOf(change);
   const staying = branchesAbove(change.after.keys());
-  const topOf = (path: string): string => {
+  const highestEmptiedAt = (path: string): string => {
     const up = parentOf(path);
-    return path === change.path || up === null || staying.has(up) ? path : topOf(up);
+    return path === change.path || up === null || staying.has(up) ? path : highestEmptiedAt(up);
   };
-  const removed = new Set(differences.filter(({ to }) => to === null).map(({ place }) => topOf(place)));
+  const removed = new Set(
+    differences.filter(({ to }) => to === null).map(({ place }) => highestEmptiedAt(place)),
+  );
   const written = differences.filter(({ to }) => to !== null);
   return [...[...removed].map(deletionOf), ...(written.length === 0 ? [] : [mergeOf(change.path, written)])];
 }

@@ -14,7 +14,8 @@ export function DataPage({ path }: { readonly path: string }) {
   // The query is not in the URL, because people also search for secrets.
   const [query, setQuery] = useState('');
   const search = useSearch(query, roots);
-  // Enter opens the first match, but may be pressed before that arrives. This holds the query for which it was pressed.
+  // Enter opens the first match, but may be pressed before any match arrives. `toOpen` holds the query for which Enter
+  // was pressed.
   const [toOpen, setToOpen] = useState<string | null>(null);
   const first = search.matches[0]?.[0];
   useEffect(() => {

@@ -55,15 +55,17 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
   const { client } = useSession();
   const { base, format, text } = draft;
   const { path } = base;
+  // The parsed values while the user reviews them. Null while the text is edited.
   const [review, setReview] = useState<Values | null>(null);
   const [overridden, setOverridden] = useState<readonly string[]>([]);
-  const [invalid, setInvalid] = useState<string | null>(null);
+  const [parseError, setParseError] = useState<string | null>(null);
   const theirs = useMemo(
     () => differencesOf({ path, before: base.values, after: present.values }),
     [base, present],
   );
   const hasConflict = theirs.length > 0 || !present.isComplete;
-  // While the content equals the base, its newest version is the condition. A change that was reversed is no conflict.
+  // The condition names the newest version, not that of the base. Saving is possible only while the content equals the
+  // base, and a colleague's change that was reversed should be no conflict.
   const condition: BatchCondition =
     base.values.size === 0 ? { path, absent: true } : { path, version: present.version };
   const mine = review === null ? [] : differencesOf({ path, before: base.values, after: review });
@@ -83,10 +85,10 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
   const lengthError = findLengthError(text, 2 * MAX_CHARACTERS);
   const parse = (): Values | null => {
     try {
-      setInvalid(null);
+      setParseError(null);
       return lengthError !== null ? null : valuesIn(path, draft);
     } catch (error) {
-      setInvalid(messageOf(error));
+      setParseError(messageOf(error));
       return null;
     }
   };
@@ -148,7 +150,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
             )}
             <TextArea
               area={area}
-              isExact={format === 'Value'}
+              keepsCarriageReturns={format === 'Value'}
               class="source"
               aria-label={format}
               rows={Math.min(Math.max(text.split('\n', 30).length + 1, 6), 26)}
@@ -164,9 +166,9 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
               </Notice>
             )}
             {lengthError !== null && <Notice tone="bad" title={`${lengthError} Use metadctl put.`} />}
-            {invalid !== null && (
+            {parseError !== null && (
               <Notice tone="bad" title="This is not valid YAML">
-                <p>{invalid}</p>
+                <p>{parseError}</p>
               </Notice>
             )}
           </>
@@ -236,7 +238,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
   );
 }
 
-/** Warns if creating this path would hide a value above it. */
+/** Warns if creating this path would hide a value above it: `/a` can't be read while `/a/b` exists. */
 function HiddenValue({ path }: { readonly path: string }) {
   const { client, scopes } = useSession();
   const { value: above } = useRead(path, (options) =>

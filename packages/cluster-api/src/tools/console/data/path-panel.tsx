@@ -23,7 +23,9 @@ import { type Draft, draftOf, Editor } from './editor.tsx';
 import { UncoveredValues, useUncovered, withUncovered } from './uncovered-values.tsx';
 
 const TABS = ['Content', 'Readers', 'History'] as const;
-/** After a save, the rollout lists at most this many hosts that lack the change. */
+/**
+ * After a save, the rollout (which hosts have received the change) lists at most this many hosts that lack the change.
+ */
 const MAX_PENDING_HOSTS = 5;
 
 /**
@@ -52,28 +54,29 @@ function ReadablePath({ path }: { readonly path: string }) {
   const [tab, setTab] = useState<(typeof TABS)[number]>('Content');
   const [draft, setDraft] = useDraft<Draft>(`data ${path}`);
   const [deleting, setDeleting] = useState<Content | null>(null);
+  // The version of the last write from this panel.
   const [saved, setSaved] = useState<number | null>(null);
   const [isNaming, setNaming] = useState(false);
   const read = useRead(path, (options) => readContent(client, path, options));
   const content = read.value;
-  const isOffered =
+  const offersChanges =
     mayAccess(scopes, 'write', path) && content !== undefined && draft === null && tab === 'Content';
   return (
     <>
       <header>
         <Crumbs path={path} />
         <div class="actions">
-          {isOffered && !content.values.has(path) && (content.values.size > 0 || path === ROOT) && (
+          {offersChanges && !content.values.has(path) && (content.values.size > 0 || path === ROOT) && (
             <button type="button" onClick={() => setNaming(true)}>
               New
             </button>
           )}
-          {isOffered && content.values.size > 0 && content.isEditable && (
+          {offersChanges && content.values.size > 0 && content.isEditable && (
             <button type="button" onClick={() => setDraft(draftOf(content))}>
               Edit
             </button>
           )}
-          {isOffered && content.values.size > 0 && path !== ROOT && (
+          {offersChanges && content.values.size > 0 && path !== ROOT && (
             <button type="button" class="bad" onClick={() => setDeleting(content)}>
               Delete
             </button>
@@ -104,7 +107,7 @@ function ReadablePath({ path }: { readonly path: string }) {
           {(loaded) => (
             <StoredValues
               content={loaded}
-              onCreate={isOffered && path !== ROOT ? () => setDraft(draftOf(loaded)) : null}
+              onCreate={offersChanges && path !== ROOT ? () => setDraft(draftOf(loaded)) : null}
             />
           )}
         </Loaded>
@@ -157,15 +160,15 @@ function StoredValues({
         )}
       </Empty>
     );
-  const own = values.get(path);
-  const limit = isEditable ? '' : '. That is too large to edit here; use metadctl edit.';
-  if (own !== undefined && values.size === 1)
+  const ownValue = values.get(path);
+  const tooLargeNote = isEditable ? '' : '. That is too large to edit here; use metadctl edit.';
+  if (ownValue !== undefined && values.size === 1)
     return (
       <>
-        <Block label="Stored value" of={own} />
+        <Block label="Stored value" of={ownValue} />
         <footer class="row muted">
-          <span class="grow">{count(own.length, 'character') + limit}</span>
-          <Copy text={own} label="Copy the value" />
+          <span class="grow">{count(ownValue.length, 'character') + tooLargeNote}</span>
+          <Copy text={ownValue} label="Copy the value" />
         </footer>
       </>
     );
@@ -187,7 +190,7 @@ function StoredValues({
       </Table>
       <footer class="muted">
         {isComplete
-          ? count(values.size, 'value') + limit
+          ? count(values.size, 'value') + tooLargeNote
           : `The first ${count(values.size, 'value')}. Choose a smaller branch to see and edit all of it.`}
       </footer>
     </>
@@ -248,7 +251,7 @@ function NameDialog({ branch, onClose }: { readonly branch: string; readonly onC
   const path = joinPath(branch, canonicalPath(name));
   const [draft, setDraft] = useDraft<Draft>(`data ${path}`);
   const begin = (): void => {
-    // If the path exists, the editor shows its content as a conflict.
+    // If the path exists, the editor shows its content as a conflict with this empty draft.
     setDraft(
       draft ??
         draftOf({ path, values: new Map(), isComplete: true, isEditable: true, version: client.version }),

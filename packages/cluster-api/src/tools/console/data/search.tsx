@@ -13,6 +13,7 @@ const MAX_MATCHES = 100;
 const TYPING_MS = 150;
 const CONTEXT_CHARACTERS = 20;
 
+/** `isHidden`: no read shows the value, because there are values below its path. */
 type Match = readonly [path: string, value: string, isHidden?: boolean];
 
 export interface Search {
@@ -34,16 +35,16 @@ async function* matchesOf(
 ): AsyncGenerator<Match> {
   const slash = query.lastIndexOf('/');
   const branch = canonicalPath(query.slice(0, slash + 1));
-  let isCompleted = false;
+  let hasCompletions = false;
   if (query.startsWith('/') && roots.some((root) => isAtOrBelow(branch, root))) {
     for await (const name of client.data.names(branch, { ...options, prefix: query.slice(slash + 1) })) {
-      isCompleted = true;
+      hasCompletions = true;
       yield [`${branch.replace(/\/$/, '')}/${name}`, ''];
     }
   }
   const hidden = new Set<string>();
   const onHidden = (path: string) => hidden.add(path);
-  for (const path of isCompleted ? [] : roots) {
+  for (const path of hasCompletions ? [] : roots) {
     for await (const [found, value] of client.data.find(query, { ...options, path, onHidden }))
       yield [found, value, hidden.has(found)];
   }

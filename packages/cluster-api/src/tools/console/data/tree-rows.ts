@@ -13,6 +13,7 @@ export interface Listing {
   readonly names: readonly string[];
   /** How many names were asked for. */
   readonly limit: number;
+  /** The newest version of the state that the client knew when it read the names. */
   readonly version: number;
 }
 
@@ -26,6 +27,7 @@ export interface Row {
 }
 
 interface TreeState {
+  /** Its keys are the paths of the expanded branches. */
   readonly open: ReadonlyMap<string, unknown>;
   readonly listings: ReadonlyMap<string, Listing>;
   readonly selected: string;
@@ -39,14 +41,16 @@ export function rowsOf(roots: readonly string[], state: TreeState): Row[] {
     rows.push({ type: 'branch', path, name, level, isOpen });
     const listing = state.listings.get(path);
     if (!isOpen || listing === undefined) return;
-    const isCut = listing.names.length >= listing.limit;
-    for (const listed of isCut ? withSelected(path, listing.names, state.selected) : listing.names) {
-      const own = listed.replace(/\/$/, '');
-      const child = joinPath(path, `/${own}`);
-      if (own !== listed) visit(child, own, level + 1);
-      else rows.push({ type: 'value', path: child, name: own, level: level + 1, isOpen: false });
+    const mayHaveMoreNames = listing.names.length >= listing.limit;
+    for (const listed of mayHaveMoreNames
+      ? withSelected(path, listing.names, state.selected)
+      : listing.names) {
+      const childName = listed.replace(/\/$/, '');
+      const child = joinPath(path, `/${childName}`);
+      if (childName !== listed) visit(child, childName, level + 1);
+      else rows.push({ type: 'value', path: child, name: childName, level: level + 1, isOpen: false });
     }
-    if (isCut)
+    if (mayHaveMoreNames)
       rows.push({
         type: 'more',
         path,

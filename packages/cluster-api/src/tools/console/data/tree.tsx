@@ -15,10 +15,10 @@ const ROW_PIXELS = 28;
 const NOTHING: ReadonlyMap<string, Listing> = new Map();
 
 /** The open branches, and how many names each shows. */
-type Open = ReadonlyMap<string, number>;
+type OpenBranches = ReadonlyMap<string, number>;
 
 /** Reads the names in the visible open branches. Opening a branch does not read the other branches again. */
-function useListings(roots: readonly string[], open: Open) {
+function useListings(roots: readonly string[], open: OpenBranches) {
   const { client } = useSession();
   const known = useRef(NOTHING);
   const isShown = (path: string): boolean =>
@@ -45,7 +45,8 @@ function useListings(roots: readonly string[], open: Open) {
  * The selection follows the focus, so the panel beside the tree shows the focused path.
  */
 export function Tree({ roots, selected }: { readonly roots: readonly string[]; readonly selected: string }) {
-  const opened = (paths: Iterable<string>): Open => new Map([...paths].map((path) => [path, PAGE_NAMES]));
+  const opened = (paths: Iterable<string>): OpenBranches =>
+    new Map([...paths].map((path) => [path, PAGE_NAMES]));
   const [open, setOpen] = useState(() => opened([...roots, ...branchesAbove([selected]), selected]));
   useLayoutEffect(
     () => setOpen((last) => new Map([...opened(branchesAbove([selected])), ...last])),
@@ -58,49 +59,56 @@ export function Tree({ roots, selected }: { readonly roots: readonly string[]; r
   );
   const scroller = useRef<HTMLDivElement>(null);
   const list = useVirtualList(scroller, { count: rows.length, rowPixels: ROW_PIXELS });
-  const at = rows.findIndex(({ type, path }) => type !== 'more' && path === selected);
+  const selectedIndex = rows.findIndex(({ type, path }) => type !== 'more' && path === selected);
   useLayoutEffect(() => {
-    if (at >= 0) list.scrollToIndex(at);
-  }, [selected, at >= 0]);
+    if (selectedIndex >= 0) list.scrollToIndex(selectedIndex);
+  }, [selected, selectedIndex >= 0]);
 
-  const show = (path: string, limit: number | null): void =>
+  // Opens a branch with this many names. Null closes it.
+  const setNameLimit = (path: string, limit: number | null): void =>
     setOpen(
       (last) =>
         new Map(limit === null ? [...last].filter(([other]) => other !== path) : [...last, [path, limit]]),
     );
   const showMore = (path: string): void =>
-    show(path, Math.min((listings.get(path)?.limit ?? 0) + PAGE_NAMES, MAX_NAMES));
+    setNameLimit(path, Math.min((listings.get(path)?.limit ?? 0) + PAGE_NAMES, MAX_NAMES));
   const toggle = ({ type, path, isOpen }: Row): void => {
-    if (type === 'branch') show(path, isOpen ? null : PAGE_NAMES);
+    if (type === 'branch') setNameLimit(path, isOpen ? null : PAGE_NAMES);
   };
   const click = (row: Row, isChevron: boolean): void => {
     if (row.type === 'more') {
       showMore(row.path);
       return;
     }
+    // A click on a name selects and opens it, and closes it only if it was selected already. A click on the chevron
+    // moves the selection only if it closes a branch that contains the selected path.
     if (isChevron || !row.isOpen || row.path === selected) toggle(row);
     if (!isChevron || (row.isOpen && isAtOrBelow(selected, row.path))) navigate(LINKS.data(row.path));
   };
-  const step = (to: number, direction: 1 | -1 = 1): void => {
+  // A row of the type `more` can't be selected. Moving down onto it reads more names, if the branch may show more.
+  // Otherwise the selection goes to a row next to it.
+  const selectRow = (to: number, direction: 1 | -1 = 1): void => {
     const row = rows[Math.min(Math.max(to, 0), rows.length - 1)];
     if (row === undefined) return;
     if (row.type !== 'more') navigate(LINKS.data(row.path), { replace: true });
     else if (direction === 1 && (open.get(row.path) ?? 0) < MAX_NAMES) showMore(row.path);
-    else step(rows.indexOf(row) + (direction === 1 && row !== rows.at(-1) ? 1 : -1), -1);
+    else selectRow(rows.indexOf(row) + (direction === 1 && row !== rows.at(-1) ? 1 : -1), -1);
   };
-  const row = rows[at];
+  const row = rows[selectedIndex];
   const keys: Readonly<Record<string, () => void>> = {
-    ArrowDown: () => step(at + 1),
-    ArrowUp: () => step(at - 1, -1),
-    PageDown: () => step(at + 20),
-    PageUp: () => step(at - 20, -1),
-    Home: () => step(0),
-    End: () => step(rows.length - 1, -1),
+    ArrowDown: () => selectRow(selectedIndex + 1),
+    ArrowUp: () => selectRow(selectedIndex - 1, -1),
+    PageDown: () => selectRow(selectedIndex + 20),
+    PageUp: () => selectRow(selectedIndex - 20, -1),
+    Home: () => selectRow(0),
+    End: () => selectRow(rows.length - 1, -1),
     Enter: () => row && toggle(row),
-    ArrowRight: () => row && (row.isOpen ? step(at + 1) : toggle(row)),
+    ArrowRight: () => row && (row.isOpen ? selectRow(selectedIndex + 1) : toggle(row)),
     ArrowLeft: () =>
       row &&
-      (row.isOpen ? toggle(row) : step(rows.findLastIndex(({ level }, i) => i < at && level < row.level))),
+      (row.isOpen
+        ? toggle(row)
+        : selectRow(rows.findLastIndex(({ level }, i) => i < selectedIndex && level < row.level))),
   };
   const onKeyDown = (event: KeyboardEvent): void => {
     const action = keys[event.key];
@@ -118,7 +126,9 @@ export function Tree({ roots, selected }: { readonly roots: readonly string[]; r
         role="tree"
         aria-label="Data"
         aria-busy={isOutdated}
-        aria-activedescendant={inView.some(({ index }) => index === at) ? `row-${at}` : undefined}
+        aria-activedescendant={
+          inView.some(({ index }) => index === selectedIndex) ? `row-${selectedIndex}` : undefined
+        }
         tabIndex={0}
         onKeyDown={onKeyDown}
       >
@@ -132,7 +142,7 @@ export function Tree({ roots, selected }: { readonly roots: readonly string[]; r
                   row={one}
                   index={index}
                   top={start}
-                  isSelected={index === at}
+                  isSelected={index === selectedIndex}
                   onClick={click}
                 />
               )

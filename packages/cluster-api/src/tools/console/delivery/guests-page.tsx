@@ -19,23 +19,25 @@ const MORE_NETWORKS = 200;
 const HEADS = ['Network', 'Hosts', 'Served', 'Refused', 'Silent', 'Failed', 'Refused because'];
 
 /**
- * The page Guests, which shows whether the machines get their metadata: how many hosts are served, refused, silent or
- * failed, in all and by network. The list of networks comes from an index, so it appears at once. The states follow,
- * because the node must query the request logs of all members for them.
+ * The page Guests, which shows whether the guests (the running VMs) get their metadata. It counts their records, the
+ * hosts, as served, refused, silent (no recent request) or failed, in all and by network. The list of networks comes
+ * from an index, so it appears at once. The states follow, because the node must query the request logs of all members
+ * for them.
  */
 export function GuestsPage() {
   const { client, scopes, contact } = useSession();
   const countsRead = useRead('counts', (options) => client.fleet.counts(options), { isCostly: true });
   // The other reads wait for the counts. With many hosts, the node would interleave them all, and the counts would come
   // late.
-  const hasBegun = !countsRead.isOutdated;
+  const haveCountsArrived = !countsRead.isOutdated;
   const read = useRead(
-    `states ${hasBegun}`,
-    async (options) => (hasBegun ? client.fleet.states(options) : undefined),
+    `states ${haveCountsArrived}`,
+    async (options) => (haveCountsArrived ? client.fleet.states(options) : undefined),
     { everyMs: REQUESTS_REFRESH_MS },
   );
   // When the node no longer answers, the last states are dropped, so that the page does not look healthy.
   const states = read.error === undefined && contact !== 'lost' ? read.value : undefined;
+  // 409: the cluster is below feature level 3, and so has no records of hosts.
   const isLegacyCluster = countsRead.error instanceof MetadError && countsRead.error.status === 409;
   return (
     <>
@@ -67,7 +69,7 @@ export function GuestsPage() {
         <p class="muted">Guests that only a range serves are not counted here.</p>
       )}
       {hasScope(scopes, 'metrics') && <MaintenanceCard />}
-      {hasBegun && <UnknownClients />}
+      {haveCountsArrived && <UnknownClients />}
     </>
   );
 }
@@ -128,37 +130,37 @@ function Networks({
   const byName = new Map(states?.networks.map((one) => [one.name, one]));
   const rows = counts.networks
     .filter(({ hosts }) => hosts > 0)
-    .map(({ name, hosts }) => ({ name, hosts, own: byName.get(name) }))
+    .map(({ name, hosts }) => ({ name, hosts, stateCounts: byName.get(name) }))
     .sort(
       (a, b) =>
-        (b.own?.refused ?? 0) - (a.own?.refused ?? 0) ||
-        (b.own?.failed ?? 0) - (a.own?.failed ?? 0) ||
+        (b.stateCounts?.refused ?? 0) - (a.stateCounts?.refused ?? 0) ||
+        (b.stateCounts?.failed ?? 0) - (a.stateCounts?.failed ?? 0) ||
         b.hosts - a.hosts,
     );
   return (
     <Card title="By network">
       <div class="by-network">
         <Table label="Hosts by network" heads={HEADS}>
-          {rows.slice(0, max).map(({ name, hosts, own }) => (
+          {rows.slice(0, max).map(({ name, hosts, stateCounts }) => (
             <tr key={name}>
               <th scope="row">{name}</th>
               <td data-head="hosts">
                 <a
                   href={LINKS.hosts({ network: name })}
-                  aria-label={`${count(own?.hosts ?? hosts, 'host')} in ${name}`}
+                  aria-label={`${count(stateCounts?.hosts ?? hosts, 'host')} in ${name}`}
                 >
-                  {(own?.hosts ?? hosts).toLocaleString('en')}
+                  {(stateCounts?.hosts ?? hosts).toLocaleString('en')}
                 </a>
               </td>
               {STATE_FILTERS.map((state) => (
                 <td key={state} data-head={state}>
-                  <Amount network={name} state={state} of={own?.[state]} />
+                  <Amount network={name} state={state} of={stateCounts?.[state]} />
                 </td>
               ))}
               <td>
-                {own?.causes.map(({ cause, count: hosts }) => (
+                {stateCounts?.causes.map(({ cause, count: hosts }) => (
                   <div key={cause}>
-                    {own.causes.length > 1 && `${hosts.toLocaleString('en')}: `}
+                    {stateCounts.causes.length > 1 && `${hosts.toLocaleString('en')}: `}
                     {REASONS[cause]}
                   </div>
                 ))}

@@ -11,8 +11,8 @@ import { WriteImpact } from './write-impact.tsx';
 const MAX_NAMED = 8;
 
 /**
- * Previews a batch in a dry run, and shows how large it is, which hosts it reaches and the cluster's warnings. With
- * `path`, it also names the present readers of that path.
+ * Previews a batch in a dry run, and shows how large it is, its reach (the hosts, addresses and ranges that it affects)
+ * and the cluster's warnings. With `path`, it also names the present readers of that path.
  */
 export function Reach({
   batch,
@@ -24,14 +24,14 @@ export function Reach({
   readonly path?: string;
 }) {
   const { client, scopes } = useSession();
-  const mayAsk = maySeeHosts(scopes);
+  const maySeeReach = maySeeHosts(scopes);
   // The conditions are left out: they change with each version, and the write itself checks them.
   const { value, error } = useRead(
     JSON.stringify(batch.do),
     async ({ signal }) => ({
-      preview: await client.dryRun.batch({ do: batch.do }, { signal, reach: mayAsk }),
+      preview: await client.dryRun.batch({ do: batch.do }, { signal, reach: maySeeReach }),
       readers:
-        mayAsk && path !== undefined
+        maySeeReach && path !== undefined
           ? await client.audience.readersPage(path, { signal, pageSize: MAX_NAMED })
           : null,
     }),
@@ -44,14 +44,16 @@ export function Reach({
       </p>
     );
   const { preview, readers } = value;
-  const named = [...new Map(readers?.items.map((one) => [one.host ?? one.address ?? one.range, one]))];
+  const distinctReaders = [
+    ...new Map(readers?.items.map((one) => [one.host ?? one.address ?? one.range, one])),
+  ];
   return (
     <>
       <WriteImpact preview={preview} differences={differences}>
-        {named.length > 0 && (
+        {distinctReaders.length > 0 && (
           <p>
             Present readers of <Text of={path ?? ''} />:{' '}
-            {named.map(([name, reader], i) => (
+            {distinctReaders.map(([name, reader], i) => (
               <span key={name}>
                 {i > 0 && ', '}
                 <MachineLink of={reader} />

@@ -6,8 +6,8 @@ import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
 /**
- * The interval for reads of the request log. A guest's request makes no version, so the session's status poll can't
- * signal it. For each read, the node asks all members.
+ * The interval for reads of the request log. Other reads repeat when the version of the state changes, but a guest's
+ * request changes no state. For each read, the node asks all members.
  */
 export const REQUESTS_REFRESH_MS = 3000;
 const MAX_REQUESTS = 20;

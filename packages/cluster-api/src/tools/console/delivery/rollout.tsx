@@ -7,7 +7,10 @@ import { Ago, MachineLink, shortened, Text } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
-/** A rollout is polled: a guest's request makes no version, so the session's status poll can't signal it. */
+/**
+ * A rollout is polled. Other reads repeat when the version of the state changes, but a guest's request changes no
+ * state.
+ */
 const REFRESH_MS = 1000;
 const ACTIVE_SECONDS = 600;
 
@@ -30,16 +33,16 @@ const UNAPPLIED = {
 } as const;
 
 /**
- * Shows live how far a version has reached the hosts, like `metadctl rollout`. It lists up to `limit` hosts that hold
- * the rollout back.
+ * Shows live the rollout of a version: which hosts have been sent its changes, or say that they have applied them. It
+ * is like `metadctl rollout`. It lists up to `limit` hosts that hold the rollout back.
  */
 export function Rollout({ version, limit }: { readonly version: number; readonly limit: number }) {
   const { client } = useSession();
-  const [isRecent, setRecent] = useState(false);
+  const [countsOnlyRecent, setCountsOnlyRecent] = useState(false);
   const [applied, setApplied] = useState(false);
-  const activeSeconds = isRecent ? ACTIVE_SECONDS : undefined;
+  const activeSeconds = countsOnlyRecent ? ACTIVE_SECONDS : undefined;
   const read = useRead(
-    `${version} ${isRecent} ${applied}`,
+    `${version} ${countsOnlyRecent} ${applied}`,
     (options) => client.audience.rollout(version, { ...options, limit, activeSeconds, applied }),
     { everyMs: REFRESH_MS, isCostly: true, keepsLast: true },
   );
@@ -65,11 +68,11 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
               </p>
             )}
             <Check label="Show whether the hosts have applied it" checked={applied} onChange={setApplied} />
-            {(isRecent || !rollout.complete) && (
+            {(countsOnlyRecent || !rollout.complete) && (
               <Check
                 label="Count only the requests of the last 10 minutes"
-                checked={isRecent}
-                onChange={setRecent}
+                checked={countsOnlyRecent}
+                onChange={setCountsOnlyRecent}
               />
             )}
           </div>
@@ -92,7 +95,10 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
   );
 }
 
-/** The bar and the counts of hosts by state. `counts.applied` is present only if the guests' claims were asked for. */
+/**
+ * The bar and the counts of hosts by state. `counts.applied` is present only if the user has asked for the guests'
+ * claims: their statements that they have applied a version, or failed to.
+ */
 function Bar({ rollout: { counts } }: { readonly rollout: RolloutResult<AppliedState> }) {
   const byClaims = counts.applied !== undefined;
   const present = ORDER.filter((state) => counts[state]);

@@ -13,8 +13,8 @@ const MAX_CLIENTS = 50;
 const FIRST_CLIENTS = 3;
 
 /**
- * The card with the clients that have asked for metadata, but belong to nobody. Like `metadctl requests --unknown`. It
- * shows nothing while there are none.
+ * The card with the clients that have asked for metadata, but have no host, mapping, rules or range. Like
+ * `metadctl requests --unknown`. It shows nothing while there are none.
  */
 export function UnknownClients() {
   const { client } = useSession();

@@ -40,11 +40,13 @@ function objectOf({ noun, names, verb }: ChangeGroup, records: readonly RecordCh
   if (noun === 'rule list') return `the rules of ${listed}`;
   const subject = noun === 'host' || noun === 'value' ? listed : `the ${noun}${plural} ${listed}`;
   const record = records.find(({ kind, path }) => kind === noun && path === first);
-  return verb === 'changed' && names.length === 1 && record ? subject + membersOf(record) : subject;
+  return verb === 'changed' && names.length === 1 && record
+    ? subject + describeChangedFields(record)
+    : subject;
 }
 
-/** Names the changed members of a record in parentheses, such as ` (session tokens)`. Empty if they are unknown. */
-function membersOf({ before, after }: RecordChange): string {
+/** Names the changed fields of a record in parentheses, such as ` (session tokens)`. Empty if they are unknown. */
+function describeChangedFields({ before, after }: RecordChange): string {
   const names = recordDifferences('', before, after).flatMap((one) =>
     one.member ? labelOf(one).replace(/ of $/, '') : [],
   );

@@ -28,6 +28,7 @@ export function HistoryList({
   readonly hasPages?: boolean;
 }) {
   const signedIn = useSession();
+  // For each page after the first, up to the shown one: the version before which it starts.
   const [starts, setStarts] = useState<readonly number[]>([]);
   const [undoing, setUndoing] = useState<HistoryEntry | null>(null);
   const before = starts.at(-1);
@@ -112,7 +113,7 @@ export function Entry({
 }) {
   const { version, time, author, changed, records = [], undo } = entry;
   const [isOpen, setOpen] = useState(!isBrief);
-  const isOffered = useMayUndo(entry);
+  const offersUndo = useMayUndo(entry);
   const sentence = <bdi>{describeVersion(entry)}</bdi>;
   return (
     <li aria-label={`Version ${version}`}>
@@ -136,7 +137,7 @@ export function Entry({
         </span>
       </div>
       {!undo && <Badge>can't be undone</Badge>}
-      {isOffered && (
+      {offersUndo && (
         <button type="button" aria-label={`Undo version ${version}`} onClick={onUndo}>
           Undo
         </button>

@@ -97,7 +97,7 @@ function Filters({ filter }: { readonly filter: HistoryFilter }) {
   );
 }
 
-/** The page of one version, with all its differences and its rollout. */
+/** The page of one version, with all its differences and its rollout: which hosts have received it. */
 export function VersionPage({ version }: { readonly version: number }) {
   const { client, scopes } = useSession();
   const [isUndoing, setUndoing] = useState(false);

@@ -15,12 +15,12 @@ import type { SignedIn } from '../state/session.ts';
 import type { ReadOptions } from '../state/use-read.ts';
 
 /**
- * The most addresses of a host whose history is read, as each takes two searches. A few are enough: a change of a
- * host's mapping or rules shows at all its addresses.
+ * The most addresses of a host whose history is read, because each takes two searches of the history. A few are enough:
+ * a change of a host's mapping or rules shows at all its addresses.
  */
 const MAX_ADDRESSES = 2;
 
-/** A tree and a path whose history one request reads. */
+/** A tree (a part of the state, such as the data or the mappings) and a path in it, whose history one request reads. */
 type Source = readonly [tree: HistoryOptions['tree'], path: string];
 type Page = Pick<HistoryPage, 'changes' | 'next'>;
 
@@ -54,8 +54,8 @@ export async function readEntry(
 }
 
 /**
- * Returns the histories to read for a filter. Those of a host are its record and files, its own data, and the mapping
- * and rules of its present addresses.
+ * Returns the histories to read for a filter. Those of a host are its record and files, its data at `/nodes/NAME`, and
+ * the mapping and rules of its present addresses.
  */
 async function sourcesOf(
   { client, scopes }: SignedIn,
@@ -74,10 +74,11 @@ async function sourcesOf(
 }
 
 /**
- * Joins pages of several histories by version. The result ends at the newest version at which any page ends, because
- * older versions could lack the changes of that history.
+ * Joins pages of several histories by version. The result ends at the newest version at which any page ends, because an
+ * older version could have changes that only the next page of that history lists.
  */
 function joinPages(pages: readonly Page[], limit: number): Page {
+  // 0 if every history is at its last page.
   const end = Math.max(0, ...pages.map(({ next }) => next ?? 0));
   const complete = pages.flatMap(({ changes }) => changes).filter(({ version }) => version >= end);
   const all = [...Map.groupBy(complete, ({ version }) => version).values()]

@@ -66,7 +66,7 @@ export function UndoDialog({
     )
       onClose();
   };
-  const isContested =
+  const offersOverrides =
     isKind(refusal ?? write.error, 'preconditionFailed') || Object.keys(overrides).length > 0;
   return (
     <Dialog
@@ -75,7 +75,7 @@ export function UndoDialog({
       choices={
         <>
           {refusal === null && <Failure error={write.error} />}
-          {isContested &&
+          {offersOverrides &&
             OVERRIDES.map(([name, text]) => (
               <Check
                 key={name}

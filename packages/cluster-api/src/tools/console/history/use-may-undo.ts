@@ -13,19 +13,19 @@ const REFRESH_MS = 60_000;
 
 /**
  * Returns whether to offer Undo for a version. Besides the scopes, this depends on the hosts that the version changed:
- * only `admin` may undo a change of a host with an identity. The history does not say which hosts have an identity now,
- * so this hook looks them up.
+ * only `admin` may undo a change of a host with an identity, which is a host that can get identity tokens (JWTs). The
+ * history does not say which hosts have an identity now, so this hook looks them up.
  */
 export function useMayUndo(entry: HistoryEntry): boolean {
   const { client, scopes } = useSession();
   const isInScope = mayUndo(scopes, entry);
-  const mustAsk = isInScope && !scopes.admin && maySeeHosts(scopes);
-  const { value: isGuarded, error } = useRead(
-    `${entry.version} ${mustAsk}`,
-    async (options) => mustAsk && (await touchesIdentity(client, entry, options)),
+  const mustLookUpHosts = isInScope && !scopes.admin && maySeeHosts(scopes);
+  const { value: needsAdmin, error } = useRead(
+    `${entry.version} ${mustLookUpHosts}`,
+    async (options) => mustLookUpHosts && (await touchesIdentity(client, entry, options)),
     { everyMs: REFRESH_MS },
   );
-  return mustAsk ? isGuarded === false || error !== undefined : isInScope;
+  return mustLookUpHosts ? needsAdmin === false || error !== undefined : isInScope;
 }
 
 async function touchesIdentity(

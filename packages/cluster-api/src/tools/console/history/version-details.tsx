@@ -18,7 +18,10 @@ const FIRST_DIFFERENCES = { brief: 10, whole: 20 };
 /** The most boot files whose text is shown. Each takes two searches of the history. */
 const MAX_FILES = 5;
 
-/** The differences of a version. A boot file shows its text where that is still kept, and else its size and hash. */
+/**
+ * The differences of a version. A boot file, such as a host's `user-data`, shows its text where that is still kept, and
+ * else its size and hash.
+ */
 export function VersionDetails({
   entry,
   isBrief,

@@ -26,8 +26,8 @@ const COLUMNS: Readonly<Record<string, (host: RosterHost) => string>> = {
 
 /**
  * Returns all hosts that match the filter as CSV, in the filter's order. It reads them by name and sorts them here,
- * because in any other order each page takes a scan of all hosts. It repeats a page that came without the hosts'
- * states.
+ * because in any other order each page takes a scan of all hosts. A page comes without the hosts' states (`surveyed` is
+ * null) while the node still waits for the other members' answers. Such a page is read again.
  */
 export async function exportHosts(
   client: MetadManageClient,

@@ -69,7 +69,8 @@ export function HostFilters({
 /** The button that downloads the filtered list as CSV. While the export runs, it shows the progress and cancels. */
 function Export({ filter }: { readonly filter: HostFilter }) {
   const { client } = useSession();
-  const [done, setDone] = useState<number | null>(null);
+  // Null while no export runs.
+  const [exportedHosts, setExportedHosts] = useState<number | null>(null);
   const [error, setError] = useState<unknown>(null);
   const running = useRef<AbortController | null>(null);
   useEffect(() => () => running.current?.abort(), []);
@@ -77,22 +78,22 @@ function Export({ filter }: { readonly filter: HostFilter }) {
     running.current = new AbortController();
     const { signal } = running.current;
     setError(null);
-    setDone(0);
+    setExportedHosts(0);
     try {
-      download('hosts.csv', await exportHosts(client, filter, { signal, onProgress: setDone }));
+      download('hosts.csv', await exportHosts(client, filter, { signal, onProgress: setExportedHosts }));
     } catch (failure) {
       if (!signal.aborted) setError(failure);
     }
-    setDone(null);
+    setExportedHosts(null);
   };
   return (
     <>
       <button
         type="button"
         class="export"
-        onClick={() => (done === null ? void start() : running.current?.abort())}
+        onClick={() => (exportedHosts === null ? void start() : running.current?.abort())}
       >
-        {done === null ? 'Export CSV' : `Cancel the export (${count(done, 'host')})`}
+        {exportedHosts === null ? 'Export CSV' : `Cancel the export (${count(exportedHosts, 'host')})`}
       </button>
       <Failure error={error} />
     </>

@@ -16,7 +16,7 @@ const NOTHING: RosterPage = { hosts: [], cursor: null, surveyed: null, silent: [
 
 /** One page of the host list, with what the search has learnt about the query. */
 export interface HostSearchResult extends RosterPage {
-  /** Set if the query is an address, and no host has exactly that one. */
+  /** Set if the query is an address, and no host has exactly this address. */
   readonly address: string | null;
   /** Whether the cluster supports hosts. False below feature level 3. */
   readonly hasHosts: boolean;
@@ -33,10 +33,10 @@ export function hostListOptions({
   sort,
   descending,
 }: HostFilter): RosterOptions {
-  const [, text = '', typed = ''] = /^([^@]*)@?(.*)$/s.exec(query.trim()) ?? [];
+  const [, text = '', typedNetwork = ''] = /^([^@]*)@?(.*)$/s.exec(query.trim()) ?? [];
   return {
     search: text || undefined,
-    network: typed.toLowerCase() || network || undefined,
+    network: typedNetwork.toLowerCase() || network || undefined,
     tenant: tenant || undefined,
     state: state || undefined,
     sort,
@@ -53,13 +53,13 @@ export async function findHosts(
   filter: HostFilter,
   options: ReadOptions & { readonly cursor: string | null },
 ): Promise<HostSearchResult> {
-  const wanted = hostListOptions(filter);
-  const { search: text = '', network } = wanted;
+  const listOptions = hostListOptions(filter);
+  const { search: text = '', network } = listOptions;
   const address = ADDRESS.test(text) ? [text, network].filter(Boolean).join('@') : null;
   const isFirstPage = options.cursor === null;
   try {
-    const listing = client.fleet.roster({ ...options, ...wanted, pageSize: PAGE_HOSTS });
-    const [page, exact] = await Promise.all([
+    const listing = client.fleet.roster({ ...options, ...listOptions, pageSize: PAGE_HOSTS });
+    const [page, exactPage] = await Promise.all([
       // On a later page, a refusal means a bad cursor, and the user must see that error.
       isFirstPage ? orNothing(listing) : listing,
       isFirstPage && text !== ''
@@ -74,22 +74,26 @@ export async function findHosts(
         : null,
     ]);
     const { hosts, ...rest } = page ?? NOTHING;
-    const named = exact?.items.find(({ name }) => address !== null || name === text);
-    const elsewhere = hosts.filter(({ addresses }) => addresses.some((one) => one.startsWith(`${address}@`)));
-    const isUnowned = isFirstPage && named === undefined && elsewhere.length === 0;
-    const found = { ...rest, address: isUnowned ? address : null, hasHosts: true };
+    const exactMatch = exactPage?.items.find(({ name }) => address !== null || name === text);
+    const inOtherNetworks = hosts.filter(({ addresses }) =>
+      addresses.some((one) => one.startsWith(`${address}@`)),
+    );
+    const isAddressUnowned = isFirstPage && exactMatch === undefined && inOtherNetworks.length === 0;
+    const found = { ...rest, address: isAddressUnowned ? address : null, hasHosts: true };
     if (filter.sort !== 'name' || filter.descending) return { ...found, hosts };
     // The exact match may belong to a later page. Its state is then unknown, so it is added only without a state
     // filter.
-    const isWanted = named && filter.state === '' && (wanted.tenant ?? named.tenant) === named.tenant;
-    const first: RosterHost[] = isWanted
-      ? [{ ...named, standing: null }]
-      : hosts.filter(({ name }) => name === named?.name);
+    const matchesFilter =
+      exactMatch && filter.state === '' && (listOptions.tenant ?? exactMatch.tenant) === exactMatch.tenant;
+    const first: RosterHost[] = matchesFilter
+      ? [{ ...exactMatch, standing: null }]
+      : hosts.filter(({ name }) => name === exactMatch?.name);
     return {
       ...found,
-      hosts: [...new Map([...first, ...elsewhere, ...hosts].map((host) => [host.name, host])).values()],
+      hosts: [...new Map([...first, ...inOtherNetworks, ...hosts].map((host) => [host.name, host])).values()],
     };
   } catch (error) {
+    // 409: the cluster is below feature level 3.
     if (!(error instanceof MetadError && error.status === 409)) throw error;
     return { ...NOTHING, address, hasHosts: false };
   }

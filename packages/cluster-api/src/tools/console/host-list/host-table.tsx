@@ -18,8 +18,8 @@ import { useRead } from '../state/use-read.ts';
 const MAX_LISTED = 3;
 
 /**
- * The sortable table of hosts. Their last requests and reports are a separate read. The rows don't wait for it, because
- * an unreachable member can delay it.
+ * The sortable table of hosts. Their last requests and boot reports are a separate read. The rows don't wait for it,
+ * because an unreachable member of the cluster can delay it.
  */
 export function HostTable({
   hosts,
@@ -35,17 +35,17 @@ export function HostTable({
     keepsLast: true,
   });
   const activity = read.error === undefined ? read.value : undefined;
-  const by = (sort: RosterSort, text: string): SortingHead => {
+  const headOf = (sort: RosterSort, text: string): SortingHead => {
     const isChosen = filter.sort === sort;
     const link = LINKS.hosts({ ...filter, sort, descending: isChosen && !filter.descending });
     return { text, link, order: isChosen ? (filter.descending ? 'descending' : 'ascending') : undefined };
   };
   const heads = [
-    by('name', 'Name'),
-    by('state', 'State'),
-    by('asked', 'Last asked'),
-    by('address', 'Addresses'),
-    by('tenant', 'Tenant'),
+    headOf('name', 'Name'),
+    headOf('state', 'State'),
+    headOf('asked', 'Last asked'),
+    headOf('address', 'Addresses'),
+    headOf('tenant', 'Tenant'),
     'Keys in /self',
     'Boot files',
     'Reported',
@@ -71,7 +71,7 @@ function HostRow({
   readonly filter: HostFilter;
 }) {
   const { id, name, addresses, tenant, instanceId, files, differs, standing: guestStatus } = host;
-  const own = activity?.hosts.find((one) => one.id === id);
+  const hostActivity = activity?.hosts.find((one) => one.id === id);
   const text = filter.query.trim().toLowerCase();
   const isFoundById =
     text !== '' && !name.toLowerCase().includes(text) && instanceId.toLowerCase().includes(text);
@@ -83,9 +83,11 @@ function HostRow({
         </a>
       </th>
       <td class="state">{guestStatus ? <State of={guestStatus} /> : <span class="muted">–</span>}</td>
-      <td class="when asked">{own && <Asked of={own} isComplete={activity?.complete ?? false} />}</td>
+      <td class="when asked">
+        {hostActivity && <Asked of={hostActivity} isComplete={activity?.complete ?? false} />}
+      </td>
       <td>
-        {addresses.length === 0 ? <span class="muted">none</span> : <Text of={some(addresses)} />}
+        {addresses.length === 0 ? <span class="muted">none</span> : <Text of={listFirst(addresses)} />}
         {isFoundById && (
           <div class="muted">
             <Text of={instanceId} />
@@ -103,7 +105,7 @@ function HostRow({
         <Keys of={host} /> {Object.keys(differs).length > 0 && <Badge tone="warn">addresses differ</Badge>}
       </td>
       <td>{files.join(', ') || <span class="muted">–</span>}</td>
-      <td class="when reported">{own && <Reported of={own} />}</td>
+      <td class="when reported">{hostActivity && <Reported of={hostActivity} />}</td>
     </tr>
   );
 }
@@ -123,7 +125,10 @@ function State({ of }: { readonly of: HostStanding }) {
   );
 }
 
-/** The time of a host's last request. `isComplete` says that no request can be missing, so that none means "never". */
+/**
+ * The time of a host's last request. `isComplete` says that no request can be missing, so that a host without a request
+ * has never asked. `waiting`: it has an open long poll or stream.
+ */
 function Asked({
   of: { asked, status, waiting },
   isComplete,
@@ -154,10 +159,10 @@ function Reported({ of: { reported, mayReport } }: { readonly of: HostActivity }
 
 /** The first keys of a mapping, on one line. */
 export function Keys({ of }: { readonly of: Grant }) {
-  return <bdi>{shortened(some([...grantOf(of).mapping.keys()].map((key) => key.slice(1))))}</bdi>;
+  return <bdi>{shortened(listFirst([...grantOf(of).mapping.keys()].map((key) => key.slice(1))))}</bdi>;
 }
 
-function some(names: readonly string[]): string {
+function listFirst(names: readonly string[]): string {
   return (
     names.slice(0, MAX_LISTED).join(', ') +
     (names.length > MAX_LISTED ? ` +${names.length - MAX_LISTED}` : '')

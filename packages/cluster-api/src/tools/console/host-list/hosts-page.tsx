@@ -20,8 +20,8 @@ import { HostTable, Keys } from './host-table.tsx';
 const MAX_QUERY_CHARACTERS = 1024;
 
 /**
- * The page Hosts: the list of all hosts with their states. `cursors` has the cursor of each page after the first. They
- * are in the link, so that Back returns to the same page.
+ * The page Hosts: the list of all hosts (the records of VMs) with their states, such as served or refused. `cursors`
+ * has the cursor of each page after the first. They are in the link, so that Back returns to the same page.
  */
 export function HostsPage({
   filter,
@@ -39,7 +39,7 @@ export function HostsPage({
     { keepsLast: true, isCostly: true, everyMs: REQUESTS_REFRESH_MS },
   );
   const isFiltered = [filter.query, filter.network, filter.tenant, filter.state].some(Boolean);
-  const mayBeNetwork = read.value?.hosts.some(
+  const mayNetworkCauseRefusals = read.value?.hosts.some(
     ({ standing: guestStatus }) => guestStatus?.cause && NETWORK_CAUSES.includes(guestStatus.cause),
   );
   const openFirst = async () => {
@@ -74,7 +74,7 @@ export function HostsPage({
           </span>
         )}
       </PageHead>
-      {filter.network !== '' && filter.state === 'refused' && mayBeNetwork && (
+      {filter.network !== '' && filter.state === 'refused' && mayNetworkCauseRefusals && (
         <LastChange network={filter.network} />
       )}
       <div class="card" aria-busy={read.isOutdated}>
@@ -131,7 +131,10 @@ function Results({
   );
 }
 
-/** Shows the last change of a network, with its Undo button. That change is the likeliest cause of a lock-out. */
+/**
+ * Shows the last change of a network, with its Undo button. That change is the likeliest cause if the network's guests
+ * are suddenly refused.
+ */
 function LastChange({ network }: { readonly network: string }) {
   const filter = { kind: 'network', name: network, author: '' } as const;
   return (

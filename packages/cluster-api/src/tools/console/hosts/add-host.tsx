@@ -31,8 +31,8 @@ type Draft = typeof BLANK & { readonly takesOver?: boolean; readonly tenant?: st
 type AddHostParameters = Readonly<Record<'address' | 'like', string>>;
 
 /**
- * The page that adds a host, like `metadctl host add`. `address` and `like` come from the link, and prefill those
- * fields.
+ * The page that adds a host (the record of a VM), like `metadctl host add`. `address` and `like` come from the link,
+ * and prefill those fields.
  */
 export function AddHostPage(given: AddHostParameters) {
   const { scopes } = useSession();
@@ -44,10 +44,10 @@ export function AddHostPage(given: AddHostParameters) {
   );
 }
 
-function Form({ address, like: linked }: AddHostParameters) {
+function Form({ address, like: linkedLike }: AddHostParameters) {
   const { client, scopes } = useSession();
-  const [draft, setDraft] = useDraft<Draft>(`new host ${address} ${linked}`.trim());
-  const form: Draft = { ...BLANK, addresses: address, like: linked, ...draft };
+  const [draft, setDraft] = useDraft<Draft>(`new host ${address} ${linkedLike}`.trim());
+  const form: Draft = { ...BLANK, addresses: address, like: linkedLike, ...draft };
   const bind = (field: keyof typeof BLANK) => ({
     value: form[field],
     onInput: (text: string) => setDraft({ ...form, [field]: text }),
@@ -57,12 +57,12 @@ function Form({ address, like: linked }: AddHostParameters) {
   const added = wordsIn(form.addresses);
   const { keys, fault } = changedKeys(NO_GRANT.mapping, form.keys);
   const like = form.like.trim();
-  const { value: model } = useRead(like, async (options) => {
+  const { value: original } = useRead(like, async (options) => {
     if (like === '' || like.length > MAX_NAME_CHARACTERS) return null;
     const { items } = await client.hosts.page({ ...options, prefix: like, pageSize: 1 });
     return items.find((host) => host.name === like) ?? null;
   });
-  const tenant = form.tenant ?? model?.tenant ?? '';
+  const tenant = form.tenant ?? original?.tenant ?? '';
   const paths = form.forbidden
     .slice(0, MAX_LIST_CHARACTERS)
     .split('\n')
@@ -112,7 +112,7 @@ function Form({ address, like: linked }: AddHostParameters) {
             label="Like the host"
             placeholder="web-1"
             hint="Optional. It gets the mapping, rules, tenant and session mode of that host."
-            fault={like !== '' && model === null ? 'There is no host with this name.' : null}
+            fault={like !== '' && original === null ? 'There is no host with this name.' : null}
             limit={MAX_NAME_CHARACTERS}
             {...bind('like')}
           />
@@ -149,7 +149,7 @@ function Form({ address, like: linked }: AddHostParameters) {
             placeholder="#cloud-config"
             hint="Optional. The boot file for cloud-init."
             rows={6}
-            isExact
+            keepsCarriageReturns
             limit={MAX_FILE_CHARACTERS}
             {...bind('userData')}
           />
@@ -164,7 +164,7 @@ function Form({ address, like: linked }: AddHostParameters) {
               of={grantDifferences(
                 name,
                 NO_GRANT,
-                editGrant(firstGrantOf(name, model ?? null), { path: keys, forbid: initial.forbid }),
+                editGrant(firstGrantOf(name, original ?? null), { path: keys, forbid: initial.forbid }),
               )}
             />
           )}

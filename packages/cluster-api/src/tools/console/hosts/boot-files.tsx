@@ -14,13 +14,16 @@ import { type FileDraft, missingFiles } from './edit-boot-file.tsx';
 
 const BINARY = 'This file is not text.';
 
-/** A host, and the address as which its boot files are shown. The address is undefined if the host has none. */
+/**
+ * A host, and the address for which its boot files are shown as the node would serve them. The address is undefined if
+ * the host has none.
+ */
 interface HostAtAddress {
   readonly host: ManagedHost;
   readonly address: string | undefined;
 }
 
-/** The card on a host's page that shows its boot files, one at a time. */
+/** The card on a host's page that shows its boot files (cloud-init's `user-data` and the like), one at a time. */
 export function BootFiles({
   host,
   address,

@@ -22,8 +22,8 @@ export function firstUserData(host: string, text: string): BootChange {
 }
 
 /**
- * Plans the change of one boot file of a host, and merges it with a colleague's concurrent change. A write replaces all
- * boot files, so the other files are sent back byte for byte.
+ * Plans the change of one boot file of a host, such as cloud-init's `user-data`, and merges it with a colleague's
+ * concurrent change. A write replaces all boot files, so the other files are sent back byte for byte.
  */
 export async function planFile(
   name: string,
@@ -52,6 +52,7 @@ export async function planFile(
     warnings.push(
       `Somebody else has changed this file meanwhile. ${merged?.overrides === false ? 'Both changes are merged.' : 'Your lines replace some of theirs.'}`,
     );
+  // A seed is the older form of boot files: values of the data that the mapping shows at `/self/cloud-init`.
   if (to !== null && before.clients.some(({ mapping }) => mapping.has('/cloud-init')))
     warnings.push(
       'The host can still read its old seed at /self/cloud-init. Remove that key if the seed has secrets.',

@@ -5,34 +5,37 @@ import { ownRules, withDerivedRules } from '../../shared/derived-rules.ts';
 import type { Grant } from '../../shared/grant.ts';
 
 /**
- * Copies the mapping and rules of the host `model` for the host `name`. Each path in the model's own data,
- * `/nodes/MODEL`, becomes the same path in `/nodes/NAME`. A rule that forbids a part of the model's data is also kept
- * unchanged, if a wider rule would otherwise let the new host read that part.
+ * Copies the grant (the mapping and the access rules) of the host `original` for the new host `name`. A host's data lie
+ * at `/nodes/HOST`, so each path in `/nodes/ORIGINAL` becomes the same path in `/nodes/NAME`.
+ *
+ * A rule that forbids a part of the original's data is also kept unchanged, if a wider rule would otherwise let the new
+ * host read that part. With `allow /nodes`, `forbid /nodes/ORIGINAL/secret` is both copied and kept.
  */
 export function copyGrant(
   { mapping, rules }: Grant,
-  { model, name }: Readonly<Record<'model' | 'name', string>>,
+  { original, name }: Readonly<Record<'original' | 'name', string>>,
 ): Grant {
-  const [from, to] = [dataPathOf(model), dataPathOf(name)];
-  const moved = (given: string): string => {
+  const [originalPath, newPath] = [dataPathOf(original), dataPathOf(name)];
+  const relocate = (given: string): string => {
     const path = canonicalPath(given);
-    return isAtOrBelow(path, from) ? to + path.slice(from.length) : given;
+    return isAtOrBelow(path, originalPath) ? newPath + path.slice(originalPath.length) : given;
   };
   const targets = [...mapping].map(
-    ([key, target]) => [key, typeof target === 'string' ? moved(target) : target.map(moved)] as const,
+    ([key, target]) => [key, typeof target === 'string' ? relocate(target) : target.map(relocate)] as const,
   );
   if (rules === null) return { mapping: new Map(targets), rules };
-  const own = ownRules(rules);
-  const copied = own.map(({ path, mode }) => ({ path: moved(path), mode }));
-  const mayReach = ({ path, mode }: AccessRule): boolean =>
+  // Derived rules (see shared/derived-rules.ts) are not copied, but made anew at the end.
+  const writtenRules = ownRules(rules);
+  const copied = writtenRules.map(({ path, mode }) => ({ path: relocate(path), mode }));
+  const allowsOriginalData = ({ path, mode }: AccessRule): boolean =>
     mode === ALLOW &&
-    segmentsOf(from).every((part, i) => [undefined, '*', part].includes(segmentsOf(path)[i]));
-  const kept = copied.some(mayReach)
-    ? own.filter(({ path, mode }) => mode === FORBID && isAtOrBelow(path, from))
+    segmentsOf(originalPath).every((part, i) => [undefined, '*', part].includes(segmentsOf(path)[i]));
+  const keptForbidding = copied.some(allowsOriginalData)
+    ? writtenRules.filter(({ path, mode }) => mode === FORBID && isAtOrBelow(path, originalPath))
     : [];
   // Of two rules for one path, the forbidding one stays.
   const byPath = new Map<string, AccessRule>();
-  for (const rule of [...copied, ...kept])
+  for (const rule of [...copied, ...keptForbidding])
     if (byPath.get(rule.path)?.mode !== FORBID) byPath.set(rule.path, rule);
   return { mapping: new Map(targets), rules: withDerivedRules([...byPath.values()]) };
 }

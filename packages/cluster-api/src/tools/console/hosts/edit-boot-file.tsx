@@ -63,7 +63,7 @@ export function FileEditor({
         label={file}
         hint="It is stored exactly as it is."
         rows={Math.min(Math.max(text.split('\n', 30).length + 1, 6), 26)}
-        isExact
+        keepsCarriageReturns
         limit={MAX_FILE_CHARACTERS}
         value={text}
         onInput={(next) => onChange({ ...draft, text: next })}

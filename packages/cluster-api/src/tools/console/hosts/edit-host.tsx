@@ -19,7 +19,7 @@ import { type HostBase, planHost, planHostRemoval } from './host-plans.ts';
 export const ADDRESSES_HINT = 'Separate several by spaces. Write 10.0.0.13@red for another network.';
 export const TAKE_OVER = 'Take addresses from their present owners';
 
-/** The unsaved form. `addresses` and `keys` hold the typed text. */
+/** The unsaved form. `addresses` holds the typed addresses, and `keys` the typed mapping. */
 interface Draft {
   readonly base: HostBase;
   readonly addresses: string;
@@ -91,7 +91,7 @@ export function HostEditor({
   );
 }
 
-/** The dialog that removes a host, and on request also its data. */
+/** The dialog that removes a host, and on request also its data at `/nodes/NAME`. */
 export function RemoveHost({ name, onClose }: { readonly name: string; readonly onClose: () => void }) {
   const { scopes } = useSession();
   const [withData, setWithData] = useState(false);

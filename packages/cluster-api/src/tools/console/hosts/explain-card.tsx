@@ -88,7 +88,10 @@ export function ExplainCard({
   );
 }
 
-/** Warns if the node would refuse the address's requests. A refusal comes before any rule, so both views show it. */
+/**
+ * Warns if the node would refuse the address's requests. The node refuses before it applies any rule, so both views
+ * show it.
+ */
 function Refusals({ address }: Pick<ExplainQuery, 'address'>) {
   const { client } = useSession();
   const read = useRead(address, (options) => client.explain({ ip: address, path: SELF, limit: 1 }, options));
@@ -156,19 +159,22 @@ function Owner({ explanation: { ip, host, range, mapping, rules } }: { readonly 
         This address belongs to <a href={LINKS.host(host)}>{shortened(host)}</a>.
       </p>
     );
-  const without =
+  const withoutRangeText =
     mapping === null && rules === null
       ? 'No host, range or mapping has this address.'
       : 'This address has a mapping or rules of its own, and no host.';
   return (
     <p class="padded">
-      {range ? `The range ${range} serves this address.` : without}{' '}
+      {range ? `The range ${range} serves this address.` : withoutRangeText}{' '}
       {hasScope(scopes, 'rules') && <a href={LINKS.addHost(ip)}>Make it a host</a>}
     </p>
   );
 }
 
-/** The table of the values at the explained path, including those that a rule hides or a later layer shadows. */
+/**
+ * The table of the values at the explained path, including those that a rule hides or a later layer shadows. Layers are
+ * several paths that a mapping merges into one key.
+ */
 function ExplainedValues({ explanation }: { readonly explanation: Explanation }) {
   const { branches, bootFiles, answer, truncated } = explanation;
   if (bootFiles !== undefined && answer.status === 200)
@@ -195,7 +201,7 @@ function ExplainedValues({ explanation }: { readonly explanation: Explanation })
           {empty.map(({ path, data }) => (
             <tr key={`${path} ${data}`} class="dim">
               <th scope="row">
-                <Text of={below(explanation, path)} />
+                <Text of={relativePath(explanation, path)} />
               </th>
               <td>
                 <Badge>empty</Badge>
@@ -231,7 +237,7 @@ function ExplainedRow({
   return (
     <tr class={visible ? '' : 'dim'}>
       <th scope="row">
-        <Text of={below(explanation, path)} />
+        <Text of={relativePath(explanation, path)} />
       </th>
       <td>
         {visible && (value === null ? '–' : <Value of={value} />)}
@@ -258,6 +264,6 @@ function valueAt({ path: asked, answer }: Explanation, path: string): string | n
 }
 
 /** Returns `path` relative to the explained path, which the field above the table shows already. */
-function below({ path: asked }: Explanation, path: string): string {
+function relativePath({ path: asked }: Explanation, path: string): string {
   return asked === '/' || asked === path ? path : path.slice(asked.length + 1);
 }

@@ -24,8 +24,8 @@ const PARENT = ['Hosts', LINKS.hosts()] as const;
 const HISTORY_VERSIONS = 5;
 
 /**
- * The page of one host: what it sees, its boot files, mapping, rules, requests and history, with their editors. `path`
- * is the path that `ExplainCard` explains.
+ * The page of one host (the record of a VM): what it sees, its boot files, mapping, rules, requests and history, with
+ * their editors. `path` is the path that `ExplainCard` explains.
  */
 export function HostPage({ name, path }: { readonly name: string; readonly path: string }) {
   const { client, scopes } = useSession();
@@ -141,6 +141,7 @@ function Host({
   const { addresses, differs, warnings = [] } = host;
   const [chosen, setChosen] = useState('');
   const address = addresses.includes(chosen) ? chosen : addresses[0];
+  // `differs` has the mapping and rules of each address that does not share those of the host's first address.
   const grant = grantOf(differs[address ?? ''] ?? host);
   const rules = useRulesDraft({ host, version, grant });
   return (

@@ -25,9 +25,9 @@ import { newNetworkWarnings } from '../changes/new-network-warnings.ts';
 import type { PlanContext } from '../changes/review.tsx';
 import { copyGrant } from './copy-grant.ts';
 
-// Turns the host forms into batches for `Review`. This file reads the present state and applies the user's changes to
-// it. The batch itself comes from shared/hosts/host-changes.ts, so the console writes a host in the same way as
-// metadctl.
+// Turns the host forms into batches for `Review`. A host is the record of a VM, and each of its addresses has a grant:
+// a mapping with its access rules. This file reads the present state and applies the user's changes to it. The batch
+// itself comes from shared/hosts/host-changes.ts, so the console writes a host in the same way as metadctl.
 
 /** The addresses and the mapping of a host when the user began to edit it. */
 export interface HostBase {
@@ -79,47 +79,50 @@ export async function planHost(change: HostEdit, context: PlanContext): Promise<
   const isNew = change.base === null;
   const before = await (isNew ? readHost : readExisting)(name, context);
   if (isNew && exists(before)) throw new Error('A host with this name exists. Choose another name');
-  const { owners, own } = await readOwners(change, context);
-  const model = initial?.like ? await readHost(initial.like, context) : null;
-  if (model?.record === null) throw new Error(`There is no host ${initial?.like} to make this one like`);
+  const { owners, alreadyOwned } = await readOwners(change, context);
+  const original = initial?.like ? await readHost(initial.like, context) : null;
+  if (original?.record === null) throw new Error(`There is no host ${initial?.like} to make this one like`);
   const edit = (grant: Grant) => editGrant(grant, { path: keys, forbid: initial?.forbid ?? [] });
-  const start = isNew ? firstGrantOf(name, model?.record ?? null) : undefined;
-  const gone = before.clients.filter(({ address }) => change.removed.includes(address) && !own.has(address));
-  // An address that replaces one other keeps its mapping and rules.
-  const [moved] = gone.length === 1 && owners.size === 1 ? gone : [];
+  const start = isNew ? firstGrantOf(name, original?.record ?? null) : undefined;
+  const gone = before.clients.filter(
+    ({ address }) => change.removed.includes(address) && !alreadyOwned.has(address),
+  );
+  // If exactly one address replaces another, it inherits the grant and the position of the replaced address.
+  const [replaced] = gone.length === 1 && owners.size === 1 ? gone : [];
   const added = [...owners.keys()].map((address) => ({
     address,
-    ...edit(moved ?? start ?? grantForNext(before, networkNameOf(address))),
+    ...edit(replaced ?? start ?? grantForNext(before, networkNameOf(address))),
   }));
   const clients = [
     ...before.clients.flatMap((one) => {
-      if (one === moved) return added;
+      if (one === replaced) return added;
       return gone.includes(one) ? [] : { address: one.address, ...edit(one) };
     }),
-    ...(moved === undefined ? added : []),
+    ...(replaced === undefined ? added : []),
   ];
-  const kept = added[0] && networksAfterMove(before, added[0].address);
+  const keptNetworks = added[0] && networksAfterMove(before, added[0].address);
   const networks =
-    kept && [...new Set([...kept, ...clients.map(({ address }) => networkNameOf(address))])].sort();
-  const settings = { networks, tenant: initial?.tenant || undefined, session: model?.record.session };
+    keptNetworks &&
+    [...new Set([...keptNetworks, ...clients.map(({ address }) => networkNameOf(address))])].sort();
+  const settings = { networks, tenant: initial?.tenant || undefined, session: original?.record.session };
   const plan = planChange({ before, clients, edit, start, owners, boot, settings });
   const warnings = [
     ...conflictWarnings(change, before, clients),
     ...(await newNetworkWarnings([...owners.keys()], context)),
     ...(grantsDiffer(clients) ? [`The addresses of ${name} differ in their mappings or rules.`] : []),
-    ...(model && grantsDiffer(model.clients)
-      ? [`The addresses of ${model.name} differ. This host is like the first.`]
+    ...(original && grantsDiffer(original.clients)
+      ? [`The addresses of ${original.name} differ. This host is like the first.`]
       : []),
   ];
-  const batch = { ...plan.batch, if: [...(plan.batch.if ?? []), ...(model?.conditions ?? [])] };
+  const batch = { ...plan.batch, if: [...(plan.batch.if ?? []), ...(original?.conditions ?? [])] };
   return { ...plan, batch, warnings: [...warnings, ...(plan.warnings ?? [])] };
 }
 
-/** Returns the grant with which a new host starts: a copy of the grant of the host `model`, or else the default. */
-export function firstGrantOf(name: string, model: ManagedHost | null): Grant {
-  return model === null
+/** Returns the grant with which a new host starts: a copy of the grant of the host `original`, or else the default. */
+export function firstGrantOf(name: string, original: ManagedHost | null): Grant {
+  return original === null
     ? fromStored(ruledGrant(name))
-    : copyGrant(grantOf(model), { model: model.name, name });
+    : copyGrant(grantOf(original), { original: original.name, name });
 }
 
 /**
@@ -143,20 +146,20 @@ function conflictWarnings(
 }
 
 /**
- * Reads the present owner of each added address, keyed by the cluster's spelling of the address. `own` has the
+ * Reads the present owner of each added address, keyed by the cluster's spelling of the address. `alreadyOwned` has the
  * addresses that this host has already. Throws if an address is taken, unless the user allows a takeover.
  */
 async function readOwners({ name, added, takesOver }: HostEdit, context: PlanContext) {
   if (added.length > MAX_HOST_ADDRESSES)
     throw new Error(`A host can have at most ${MAX_HOST_ADDRESSES} addresses`);
-  const [owners, own] = [new Map<string, Host>(), new Set<string>()];
+  const [owners, alreadyOwned] = [new Map<string, Host>(), new Set<string>()];
   for (const typed of added) {
     const { ip: address, host } = await context.client.explain(
       { ip: typed, limit: 1 },
       { signal: context.signal },
     );
     if (host === name) {
-      own.add(address);
+      alreadyOwned.add(address);
       continue;
     }
     const owner = await (host
@@ -168,14 +171,14 @@ async function readOwners({ name, added, takesOver }: HostEdit, context: PlanCon
       );
     owners.set(address, owner);
   }
-  return { owners, own };
+  return { owners, alreadyOwned };
 }
 
 const MAX_NAMED_READERS = 5;
 
 /**
- * Plans to remove a host, like `metadctl host remove`. `withData` also deletes its data: the cluster's preview lists
- * those values, and the plan warns of their other readers.
+ * Plans to remove a host, like `metadctl host remove`. `withData` also deletes its data at `/nodes/NAME`: the cluster's
+ * preview lists those values, and the plan warns of their other readers.
  */
 export async function planHostRemoval(
   name: string,

@@ -7,7 +7,8 @@ import { MAX_VALUES } from '../../shared/explanation.ts';
 import { type Grant, targetsOf } from '../../shared/grant.ts';
 import type { ReadOptions } from '../state/use-read.ts';
 
-// The logic of the rules editor: the preview of what new rules show and hide, and the merge of concurrent edits.
+// The logic of the rules editor: the preview of what new rules show and hide, and the merge of concurrent edits. A
+// grant is a mapping with its access rules. A target is a path of the data that a key of the mapping leads to.
 
 /** The most branches that the preview checks. Each takes one request. */
 const MAX_BRANCHES = 20;
@@ -31,11 +32,12 @@ export async function readEffect(
   options: ReadOptions,
 ): Promise<Effect> {
   const branches = changedBranches(before, after);
-  // The mapping's targets are listed separately: in a large branch, their values might not be among the first.
-  const own = targetsOf(after).filter((target) =>
+  // The mapping's targets are listed separately: in a large branch, their values might not be among the first
+  // `MAX_VALUES`.
+  const innerTargets = targetsOf(after).filter((target) =>
     branches.some((branch) => branch !== target && isAtOrBelow(target, branch)),
   );
-  const asked = [...own, ...branches];
+  const asked = [...innerTargets, ...branches];
   const answers = await Promise.all(
     asked
       .slice(0, MAX_BRANCHES)
@@ -66,10 +68,11 @@ function changedBranches(before: Grant, after: Grant): string[] {
   const [old, next] = [rulesOf(before), rulesOf(after)];
   const lacking = (list: readonly AccessRule[], other: readonly AccessRule[]) =>
     list.filter(({ path, mode }) => other.findLast((rule) => rule.path === path)?.mode !== mode);
-  // In a target, `*` is a name. In the rule with the same path, it is a wildcard.
-  const widened =
+  // In a target, `*` is a name. In the rule with the same path, it is a wildcard. So when a grant changes between null
+  // and a list of rules, access can differ at a rule with `*`, although `rulesOf` shows no change.
+  const wildcardRules =
     (before.rules === null) === (after.rules === null) ? [] : next.filter(({ path }) => path.includes('*'));
-  const changed = [...lacking(old, next), ...lacking(next, old), ...widened];
+  const changed = [...lacking(old, next), ...lacking(next, old), ...wildcardRules];
   return [...new Set(changed.map(({ path }) => path.replace(/\/\*(\/.*)?$/s, '') || '/'))];
 }
 
@@ -92,7 +95,7 @@ export function mergeRules(
   const modesOf = (rules: Grant['rules']) =>
     new Map(ownRules(rulesOf({ ...theirs, rules })).map(({ path, mode }) => [path, mode]));
   const [old, next] = [modesOf(base), modesOf(mine)];
-  const isMine = ({ path }: AccessRule): boolean => old.get(path) !== next.get(path);
-  const kept = ownRules(rulesOf(theirs)).filter((rule) => !isMine(rule));
-  return withDerivedRules([...kept, ...ownRules(mine).filter(isMine)]);
+  const isChangedByMe = ({ path }: AccessRule): boolean => old.get(path) !== next.get(path);
+  const kept = ownRules(rulesOf(theirs)).filter((rule) => !isChangedByMe(rule));
+  return withDerivedRules([...kept, ...ownRules(mine).filter(isChangedByMe)]);
 }

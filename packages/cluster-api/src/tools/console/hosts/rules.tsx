@@ -38,6 +38,7 @@ interface RulesOwner {
   readonly host: ManagedHost;
   /** The version at which the host was read. */
   readonly version: number;
+  /** The mapping and the rules of the address that the page shows. */
   readonly grant: Grant;
 }
 
@@ -104,7 +105,7 @@ function RuleList({
 }) {
   if (rules === null) return <p class="padded muted">None, so it may read what its mapping shows.</p>;
   if (rules.length === 0) return <p class="padded muted">The list is empty, so it may read nothing.</p>;
-  const own = new Set(ownRules(rules));
+  const writtenRules = new Set(ownRules(rules));
   return (
     <ol class="rules">
       {rules.map((rule, i) => (
@@ -112,7 +113,7 @@ function RuleList({
           <span class="muted">{i + 1}</span>
           {rule.mode === ALLOW ? <Badge tone="good">allow</Badge> : <Badge tone="bad">forbid</Badge>}
           <Text of={rule.path} />
-          {own.has(rule) ? action?.(rule) : <span class="muted">follows from a rule with *</span>}
+          {writtenRules.has(rule) ? action?.(rule) : <span class="muted">follows from a rule with *</span>}
         </li>
       ))}
     </ol>
@@ -137,20 +138,21 @@ function Editor({
   const write = useWrite([rules, version]);
   const after = { ...grant, rules };
   const lengthError = findLengthError(typed, MAX_PATH_CHARACTERS);
-  const isPath = typed.startsWith('/') && lengthError === null;
+  const hasValidPath = typed.startsWith('/') && lengthError === null;
   const input = useRef<HTMLInputElement>(null);
   const change = (parts: Partial<Draft>): void => {
     write.clear();
     setDraft({ ...draft, ...parts });
-    // The pressed button is now gone or disabled.
+    // The pressed button is now gone or disabled, and would lose the focus.
     input.current?.focus();
   };
   const add = (kind: 'allow' | 'forbid') =>
     change({ rules: editGrant(after, { [kind]: [canonicalPath(typed)] }).rules, typed: '' });
   const isUnchanged = isSame(rules, grant.rules);
-  // The page is live, so most conflicts show before the user saves. The condition catches the others.
+  // The page is live, so most conflicts show before the user saves. The write's condition on the version catches the
+  // others.
   const hasConflict = !isSame(base, grant.rules) && !isUnchanged;
-  const isReady = !isUnchanged && !hasConflict;
+  const canSave = !isUnchanged && !hasConflict;
   useLateSuccess(write, isUnchanged, () => setDraft(null));
   useFocusReturn();
   useEffect(() => input.current?.focus(), []);
@@ -196,10 +198,10 @@ function Editor({
             onInput={(event) => setDraft({ ...draft, typed: event.currentTarget.value })}
             {...VERBATIM}
           />
-          <button type="button" disabled={!isPath} onClick={() => add('allow')}>
+          <button type="button" disabled={!hasValidPath} onClick={() => add('allow')}>
             Allow
           </button>
-          <button type="button" disabled={!isPath} onClick={() => add('forbid')}>
+          <button type="button" disabled={!hasValidPath} onClick={() => add('forbid')}>
             Forbid
           </button>
         </form>
@@ -208,7 +210,7 @@ function Editor({
         {isUnchanged && (
           <p class="muted">These are its present rules. Add or remove one to see what it gains and loses.</p>
         )}
-        {isReady && (
+        {canSave && (
           <Reach
             batch={{
               do: [
@@ -220,7 +222,7 @@ function Editor({
             }}
           />
         )}
-        {isReady && address !== undefined && <Preview address={address} before={grant} after={after} />}
+        {canSave && address !== undefined && <Preview address={address} before={grant} after={after} />}
         {(Object.keys(host.differs).length > 0 || host.next !== undefined) && (
           <Notice
             tone="warn"
@@ -238,12 +240,12 @@ function Editor({
             </button>
           </Notice>
         )}
-        {isReady && <Failure error={write.error} />}
+        {canSave && <Failure error={write.error} />}
       </div>
       <footer class="actions in-view">
         <span class="muted grow">
           {typed !== '' &&
-            (isPath
+            (hasValidPath
               ? 'Allow or forbid the typed path before you save.'
               : (lengthError ?? 'A path starts with /.'))}
         </span>
@@ -253,7 +255,7 @@ function Editor({
         <button
           type="button"
           class="primary"
-          disabled={!isReady || typed !== '' || write.isBusy}
+          disabled={!canSave || typed !== '' || write.isBusy}
           onClick={() => void save()}
         >
           Save rules

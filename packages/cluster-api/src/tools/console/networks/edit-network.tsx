@@ -7,13 +7,14 @@ import { Field, wordsIn } from '../parts/fields.tsx';
 import { MAX_LIST_CHARACTERS, MAX_NAME_CHARACTERS } from '../parts/limits.ts';
 import { shortened } from '../parts/text.tsx';
 
-const MODES = ['default', 'off', 'reported', 'required'] as const;
+/** Whether the network's guests need session tokens. `default` stands for no setting. */
+const SESSION_MODES = ['default', 'off', 'reported', 'required'] as const;
 const MAX_NUMBER_CHARACTERS = 16;
 
 interface Form {
   readonly proxies: string;
   readonly maxLag: string;
-  readonly session: (typeof MODES)[number];
+  readonly session: (typeof SESSION_MODES)[number];
   readonly neutron: boolean;
   readonly reports: boolean;
 }
@@ -55,7 +56,7 @@ function changesIn({ base, proxies, maxLag, session, neutron, reports }: Network
 }
 
 /** Whether a colleague has changed one of the user's settings in another way since the user began. */
-function overrides(draft: NetworkDraft, present: ManagedNetwork): boolean {
+function overridesColleague(draft: NetworkDraft, present: ManagedNetwork): boolean {
   const theirs = changesIn({ ...networkDraft(present), base: draft.base });
   return Object.entries(changesIn(draft)).some(
     ([setting, mine]) => setting in theirs && String(Reflect.get(theirs, setting)) !== String(mine),
@@ -69,7 +70,7 @@ export async function planNetwork(
   { client, signal }: PlanContext,
 ): Promise<Plan> {
   const state = await client.networks.get(name, { signal });
-  // The form of a new network shows the defaults, which an existing one may not have.
+  // The form of a new network shows the defaults, so it would mislead about a network that has other settings.
   if (state.found && draft?.isNew) throw new Error('This network has settings already. Edit them instead');
   const network = state.found ? state.value : { name };
   const { name: _, ...present } = network;
@@ -78,7 +79,7 @@ export async function planNetwork(
   return {
     differences: networkDifferences(name, state.found ? present : null, after),
     warnings:
-      draft && overrides(draft, network)
+      draft && overridesColleague(draft, network)
         ? ['Somebody else has changed the same settings meanwhile. Yours replace theirs.']
         : [],
     preview: (options) => client.dryRun.network(name, after, { ...options, onlyIf }),
@@ -89,7 +90,10 @@ export async function planNetwork(
   };
 }
 
-/** The form for the settings of a new or an existing network. */
+/**
+ * The form for the settings of a new or an existing network. A network is a named address space: `10.0.0.5@red` and
+ * `10.0.0.5@blue` are two clients.
+ */
 export function NetworkEditor({
   draft,
   onChange,
@@ -149,7 +153,12 @@ export function NetworkEditor({
       </div>
       <div class="row">
         Session tokens
-        <Switch label="Session tokens" options={MODES} value={draft.session} onChange={setter('session')} />
+        <Switch
+          label="Session tokens"
+          options={SESSION_MODES}
+          value={draft.session}
+          onChange={setter('session')}
+        />
       </div>
       <Check
         label="Its hosts may report their boot and password"

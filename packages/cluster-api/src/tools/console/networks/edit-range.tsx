@@ -47,7 +47,10 @@ export async function planRangeChange(
   return { ...plan, warnings: [...overridden, ...(await newNetworkWarnings([range], context))] };
 }
 
-/** The form that adds a range, or edits its mapping. */
+/**
+ * The form that adds a range, or edits its mapping. A range is a prefix whose addresses without a host share one
+ * mapping and its rules.
+ */
 export function RangeEditor({
   draft,
   onChange,

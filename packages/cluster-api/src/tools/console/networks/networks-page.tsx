@@ -27,8 +27,8 @@ const HEADS = [
 ];
 
 /**
- * The page Networks: each network with its counts and settings, and below them the ranges. If the search singles out
- * one network, only its ranges are listed.
+ * The page Networks: each network (a named address space) with its counts and settings, and below them the ranges. If
+ * the search singles out one network, only its ranges are listed.
  */
 export function NetworksPage() {
   const { client, scopes } = useSession();
@@ -42,11 +42,11 @@ export function NetworksPage() {
   });
   const text = query.trim().toLowerCase();
   const matching = read.value?.counts.networks.filter(({ name }) => name.includes(text)) ?? [];
-  const only =
+  const singledOut =
     text !== '' && matching.length === 1
       ? matching[0]?.name
       : matching.find(({ name }) => name === text)?.name;
-  const changesOf = (name: string, settings: ManagedNetwork | undefined) => (
+  const buttonsOf = (name: string, settings: ManagedNetwork | undefined) => (
     <td class="changes">
       <button
         type="button"
@@ -104,7 +104,7 @@ export function NetworksPage() {
                 <Table label="Networks" heads={[...HEADS, ...(scopes.admin ? ['Settings'] : [])]}>
                   {matching.slice(0, MAX_ROWS).map((one) => (
                     <NetworkRow key={one.name} counts={one} settings={settings.get(one.name)}>
-                      {scopes.admin && changesOf(one.name, settings.get(one.name))}
+                      {scopes.admin && buttonsOf(one.name, settings.get(one.name))}
                     </NetworkRow>
                   ))}
                 </Table>
@@ -119,7 +119,7 @@ export function NetworksPage() {
           }
         </Loaded>
       </div>
-      <Ranges key={only} network={only} />
+      <Ranges key={singledOut} network={singledOut} />
       {clearing !== null && (
         <Review
           title={`Remove the settings of ${clearing}?`}

@@ -33,7 +33,7 @@ export function Ranges({ network }: { readonly network: string | undefined }) {
       Add a range
     </button>
   );
-  const changesOf = (one: ManagedRange) => (
+  const buttonsOf = (one: ManagedRange) => (
     <td class="changes">
       <button
         type="button"
@@ -71,7 +71,7 @@ export function Ranges({ network }: { readonly network: string | undefined }) {
                 >
                   {items.map((one) => (
                     <RangeRow key={one.range} range={one}>
-                      {mayChange && changesOf(one)}
+                      {mayChange && buttonsOf(one)}
                     </RangeRow>
                   ))}
                 </Table>

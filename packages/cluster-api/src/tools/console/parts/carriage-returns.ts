@@ -15,7 +15,11 @@ export interface Edit {
   readonly pasted: string;
 }
 
-/** Repeats an edit of a text area on its raw text. */
+/**
+ * Repeats an edit of a text area on its raw text. `head` and `tail` count the characters at both ends that the edit
+ * left unchanged, which are taken from `raw`. The rest comes from `shown`, except that pasted text is taken as it was
+ * pasted.
+ */
 export function applyEdit(raw: string, { shown, caret, pasted }: Edit): string {
   if (!raw.includes('\r') && !pasted.includes('\r')) return shown;
   const before = normalized(raw);

@@ -45,7 +45,7 @@ function addressesOf(host: JsonValue | undefined): readonly string[] {
 export function groupsOf(changes: readonly Change[], records: readonly RecordChange[] = []): ChangeGroup[] {
   const hosts = records.filter(({ kind }) => kind === 'host');
   const verbs = new Map(hosts.map((host) => [host.path, verbOf(host)]));
-  const owned = new Set(
+  const hostAddresses = new Set(
     hosts.flatMap(({ before, after }) => [...addressesOf(before), ...addressesOf(after)]),
   );
   const found = new Map<string, Set<string>>();
@@ -55,6 +55,7 @@ export function groupsOf(changes: readonly Change[], records: readonly RecordCha
   for (const record of records) {
     const { kind, path } = record;
     const [host = ''] = path.split('/');
+    // The boot files and the session mode of an added or removed host are not listed beside it.
     if ((kind === 'file' || kind === 'session') && (verbs.get(host) ?? 'changed') !== 'changed') continue;
     if (kind === 'session') note('changed', 'host', path);
     // A network always counts as changed, never as added or removed, because it exists without settings too.
@@ -63,7 +64,8 @@ export function groupsOf(changes: readonly Change[], records: readonly RecordCha
   for (const change of changes) {
     const address = change.path.split('/').find(Boolean) ?? '';
     if (change.kind === 'data') note(verbOf(change), 'value', change.path);
-    else if (!owned.has(address)) note('changed', change.kind === 'rule' ? 'rule list' : 'mapping', address);
+    else if (!hostAddresses.has(address))
+      note('changed', change.kind === 'rule' ? 'rule list' : 'mapping', address);
   }
   return NOUNS.flatMap((noun) =>
     VERBS.flatMap((verb) => {
@@ -75,7 +77,7 @@ export function groupsOf(changes: readonly Change[], records: readonly RecordCha
 
 /**
  * Groups the differences of a plan, only into values and records. It is the fallback for a write whose preview is
- * missing, or shows the token nothing.
+ * missing, or lists no change that the user's token may read.
  */
 export function groupsOfDifferences(differences: readonly Difference[]): ChangeGroup[] {
   const verbs = { '+': 'added', '~': 'changed', '-': 'removed' } as const;

@@ -10,7 +10,7 @@ import { count, printableLines, Text } from './text.tsx';
 const MAX_INLINE_CHARACTERS = 120;
 const FIRST_LINES = 60;
 const BRIEF_LINES = 6;
-const MORE = 500;
+const MORE_PER_CLICK = 500;
 /** A comparison with more edits would block the page. Then both texts are shown whole. */
 const MAX_EDITS = 1000;
 
@@ -42,7 +42,7 @@ export function Differences({
           <Row key={difference.place} difference={difference} isBrief={isBrief} />
         ))}
       </ul>
-      <More left={of.length - max} noun="more difference" onClick={() => setMax(max + MORE)} />
+      <More left={of.length - max} noun="more difference" onClick={() => setMax(max + MORE_PER_CLICK)} />
     </div>
   );
 }
@@ -138,11 +138,11 @@ function Lines({
         </div>
       ))}
       {isCut && lines.length <= max ? (
-        <button type="button" class="more" onClick={() => setMax(max + MORE)}>
+        <button type="button" class="more" onClick={() => setMax(max + MORE_PER_CLICK)}>
           Show whole lines…
         </button>
       ) : (
-        <More left={lines.length - max} noun="more line" onClick={() => setMax(max + MORE)} />
+        <More left={lines.length - max} noun="more line" onClick={() => setMax(max + MORE_PER_CLICK)} />
       )}
     </div>
   );
@@ -155,7 +155,8 @@ function compare(from: string, to: string): string[] {
     text === '' ? [] : text.split('\n').map((line) => sign + line);
   if (patch === undefined) return [...marked('-', from), ...marked('+', to)];
   const all = patch.hunks.flatMap(({ lines }, i) => (i === 0 ? lines : ['⋯', ...lines]));
-  // Most values have no final line feed. The note on it matters only if one comes or goes.
-  const hasNewEnd = from !== '' && to !== '' && from.endsWith('\n') !== to.endsWith('\n');
-  return hasNewEnd ? all : all.filter((line) => !line.startsWith('\\'));
+  // Most values have no final line feed. The diff's note on that, a line that starts with `\`, matters only if a final
+  // line feed is added or removed.
+  const changesFinalLineFeed = from !== '' && to !== '' && from.endsWith('\n') !== to.endsWith('\n');
+  return changesFinalLineFeed ? all : all.filter((line) => !line.startsWith('\\'));
 }

@@ -17,23 +17,32 @@ export interface FieldProps extends Input {
   /** If set, the field is a text area with this many rows. */
   readonly rows?: number;
   /** Whether the text is stored byte for byte, so that its carriage returns must be kept. */
-  readonly isExact?: boolean;
+  readonly keepsCarriageReturns?: boolean;
 }
 
 /** A labelled text field with a hint or an error. While it has an error, its form can't be submitted. */
-export function Field({ label, hint, limit, fault, rows, isExact = false, onInput, ...rest }: FieldProps) {
+export function Field({
+  label,
+  hint,
+  limit,
+  fault,
+  rows,
+  keepsCarriageReturns = false,
+  onInput,
+  ...rest
+}: FieldProps) {
   const id = useId();
   const box = useRef<HTMLDivElement>(null);
-  const wrong = findLengthError(rest.value, limit) ?? fault ?? '';
+  const errorText = findLengthError(rest.value, limit) ?? fault ?? '';
   useLayoutEffect(
-    () => box.current?.querySelector<HTMLInputElement>('input, textarea')?.setCustomValidity(wrong),
-    [wrong],
+    () => box.current?.querySelector<HTMLInputElement>('input, textarea')?.setCustomValidity(errorText),
+    [errorText],
   );
-  const note = wrong || hint;
+  const note = errorText || hint;
   const common = {
     id,
     'aria-describedby': note ? `${id}-note` : undefined,
-    'aria-invalid': wrong !== '',
+    'aria-invalid': errorText !== '',
     ...rest,
   };
   return (
@@ -47,10 +56,10 @@ export function Field({ label, hint, limit, fault, rows, isExact = false, onInpu
           {...common}
         />
       ) : (
-        <TextArea rows={rows} isExact={isExact} onInput={onInput} {...common} />
+        <TextArea rows={rows} keepsCarriageReturns={keepsCarriageReturns} onInput={onInput} {...common} />
       )}
       {note && (
-        <small id={`${id}-note`} class={wrong && 'bad'}>
+        <small id={`${id}-note`} class={errorText && 'bad'}>
           {note}
         </small>
       )}
@@ -59,22 +68,28 @@ export function Field({ label, hint, limit, fault, rows, isExact = false, onInpu
 }
 
 type AreaProps = Omit<JSX.IntrinsicElements['textarea'], 'value' | 'onInput'> &
-  Pick<Input, 'value' | 'onInput'> & { readonly isExact: boolean; readonly area?: Ref<HTMLTextAreaElement> };
-
-/** A text area. With `isExact`, it keeps pasted carriage returns, and tells the user that the text has some. */
-export function TextArea({ value, onInput, isExact, area = null, ...rest }: AreaProps) {
-  const pasted = useRef('');
-  const note = (transfer: DataTransfer | null): void => {
-    pasted.current = isExact ? (transfer?.getData('text/plain') ?? '') : '';
+  Pick<Input, 'value' | 'onInput'> & {
+    readonly keepsCarriageReturns: boolean;
+    readonly area?: Ref<HTMLTextAreaElement>;
   };
-  const returns = isExact ? value.split('\r').length - 1 : 0;
+
+/**
+ * A text area. With `keepsCarriageReturns`, it keeps pasted carriage returns, and tells the user that the text has
+ * some.
+ */
+export function TextArea({ value, onInput, keepsCarriageReturns, area = null, ...rest }: AreaProps) {
+  const pasted = useRef('');
+  const rememberPasted = (transfer: DataTransfer | null): void => {
+    pasted.current = keepsCarriageReturns ? (transfer?.getData('text/plain') ?? '') : '';
+  };
+  const carriageReturns = keepsCarriageReturns ? value.split('\r').length - 1 : 0;
   return (
     <>
       <textarea
         ref={area}
         value={normalized(value)}
-        onPaste={(event) => note(event.clipboardData)}
-        onDrop={(event) => note(event.dataTransfer)}
+        onPaste={(event) => rememberPasted(event.clipboardData)}
+        onDrop={(event) => rememberPasted(event.dataTransfer)}
         onInput={({ currentTarget: { value: shown, selectionEnd: caret } }) => {
           onInput(applyEdit(value, { shown, caret, pasted: pasted.current }));
           pasted.current = '';
@@ -82,9 +97,10 @@ export function TextArea({ value, onInput, isExact, area = null, ...rest }: Area
         {...VERBATIM}
         {...rest}
       />
-      {returns > 0 && (
+      {carriageReturns > 0 && (
         <p class="row warn" role="status">
-          The text has {count(returns, 'carriage return')}, as in Windows line ends. They are stored too.
+          The text has {count(carriageReturns, 'carriage return')}, as in Windows line ends. They are stored
+          too.
           <button type="button" onClick={() => onInput(normalized(value))}>
             Use line feeds only
           </button>

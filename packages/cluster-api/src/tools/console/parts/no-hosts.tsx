@@ -1,8 +1,8 @@
 import { Empty } from './notice.tsx';
 
 /**
- * Stands in for the hosts of a cluster that has none. `isLegacyCluster`: it is below feature level 3, so it can't have
- * any.
+ * Stands in for the hosts of a cluster that has none. `isLegacyCluster`: the cluster is below feature level 3, so it
+ * can't have any.
  */
 export function NoHosts({ isLegacyCluster }: { readonly isLegacyCluster: boolean }) {
   return isLegacyCluster ? (

@@ -107,7 +107,10 @@ export function Warnings({ of, title }: { readonly of: readonly string[]; readon
   );
 }
 
-/** Warns that these members did not answer a peer query, so the requests in their logs are missing from the page. */
+/**
+ * Warns that these members of the cluster did not answer the node's query, so the guests' requests in their logs are
+ * missing from the page.
+ */
 export function UnreachableNodes({ of }: { readonly of: readonly SilentNode[] }) {
   if (of.length === 0) return null;
   const nodes = shortened(of.map(({ node }) => node).join(', '));

@@ -13,11 +13,11 @@ const MAX_COMPLETIONS = 8;
 /** The most targets that `useEmptyTargets` checks. Each takes one request. */
 const MAX_CHECKED = 20;
 
-type Typed = HTMLInputElement | HTMLTextAreaElement;
+type TextField = HTMLInputElement | HTMLTextAreaElement;
 
 /**
- * Returns the path that ends at the caret: a whole line, a target after `KEY=`, or a later layer. Null if there is
- * none.
+ * Returns the path that ends at the caret: a whole line, the path after `KEY=`, or the last path of `KEY=/A,/B`. Null
+ * if there is none.
  */
 export function pathBefore(text: string, caret: number): string | null {
   const line = text.slice(0, caret).split('\n').at(-1)?.trimStart() ?? '';
@@ -40,7 +40,7 @@ export function PathCompletion({
   const { client, scopes } = useSession();
   const [caret, setCaret] = useState(0);
   const typed = pathBefore(text, caret);
-  const field = useRef<Typed | null>(null);
+  const field = useRef<TextField | null>(null);
   const { value: paths = [], isOutdated } = useRead(
     String(typed),
     async (options) => {
@@ -58,7 +58,7 @@ export function PathCompletion({
     },
     { keepsLast: true },
   );
-  const follow = ({ target }: Event): void => {
+  const trackCaret = ({ target }: Event): void => {
     if (!(target instanceof HTMLInputElement || target instanceof HTMLTextAreaElement)) return;
     field.current = target;
     setCaret(target.selectionEnd ?? 0);
@@ -76,7 +76,7 @@ export function PathCompletion({
     .map((path) => path.replace(/\/$/, ''))
     .filter((path) => typed !== null && path !== typed && path.startsWith(typed));
   return (
-    <div class="completing" onInput={follow}>
+    <div class="completing" onInput={trackCaret}>
       {children}
       <fieldset class="completions" aria-label="Completions" aria-busy={isOutdated}>
         {offered.map((path) => (
@@ -90,7 +90,8 @@ export function PathCompletion({
 }
 
 /**
- * Returns the targets of a mapping that have no data. It checks only the first `MAX_CHECKED` that the token may read.
+ * Returns those targets of a mapping (the paths that its keys lead to) that have no data. It checks only the first
+ * `MAX_CHECKED` that the token may read.
  */
 export function useEmptyTargets(targets: readonly string[]): readonly string[] {
   const { client, scopes } = useSession();

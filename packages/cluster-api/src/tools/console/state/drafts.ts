@@ -2,7 +2,8 @@ import { useState } from 'preact/hooks';
 import { readStored, writeStored } from './storage.ts';
 
 // A draft is the unsaved content of a form. It outlives the form: the user may look at another page, reload, or have to
-// sign in again. A draft may contain secrets, so it is in the tab's storage only between two loads of the page.
+// sign in again. A draft may contain secrets, so it is kept in memory. It is in the tab's storage only from the
+// unloading of the page until the next load.
 
 /**
  * The key in the storage. Raise its number when a draft changes its shape, because a reload may bring a new release.
@@ -38,8 +39,8 @@ export function dropDrafts(): void {
 }
 
 /**
- * Records who has signed in, and drops the drafts of any other credential: they contain values that this credential may
- * not be allowed to read.
+ * Records who has signed in, and drops the drafts of any other credential: they contain values that the new credential
+ * may not be allowed to read.
  */
 export function setDraftOwner(name: string | null): void {
   if (name !== owner) dropDrafts();

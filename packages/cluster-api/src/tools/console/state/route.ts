@@ -4,7 +4,8 @@ import { HOST_LIST_SORTS, STATE_FILTERS } from '@metad/metad-api/internal/host-o
 import { useLayoutEffect, useState } from 'preact/hooks';
 
 // The console's routes: `LINKS` makes the link to each page, and `routeOf` parses it. The route is in the URL's
-// fragment. So links work below any path of a proxy, and names never reach the proxy's log.
+// fragment. A browser does not send the fragment. So links work below any path of a proxy, and the names in them never
+// reach the proxy's log.
 
 export const HISTORY_KINDS = ['all', 'data', 'host', 'mapping', 'rule', 'range', 'network'] as const;
 
@@ -29,6 +30,7 @@ export type Route =
   | { readonly type: 'start' | 'guests' | 'cluster' | 'networks' | 'unknown' }
   /** `cursors` has the cursor of each page after the first, up to the shown one. */
   | { readonly type: 'hosts'; readonly filter: HostFilter; readonly cursors: readonly string[] }
+  /** `address` and `like` prefill the form. `like` names a host to copy. */
   | { readonly type: 'addHost'; readonly address: string; readonly like: string }
   /** For a host and a client, `path` is the path that the page explains. */
   | { readonly type: 'host'; readonly name: string; readonly path: string }

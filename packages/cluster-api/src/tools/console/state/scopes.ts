@@ -1,8 +1,8 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store/internal/path';
 import type { CredentialScopes, HistoryEntry, ManagedHost } from '@metad/metad-api/client';
 
-// Checks of the token's scopes. They decide only which pages and buttons the console offers. The node decides what is
-// allowed, and checks every request.
+// Checks of the scopes of the token with which the user has signed in. They decide only which pages and buttons the
+// console offers. The node decides what is allowed, and checks every request.
 
 /** Returns the paths that the scope covers, without those that are below another. */
 export function pathsOf(scopes: CredentialScopes, scope: 'read' | 'write'): readonly string[] {
@@ -24,7 +24,10 @@ export function maySeeHosts(scopes: CredentialScopes): boolean {
   return hasScope(scopes, 'rules') || mayAccess(scopes, 'read', ROOT);
 }
 
-/** A host with an identity needs `admin`, because whoever changes it could get its identity tokens. */
+/**
+ * A host with an identity can get identity tokens: JWTs that name it. Changing such a host needs `admin`, because
+ * whoever gives it an address can fetch those JWTs.
+ */
 export function mayChangeHost(scopes: CredentialScopes, { identity }: ManagedHost): boolean {
   return identity === undefined ? hasScope(scopes, 'rules') : scopes.admin === true;
 }
@@ -55,12 +58,16 @@ export function mayChangeBootFiles(scopes: CredentialScopes, host: ManagedHost):
   );
 }
 
-/** Whether the version can be undone, and the scopes cover all its changes. `useMayUndo` also checks for identities. */
+/**
+ * Whether the version can be undone, and the scopes cover all its changes. `useMayUndo` also checks whether a changed
+ * host has an identity.
+ */
 export function mayUndo(
   scopes: CredentialScopes,
   { undo, changed, within, records = [] }: HistoryEntry,
 ): boolean {
   if (!undo || scopes.admin) return undo;
+  // If the changes were too large to keep, `changed` is null, and `within` may name the branches that contain them.
   const changes = [...(changed ?? within ?? [{ kind: 'data', path: ROOT }]), ...records];
   return changes.every(({ kind, path }) => {
     if (kind === 'data') return mayAccess(scopes, 'write', path);

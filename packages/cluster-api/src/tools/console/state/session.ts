@@ -22,8 +22,9 @@ export interface SessionStatus extends OwnCredential {
 }
 
 /**
- * The connection to the one node that served the page. Its status poll asks `/v1/whoami` each second for the version,
- * the scopes and a quorum. When the answer changes, each `useRead` without an interval of its own reads again.
+ * The connection to the one node that served the page. Its status poll asks `/v1/whoami` each second for the version of
+ * the cluster's state, the token's scopes and a quorum. When the answer changes, each `useRead` without an interval of
+ * its own reads again.
  *
  * The console uses no long polls. Each would download a whole branch for each change, and hold one of the six
  * connections that a browser allows for all tabs.

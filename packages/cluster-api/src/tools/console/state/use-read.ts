@@ -3,8 +3,8 @@ import { isKind, pause, useSession } from './session.ts';
 
 const RETRY_MS = 1000;
 /**
- * After a costly read, the pause is this many times its duration. So it takes at most 5% of the node's time, unless it
- * is so slow that `MAX_REST_MS` applies.
+ * After a costly read, the pause is this many times its duration. So the read takes at most 5% of the node's time,
+ * unless it is so slow that `MAX_REST_MS` applies.
  */
 const REST_FACTOR = 20;
 /** The factor for a costly read with `everyMs`. It is smaller, because the user is waiting for the result to change. */
@@ -15,7 +15,7 @@ const MAX_REST_MS = 10_000;
 export const ONCE = { everyMs: 86_400_000 };
 
 /**
- * The options for the client's calls in a read. Reads are local, so that pages work without a quorum, and the session's
+ * The options for the client's calls in a read. Reads are local, so that pages work without a quorum. The session's
  * status poll tells whether the node is current. A stale page overwrites nothing, because each write has conditions.
  */
 export interface ReadOptions {
@@ -53,17 +53,17 @@ export function useRead<T>(
 ): Read<T> {
   const { session } = useSession();
   const [result, setResult] = useState<{ key: string; value?: T | undefined; error?: unknown } | null>(null);
-  const newest = useRef(read);
-  newest.current = read;
+  const newestRead = useRef(read);
+  newestRead.current = read;
   useLayoutEffect(() => {
     const leaving = new AbortController();
     const { signal } = leaving;
     const readOnce = async (): Promise<void> => {
       // Taken first, so that a change during the read is not missed.
-      const changed = session.nextChange;
+      const nextChange = session.nextChange;
       const startMs = performance.now();
       try {
-        const value = await newest.current({ signal, consistency: 'local' });
+        const value = await newestRead.current({ signal, consistency: 'local' });
         if (!signal.aborted) setResult({ key, value });
       } catch (error) {
         if (signal.aborted) return;
@@ -77,7 +77,7 @@ export function useRead<T>(
       }
       const factor = everyMs === undefined ? REST_FACTOR : POLL_REST_FACTOR;
       if (isCostly) await pause(Math.min((performance.now() - startMs) * factor, MAX_REST_MS));
-      return everyMs === undefined ? changed : waitInterval(everyMs, signal);
+      return everyMs === undefined ? nextChange : waitInterval(everyMs, signal);
     };
     void (async () => {
       while (!signal.aborted) await readOnce();

@@ -24,16 +24,17 @@ export interface Write {
 export function useWrite(request: unknown): Write {
   const { session } = useSession();
   const [state, setState] = useState<{ isBusy: boolean; error: unknown }>({ isBusy: false, error: null });
-  const unsettled = useRef<{ readonly request: string; readonly key: string } | null>(null);
+  // The last write while its outcome is unknown, with its idempotency key.
+  const pendingWrite = useRef<{ readonly request: string; readonly key: string } | null>(null);
   const send: Write['send'] = async (done, write) => {
     const text = JSON.stringify(request);
-    const key = unsettled.current?.request === text ? unsettled.current.key : newKey();
-    unsettled.current = { request: text, key };
+    const key = pendingWrite.current?.request === text ? pendingWrite.current.key : newKey();
+    pendingWrite.current = { request: text, key };
     setState({ isBusy: true, error: null });
     try {
       const result = await write({ idempotencyKey: key });
       const { version, isFinal } = result;
-      unsettled.current = null;
+      pendingWrite.current = null;
       setState({ isBusy: false, error: null });
       announce({
         text: `${done} as version ${version}.${isFinal ? " It can't be undone." : ''}`,
@@ -42,7 +43,7 @@ export function useWrite(request: unknown): Write {
       });
       return result;
     } catch (error) {
-      if (!isKind(error, 'unknownOutcome') && !isKind(error, 'unavailable')) unsettled.current = null;
+      if (!isKind(error, 'unknownOutcome') && !isKind(error, 'unavailable')) pendingWrite.current = null;
       setState({ isBusy: false, error });
       return null;
     } finally {
@@ -57,12 +58,12 @@ export function useWrite(request: unknown): Write {
  * `clear` the write on each edit. Otherwise an edit back to the present state would count as that success.
  */
 export function useLateSuccess({ error }: Write, isApplied: boolean, close: () => void): void {
-  const isSettled = isApplied && error !== null;
+  const hasSucceededLate = isApplied && error !== null;
   useEffect(() => {
-    if (!isSettled) return;
+    if (!hasSucceededLate) return;
     announce({ text: 'Saved. The node has your change already.', warnings: [] });
     close();
-  }, [isSettled]);
+  }, [hasSucceededLate]);
 }
 
 function newKey(): string {

@@ -20,8 +20,8 @@ const REMEDIES: RemedyTexts = {
  */
 const TYPED_PARAMETERS = new Set(['ip', 'search', 'prefix', 'text']);
 
-/** The members of records that the console's pages call by another name than the API. */
-const MEMBERS = new Map([
+/** The fields of records that the console's pages call by another name than the API. */
+const FIELD_LABELS = new Map([
   ['instanceId', 'instance id'],
   ['maxLag', 'maximum lag'],
   ['neutron', 'OpenStack'],
@@ -32,8 +32,8 @@ export function errorText(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const details = detailsOf(error);
   if (details === null) return error.message;
-  const { parameter = '', ...unnamed } = details;
-  return textOf(TYPED_PARAMETERS.has(parameter) ? unnamed : details, REMEDIES);
+  const { parameter = '', ...withoutParameter } = details;
+  return textOf(TYPED_PARAMETERS.has(parameter) ? withoutParameter : details, REMEDIES);
 }
 
 /** The warnings of a preview or of a write. */
@@ -41,7 +41,7 @@ export function warningsIn(result: Warned | null | undefined): string[] {
   return warningTexts(result ?? {}, REMEDIES);
 }
 
-/** Returns the label of a difference, with the console's name for a record's member. */
+/** Returns the label of a difference, with the console's name for a record's field. */
 export function labelOf({ place, member }: Difference): string {
-  return member === undefined ? place : `${MEMBERS.get(member.name) ?? member.name} of ${member.record}`;
+  return member === undefined ? place : `${FIELD_LABELS.get(member.name) ?? member.name} of ${member.record}`;
 }

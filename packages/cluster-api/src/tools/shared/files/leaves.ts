@@ -2,13 +2,13 @@ import { canonicalPath, isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/inte
 import { FileError } from '../../../common/files/file-error.ts';
 import { addBranchesAbove, type Parsed, type Tree } from './tree.ts';
 
-/** Limits the memory of repeated paths. A node allows far less. */
+/** Each value's path repeats all keys above it, so long keys multiply the memory. A node allows far shorter paths. */
 const MAX_PATH_CHARACTERS = 16 * 1024;
 const MAX_CHARACTERS = 1024 ** 3;
 
 /**
- * Flattens parsed documents into values by path. It refuses two values for one path, and a value above another. So
- * after a write, each value can be read back: none hides or overwrites another.
+ * Flattens parsed documents into values by path. It refuses two values for one path, and a value above another, such as
+ * `/a` with `/a/b`. So after a write, each value can be read back: none hides or overwrites another.
  */
 export class Leaves {
   readonly values = new Map<string, string>();
@@ -32,12 +32,12 @@ export class Leaves {
         return;
       }
       if (Array.isArray(part) && path !== ROOT) this.lists.add(path);
-      for (const [key, member] of Object.entries(part)) {
+      for (const [key, child] of Object.entries(part)) {
         keys.push(key);
         // As in the API, a key may be a relative path.
         const below = canonicalPath(path === ROOT ? `/${key}` : `${path}/${key}`);
         if (!isAtOrBelow(below, base)) fail(`the key ${JSON.stringify(key)} leads out of ${base}`);
-        visit(below, member);
+        visit(below, child);
         keys.pop();
       }
     };
@@ -59,13 +59,13 @@ export class Leaves {
   #findProblem(path: string): string | null {
     if (path === ROOT) return "the root can't have a value; name a path below it";
     if (this.values.has(path)) return `${path} gets two values; keep one`;
-    if (this.branches.has(path)) return bothKinds(path);
+    if (this.branches.has(path)) return describeValueAndBranch(path);
     for (let up = parentOf(path); up !== null && !this.branches.has(up); up = parentOf(up))
-      if (this.values.has(up)) return bothKinds(up);
+      if (this.values.has(up)) return describeValueAndBranch(up);
     return null;
   }
 }
 
-function bothKinds(path: string): string {
+function describeValueAndBranch(path: string): string {
   return `${path} gets a value and also values below it; a slash in a key separates names, and an empty key is no name`;
 }

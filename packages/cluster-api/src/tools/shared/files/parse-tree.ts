@@ -57,7 +57,7 @@ interface Source {
   readonly isJson: boolean;
 }
 
-/** The offset of each member of each object and list. */
+/** The offset of each key or item of each object and list. */
 type Offsets = Map<Tree, Map<string, number>>;
 
 /**
@@ -92,12 +92,13 @@ interface Anchor {
   readonly tree: Tree;
   readonly values: number;
   readonly characters: number;
+  /** How many levels of lists and maps the part has. */
   readonly height: number;
 }
 
 /**
- * Builds a tree from the parser's events, and enforces the limits. With `offsets`, it also records where each member
- * starts.
+ * Builds a tree from the parser's events, and enforces the limits. With `offsets`, it also records where each key and
+ * item starts.
  */
 class TreeBuilder {
   #source: Source;
@@ -109,6 +110,7 @@ class TreeBuilder {
   #offset = 0;
   #values = 0;
   #characters = 0;
+  /** The greatest depth within the part that is being read, with aliases expanded. */
   #deepest = 0;
 
   constructor(source: Source, offsets: Offsets | null) {
@@ -120,20 +122,26 @@ class TreeBuilder {
   build(): Pick<ParsedText, 'tree' | 'form'> & { readonly source: Source } {
     this.#events = this.#parse();
     let result: Pick<ParsedText, 'tree' | 'form'> = { tree: '', form: 'empty' };
-    // Each document is a start, one node and an end.
+    // Each document is a start event, the events of one tree, and an end event.
     for (this.#next = 1; this.#next < this.#events.length; this.#next += 2) {
+      // An empty document, as after a final `---`, is an unquoted scalar with a negative `valueStart`. It is ignored.
       const first = this.#events[this.#next];
-      const isWords = first?.type === EVENT_ID.SCALAR && first.style === SCALAR_STYLE.PLAIN;
-      if (result.form !== 'empty' && !(isWords && first.valueStart < 0)) {
+      const isUnquotedScalar = first?.type === EVENT_ID.SCALAR && first.style === SCALAR_STYLE.PLAIN;
+      if (result.form !== 'empty' && !(isUnquotedScalar && first.valueStart < 0)) {
         this.#moveTo(first);
         this.#fail('a second document starts here; keep one document in a file');
       }
-      const tree = this.#node(0, false);
-      if (!isWords || first.valueStart >= 0) result = { tree, form: isWords ? 'words' : 'document' };
+      const tree = this.#readTree(0, false);
+      if (!isUnquotedScalar || first.valueStart >= 0)
+        result = { tree, form: isUnquotedScalar ? 'words' : 'document' };
     }
     return { ...result, source: this.#source };
   }
 
+  /**
+   * Returns the parser's events. After an error at a closing bracket, it indents such brackets and tries once more.
+   * Other errors get a better message if a JSON comment or a no-break space is the likely cause.
+   */
   #parse({ mayIndent } = { mayIndent: true }): Event[] {
     const { text, name } = this.#source;
     MARK.lastIndex = 0;
@@ -162,7 +170,8 @@ class TreeBuilder {
     }
   }
 
-  #node(depth: number, isInFlow: boolean, isKey = false): Tree {
+  /** Reads the next scalar, alias, list or map. `isInFlow`: it stands between brackets or braces. */
+  #readTree(depth: number, isInFlow: boolean, isKey = false): Tree {
     const event = this.#events[this.#next++] as AliasEvent | ScalarEvent | MappingEvent | SequenceEvent;
     this.#moveTo(event);
     if (event.type === EVENT_ID.ALIAS) return this.#alias(event, depth);
@@ -174,7 +183,7 @@ class TreeBuilder {
     let tree: Tree;
     if (event.type === EVENT_ID.SCALAR) tree = this.#scalar(event, isInFlow, isKey || tag === '!!str');
     else if (event.type === EVENT_ID.SEQUENCE) tree = this.#list(event, depth + 1);
-    else tree = this.#members(event, depth + 1);
+    else tree = this.#map(event, depth + 1);
     this.#count(isKey ? 0 : 1, typeof tree === 'string' ? tree.length : 0);
     if (event.anchorStart >= 0)
       this.#anchors.set(text.slice(event.anchorStart, event.anchorEnd), {
@@ -198,56 +207,58 @@ class TreeBuilder {
     return anchor.tree;
   }
 
+  /** Returns a scalar's text. YAML's words for null become the empty text, unless `keepsNull` is set. */
   #scalar(event: ScalarEvent, isInFlow: boolean, keepsNull: boolean): string {
     const { text, isJson } = this.#source;
     const value = getScalarValue(text, event).toWellFormed();
-    const isPlain = event.style === SCALAR_STYLE.PLAIN;
-    // In a YAML file, `[mount //nas/share /mnt]` has no comment.
-    if (isPlain && isInFlow && COMMENT.test(value) && /[\s"]/.test(value) && JSON_START.test(text)) {
+    const isUnquoted = event.style === SCALAR_STYLE.PLAIN;
+    // YAML takes a `//` comment within JSON for a part of a scalar. That is refused only if the file starts like JSON:
+    // in a YAML file, `[mount //nas/share /mnt]` has no comment.
+    if (isUnquoted && isInFlow && COMMENT.test(value) && /[\s"]/.test(value) && JSON_START.test(text)) {
       this.#offset += Math.max(0, text.slice(event.valueStart, event.valueEnd).search(COMMENT));
       this.#fail(NO_COMMENTS);
     }
-    if (isJson && event.style !== SCALAR_STYLE.DOUBLE_QUOTED && !(isPlain && JSON_WORD.test(value)))
+    if (isJson && event.style !== SCALAR_STYLE.DOUBLE_QUOTED && !(isUnquoted && JSON_WORD.test(value)))
       this.#fail('this is not JSON, which needs double quotes around text');
-    if (!isPlain) return value;
+    if (!isUnquoted) return value;
     if (value === '' && event.anchorStart >= 0) this.#fail(`YAML reads a leading "&" as an anchor; ${QUOTE}`);
     return !keepsNull && NULL.test(value) ? '' : value;
   }
 
   #list({ style }: SequenceEvent, depth: number): Tree {
     const items: Tree[] = [];
-    while (!this.#isAtEnd()) {
+    while (!this.#consumeEnd()) {
       this.#moveTo(this.#events[this.#next]);
-      this.#remember(items, String(items.length));
-      items.push(this.#node(depth, style === COLLECTION_STYLE.FLOW));
+      this.#recordOffset(items, String(items.length));
+      items.push(this.#readTree(depth, style === COLLECTION_STYLE.FLOW));
     }
     return items;
   }
 
-  #members({ style }: MappingEvent, depth: number): Tree {
+  #map({ style }: MappingEvent, depth: number): Tree {
     const isFlow = style === COLLECTION_STYLE.FLOW;
-    const members = newTreeMap();
+    const map = newTreeMap();
     const merged: Tree[] = [];
-    while (!this.#isAtEnd()) {
+    while (!this.#consumeEnd()) {
       const event = this.#events[this.#next];
-      const key = this.#node(depth, isFlow, true);
+      const key = this.#readTree(depth, isFlow, true);
       if (typeof key !== 'string')
         return this.#fail(
           'a key must be text; fill in a template such as {{ name }} first, or put it in quotes',
         );
-      if (key in members) this.#fail(`the key ${JSON.stringify(key.slice(0, 80))} occurs twice; keep one`);
-      this.#remember(members, key);
-      const value = this.#node(depth, isFlow);
+      if (key in map) this.#fail(`the key ${JSON.stringify(key.slice(0, 80))} occurs twice; keep one`);
+      this.#recordOffset(map, key);
+      const value = this.#readTree(depth, isFlow);
       const scalar = event?.type === EVENT_ID.SCALAR ? event : null;
       if (value === '' && scalar !== null) this.#expectNoHash(scalar);
-      if (key !== '<<' || scalar?.style !== SCALAR_STYLE.PLAIN) members[key] = value;
+      if (key !== '<<' || scalar?.style !== SCALAR_STYLE.PLAIN) map[key] = value;
       else for (const one of Array.isArray(value) ? value : [value]) merged.push(one);
     }
     for (const other of merged) {
       if (!isTreeMap(other)) return this.#fail('"<<" merges keys, so it needs an alias such as *defaults');
-      for (const [key, value] of Object.entries(other)) members[key] ??= value;
+      for (const [key, value] of Object.entries(other)) map[key] ??= value;
     }
-    return members;
+    return map;
   }
 
   /** Refuses `colour: #f00`, which YAML would read as an empty value and a comment. */
@@ -256,7 +267,8 @@ class TreeBuilder {
       this.#fail(`YAML reads a leading "#" as a comment; ${QUOTE}, else write a space after "#"`);
   }
 
-  #isAtEnd(): boolean {
+  /** Skips the next event if it ends a list or a map, and returns whether it did. */
+  #consumeEnd(): boolean {
     if (this.#events[this.#next]?.type !== EVENT_ID.POP) return false;
     this.#next += 1;
     return true;
@@ -273,7 +285,7 @@ class TreeBuilder {
     );
   }
 
-  #remember(parent: Tree, key: string): void {
+  #recordOffset(parent: Tree, key: string): void {
     this.#offsets?.set(parent, (this.#offsets.get(parent) ?? new Map()).set(key, this.#offset));
   }
 

@@ -25,7 +25,7 @@ export function isTreeMap(tree: Tree | undefined): tree is TreeMap {
 }
 
 /** An object in which `__proto__` is an ordinary key. */
-export function newTreeMap<Member = Tree>(): Record<string, Member> {
+export function newTreeMap<Value = Tree>(): Record<string, Value> {
   return Object.create(null);
 }
 
@@ -64,7 +64,7 @@ export function treeOf(base: string, values: Iterable<readonly [path: string, va
 
 function withLists(branch: Record<string, Tree>, mayBeList: boolean): Tree {
   const entries = Object.entries(branch);
-  for (const [name, member] of entries) if (isTreeMap(member)) branch[name] = withLists(member, true);
+  for (const [name, child] of entries) if (isTreeMap(child)) branch[name] = withLists(child, true);
   const isList = mayBeList && entries.length > 0 && entries.every(([name], at) => name === String(at));
   return isList ? Object.values(branch) : branch;
 }

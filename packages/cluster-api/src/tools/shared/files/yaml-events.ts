@@ -1,8 +1,11 @@
 import { EVENT_ID, type Event, parseEvents, YAMLException } from 'js-yaml';
 
-// Users' files are read with js-yaml, although a node uses the library yaml. For 40,000 keys, js-yaml took under 0.1 s. yaml
-// took 12 s, and 0.4 s without its check for repeated keys. yaml keeps comments, which the file of contexts needs.
-// js-yaml is stricter than other readers about control characters, tabs and closing brackets; this file evens that out.
+// Users' files are read with the library `js-yaml`, although a node uses the library `yaml`. For 40,000 keys, `js-yaml`
+// took under 0.1 s. `yaml` took 12 s, and 0.4 s without its check for repeated keys. metadctl uses `yaml` for its file
+// of contexts, because `yaml` keeps comments.
+//
+// `js-yaml` is stricter than other readers about control characters, tabs and closing brackets. This file makes it
+// accept them.
 
 export const MAX_DEPTH = 100;
 
@@ -17,8 +20,8 @@ const BEFORE_CLOSER = /^(?= *[\]}])/gm;
  * The events have only offsets, so values taken from `text` keep those characters.
  */
 export function eventsOf(text: string): Event[] {
-  const plain = text.replace(UNPRINTABLE, '_').replace(INNER_TABS, (gap) => ' '.repeat(gap.length));
-  return parseEvents(plain, { maxDepth: MAX_DEPTH });
+  const cleaned = text.replace(UNPRINTABLE, '_').replace(INNER_TABS, (gap) => ' '.repeat(gap.length));
+  return parseEvents(cleaned, { maxDepth: MAX_DEPTH });
 }
 
 /**

@@ -15,8 +15,12 @@ import type { BatchPlan } from '../previews.ts';
 import { targetOf } from '../values.ts';
 import { type Client, firstGrant, grantsDiffer, type Host, waitingNetworks } from './host.ts';
 
-// Plans the change of a host, for metadctl and the console alike. The caller reads the host and says which addresses
-// and grants it shall have. The plan is one conditional batch, with the differences to show before it is sent.
+// Plans the change of a host, for metadctl and the console alike. A host is the record of a VM. Each of its addresses
+// has a grant: a mapping with its access rules. The caller reads the host and says which addresses and grants it shall
+// have. The plan is one conditional batch, with the differences to show before it is sent.
+//
+// A host also keeps grants for future addresses: one while it has no address at all, and in `next` those of addresses
+// that it has released, by network.
 
 /** The settings of a host, which all its addresses share. An omitted setting stays unchanged. */
 export type Settings = Pick<HostPatch, 'instanceId' | 'tenant' | 'session' | 'networks' | 'identity'>;
@@ -55,7 +59,7 @@ export function planChange(change: HostChange): BatchPlan {
   return {
     differences: [
       ...clientDifferences(change),
-      ...nextDifferences(change),
+      ...releasedGrantDifferences(change),
       ...settingDifferences(change),
       ...(boot?.differences ?? []),
     ],
@@ -75,7 +79,7 @@ export function planRemoval(host: Host): BatchPlan {
   return {
     differences: [
       ...clientDifferences({ before: host, clients: [], edit: () => NO_GRANT }),
-      ...nextDifferences({ before: host, clients: [], edit: () => NO_GRANT }),
+      ...releasedGrantDifferences({ before: host, clients: [], edit: () => NO_GRANT }),
       ...recordDifferences(
         `host ${name}`,
         { instanceId, tenant, session, ...identityMembers(identity), files },
@@ -86,20 +90,26 @@ export function planRemoval(host: Host): BatchPlan {
   };
 }
 
-/** Returns the write of the host's record, followed by writes for the addresses whose grants that does not set. */
+/**
+ * Returns the write of the host's record, followed by writes for the addresses whose grants the record's write does not
+ * set.
+ */
 function hostOperations(name: string, change: HostChange): (BatchOperation | BatchPatch)[] {
   const { before, clients, owners, settings, boot } = change;
   const addresses = clients.map(({ address }) => address);
   const hasNewAddresses = addresses.join() !== before.clients.map(({ address }) => address).join();
   const isNew = before.record === null;
-  const whole = wholeGrant(change);
-  const next = [...editedNext(change)].filter(
-    ([network, grant]) => !isSame(grant, whole ?? releasedGrantsOf(before.record).get(network) ?? grant),
+  const hostGrant = hostWideGrant(change);
+  const next = [...editedReleasedGrants(change)].filter(
+    ([network, grant]) => !isSame(grant, hostGrant ?? releasedGrantsOf(before.record).get(network) ?? grant),
   );
   const parts = {
     ...settings,
     ...((isNew || hasNewAddresses) && { addresses }),
-    ...(whole && !(isNew && isSame(whole, fromStored(unruledGrant(name)))) && grantDocument(whole)),
+    // A new host gets `unruledGrant` by default, so that grant need not be sent.
+    ...(hostGrant &&
+      !(isNew && isSame(hostGrant, fromStored(unruledGrant(name)))) &&
+      grantDocument(hostGrant)),
     ...(next.length > 0 && {
       next: Object.fromEntries(next.map(([one, grant]) => [one, grantDocument(grant)])),
     }),
@@ -114,29 +124,36 @@ function hostOperations(name: string, change: HostChange): (BatchOperation | Bat
   return [
     write,
     ...clients.flatMap((client) => {
-      const present = whole ?? presentGrant(client.address, before);
+      const present = hostGrant ?? presentGrant(client.address, before);
       if (present !== undefined && isSame(present, client)) return [];
-      // An address that loses both its mapping and its rules would be released.
+      // An address that loses both its mapping and its rules would be released. An empty list of rules keeps it.
       return grantOperations(isEmpty(client) ? { ...client, rules: [] } : client, present);
     }),
   ];
 }
 
-/** Returns the grant to write for the whole host. Null if its addresses are written one by one, or not at all. */
-function wholeGrant(change: HostChange): Grant | null {
+/**
+ * Returns the grant to write for the whole host. Null if its addresses are written one by one, or not at all.
+ * - It is null if only single addresses change while the host awaits an address.
+ * - Otherwise, if all its grants are equal after the change, that grant is returned, unless none of them changes.
+ * - If they differ, the edited grant is returned only for a host that awaits an address. `hostOperations` then writes
+ *   the grants that differ from it.
+ */
+function hostWideGrant(change: HostChange): Grant | null {
   const { before, clients, edit } = change;
   const edited = editedGrant(change);
-  const isEdited = before.record === null || !isSame(edited, firstGrant(before));
-  const isWaiting = clients.length === 0 || waitingNetworks(before, clients).length > 0;
+  const isGrantEdited = before.record === null || !isSame(edited, firstGrant(before));
+  const awaitsAddress = clients.length === 0 || waitingNetworks(before, clients).length > 0;
   // A grant for the whole host would also apply to its future addresses. The change of a single address must not reach
-  // those.
-  if (edit === undefined && isWaiting) return null;
-  const next = editedNext(change);
+  // the future ones.
+  if (edit === undefined && awaitsAddress) return null;
+  const next = editedReleasedGrants(change);
   if (grantsDiffer([...(clients.length === 0 ? [edited] : clients), ...next.values()]))
-    return isWaiting && isEdited ? edited : null;
+    return awaitsAddress && isGrantEdited ? edited : null;
   const isChanged = (client: Client) => !isSame(client, presentGrant(client.address, before) ?? NO_GRANT);
-  const changes = clients.length === 0 ? isEdited : before.record === null || clients.some(isChanged);
-  return changes || nextDifferences(change).length > 0 ? (clients[0] ?? edited) : null;
+  const changesGrant =
+    clients.length === 0 ? isGrantEdited : before.record === null || clients.some(isChanged);
+  return changesGrant || releasedGrantDifferences(change).length > 0 ? (clients[0] ?? edited) : null;
 }
 
 function editedGrant({ before, start = firstGrant(before), edit }: HostChange): Grant {
@@ -147,7 +164,7 @@ function editedGrant({ before, start = firstGrant(before), edit }: HostChange): 
  * Returns the grants of the released addresses after the change, by network. A new address uses up the grant of its
  * network.
  */
-function editedNext({ before, clients, edit }: HostChange): Map<string, Grant> {
+function editedReleasedGrants({ before, clients, edit }: HostChange): Map<string, Grant> {
   const next = releasedGrantsOf(before.record);
   for (const { address } of clients)
     if (presentGrant(address, before) === undefined) next.delete(networkNameOf(address));
@@ -155,16 +172,16 @@ function editedNext({ before, clients, edit }: HostChange): Map<string, Grant> {
 }
 
 /** Returns the differences in the grants of the released addresses. */
-function nextDifferences(change: HostChange): Difference[] {
+function releasedGrantDifferences(change: HostChange): Difference[] {
   const { name, record } = change.before;
-  return [...editedNext(change)].flatMap(([network, grant]) =>
+  return [...editedReleasedGrants(change)].flatMap(([network, grant]) =>
     grantDifferences(`${name}@${network}`, releasedGrantsOf(record).get(network) ?? NO_GRANT, grant),
   );
 }
 
 /**
  * Writes the mapping and rules of each address directly. This is for addresses without a host, and for all addresses
- * below feature level 3.
+ * below feature level 3, where the cluster has no records of hosts.
  */
 function clientOperations({ before, clients }: HostChange): BatchOperation[] {
   const gone = before.clients.filter(({ address }) => !clients.some((one) => one.address === address));
@@ -201,6 +218,9 @@ function ownerOf(address: string, { owners }: HostChange): string | null {
   return owner.record?.name ?? (owner.clients.every(isEmpty) ? null : '(no host)');
 }
 
+/**
+ * Returns the differences in the grant and the owner of each address. For a host without any, those of its own grant.
+ */
 function clientDifferences(change: HostChange): Difference[] {
   const { before, clients, owners } = change;
   const addresses = new Set([...before.clients, ...clients].map(({ address }) => address));
@@ -211,12 +231,15 @@ function clientDifferences(change: HostChange): Difference[] {
     const after = clients.find((client) => client.address === address);
     const present = presentGrant(address, owner ?? before) ?? NO_GRANT;
     const changes = grantDifferences(address, present, after ?? NO_GRANT);
-    const taken = ownerOf(address, change);
-    const from = owner === undefined ? before.name : taken;
+    const formerOwner = ownerOf(address, change);
+    const from = owner === undefined ? before.name : formerOwner;
     const to = after === undefined ? null : before.name;
-    // Usually the mapping shows that an address comes or goes.
-    const namesOwner = from !== to && (taken !== null || changes.length === 0);
-    return namesOwner ? [{ kind: 'record', place: `host of ${address}`, from, to }, ...changes] : changes;
+    // Usually the differences of its mapping show that an address comes or goes. The owner gets a line of its own only
+    // for a takeover, or if there are no such differences.
+    const showsOwnerChange = from !== to && (formerOwner !== null || changes.length === 0);
+    return showsOwnerChange
+      ? [{ kind: 'record', place: `host of ${address}`, from, to }, ...changes]
+      : changes;
   });
 }
 
@@ -231,13 +254,13 @@ export function identityMembers(identity: Settings['identity']): {
 }
 
 function settingDifferences({ before, settings = {} }: HostChange): Difference[] {
-  const { identity, ...plain } = settings;
-  const given = Object.entries({ ...plain, ...identityMembers(identity) }).filter(
+  const { identity, ...otherSettings } = settings;
+  const given = Object.entries({ ...otherSettings, ...identityMembers(identity) }).filter(
     ([, value]) => value !== undefined,
   );
   if (given.length === 0) return [];
   const present = new Map(Object.entries({ ...before.record, ...identityMembers(before.record?.identity) }));
   const name = `host ${before.name}`;
-  const from = Object.fromEntries(given.map(([member]) => [member, present.get(member)]));
+  const from = Object.fromEntries(given.map(([field]) => [field, present.get(field)]));
   return recordDifferences(name, from, Object.fromEntries(given));
 }

@@ -2,14 +2,14 @@ import { hostNamedBy, networkNameOf } from '@metad/kv-store/internal/host-model'
 import type { BatchCondition, ManagedHost, MetadManageClient } from '@metad/metad-api/client';
 import { type Grant, grantOf, isEmpty, isSame, NO_GRANT } from '../grant.ts';
 
-/** An address, with everything that decides what it sees. */
+/** An address, with its grant: the mapping and the access rules that decide what it sees. */
 export interface Client extends Grant {
   readonly address: string;
 }
 
 /**
- * A host, or an address without one, as it was read before a change. It may be missing: then it has no record, and no
- * client with a mapping or rules.
+ * A host (the record of a VM), or an address that belongs to no host, as it was read before a change. It may be
+ * missing: then it has no record, and no client with a mapping or rules.
  */
 export interface Host {
   /** Null for an address that belongs to no host. */
@@ -47,18 +47,20 @@ export function exists({ record, clients }: Host): boolean {
 }
 
 /** Whether these grants are not all equal. */
-export function grantsDiffer(clients: readonly Grant[]): boolean {
-  return clients.some((client) => !isSame(client, clients[0] ?? client));
+export function grantsDiffer(grants: readonly Grant[]): boolean {
+  return grants.some((grant) => !isSame(grant, grants[0] ?? grant));
 }
 
-/** Returns the grant of the host's first address, or its parked grant if it has no address. */
+/**
+ * Returns the grant of the host's first address, or else its parked grant: the one that it keeps for its next address.
+ */
 export function firstGrant({ clients, record }: Host): Grant {
   return clients[0] ?? (record === null ? NO_GRANT : grantOf(record));
 }
 
 /**
- * Returns the networks of a host in which it has none of these addresses. It waits for an address there, as from a DHCP
- * hook.
+ * Returns the networks of a host in which it has none of these addresses. The host waits for an address in each of
+ * them, which a DHCP hook may bind.
  */
 export function waitingNetworks({ record }: Host, clients: readonly Client[]): string[] {
   const used = new Set(clients.map(({ address }) => networkNameOf(address)));
@@ -72,7 +74,8 @@ export function waitingNetworks({ record }: Host, clients: readonly Client[]): s
 export function networksAfterMove(host: Host, address: string): readonly string[] | undefined {
   const waiting = waitingNetworks(host, host.clients);
   if (host.clients.length > 0) return waiting.length > 0 ? waiting : undefined;
-  // Below feature level 4, the cluster would let the DHCP hook of the old network bind the host again.
+  // A host without addresses that moves to another network must leave its old one. Below feature level 4, the cluster
+  // would keep the old network, whose DHCP hook could then bind the host again.
   return waiting.length === 1 && waiting[0] !== networkNameOf(address) ? [] : undefined;
 }
 
@@ -83,15 +86,19 @@ export async function readAddressWithoutHost(
   { client, signal }: { readonly client: MetadManageClient; readonly signal: AbortSignal },
 ): Promise<Host> {
   const path = `/${address}`;
-  const mapped = await client.mapping.get(path, { signal });
-  const ruled = await client.rules.get({ hosts: [address], signal });
-  const mapping = mapped.found && typeof mapped.value === 'object' ? mapped.value : {};
-  const grant = grantOf({ mapping, rules: Object.values(ruled.rules)[0] ?? null });
+  const mappingRead = await client.mapping.get(path, { signal });
+  const rulesRead = await client.rules.get({ hosts: [address], signal });
+  const mapping = mappingRead.found && typeof mappingRead.value === 'object' ? mappingRead.value : {};
+  const grant = grantOf({ mapping, rules: Object.values(rulesRead.rules)[0] ?? null });
   const conditions: BatchCondition[] = [
-    { tree: 'mapping', path, ...(mapped.found ? { version: mapped.version } : { absent: true }) },
+    { tree: 'mapping', path, ...(mappingRead.found ? { version: mappingRead.version } : { absent: true }) },
   ];
   if (!isLegacyCluster)
-    conditions.push({ tree: 'rule', path, ...(grant.rules ? { version: ruled.version } : { absent: true }) });
+    conditions.push({
+      tree: 'rule',
+      path,
+      ...(grant.rules ? { version: rulesRead.version } : { absent: true }),
+    });
   const name = isLegacyCluster ? nameIn(grant.mapping) : null;
   return { name, clients: [{ address, ...grant }], record: null, isLegacyCluster, conditions };
 }
