@@ -42,6 +42,7 @@ interface Endpoint {
 
 /** A port of a node, with the credentials to use there. */
 interface Port extends Endpoint {
+  /** The cluster token, if `--token_file` is given. */
   readonly token: string | null;
   readonly insecure: boolean;
   readonly signal: AbortSignal;
@@ -87,15 +88,15 @@ function parseEndpoint(text: string): Endpoint {
 async function usesClusterPort(command: Command): Promise<boolean> {
   const names = command.options.map((option) => option.attributeName());
   const from = (source: string) => names.filter((name) => command.getOptionValueSource(name) === source);
-  const newer = from('cli').find((name) => !CLUSTER_PORT_FLAGS.includes(name));
+  const newerFlag = from('cli').find((name) => !CLUSTER_PORT_FLAGS.includes(name));
   if (from('cli').includes('endpoint')) {
-    if (newer === undefined) return true;
+    if (newerFlag === undefined) return true;
     throw new CommandError(
-      `--${newer} does not work with --endpoint; name the manage port with --endpoints`,
+      `--${newerFlag} does not work with --endpoint; name the manage port with --endpoints`,
       EXIT.usage,
     );
   }
-  if (newer !== undefined || from('env').length > 0 || new ContextFile().current !== null) return false;
+  if (newerFlag !== undefined || from('env').length > 0 || new ContextFile().current !== null) return false;
   const cluster = portOf(command, new AbortController().signal);
   const manage = { ...cluster, ...parseEndpoint(command.getOptionValue('endpoints')) };
   const status = await probe(manage, '/v1/cluster/status', [null]);
@@ -291,16 +292,20 @@ async function readMember(first: Port, node: Pick<Member, 'id' | 'addr'>, asked:
   }
 }
 
-/** Describes the node that answers in place of member `id`. Null if it is the member. */
+/**
+ * Describes the node that answers in place of member `id`, or returns null if it is the member. `found` are the metrics
+ * of that node, and `asked` those of the node in `--endpoint`. An `instance` identifies a data directory.
+ */
 function findForeign(id: number, found: Metrics, asked: Metrics): string | null {
   if (found.cluster !== null && found.cluster !== asked.cluster)
     return `node ${found.id} of another cluster (${found.cluster}) answers there`;
   if (found.id !== id) return `node ${found.id} answers there`;
   // The node may know a newer membership, in which its data directory has replaced the one that `asked` knows.
-  const [its, known] = [found.membership_config.log_id, asked.membership_config.log_id];
-  const isLater =
-    its !== null &&
-    (known === null || (its.leader_id.term - known.leader_id.term || its.index - known.index) > 0);
-  if (isLater || found.instance === (asked.instances[id] ?? found.instance)) return null;
+  const [foundLogId, askedLogId] = [found.membership_config.log_id, asked.membership_config.log_id];
+  const hasNewerMembership =
+    foundLogId !== null &&
+    (askedLogId === null ||
+      (foundLogId.leader_id.term - askedLogId.leader_id.term || foundLogId.index - askedLogId.index) > 0);
+  if (hasNewerMembership || found.instance === (asked.instances[id] ?? found.instance)) return null;
   return `node ${id} answers there on another data directory than the member's`;
 }

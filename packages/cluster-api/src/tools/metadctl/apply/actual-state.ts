@@ -30,7 +30,10 @@ export interface ReadScope {
 export interface ActualState {
   /** The version of the first response. A condition with this version also notices changes made during the reading. */
   readonly version: number;
-  /** The paths of the data that were read: the requested roots, and the path of any value found above an empty root. */
+  /**
+   * The paths of the data that were read: the requested roots, and any ancestor of an empty root that holds a value.
+   * New data at that root would hide such a value.
+   */
   readonly roots: ReadonlySet<string>;
   readonly values: ReadonlyMap<string, string>;
   readonly hosts: ReadonlyMap<string, ManagedHost>;
@@ -47,6 +50,7 @@ const MAX_ROOTS = 200;
 
 export async function readActualState(scope: ReadScope, session: ManageSession): Promise<ActualState> {
   const { client, signal } = session;
+  // 0 until the first response has arrived.
   let version = 0;
   let count = 0;
   const hasVersion = Promise.withResolvers<void>();
@@ -54,7 +58,7 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     version ||= client.version;
     if (version > 0) hasVersion.resolve();
   };
-  const each = async <Item>(items: AsyncIterable<Item>, take: (item: Item) => void): Promise<void> => {
+  const consume = async <Item>(items: AsyncIterable<Item>, take: (item: Item) => void): Promise<void> => {
     for await (const item of items) {
       if (version === 0) noteVersion();
       take(item);
@@ -62,13 +66,13 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     }
     noteVersion();
   };
-  const byName = async <Item>(
+  const readByName = async <Item>(
     isWanted: boolean,
     items: AsyncIterable<Item>,
     nameOf: (item: Item) => string,
   ) => {
     const found = new Map<string, Item>();
-    if (isWanted && (await nullBelowLevel3(each(items, (item) => found.set(nameOf(item), item)))) === null)
+    if (isWanted && (await nullBelowLevel3(consume(items, (item) => found.set(nameOf(item), item)))) === null)
       throw needsUpgrade('reading hosts, ranges and networks');
     return found;
   };
@@ -77,7 +81,7 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     const roots = new Set(scope.roots);
     for (const root of scope.roots) {
       const { size } = values;
-      await each(client.data.leaves(root, { signal }), ([path, value]) => values.set(path, value));
+      await consume(client.data.leaves(root, { signal }), ([path, value]) => values.set(path, value));
       for (const [path, value] of values.size === size ? await valueAbove(client, root, signal) : [])
         if (isAtOrBelow(root, path)) {
           values.set(path, value);
@@ -88,10 +92,10 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     return { roots, values };
   };
   const readRecords = async () => {
-    const hosts = await byName(scope.hosts, client.hosts.list({ signal }), ({ name }) => name);
-    const unnamed = await byName(scope.hosts, client.clients.list({ signal }), ({ address }) => address);
-    const ranges = await byName(scope.ranges, client.ranges.list({ signal }), ({ range }) => range);
-    const networks = await byName(scope.networks, client.networks.list({ signal }), ({ name }) => name);
+    const hosts = await readByName(scope.hosts, client.hosts.list({ signal }), ({ name }) => name);
+    const unnamed = await readByName(scope.hosts, client.clients.list({ signal }), ({ address }) => address);
+    const ranges = await readByName(scope.ranges, client.ranges.list({ signal }), ({ range }) => range);
+    const networks = await readByName(scope.networks, client.networks.list({ signal }), ({ name }) => name);
     const bootFiles = await readBootFiles(
       [...hosts.values()].filter(({ name }) => scope.wantsBootFiles(name)),
       session,
@@ -99,8 +103,9 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     return { hosts, unnamed, ranges, networks, bootFiles };
   };
   try {
-    // Data and records are read concurrently: the node builds a page of one while this process parses a page of the
-    // other. The records wait for the first response, so that no page is older than `version`.
+    // Data and records (hosts, ranges and networks) are read concurrently: the node builds a page of one kind while
+    // this process parses a page of the other kind. The records wait for the first response, so that no page is older
+    // than `version`.
     const [data, records] = await Promise.all([readData(), hasVersion.promise.then(readRecords)]);
     return { version, ...data, ...records };
   } finally {

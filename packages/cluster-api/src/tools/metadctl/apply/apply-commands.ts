@@ -6,7 +6,8 @@ import { manageCommand, type ProgramOptions, withClient } from '../framework/man
 import type { ApplyFlags, InputFlags } from './apply.ts';
 import type { ExportFlags } from './export.ts';
 
-// This file only declares the commands. Their code is imported when they run, so that other commands start no slower.
+// This file only declares the commands. Their code is imported when they run, so that it does not slow the start of
+// other commands.
 
 const APPLY_NOTES = `
 Apply changes what the files state, and leaves the rest. Lists are replaced whole.
@@ -89,8 +90,8 @@ export function applyCommand(options: ProgramOptions): Command {
     .action(async (source: string, flags: ApplyFlags & InputFlags, command: Command) => {
       if (flags.exit_code && !flags.dry_run)
         throw new CommandError('--exit-code needs --dry-run', EXIT.usage);
-      const { apply, readDesiredState: readDefinition } = await import('./apply.ts');
-      const desired = readDefinition(source, flags);
+      const { apply, readDesiredState } = await import('./apply.ts');
+      const desired = readDesiredState(source, flags);
       await withClient(command, options, (session) => apply(desired, flags, session));
     });
 }

@@ -63,7 +63,7 @@ export function readDesiredState(source: string, flags: InputFlags = {}): Desire
     } else addSections(desired, parseTree(text, name, { isJson: format === 'json' }));
   }
   const flag = TABLE_FLAGS.find((one) => flags[one] !== undefined);
-  if (flag !== undefined && desired.columns.length === 0)
+  if (flag !== undefined && desired.columnNotes.length === 0)
     throw new CommandError(`--${flag.replaceAll('_', '-')} is for tables, and ${name} has none`, EXIT.usage);
   // With --prune, a wrong folder or a truncated file would remove everything.
   if (desired.isEmpty) {
@@ -77,7 +77,7 @@ function isDirectory(path: string): boolean {
   try {
     return statSync(path).isDirectory();
   } catch {
-    return false; // Reading it gives the reason.
+    return false; // The later attempt to read the path as a file reports the error.
   }
 }
 
@@ -98,20 +98,21 @@ export async function apply(
   } = await previewPlan(plan, desired, flags).catch((error: unknown) => {
     throw explainFailure(error, [], session.signal.aborted);
   });
-  const { columns, fixedNames } = desired;
+  const { columnNotes, fixedNames } = desired;
   const describe = () => [...describeTables(desired, flags), describePlan(plan, changes, flags)].join('\n');
   if (session.output === 'table' && changes.length > 0) session.print(describe());
   if (session.output === 'table' && reachReport.reach !== undefined)
     session.print(formatReachReport(reachReport));
   warnOf(plan.warnings, session);
   warnOf(previewWarnings, session);
-  const writes = changes.length > 0 && !flags.dry_run;
-  if (writes && !flags.yes) {
+  const willWrite = changes.length > 0 && !flags.dry_run;
+  if (willWrite && !flags.yes) {
     if (session.output !== 'table') process.stderr.write(`${describe()}\n`);
     await confirm(`Make ${plural(changes.length, 'change')}?`, session.signal);
   }
-  const results = writes ? await writeParts(plan, () => makePlan(desired, options, session), session) : [];
+  const results = willWrite ? await writeParts(plan, () => makePlan(desired, options, session), session) : [];
   const versions = results.map(({ version }) => version);
+  // The writes repeat the warnings of the preview, so only the new ones are printed.
   const writeWarnings = joinWarnings(reported, results).slice(reported.length);
   warnOf(writeWarnings, session);
   const warnings = [...desired.warnings, ...plan.warnings, ...previewWarnings, ...writeWarnings];
@@ -122,11 +123,11 @@ export async function apply(
       changes: printedChanges(changes),
       ...reachReport,
       warnings,
-      ...(columns.length > 0 && { columns }),
+      ...(columnNotes.length > 0 && { columns: columnNotes }),
       ...(fixedNames.length > 0 && { fixedNames }),
     },
     {
-      table: () => (changes.length === 0 ? 'Nothing to change.' : describeResults(results, writes)),
+      table: () => (changes.length === 0 ? 'Nothing to change.' : describeResults(results, willWrite)),
       value: () => versions.join('\n'),
     },
   );
@@ -135,7 +136,7 @@ export async function apply(
       `the cluster differs from the files in ${plural(changes.length, 'place')}`,
       EXIT.differs,
     );
-  return writes || changes.length === 0;
+  return willWrite || changes.length === 0;
 }
 
 function warnOf(warnings: readonly string[], { warn }: ManageSession): void {
@@ -144,11 +145,11 @@ function warnOf(warnings: readonly string[], { warn }: ManageSession): void {
   if (left > 0) warn(`… and ${plural(left, 'more warning')}; --dry-run -o json lists all`);
 }
 
-function describeTables({ columns, fixedNames }: DesiredState, flags: ApplyFlags): string[] {
+function describeTables({ columnNotes, fixedNames }: DesiredState, flags: ApplyFlags): string[] {
   const shown = fixedNames.slice(0, flags.dry_run ? MAX_SHOWN.dryRun : MAX_SHOWN.beforeWrite);
   const left = fixedNames.length - shown.length;
   const rest = left > 0 ? [`  … and ${plural(left, 'more name')}; --dry-run -o json lists all`] : [];
-  return [...columns, ...shown, ...rest].map(printable);
+  return [...columnNotes, ...shown, ...rest].map(printable);
 }
 
 function describePlan({ parts }: Plan, changes: readonly Difference[], flags: ApplyFlags): string {
@@ -172,10 +173,10 @@ function describePlan({ parts }: Plan, changes: readonly Difference[], flags: Ap
   return lines.join('\n');
 }
 
-function describeResults(results: readonly WriteResult[], hasTried: boolean): string {
+function describeResults(results: readonly WriteResult[], hasTriedToWrite: boolean): string {
   const [first, last] = [results[0], results.at(-1)];
   if (first === undefined || last === undefined)
-    return hasTried ? 'Somebody else has made these changes meanwhile.' : '';
+    return hasTriedToWrite ? 'Somebody else has made these changes meanwhile.' : '';
   if (first === last) return `Done. ${undoAdvice(first)}`;
   return `Done in ${plural(results.length, 'write')}, from version ${first.version} to ${last.version}. metadctl undo reverses one at a time, newest first.`;
 }

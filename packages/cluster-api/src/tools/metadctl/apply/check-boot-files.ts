@@ -14,12 +14,12 @@ export interface BootFileFindings {
  * not know the names of the user's files, and it lists only a few warnings.
  */
 export function checkBootFiles({ hosts, locations }: DesiredState, { parts }: Plan): BootFileFindings {
-  const changed = new Set(
+  const changedHosts = new Set(
     parts.flatMap(({ differences }) => differences.flatMap(({ file }) => file?.host ?? [])),
   );
   const [refusals, warnings]: [string[], string[]] = [[], []];
-  const known: string[] = [];
-  for (const host of changed) {
+  const nodeWordings: string[] = [];
+  for (const host of changedHosts) {
     const files: ReadonlyMap<string, Buffer> = hosts.get(host)?.cloudInit ?? new Map();
     const locate = (name: string, text: string) =>
       locations.locateFile({ folder: `${CLOUD_INIT}/${host}`, name }, text);
@@ -27,11 +27,12 @@ export function checkBootFiles({ hosts, locations }: DesiredState, { parts }: Pl
     if (read.type === 'problem') refusals.push(locate('meta-data', read.problem.message));
     for (const [name, texts] of finish(bootWarningsByFile((file) => files.get(file)))) {
       warnings.push(...texts.map((text) => locate(name, text)));
-      known.push(...texts.flatMap((text) => [text, `${JSON.stringify(host)}: ${text}`]));
+      nodeWordings.push(...texts.flatMap((text) => [text, `${JSON.stringify(host)}: ${text}`]));
     }
   }
-  // A response header has only the start of a long warning.
-  const starts = new Set(known.map((text) => text.slice(0, COMPARED_CHARACTERS)));
+  // The node may put the host's name before a warning, and a response header has only the start of a long warning. So
+  // both wordings are compared, and only by their start.
+  const starts = new Set(nodeWordings.map((text) => text.slice(0, COMPARED_CHARACTERS)));
   return { refusals, warnings, covers: (warning) => starts.has(warning.slice(0, COMPARED_CHARACTERS)) };
 }
 

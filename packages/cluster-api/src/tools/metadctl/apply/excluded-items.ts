@@ -23,12 +23,12 @@ export function checkExcludedItems({ data, exclude, locations }: DesiredState, a
   if (exclude.length === 0 || data.lists.size === 0) return [];
   const isExcluded = matcherOf(exclude);
   const isKept = (path: string) => isExcluded(path) && !data.values.has(path);
-  const holders = itemsOf(actual, data.lists, isKept);
-  const lists = new Set(holders.keys());
+  const itemsWithExcluded = itemsOf(actual, data.lists, isKept);
+  const lists = new Set(itemsWithExcluded.keys());
   const before = itemsOf(actual, lists, (path) => !isKept(path));
   const after = itemsOf(data.values, lists, () => true);
   const warnings: string[] = [];
-  for (const [list, items] of holders) {
+  for (const [list, items] of itemsWithExcluded) {
     const old = before.get(list) ?? new Map<string, Item>();
     const isUnique = uniqueAmong(old.values());
     for (const [position, kept] of items) {
@@ -76,8 +76,9 @@ function uniqueAmong(items: Iterable<Item>): (entry: readonly [string, string]) 
 }
 
 /**
- * Guesses whether `to` is an edit of `from`, and not another item. An edit changes no naming key, and keeps at least
- * one value that no other item has.
+ * Guesses whether `to` is an edit of `from`, and not another item. It is if all values of `from` stay. Otherwise no
+ * naming key may change, and `to` must keep a value that no other item has. Unless that value is a name, `to` must also
+ * have no value that belonged to one other item alone.
  */
 function isSameItem(from: Item, to: Item, isUnique: (entry: readonly [string, string]) => boolean): boolean {
   const { same = [], changed = [] } = Object.groupBy(from, ([key, value]) =>
@@ -85,7 +86,10 @@ function isSameItem(from: Item, to: Item, isUnique: (entry: readonly [string, st
   );
   if (changed.length === 0) return true;
   // If `to` has a value that only another item had before, the items were probably moved, even if other values match.
-  const isTaken = [...to].some((entry) => from.get(entry[0]) !== entry[1] && isUnique(entry));
-  const hasName = same.some((entry) => NAMING_KEY.test(entry[0]) && isUnique(entry));
-  return !changed.some(([key]) => NAMING_KEY.test(key)) && (hasName || (same.some(isUnique) && !isTaken));
+  const hasValueOfOtherItem = [...to].some((entry) => from.get(entry[0]) !== entry[1] && isUnique(entry));
+  const keepsUniqueName = same.some((entry) => NAMING_KEY.test(entry[0]) && isUnique(entry));
+  return (
+    !changed.some(([key]) => NAMING_KEY.test(key)) &&
+    (keepsUniqueName || (same.some(isUnique) && !hasValueOfOtherItem))
+  );
 }

@@ -27,29 +27,33 @@ export function filesOf(actual: ActualState, exclude: readonly string[]): Folder
   const files: FolderContent = new Map();
   // This file is written first, so that the run after an interrupted export still finds the exclusions.
   if (exclude.length > 0) files.set('exclude.yaml', formatYaml(exclude));
-  const addresses: Entry[] = [...actual.unnamed].map(([address, grant]) => [address, grantMembers(grant)]);
+  const addresses: Entry[] = [...actual.unnamed].map(([address, grant]) => [address, grantFields(grant)]);
   const hasFile = fileNamesAmong(actual.hosts.keys());
   const otherHosts: Entry[] = [];
   for (const host of actual.hosts.values()) {
+    // `differs` has the addresses whose mapping or rules differ from the host's. They are exported under `addresses`.
     const { name, differs } = host;
-    // A mapping can create a host with a name that the API would refuse. Such a host is exported as its addresses
-    // alone.
+    // A mapping whose key `node` leads to /nodes/NAME creates the host NAME, even if the API would refuse that name.
+    // Such a host is exported as its addresses alone.
     for (const address of isHostName(name) ? Object.keys(differs) : host.addresses)
-      addresses.push([address, grantMembers(differs[address] ?? host)]);
+      addresses.push([address, grantFields(differs[address] ?? host)]);
     if (!isHostName(name)) continue;
     const bootFiles = [...(actual.bootFiles.get(name) ?? [])];
     const inline = hasFile(name)
       ? []
       : bootFiles.map(([file, bytes]) => [file, inlineFile(Buffer.from(bytes))]);
-    const isInline = !exclude.includes(CLOUD_INIT) && inline.length === bootFiles.length;
-    const members = { ...hostMembers(host), ...(isInline && { cloudInit: Object.fromEntries(inline) }) };
-    if (!hasFile(name)) otherHosts.push([name, members]);
+    const hasInlineBootFiles = !exclude.includes(CLOUD_INIT) && inline.length === bootFiles.length;
+    const fields = {
+      ...hostFields(host),
+      ...(hasInlineBootFiles && { cloudInit: Object.fromEntries(inline) }),
+    };
+    if (!hasFile(name)) otherHosts.push([name, fields]);
     else {
-      files.set(`hosts/${name}.yaml`, formatYaml(members));
+      files.set(`hosts/${name}.yaml`, formatYaml(fields));
       for (const [file, bytes] of bootFiles) files.set(`${CLOUD_INIT}/${name}/${file}`, bytes);
     }
   }
-  const ranges = [...actual.ranges].map(([range, grant]): Entry => [range, grantMembers(grant)]);
+  const ranges = [...actual.ranges].map(([range, grant]): Entry => [range, grantFields(grant)]);
   const networks = [...actual.networks].map(([name, { name: _, ...settings }]): Entry => [name, settings]);
   for (const [name, entries] of Object.entries({ hosts: otherHosts, addresses, ranges, networks }))
     addChunks(
@@ -67,11 +71,12 @@ export function filesOf(actual: ActualState, exclude: readonly string[]): Folder
   return files;
 }
 
-function hostMembers(host: ManagedHost): object {
-  return { addresses: host.addresses, ...grantMembers(host), ...settingsOfHost(host) };
+function hostFields(host: ManagedHost): object {
+  return { addresses: host.addresses, ...grantFields(host), ...settingsOfHost(host) };
 }
 
-function grantMembers({ mapping, rules }: GrantDocument): object {
+/** Returns a grant (a mapping with its access rules) as the files spell it. */
+function grantFields({ mapping, rules }: GrantDocument): object {
   return {
     mapping,
     rules: rules?.map(({ path, mode }) => (mode === ALLOW ? { allow: path } : { forbid: path })) ?? null,
@@ -82,10 +87,14 @@ function inlineFile(bytes: Buffer): unknown {
   return isUtf8(bytes) ? bytes.toString() : { base64: bytes.toString('base64') };
 }
 
-/** Each branch of the first two levels gets a file. Values, and names that no file can have, stay in the file above. */
+/**
+ * Adds the files for the data below the path `names`. Each branch of the first two levels gets a file. Values, and
+ * branches whose names no file can have, stay in the file above.
+ */
 function addData(files: FolderContent, names: readonly string[], values: readonly Entry<string>[]): void {
   const base = `/${names.join('/')}`;
-  const own: Entry<string>[] = [];
+  const valuesOfThisFile: Entry<string>[] = [];
+  // The name of the child branch that contains a value. It is '' for a value that is itself a child.
   const branchOf = ([path]: Entry<string>) => segmentsOf(path).slice(0, -1)[names.length] ?? '';
   const branches = names.length === 2 ? new Map([['', values]]) : Map.groupBy(values, branchOf);
   const hasFile = fileNamesAmong(branches.keys());
@@ -93,10 +102,11 @@ function addData(files: FolderContent, names: readonly string[], values: readonl
   const isList = names.length > 0 && values.some(([path]) => segmentsOf(path)[names.length] === '0');
   for (const [name, below] of branches)
     if (hasFile(name) && !(isList && /^\d+$/.test(name))) addData(files, [...names, name], below);
-    else for (const value of below) own.push(value);
-  addChunks(files, ['data', ...names].join('/'), own, (some) => {
+    else for (const value of below) valuesOfThisFile.push(value);
+  addChunks(files, ['data', ...names].join('/'), valuesOfThisFile, (some) => {
     const tree = treeOf(base, some);
-    // Apply replaces a list whole. So a file with only some of a branch's values must not be written as a list.
+    // A file with only some of a branch's values must not be written as a list: `apply` replaces a list whole, and
+    // would remove the other values.
     return Array.isArray(tree) && some.length < values.length ? { ...tree } : tree;
   });
 }
@@ -106,8 +116,8 @@ function addData(files: FolderContent, names: readonly string[], values: readonl
  * macOS and Windows treat them as one file.
  */
 function fileNamesAmong(names: Iterable<string>): (name: string) => boolean {
-  const alike = Map.groupBy(names, (name) => name.toLowerCase());
-  return (name) => isFileName(name) && alike.get(name.toLowerCase())?.length === 1;
+  const byLowerCase = Map.groupBy(names, (name) => name.toLowerCase());
+  return (name) => isFileName(name) && byLowerCase.get(name.toLowerCase())?.length === 1;
 }
 
 /** Writes the entries to NAME.yaml, and continues in NAME~2.yaml and so on if they are too large for one file. */

@@ -23,7 +23,7 @@ export interface ExportFlags {
 
 /** Writes the cluster's content as files that `apply` reads. */
 export async function exportTo(folder: string, flags: ExportFlags, session: ManageSession): Promise<void> {
-  guarded(folder, () => mkdirSync(folder, { recursive: true, mode: 0o700 }));
+  withWriteErrors(folder, () => mkdirSync(folder, { recursive: true, mode: 0o700 }));
   const old = listFolder(folder).files.map((names) => names.join('/'));
   const foreign = old.find((name) => !isExported(name));
   if (foreign !== undefined)
@@ -42,20 +42,22 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
     { roots: [ROOT], hosts: true, ranges: true, networks: true, wantsBootFiles },
     session,
   );
-  expectKnownMembers(actual);
+  expectKnownFields(actual);
   const files = filesOf(actual, exclude);
-  guarded(folder, () => replaceFiles(folder, files, old));
-  guarded(folder, () => protectLineEnds(folder, files, session));
+  withWriteErrors(folder, () => replaceFiles(folder, files, old));
+  withWriteErrors(folder, () => protectLineEnds(folder, files, session));
 
   const { version } = actual;
   if (session.client.version !== version)
     session.warn(
       'the cluster changed during the export, so the files may mix versions; metadctl backup saves exactly one',
     );
-  const waiting = [...actual.hosts.values()].find(({ next }) => next !== undefined);
-  if (waiting !== undefined)
+  // A host's `next` remembers what its released addresses could see, and limits its next address to that. The files
+  // have no field for it.
+  const hostWithReleasedGrants = [...actual.hosts.values()].find(({ next }) => next !== undefined);
+  if (hostWithReleasedGrants !== undefined)
     session.warn(
-      `the files lack what released addresses could see, as in metadctl host show ${waiting.name}; in another cluster, a new address may see more`,
+      `the files lack what released addresses could see, as in metadctl host show ${hostWithReleasedGrants.name}; in another cluster, a new address may see more`,
     );
   for (const pattern of flags.exclude ?? [])
     if (pattern !== CLOUD_INIT && ![...actual.values.keys()].some(matcherOf([pattern])))
@@ -78,8 +80,8 @@ function isExported(file: string): boolean {
 }
 
 /**
- * Reads the exclusions of an earlier export in the folder. A later export must not publish the secrets that they left
- * out.
+ * Reads the exclusions of an earlier export in the folder. A later export must not publish the secrets that these
+ * exclusions left out.
  */
 function earlierExclusions(folder: string, files: readonly string[]): string[] {
   const desired = new DesiredState();
@@ -89,17 +91,17 @@ function earlierExclusions(folder: string, files: readonly string[]): string[] {
 }
 
 /** Throws a CommandError if a newer node reports a setting that this metadctl can't write to the files. */
-function expectKnownMembers({ hosts, ranges, networks }: ActualState): void {
+function expectKnownFields({ hosts, ranges, networks }: ActualState): void {
   for (const [kind, items] of [
     ['host', hosts],
     ['range', ranges],
     ['network', networks],
   ] as const)
     for (const [name, item] of items) {
-      const [member] = unknownMembers(kind, Object.keys(item));
-      if (member !== undefined)
+      const [field] = unknownMembers(kind, Object.keys(item));
+      if (field !== undefined)
         throw new CommandError(
-          `the ${kind} ${name} has the setting ${member}, which this metadctl would lose; upgrade it`,
+          `the ${kind} ${name} has the setting ${field}, which this metadctl would lose; upgrade it`,
         );
     }
 }
@@ -145,7 +147,7 @@ function removeWithEmptyFolders(folder: string, name: string): void {
   }
 }
 
-function guarded(folder: string, write: () => void): void {
+function withWriteErrors(folder: string, write: () => void): void {
   try {
     write();
   } catch (error) {

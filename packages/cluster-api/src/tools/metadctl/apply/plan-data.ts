@@ -20,7 +20,7 @@ import { ONE_PART, PHASE, type Step, unchanged } from './steps.ts';
 
 /** The changes at and below one path, such as the data of one host. */
 interface ChangeGroup {
-  /** Removals that `--prune` asks for. They can go first. */
+  /** Removals that `--prune` asks for. No new value takes their place, so they can be written first. */
   readonly pruned: Difference[];
   /** Removals of values that are in the way of new ones, and of the items that a list in the files no longer has. */
   readonly replaced: Difference[];
@@ -63,6 +63,15 @@ export async function planData(
   return (depth) => divide({ ...changes, uncovered }, desired, actual, depth);
 }
 
+/**
+ * Sorts the values into the four kinds of a `ChangeGroup`. An existing value that the files don't state is:
+ * - replaced, if the files have a branch at its path, or a list at or above it;
+ * - pruned, if it is at or below a path of `--prune` (but replaced, if the files have a value above it);
+ * - an error in any other case where the files have a value above it, because it would hide that value;
+ * - kept otherwise.
+ *
+ * Lists and `--prune` remove no excluded value.
+ */
 function compare(desired: DesiredState, actual: ActualState, prune: readonly string[]): ChangeGroup {
   const { values, lists, branches } = desired.data;
   const all: ChangeGroup = { pruned: [], replaced: [], written: [], kept: [] };
@@ -74,18 +83,19 @@ function compare(desired: DesiredState, actual: ActualState, prune: readonly str
   const isExcluded = matcherOf(desired.exclude);
   for (const [path, from] of actual.values) {
     const { value, list } = values.has(path) ? NOTHING_ABOVE : findAbove(path, desired);
-    const mayGo = !values.has(path) && !isExcluded(path);
-    const isPruned = mayGo && prune.some((root) => isAtOrBelow(path, root));
+    const isRemovable = !values.has(path) && !isExcluded(path);
+    const isPruned = isRemovable && prune.some((root) => isAtOrBelow(path, root));
     const isReplaced =
-      branches.has(path) || (mayGo && (list || lists.has(path))) || (isPruned && value !== null);
+      branches.has(path) || (isRemovable && (list || lists.has(path))) || (isPruned && value !== null);
     if (isReplaced || isPruned)
       all[isReplaced ? 'replaced' : 'pruned'].push(dataDifference(path, { from, to: null }));
-    else if (value !== null) throw branchInTheWay(desired, value, mayGo);
+    else if (value !== null) throw branchInTheWay(desired, value, isRemovable);
     else all.kept.push(path);
   }
   return all;
 }
 
+/** Groups the changes by anchor, and turns each group into steps. */
 function divide(
   changes: AllChanges,
   { data: { values, lists } }: DesiredState,
@@ -94,14 +104,16 @@ function divide(
 ): Map<string, Step[]> {
   const { hidden, branches, conditions } = changes.uncovered;
   const emptied = new Set(branches);
-  const isWhole = (path: string) =>
+  const isValueOrList = (path: string) =>
     values.has(path) || lists.has(path) || actual.values.has(path) || hidden.has(path);
+  // The anchor is the highest ancestor that fits, or else the path itself. An ancestor fits if it is deleted as a whole
+  // to remove hidden values. It also fits if it was read, and has `depth` segments or is a value or a list.
   const anchorOf = (path: string): string => {
-    let isRead = actual.roots.has(ROOT);
+    let wasAboveRead = actual.roots.has(ROOT);
     for (let end = path.indexOf('/', 1), names = 1; end > 0; end = path.indexOf('/', end + 1), names += 1) {
       const above = path.slice(0, end);
-      isRead ||= actual.roots.has(above);
-      if (emptied.has(above) || (isRead && (names >= depth || isWhole(above)))) return above;
+      wasAboveRead ||= actual.roots.has(above);
+      if (emptied.has(above) || (wasAboveRead && (names >= depth || isValueOrList(above)))) return above;
     }
     return path;
   };
@@ -115,11 +127,15 @@ function divide(
   for (const kind of ['written', 'pruned', 'replaced'] as const)
     for (const difference of changes[kind]) groupOf(difference.place)[kind].push(difference);
   for (const path of groups.size === 0 ? [] : changes.kept) groups.get(anchorOf(path))?.kept.push(path);
-  // The steps have their own conditions for the branches that they delete.
+  // Only the conditions that a value outside the read branches still exists are needed here. The steps have their own
+  // conditions for the branches that they delete.
   const guards = conditions.filter((condition) => 'present' in condition);
-  const lost = new Map([...hidden].filter(([path]) => !values.has(path)));
+  const hiddenNotRewritten = new Map([...hidden].filter(([path]) => !values.has(path)));
   return new Map(
-    [...groups].map(([anchor, group]) => [anchor, stepsOf(anchor, group, { hidden: lost, guards })]),
+    [...groups].map(([anchor, group]) => [
+      anchor,
+      stepsOf(anchor, group, { hidden: hiddenNotRewritten, guards }),
+    ]),
   );
 }
 
@@ -138,8 +154,8 @@ function findAbove(
   return { value, list };
 }
 
-function branchInTheWay({ locations }: DesiredState, path: string, mayGo: boolean): CommandError {
-  const advice = mayGo
+function branchInTheWay({ locations }: DesiredState, path: string, isRemovable: boolean): CommandError {
+  const advice = isRemovable
     ? `delete them, or use metadctl apply with --prune ${path}`
     : 'some of them are excluded';
   return new CommandError(
@@ -148,18 +164,19 @@ function branchInTheWay({ locations }: DesiredState, path: string, mayGo: boolea
   );
 }
 
+/** Returns the steps of one anchor in their order: prune, remove the replaced values, and write. */
 function stepsOf(
   anchor: string,
   { pruned, replaced, written, kept }: ChangeGroup,
   { hidden, guards }: { readonly hidden: HiddenValues; readonly guards: readonly BatchCondition[] },
 ): Step[] {
   const steps: Step[] = [];
-  const add = (phase: Step['phase'], exists: boolean, { differences, operations }: StepContent) =>
+  const add = (phase: Step['phase'], anchorExists: boolean, { differences, operations }: StepContent) =>
     steps.push({
       phase,
       differences,
       operations,
-      conditions: [unchanged('data', anchor, exists), ...guards],
+      conditions: [unchanged('data', anchor, anchorExists), ...guards],
     });
   const afterPruning = [...kept, ...replaced.map(({ place }) => place)];
   for (const piece of deletions(anchor, pruned, afterPruning, hidden)) add(PHASE.removal, true, piece);
@@ -168,7 +185,7 @@ function stepsOf(
     differences,
     operations: [mergeOf(anchor, differences)],
   }));
-  // The last removal shares a step with the first write, so that no reader sees a list half replaced.
+  // The last removal shares a step with the first write, so that no client sees a list half replaced.
   const [last, first] = [removals.pop(), merges.shift()];
   for (const piece of removals) add(PHASE.data, true, piece);
   if (last !== undefined || first !== undefined)
@@ -213,7 +230,7 @@ function hiddenAbove(removed: readonly Difference[], top: string, hidden: Hidden
     .map((path) => dataDifference(path, { from: hidden.get(path) ?? undefined, to: null }));
 }
 
-/** Splits new values into chunks that each fit one part of a plan. */
+/** Splits new values into chunks that each fit one write of a plan. */
 function chunksOf(written: readonly Difference[]): Difference[][] {
   const chunks: Difference[][] = [];
   let bytes = Number.POSITIVE_INFINITY;

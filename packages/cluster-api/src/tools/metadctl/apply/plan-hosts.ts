@@ -19,11 +19,15 @@ import { EXIT } from '../framework/command-error.ts';
 import type { PlannedWrite } from '../framework/write.ts';
 import { summaryOf } from '../hosts/cloud-init.ts';
 import type { ActualState } from './actual-state.ts';
-import { PHASE, type Step, unchanged } from './steps.ts';
+import { PHASE, type Step, unchanged, VERSION_PLACEHOLDER } from './steps.ts';
+
+// A host is the record of a virtual or physical machine. Each of its addresses has a grant: a mapping with its access
+// rules. An address with its grant is a `Client`. A host "releases" an address when it gives it up.
 
 export interface HostOptions {
   /** The networks whose hosts and addresses are removed if the files omit them. */
   readonly prune: ReadonlySet<string>;
+  /** `--take-over`: whether a host may get an address that has another owner, or move to another network. */
   readonly takesOver: boolean;
 }
 
@@ -42,13 +46,13 @@ export class HostPlanner {
   /** By address: the name of the host that the files give it to. */
   readonly #desiredOwners = new Map<string, string>();
   readonly #refusals: string[] = [];
-  readonly #isInRange: (address: string) => boolean;
+  readonly #isInAnyRange: (address: string) => boolean;
 
   constructor(desired: DesiredState, actual: ActualState, options: HostOptions) {
     this.#desired = desired;
     this.#actual = actual;
     this.#options = options;
-    this.#isInRange = rangeMatcherOf([...desired.ranges.keys(), ...actual.ranges.keys()]);
+    this.#isInAnyRange = rangeMatcherOf([...desired.ranges.keys(), ...actual.ranges.keys()]);
     for (const host of actual.hosts.values())
       for (const address of host.addresses) this.#actualOwners.set(address, host);
     for (const [name, { addresses = [] }] of desired.hosts)
@@ -67,7 +71,7 @@ export class HostPlanner {
     for (const host of this.#actual.hosts.values())
       if (this.#isPruned(host)) {
         this.#desired.expectRead(`/hosts/${host.name}`, `the host ${host.name}`);
-        steps.push(stepOf(PHASE.removal, planRemoval(hostOf(host, 0))));
+        steps.push(stepOf(PHASE.removal, planRemoval(hostOf(host, VERSION_PLACEHOLDER))));
       }
     for (const address of this.#actual.unnamed.keys())
       if (this.#isPrunedAddress(address)) {
@@ -115,17 +119,17 @@ export class HostPlanner {
       const wanted = this.#desiredOwners.has(address) ? undefined : this.#desired.addresses.get(address);
       return wanted !== undefined && (wanted.mapping === undefined || nameIn(wanted.mapping) === name);
     };
-    return !this.#desired.hosts.has(name) && this.#isInPruned(networks) && !addresses.some(isImplied);
+    return !this.#desired.hosts.has(name) && this.#areAllPruned(networks) && !addresses.some(isImplied);
   }
 
   /** Whether the list has networks, and `--prune` names all of them. */
-  #isInPruned(networks: readonly string[]): boolean {
+  #areAllPruned(networks: readonly string[]): boolean {
     return networks.length > 0 && networks.every((network) => this.#options.prune.has(network));
   }
 
   #isPrunedAddress(address: string): boolean {
     const { addresses, isTable } = this.#desired;
-    return !isTable && !addresses.has(address) && this.#isInPruned([networkNameOf(address)]);
+    return !isTable && !addresses.has(address) && this.#areAllPruned([networkNameOf(address)]);
   }
 
   /** Whether the plan takes the address from its present host anyway. */
@@ -149,7 +153,7 @@ export class HostPlanner {
     return { name: null, clients: [{ address, ...grant }], record: null, isLegacyCluster: false, conditions };
   }
 
-  /** Returns null if the step of a host covers the address. */
+  /** Plans the grant of an address that the files list on its own. Returns null if the step of a host covers it. */
   #planAddress(address: string): Step | null {
     const owner = this.#actualOwners.get(address);
     const isReleased = owner !== undefined && this.#isReleased(address, owner);
@@ -162,7 +166,10 @@ export class HostPlanner {
     return stepOf(phase, planChange({ before, clients: [{ address, ...grant }] }));
   }
 
-  /** Whether the files state only the addresses of a host, and it has them. Most rows of a table are like that. */
+  /**
+   * Whether the files state only the addresses of a host, and the host already has exactly these. This shortcut covers
+   * most rows of a table.
+   */
   #isUnchanged(name: string, { addresses, network: _, ...others }: DesiredHost): boolean {
     const record = this.#actual.hosts.get(name);
     return (
@@ -171,14 +178,15 @@ export class HostPlanner {
       addresses.join() === record?.addresses.join() &&
       Object.values(others).every((part) => part === undefined) &&
       !addresses.some((address) => this.#desired.addresses.has(address)) &&
-      !this.#isInPruned(record.networks)
+      !this.#areAllPruned(record.networks)
     );
   }
 
+  /** Plans the addresses, grants, settings and boot files of one host as one step. */
   #planHost(name: string, wanted: DesiredHost): Step {
     const record = this.#actual.hosts.get(name) ?? null;
     const before: Host = record
-      ? hostOf(record, 0)
+      ? hostOf(record, VERSION_PLACEHOLDER)
       : {
           name,
           clients: [],
@@ -188,9 +196,12 @@ export class HostPlanner {
         };
     const start = record ? undefined : fromStored(unruledGrant(name));
     const edit = (grant: Grant) => mergeGrant(grant, wanted);
-    const isKept = (address: string) =>
-      !this.#desiredOwners.has(address) && !this.#desired.shared.has(address);
-    const addresses = wanted.addresses ?? record?.addresses.filter(isKept) ?? [];
+    const staysWithHost = (address: string) =>
+      !this.#desiredOwners.has(address) && !this.#desired.sharedAddresses.has(address);
+    const addresses = wanted.addresses ?? record?.addresses.filter(staysWithHost) ?? [];
+    // Each address starts from its present grant, or from the default of a new host, or from the grant that the cluster
+    // would give the host's next address. The files' entry for the host overrides that, and then their entry for the
+    // address.
     const clients = addresses.map((address) => {
       const actual =
         before.clients.find((one) => one.address === address) ??
@@ -209,7 +220,7 @@ export class HostPlanner {
     );
     // The API refuses to create a host whose instance id contradicts its meta-data file. But an edited host can have
     // both, so such a host is created first, and gets its instance id in a second operation.
-    const isLate = instanceId !== undefined && boot !== null && record === null;
+    const setsIdSeparately = instanceId !== undefined && boot !== null && record === null;
     const id = boot === null ? instanceId : wanted.settings?.instanceId;
     const plan = planChange({
       before,
@@ -218,13 +229,15 @@ export class HostPlanner {
       start,
       owners,
       boot,
-      settings: { ...settings, ...(!isLate && { instanceId: id }) },
+      settings: { ...settings, ...(!setsIdSeparately && { instanceId: id }) },
     });
-    const late = isLate ? [{ patch: targetOf('/v1/hosts', `/${name}`), value: { instanceId } }] : [];
-    const isFresh =
+    const idPatch = setsIdSeparately
+      ? [{ patch: targetOf('/v1/hosts', `/${name}`), value: { instanceId } }]
+      : [];
+    const onlyAdds =
       record === null && owners.size === 0 && releases.length === 0 && !this.#restrictsRange(clients);
     return {
-      phase: isFresh ? PHASE.addition : PHASE.access,
+      phase: onlyAdds ? PHASE.addition : PHASE.access,
       differences: record
         ? plan.differences
         : [
@@ -232,20 +245,21 @@ export class HostPlanner {
             ...plan.differences,
           ],
       conditions: plan.batch.if ?? [],
-      operations: [...releases, ...plan.batch.do, ...late],
-      ...(isFresh && { creates: name }),
+      operations: [...releases, ...plan.batch.do, ...idPatch],
+      ...(onlyAdds && { creates: name }),
     };
   }
 
   /**
-   * Warns if several rows of a table become one host. `host list` prints one row for each address, so there is no
-   * warning if the rows differ only in addresses that the host already has.
+   * Warns if several rows of a table become one host. `host list` prints one row for each address, and its output must
+   * apply without warnings. So there is no warning if the rows differ only in addresses that the host already has.
    */
   #warnOfMerge(name: string, { addresses = [] }: DesiredHost): void {
     const merge = this.#desired.merges.get(name);
     if (merge === undefined) return;
-    const isKnown = merge.isPlain && addresses.every((one) => this.#actualOwners.get(one)?.name === name);
-    if (!isKnown) this.warnings.push(merge.warning);
+    const addsNoAddress =
+      merge.differOnlyInAddresses && addresses.every((one) => this.#actualOwners.get(one)?.name === name);
+    if (!addsNoAddress) this.warnings.push(merge.warning);
   }
 
   /**
@@ -255,7 +269,7 @@ export class HostPlanner {
   #warnOfOtherMachine(name: string, { addresses }: DesiredHost): void {
     if (!this.#desired.tableHosts.has(name) || addresses === undefined) return;
     const actual =
-      this.#actual.hosts.get(name)?.addresses.filter((one) => !this.#desired.shared.has(one)) ?? [];
+      this.#actual.hosts.get(name)?.addresses.filter((one) => !this.#desired.sharedAddresses.has(one)) ?? [];
     if (actual.length === 0 || actual.some((one) => addresses.includes(one))) return;
     const text = `${name} exists with ${actual[0]}, and keeps none of its addresses; if this row is another machine, it would read that host's data, so give it its own name`;
     this.warnings.push(this.#desired.locations.locate(`hosts/${name}`, text));
@@ -267,8 +281,8 @@ export class HostPlanner {
    */
   #enterNetwork({ network, addresses }: DesiredHost, record: ManagedHost | null): HostSettings {
     if (network === undefined) return {};
-    const named = new Set([network, ...(addresses ?? []).map(networkNameOf)]);
-    if (record?.networks.some((one) => named.has(one))) return {};
+    const wantedNetworks = new Set([network, ...(addresses ?? []).map(networkNameOf)]);
+    if (record?.networks.some((one) => wantedNetworks.has(one))) return {};
     if (record !== null && !this.#options.takesOver)
       this.#refuse(
         record.name,
@@ -279,13 +293,17 @@ export class HostPlanner {
 
   /**
    * Whether a new host forbids something to an address that lies in a range. Until the host is written, the range
-   * serves the address without the host's rules. So the host must be written before new data.
+   * serves the address without the host's rules. So the host must be written before new data, or the address could read
+   * them through the range.
    */
   #restrictsRange(clients: readonly Client[]): boolean {
-    return clients.some((client) => forbids(client) && this.#isInRange(client.address));
+    return clients.some((client) => forbids(client) && this.#isInAnyRange(client.address));
   }
 
-  /** Refuses an address that belongs to somebody else, unless the user allows taking it. */
+  /**
+   * Finds the addresses that the host gets from another owner. Returns the operations that release those which the
+   * owner loses anyway, and the owners of those that `--take-over` takes. Refuses any other such address.
+   */
   #takeAddresses(name: string, addresses: readonly string[]) {
     const owners = new Map<string, Host>();
     const releases: Step['operations'][number][] = [];
@@ -298,7 +316,7 @@ export class HostPlanner {
       if (owner !== undefined && this.#isReleased(address, owner))
         releases.push({ delete: targetOf('/v1/hosts', `/${owner.name}/addresses/${address}`) });
       else if (this.#options.takesOver)
-        owners.set(address, owner ? hostOf(owner, 0) : this.#addressAsHost(address));
+        owners.set(address, owner ? hostOf(owner, VERSION_PLACEHOLDER) : this.#addressAsHost(address));
       else {
         const holder = owner === undefined ? 'has a mapping or rules already' : `belongs to ${owner.name}`;
         this.#refuse(name, `${address} ${holder}; to give it to ${name}, add --take-over`);
@@ -307,8 +325,10 @@ export class HostPlanner {
     return { owners, releases };
   }
 
+  /** Plans the host's files for cloud-init. Returns null if they stay as they are. */
   #planBoot(name: string, { cloudInit }: DesiredHost, record: ManagedHost | null): BootChange | null {
-    const isPruned = !this.#desired.exclude.includes(CLOUD_INIT) && this.#isInPruned(record?.networks ?? []);
+    const isPruned =
+      !this.#desired.exclude.includes(CLOUD_INIT) && this.#areAllPruned(record?.networks ?? []);
     if (cloudInit === undefined && !isPruned) return null;
     const files = [...(cloudInit ?? [])];
     const summaries = (all: Iterable<readonly [BootFile, Uint8Array]>) =>
@@ -342,7 +362,7 @@ function rangeMatcherOf(ranges: readonly string[]): (address: string) => boolean
 
 /**
  * Returns only the changed settings, because writing some of them needs more rights. `networks` is always included if
- * the files state it: otherwise a new address would reset it.
+ * the files state it: otherwise a new address would reset the host's networks.
  */
 function changedSettings(
   { networks, ...others }: HostSettings,
@@ -351,7 +371,7 @@ function changedSettings(
   const actual = new Map(Object.entries(settingsOfHost(record)));
   return {
     ...Object.fromEntries(
-      Object.entries(others).filter(([member, value]) => !isDeepStrictEqual(value, actual.get(member))),
+      Object.entries(others).filter(([field, value]) => !isDeepStrictEqual(value, actual.get(field))),
     ),
     ...(networks && { networks: [...new Set([...networks, ...addresses.map(networkNameOf)])].sort() }),
   };

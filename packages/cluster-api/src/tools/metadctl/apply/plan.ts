@@ -9,10 +9,20 @@ import type { ManageSession } from '../framework/manage-command.ts';
 import { type ActualState, readActualState, rootsOf } from './actual-state.ts';
 import { planData } from './plan-data.ts';
 import { HostPlanner, stepOf } from './plan-hosts.ts';
-import { batchOf, fitsOneWrite, followsPart, joined, PHASE, partsOf, type Step } from './steps.ts';
+import {
+  batchOf,
+  fitsOneWrite,
+  followsPart,
+  joined,
+  PHASE,
+  partsOf,
+  type Step,
+  VERSION_PLACEHOLDER,
+} from './steps.ts';
 
 // A plan is the list of writes that take the cluster from its actual state to the desired one. Each write is a part. A
 // part is either a batch of steps (see steps.ts) or the settings of one network. A small plan is a single atomic batch.
+// "Records" are hosts, addresses and ranges, as opposed to the data tree.
 
 export interface PlanOptions {
   /** Paths of the data and names of networks, in which everything is removed that the files omit. */
@@ -24,7 +34,10 @@ export interface PlanOptions {
 export interface Part {
   readonly differences: readonly Difference[];
   readonly send: (version: number) => Promise<WriteResult>;
-  /** Set if the part may be sent while the previous part is still in flight. It fails with 412 if it arrives first. */
+  /**
+   * Set if the part may be sent while the previous part is still in flight. It fails with 412 if it arrives before that
+   * part.
+   */
   readonly sendEarly?: (version: number) => Promise<WriteResult>;
   /**
    * Previews the part on the cluster's present state, without its conditions. `reach` also asks which guests it
@@ -60,27 +73,30 @@ export async function makePlan(
   const { data, hosts, addresses, ranges, networks, isTable } = desired;
   expectUsableSessions(desired);
   const paths = options.prune.filter((one) => one.startsWith('/'));
-  const pruned = new Set(options.prune.filter((one) => !one.startsWith('/')));
-  const prunedRecords = isTable ? new Set<string>() : pruned;
+  const prunedNetworks = new Set(options.prune.filter((one) => !one.startsWith('/')));
+  // A table lists only hosts, so it prunes neither the ranges nor the settings of a network.
+  const fullyPrunedNetworks = isTable ? new Set<string>() : prunedNetworks;
   const scope = {
     roots: rootsOf(function* () {
       yield* data.values.keys();
       yield* data.lists;
       yield* paths;
     }),
-    hosts: hosts.size + addresses.size + pruned.size > 0,
-    ranges: ranges.size + prunedRecords.size > 0,
-    networks: networks.size + prunedRecords.size > 0,
+    hosts: hosts.size + addresses.size + prunedNetworks.size > 0,
+    ranges: ranges.size + fullyPrunedNetworks.size > 0,
+    networks: networks.size + fullyPrunedNetworks.size > 0,
     wantsBootFiles: (name: string) =>
-      hosts.get(name)?.cloudInit !== undefined || (hosts.has(name) && prunedRecords.size > 0),
+      hosts.get(name)?.cloudInit !== undefined || (hosts.has(name) && fullyPrunedNetworks.size > 0),
   };
   const actual = await readActualState(scope, session);
-  const planner = new HostPlanner(desired, actual, { prune: pruned, takesOver: options.takesOver });
-  const records = [...planner.plan(), ...planRanges(desired, actual, prunedRecords)];
+  const planner = new HostPlanner(desired, actual, { prune: prunedNetworks, takesOver: options.takesOver });
+  const records = [...planner.plan(), ...planRanges(desired, actual, fullyPrunedNetworks)];
   const dataAt = await planData(desired, actual, paths, session);
   const stepsAt = (depth: number) => withData(records, dataAt(depth));
+  // The changes of the data are grouped by branches with two segments, such as /nodes/web-1.
   let steps = stepsAt(2);
-  // Whole top branches need fewer operations and conditions, which may let the plan fit one write.
+  // Groups of whole top-level branches, such as /nodes, need fewer operations and conditions, which may let the plan
+  // fit one write.
   if (!fitsOneWrite(steps) && fitsOneWrite(records)) {
     const coarse = stepsAt(1);
     if (fitsOneWrite(coarse)) steps = coarse;
@@ -88,7 +104,7 @@ export async function makePlan(
   const batches = partsOf(steps).map((part, i, all) =>
     batchPart(part, session, followsPart(all[i - 1] ?? [])),
   );
-  const { written, removed } = planNetworks(desired, actual, prunedRecords, session);
+  const { written, removed } = planNetworks(desired, actual, fullyPrunedNetworks, session);
   return {
     version: actual.version,
     parts: [...written, ...batches, ...removed],
@@ -125,8 +141,9 @@ function batchPart(
 }
 
 /**
- * Refuses a host that requires session tokens in a network with Neutron's proxy. The cluster's preview can't find this
- * conflict, because the settings of a network and the hosts are separate writes.
+ * Refuses a host that requires session tokens in a network with the metadata proxy of OpenStack Neutron, which drops
+ * them. The cluster's preview can't find this conflict, because the settings of a network and the hosts are separate
+ * writes.
  */
 function expectUsableSessions({ hosts, networks, locations }: DesiredState): void {
   for (const [name, { addresses = [], settings }] of hosts) {
@@ -149,20 +166,22 @@ function expectUsableSessions({ hosts, networks, locations }: DesiredState): voi
 function withData(records: readonly Step[], data: Map<string, Step[]>): Step[] {
   const steps = records.map((step) => {
     const path = step.creates === undefined ? '' : dataPathOf(step.creates);
-    const own = data.get(path);
-    const last = own?.at(-1)?.phase === PHASE.data ? own.pop() : undefined;
+    const stepsOfHostData = data.get(path);
+    const last = stepsOfHostData?.at(-1)?.phase === PHASE.data ? stepsOfHostData.pop() : undefined;
     return last === undefined ? step : joined(step, last);
   });
   return [...[...data.values()].flat(), ...steps];
 }
 
+/** Plans the grant (the mapping with its access rules) of each range, which is an address prefix. */
 function planRanges(desired: DesiredState, actual: ActualState, prune: ReadonlySet<string>): Step[] {
   const { ranges } = desired;
   const names = new Set([
     ...ranges.keys(),
     ...[...actual.ranges.keys()].filter((one) => prune.has(networkNameOf(one))),
   ]);
-  // A longer prefix can exclude a part of a shorter one, so it comes first.
+  // A longer prefix can restrict some addresses of a shorter one. It comes first, so that a new shorter prefix does not
+  // serve those addresses between two writes.
   const bitsOf = (range: string) => Number(range.split(/[/@]/)[1]);
   return [...names]
     .sort((a, b) => bitsOf(b) - bitsOf(a))
@@ -171,7 +190,7 @@ function planRanges(desired: DesiredState, actual: ActualState, prune: ReadonlyS
       if (wanted === undefined) desired.expectRead(`/ranges/${range}`, `the range ${range}`);
       const grant = found === undefined ? null : grantOf(found);
       const plan = planRange(
-        { range, grant, version: 0 },
+        { range, grant, version: VERSION_PLACEHOLDER },
         wanted ? mergeGrant(grant ?? NO_GRANT, wanted) : null,
       );
       // Even a new or a removed range can restrict: it decides which other range serves its addresses.

@@ -20,6 +20,7 @@ export interface PlanPreview {
   readonly warnings: readonly string[];
   /** The warnings exactly as the node worded them. The writes return them again, and they must not be printed twice. */
   readonly reported: readonly string[];
+  /** Which guests the plan affects, and how their access changes. */
   readonly reachReport: ReachReport;
 }
 
@@ -35,28 +36,28 @@ export async function previewPlan(
   const { parts } = plan;
   const boot = checkBootFiles(desired, plan);
   const changes = parts.flatMap((part) => part.differences);
-  let listed: Set<string> | undefined;
+  let listedPlaces: Set<string> | undefined;
   const reported = new Set<string>();
   const runner = new PreviewRunner(desired.locations, flags, boot.refusals);
   let reachReport: ReachReport = {};
   const show = partProgress('checking');
-  let early: Promise<WritePreview | null> | undefined;
+  let nextPreview: Promise<WritePreview | null> | undefined;
   try {
     for (const [i, part] of parts.entries()) {
-      if (runner.isOver) break;
+      if (runner.hasTooManyRefusals) break;
       show(i, parts.length);
-      // Sends the next part early, so that the node can parse it while it previews this one.
-      const [asking, next] = [early ?? runner.ask(part), parts[i + 1]];
-      early = next && markHandled(runner.ask(next));
+      // Sends the next part early, so that the node can parse it while it previews the current part.
+      const [asking, next] = [nextPreview ?? runner.ask(part), parts[i + 1]];
+      nextPreview = next && markHandled(runner.ask(next));
       const { preview, warnings } = await runner.run(part, asking, { isFirst: i === 0 });
       reachReport = joinReachReports(reachReport, preview ?? {});
       for (const warning of withoutFilledTargets(preview ?? { warnings }, desired)) reported.add(warning);
       if (flags.dry_run && preview?.undo === false) reported.add(NO_UNDO);
       if (preview === null || preview.changes.length + (preview.records?.length ?? 0) === 0) continue;
-      listed ??= new Set(changes.map(({ place }) => place));
-      for (const change of unplannedDifferences(listed, preview)) {
+      listedPlaces ??= new Set(changes.map(({ place }) => place));
+      for (const change of unplannedDifferences(listedPlaces, preview)) {
         changes.push(change);
-        listed.add(change.place);
+        listedPlaces.add(change.place);
       }
     }
   } finally {
@@ -110,7 +111,7 @@ class PreviewRunner {
     this.#flags = flags;
   }
 
-  get isOver(): boolean {
+  get hasTooManyRefusals(): boolean {
     return this.#refusedPreviews > MAX_REFUSALS;
   }
 
@@ -119,8 +120,8 @@ class PreviewRunner {
   }
 
   /**
-   * Awaits the preview of a part. A conflict (409) is a refusal only if `isFirst`, that is, if no other change comes
-   * before the part. Otherwise it is a warning, because an earlier change may resolve it.
+   * Awaits the preview of a part. A conflict (409) is a refusal only if `isFirst`, that is, if no other change of the
+   * plan comes before the part. Otherwise it is a warning, because an earlier change may resolve it.
    */
   async run(
     part: Part,
@@ -142,7 +143,7 @@ class PreviewRunner {
       if (status === 409) this.exitCode = EXIT.conflict;
       this.refusals.add(text);
       this.#refusedPreviews += 1;
-      return rest === null || this.isOver
+      return rest === null || this.hasTooManyRefusals
         ? NO_PREVIEW
         : await this.run(rest, this.ask(rest), { isFirst: false });
     }

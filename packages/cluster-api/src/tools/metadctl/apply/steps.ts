@@ -2,12 +2,12 @@ import type { Batch, BatchCondition, BatchOperation, BatchPatch } from '@metad/m
 import type { Difference } from '../../shared/differences.ts';
 
 // A step is the smallest unit of an `apply` plan, such as the changes of one host. This file orders the steps, and
-// packs them into parts. Each part is one batch within the node's limits.
+// packs them into parts. Each part is one write: an atomic batch within the node's limits.
 
 /**
  * The order in which steps are written: removals, changes of mappings and rules (`access`), data, and last the new
- * hosts and addresses that restrict nobody. If a plan stops midway, no client reads new data under its old rules, or
- * data that were to be removed under its new rules.
+ * hosts and addresses that restrict nobody. If a plan stops midway, this order exposes nothing. No client reads new
+ * data while it still has its old rules, and no client's new rules show it data that were to be removed.
  */
 export const PHASE = { removal: 0, access: 1, data: 2, addition: 3 } as const;
 
@@ -32,6 +32,9 @@ interface WriteLimits {
   readonly values: number;
   readonly bytes: number;
 }
+
+/** Stands for the version in the condition of a step, until `batchOf` fills in the real one. */
+export const VERSION_PLACEHOLDER = 0;
 
 /** The maximum number of conditions in a batch, and of operations. */
 const MAX_ITEMS = 1000;
@@ -95,8 +98,10 @@ export function batchOf(part: readonly Step[], version: number): Batch<BatchOper
 
 /**
  * Returns a condition that holds once this part is written: its last new host exists. With this condition, the next
- * part can be sent without waiting. Returns null unless the part only adds. Another writer could create that host, and
- * then the next part must not overtake a restriction.
+ * part can be sent without waiting.
+ *
+ * Returns null unless the part only adds. Another writer could create that host, and the next part could then be
+ * written first. That is harmless after a part that only adds, but not after one that restricts access.
  */
 export function followsPart(part: readonly Step[]): BatchCondition | null {
   const host = part.findLast(({ creates }) => creates !== undefined)?.creates;
@@ -110,7 +115,7 @@ export function unchanged(
   path: string,
   exists: boolean,
 ): BatchCondition {
-  return exists ? { tree, path, version: 0 } : { tree, path, absent: true };
+  return exists ? { tree, path, version: VERSION_PLACEHOLDER } : { tree, path, absent: true };
 }
 
 export function joined(first: Step, second: Step): Step {

@@ -16,9 +16,9 @@ type Outcome = PromiseSettledResult<WriteResult>;
  * Writes the parts of a plan in order. Where the plan allows it, the next part is sent while the node still writes the
  * previous one.
  *
- * A condition can fail without a real conflict: somebody has changed a neighbouring value, or the history is too short
- * to tell. So the plan is made again, and the writing continues if the new plan has only changes that the user has
- * approved.
+ * Each part has the condition that its paths are unchanged since the plan was made. That can fail (412) without a real
+ * conflict: somebody has changed a neighbouring value, or the cluster's history no longer reaches back that far. So the
+ * plan is made again, and the writing continues if the new plan has only changes that the user has approved.
  */
 export async function writeParts(
   approved: Plan,
@@ -29,29 +29,30 @@ export async function writeParts(
   const show = partProgress('writing');
   let { version } = approved;
   let left = approved.parts;
-  let early: Promise<Outcome> | undefined;
+  let nextSending: Promise<Outcome> | undefined;
   try {
     for (let attempts = 0; left[0] !== undefined; ) {
       show(results.length, results.length + left.length);
-      const wasEarly = early !== undefined;
-      const sending = early ?? outcomeOf(left[0].send(version));
-      early = left[1]?.sendEarly && outcomeOf(left[1].sendEarly(version));
+      const wasSentEarly = nextSending !== undefined;
+      const sending = nextSending ?? outcomeOf(left[0].send(version));
+      nextSending = left[1]?.sendEarly && outcomeOf(left[1].sendEarly(version));
       const outcome = await sending;
       if (outcome.status === 'fulfilled') {
         results.push(outcome.value);
-        // Nobody else has written in between, so the rest of the plan is also true for this version.
+        // If this write got the very next version, nobody else has written in between. The rest of the plan is then
+        // also true for this version.
         if (outcome.value.version === version + 1) version += 1;
         [left, attempts] = [left.slice(1), 0];
         continue;
       }
-      const next = await early;
-      early = undefined;
+      const next = await nextSending;
+      nextSending = undefined;
       if (next?.status === 'fulfilled') results.push(next.value);
       if (statusOf(outcome.reason) !== 412) throw outcome.reason;
       // A part that was sent early may have failed only because it arrived before its predecessor. Send it again.
-      if (wasEarly && next?.status !== 'fulfilled') continue;
+      if (wasSentEarly && next?.status !== 'fulfilled') continue;
       const plan = ++attempts < MAX_ATTEMPTS ? await replan() : null;
-      if (plan === null || !isWithin(plan, approved))
+      if (plan === null || !hasOnlyApprovedChanges(plan, approved))
         throw new CommandError('somebody else has changed a part of the plan meanwhile', EXIT.conflict);
       [version, left] = [plan.version, plan.parts];
     }
@@ -69,7 +70,7 @@ async function outcomeOf(writing: Promise<WriteResult>): Promise<Outcome> {
 }
 
 /** Whether each change of `plan` is also a change of `approved`. */
-function isWithin(plan: Plan, approved: Plan): boolean {
+function hasOnlyApprovedChanges(plan: Plan, approved: Plan): boolean {
   const seen = Map.groupBy(
     approved.parts.flatMap((part) => part.differences),
     ({ place }) => place,

@@ -67,8 +67,8 @@ export class Bucket implements BackupTarget {
       .flatMap((item) => {
         const [key = ''] = textsIn(item, 'Key');
         const name = key.slice(this.#prefix.length);
-        const isHere = key.startsWith(beginning) && !name.includes('/');
-        return isHere ? [{ name, bytes: Number(textsIn(item, 'Size')[0] ?? 0) }] : [];
+        const isDirectChild = key.startsWith(beginning) && !name.includes('/');
+        return isDirectChild ? [{ name, bytes: Number(textsIn(item, 'Size')[0] ?? 0) }] : [];
       });
   }
 

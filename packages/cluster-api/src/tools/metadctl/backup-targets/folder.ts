@@ -29,7 +29,7 @@ export class Folder implements BackupTarget {
       (await readdir(this.location))
         .filter((name) => name.startsWith(beginning))
         .flatMap((name) => {
-          // Another voter may have pruned it meanwhile.
+          // A backup that runs on another machine may have pruned the file meanwhile.
           const stats = statSync(this.location + name, { throwIfNoEntry: false });
           return stats?.isFile() ? [{ name, bytes: stats.size }] : [];
         });

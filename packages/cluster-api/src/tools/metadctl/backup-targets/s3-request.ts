@@ -44,12 +44,13 @@ export class S3Refusal extends CommandError {
     const [code = ''] = textsIn(document, 'Code');
     const [sentence = ''] = textsIn(document, 'Message');
     const region = headers['x-amz-bucket-region'] ?? textsIn(document, 'Region')[0];
-    const isElsewhere = region !== undefined && (statusCode < 400 || code === 'AuthorizationHeaderMalformed');
-    const advice = isElsewhere ? `set AWS_REGION=${region}` : ADVICE.get(code);
-    const said = `${statusCode} ${code}${sentence && `: ${sentence.replace(/\.$/, '')}`}`
+    const isInOtherRegion =
+      region !== undefined && (statusCode < 400 || code === 'AuthorizationHeaderMalformed');
+    const advice = isInOtherRegion ? `set AWS_REGION=${region}` : ADVICE.get(code);
+    const answerText = `${statusCode} ${code}${sentence && `: ${sentence.replace(/\.$/, '')}`}`
       .trim()
       .slice(0, 300);
-    super(printable(`${failure}: the server answers ${said}${advice ? `; ${advice}` : ''}`));
+    super(printable(`${failure}: the server answers ${answerText}${advice ? `; ${advice}` : ''}`));
     this.status = statusCode;
     this.code = code;
   }

@@ -56,7 +56,7 @@ export async function decrypterFor(files: readonly string[]): Promise<Decrypt> {
   const { Decrypter } = await import('age-encryption');
   const identities = files.flatMap(readIdentities);
   if (identities.length > MAX_IDENTITIES) throw new FileError(`--identity: at most ${MAX_IDENTITIES} keys`);
-  const open = () => {
+  const newDecrypter = () => {
     const decrypter = new Decrypter();
     for (const { key, location } of identities) {
       try {
@@ -67,9 +67,10 @@ export async function decrypterFor(files: readonly string[]): Promise<Decrypt> {
     }
     return decrypter;
   };
-  open();
+  // Reports an invalid key now, before any backup is read. Each backup then gets a decrypter of its own.
+  newDecrypter();
   return async function* (input, name) {
-    const decrypter = open();
+    const decrypter = newDecrypter();
     // Identities are tried in order. So this last one, which throws a helpful error, is reached only if no real key
     // fits.
     decrypter.addIdentity({
@@ -81,9 +82,10 @@ export async function decrypterFor(files: readonly string[]): Promise<Decrypt> {
         );
       },
     });
+    // Counts the input while the library reads the age header. Null once the header is read: the rest has no limit.
     let headerBytes: number | null = 0;
     let hasInputFailed = false;
-    async function* limited(): AsyncIterable<Buffer> {
+    async function* withHeaderLimit(): AsyncIterable<Buffer> {
       try {
         for await (const chunk of input) {
           yield chunk;
@@ -96,7 +98,7 @@ export async function decrypterFor(files: readonly string[]): Promise<Decrypt> {
       }
     }
     try {
-      const plain = await decrypter.decrypt(ReadableStream.from(limited()));
+      const plain = await decrypter.decrypt(ReadableStream.from(withHeaderLimit()));
       headerBytes = null;
       for await (const { buffer, byteOffset, length } of plain) yield Buffer.from(buffer, byteOffset, length);
     } catch (error) {

@@ -48,14 +48,14 @@ export async function backUpToTarget(options: TargetOptions): Promise<void> {
     isLocal: local,
     isEncrypted: encrypt !== undefined,
   };
-  const isDone = periodCheck(options);
-  if (await isDone(status.cluster, wanted)) return;
+  const periodHasBackup = periodCheck(options);
+  if (await periodHasBackup(status.cluster, wanted)) return;
   const { body, isLocal } = await openDownload(options);
   const stored = await withVerifiedCopy(body, async (copy) => {
     const { manifest } = copy;
     const planned = { ...wanted, isLocal };
     // Another voter may have finished meanwhile.
-    if (await isDone(manifest.cluster, planned)) return null;
+    if (await periodHasBackup(manifest.cluster, planned)) return null;
     const name = backupNameOf(manifest, planned);
     const bytes = await target.store(name, packed(copy, options));
     const verdict = `verified, ${encrypt ? 'encrypted' : 'not encrypted'}`;
@@ -72,8 +72,8 @@ export async function backUpToTarget(options: TargetOptions): Promise<void> {
 }
 
 /**
- * Returns a function that tests whether the target already has a backup for this period. The target decides that, not
- * the cluster's record. So a second target, or an emptied one, gets its own backups.
+ * Returns a function that tests whether the target already has a backup for this period. The files in the target decide
+ * that, not the cluster's record of its last backup. So a second target, or an emptied one, gets its own backups.
  *
  * If the S3 key may write but not list, the function warns once and returns false.
  */
@@ -82,9 +82,10 @@ function periodCheck({ target, everyMs, print, warn, signal }: TargetOptions) {
   return async (cluster: string | null, planned: PlannedBackup): Promise<boolean> => {
     if (everyMs === undefined || cluster === null || !canList) return false;
     try {
-      const equal = findSamePeriod(await listBackups(target, cluster), planned, everyMs);
-      if (equal !== undefined) print(`skipped: this period has the backup ${target.location}${equal.name}`);
-      return equal !== undefined;
+      const existing = findSamePeriod(await listBackups(target, cluster), planned, everyMs);
+      if (existing !== undefined)
+        print(`skipped: this period has the backup ${target.location}${existing.name}`);
+      return existing !== undefined;
     } catch (error) {
       if (signal.aborted || !(error instanceof CommandError)) throw error;
       warn(`--every has no effect: ${reasonOf(error)}`);
@@ -98,8 +99,9 @@ function periodCheck({ target, everyMs, print, warn, signal }: TargetOptions) {
 interface BackupStatus {
   readonly cluster: string | null;
   /**
-   * Returns the cluster's time, which dates and prunes the backups. By its own clock, one machine that is ahead would
-   * prune the backups of all others.
+   * Returns the cluster's time (the median of the voters' clocks), by which backups are dated and pruned. If each
+   * machine used its own clock, the backups of a machine that is ahead would count as the newest, and displace those of
+   * all others.
    */
   readonly now?: (() => number) | undefined;
   /** The period of the last recorded backup, in seconds. */
@@ -149,7 +151,8 @@ async function openDownload({
 
 /**
  * Writes the last-backup record, which `status` and `check health` show. A restore keeps the record. It then has
- * another cluster's id and counts as overdue, which is right: the backup timers have lost their credential.
+ * another cluster's id and counts as overdue, which is right: the restored cluster refuses the credential of the backup
+ * timers until it is renewed.
  */
 async function record(backup: BackupRecord, { cluster, signal, print, warn }: TargetOptions): Promise<void> {
   try {

@@ -8,7 +8,10 @@ import type { BackupTarget, TargetFile } from '../backup-targets/backup-target.t
 
 export interface StoredBackup extends TargetFile {
   readonly cluster: string;
-  /** When the backup began, in ms since 1970, rounded down to seconds. It is the cluster's time if that was known. */
+  /**
+   * When the backup began, in ms since 1970, rounded down to seconds. It comes from the cluster's clock if the node
+   * told its time, and else from the local clock.
+   */
   readonly time: number;
   readonly version: number;
   /** It was taken without a quorum, so it may lack writes from before its time. */
@@ -77,14 +80,15 @@ export function isFuture({ time }: StoredBackup, now: number): boolean {
 // The following functions take the backups of one cluster, the oldest first.
 
 /**
- * Returns the backup to restore, and ignores those dated in the future. A node that is cut off makes local backups of
- * old data with new dates. So a local backup needs a higher version to win over a regular one.
+ * Returns the backup to restore, and ignores those dated in the future. That is the last regular backup, unless a later
+ * local one has a higher version. A later date is not enough: a node that is cut off makes local backups of old data
+ * with new dates.
  */
 export function newestOf(backups: readonly StoredBackup[], now: number): StoredBackup | undefined {
   const past = backups.filter((backup) => !isFuture(backup, now));
-  const regular = past.findLastIndex(({ isLocal }) => !isLocal);
-  let newest = past[Math.max(regular, 0)];
-  for (const local of past.slice(regular + 1))
+  const lastRegularAt = past.findLastIndex(({ isLocal }) => !isLocal);
+  let newest = past[Math.max(lastRegularAt, 0)];
+  for (const local of past.slice(lastRegularAt + 1))
     if (newest !== undefined && local.version >= newest.version + Number(!newest.isLocal)) newest = local;
   return newest;
 }
@@ -94,7 +98,10 @@ function periodOf(time: number, everyMs: number): number {
   return Math.floor(time / everyMs);
 }
 
-/** Returns a backup of the same period that makes the planned one needless. */
+/**
+ * Returns a backup of the same period that makes the planned one needless. Both must be encrypted or both unencrypted,
+ * and a local backup can't stand in for a regular one.
+ */
 export function findSamePeriod(
   backups: readonly StoredBackup[],
   planned: Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted'>,

@@ -2,7 +2,9 @@ import { createHash } from 'node:crypto';
 import { type SnapshotManifest, StateDatabase, type StateView } from '@metad/kv-store';
 import type { LogId, Membership } from '@metad/raft-core';
 
-// Describes the content of a backup or a data directory, for the output of `backup` and `verify`.
+// Describes the content of a backup or a data directory, for the output of `backup` and `verify`. Three hashes appear
+// there: `checksum` covers the bytes of a backup file, `digest` the applied log entries, and `content` the stored
+// values, mappings and rules.
 
 /** Describes the content of a verified backup, one property on each line. */
 export function backupLines(file: string, manifest: SnapshotManifest): string {
@@ -51,8 +53,8 @@ export function contentDigest(stateFile: string): string {
 }
 
 /**
- * Returns the SHA-256 of all values, mappings and rules, in hex. The digest in the manifest covers the applied log entries,
- * and so does not change when a row is damaged or edited. This one does.
+ * Returns the SHA-256 of all values, mappings and rules, in hex. The digest in the manifest covers the applied log
+ * entries, and so does not change when a row is damaged or edited. This hash does change.
  */
 function digestOf(view: StateView): string {
   const hash = createHash('sha256');

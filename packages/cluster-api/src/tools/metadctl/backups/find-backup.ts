@@ -30,13 +30,14 @@ export function targetAt(text: string, { interruption }: Pick<ProgramOptions, 'i
 
 /**
  * Whether a directory is a folder of backups, and not a node's data directory. With any database or quarantine file of
- * a node, it is a data directory, however damaged it is.
+ * a node, it is a data directory, however damaged it is. Otherwise it is a folder of backups if it holds one, or if a
+ * flag for backups is given.
  */
 export function isBackupFolder(path: string, { identity, cluster }: BackupSourceFlags): boolean {
   try {
     const names = readdirSync(path);
-    const isOfNode = (name: string) => name === QUARANTINE_FILE || /^(?:log|state(?:-\d+)?)\.db/.test(name);
-    if (names.some(isOfNode)) return false;
+    const isNodeFile = (name: string) => name === QUARANTINE_FILE || /^(?:log|state(?:-\d+)?)\.db/.test(name);
+    if (names.some(isNodeFile)) return false;
     return (
       (identity ?? cluster) !== undefined ||
       names.some((name) => parseBackupName({ name, bytes: 0 }) !== null)

@@ -18,7 +18,9 @@ export async function list(
   const backups = ofCluster(await listBackups(target), cluster);
   const now = Date.now();
   const newest = new Set(
-    [...Map.groupBy(backups, (one) => one.cluster).values()].map((own) => newestOf(own, now)),
+    [...Map.groupBy(backups, (one) => one.cluster).values()].map((backupsOfCluster) =>
+      newestOf(backupsOfCluster, now),
+    ),
   );
   const items = backups.map((backup) => ({
     name: backup.name,

@@ -18,6 +18,12 @@ import {
 import { waitUntil } from '../framework/progress.ts';
 import { readCluster } from './read-cluster.ts';
 
+// Terms of this file:
+// - A hidden value is a value whose path also has values below it, such as /a while /a/b exists. Reads don't show it.
+// - An invited learner is an untrusted read replica that joined by an invitation.
+// - In a node's status, `erased_version` is the last erase that the node has applied, and `cleared_version` is the last
+//   erase whose values have also left its files.
+
 const WAIT_MS = { standard: 300_000, min: 1000, max: 86_400_000 };
 
 interface EraseFlags {
@@ -63,29 +69,33 @@ async function erase(path: string, flags: EraseFlags, session: ManageSession): P
     warn(`the history has no old value at ${preview.path}; check the spelling`);
   if (preview.present)
     warn(`${preview.path} has present values, which stay; delete or replace a secret first`);
-  const isErased = preview.hidden?.erased ?? false;
-  const text = describe(preview, isErased ? (hidden ?? []) : []);
-  const left = isErased ? null : describeLeft(hidden);
-  if (left !== null) warn(left);
+  const erasesHidden = preview.hidden?.erased ?? false;
+  const text = describe(preview, erasesHidden ? (hidden ?? []) : []);
+  const hiddenWarning = erasesHidden ? null : describeRemainingHidden(hidden);
+  if (hiddenWarning !== null) warn(hiddenWarning);
   if (flags.dry_run) return show(preview, { table: () => text, value: () => String(preview.versions) });
   if (output === 'table') print(text);
   if (!flags.yes) await confirm(`Erase ${printable(preview.path)} for good?`, signal);
   const { version } = await client.erase(path, { signal });
   if (output === 'table') print(`Erased in version ${version}. Each node now rewrites its files.`);
-  const late = await waitForNodes(version, flags.timeout, session);
+  const unfinishedMembers = await waitForNodes(version, flags.timeout, session);
   show(
-    { version, unfinished: late.map(({ id }) => id), ...(left !== null && { warnings: [left] }) },
+    {
+      version,
+      unfinished: unfinishedMembers.map(({ id }) => id),
+      ...(hiddenWarning !== null && { warnings: [hiddenWarning] }),
+    },
     {
       table: () =>
-        late.length === 0
-          ? `${DONE}${left === null ? '' : ' Hidden values were not erased.'}`
-          : describeLate(late, version),
+        unfinishedMembers.length === 0
+          ? `${DONE}${hiddenWarning === null ? '' : ' Hidden values were not erased.'}`
+          : describeUnfinished(unfinishedMembers, version),
       value: () => String(version),
     },
   );
-  if (late.length === 0) return;
+  if (unfinishedMembers.length === 0) return;
   throw new CommandError(
-    `${listNodes(late)} may still have the values. Each finishes by itself as soon as it can; watch metadctl status. Removed nodes keep theirs`,
+    `${listNodes(unfinishedMembers)} may still have the values. Each finishes by itself as soon as it can; watch metadctl status. Removed nodes keep theirs`,
     EXIT.unavailable,
   );
 }
@@ -100,7 +110,7 @@ function describe({ path, versions }: ErasePreview, hidden: readonly string[]): 
   return hidden.length === 0 ? old : `${old}\nIt also removes ${listOf(hidden)}.`;
 }
 
-function describeLeft(hidden: readonly string[] | null): string | null {
+function describeRemainingHidden(hidden: readonly string[] | null): string | null {
   const advice = `delete the whole branch first, or erase again at feature level ${ERASES_HIDDEN_LEVEL}`;
   if (hidden === null)
     return `values that a branch of the same name hides stay, and this node can't list them; ${advice}`;
@@ -113,8 +123,7 @@ function listOf(hidden: readonly string[]): string {
 }
 
 /**
- * Returns the paths of the hidden values at and below the path, or null if the node can't tell. A value is hidden if
- * its path also has values below it.
+ * Returns the paths of the hidden values at and below the path, or null if there may be some that the node can't list.
  */
 async function findHidden(
   { path, present }: ErasePreview,
@@ -123,6 +132,7 @@ async function findHidden(
   if (!present) return [];
   const hidden = await client.data.hidden(path, { signal });
   if (hidden !== null) return [...hidden.keys()].filter((one) => isAtOrBelow(one, path));
+  // The node can't list hidden values. There can be some only if the path is a branch.
   const { leaves } = await client.data.firstLeaves(path, { pageSize: 1, signal });
   return leaves.some(([leaf]) => leaf !== path) ? null : [];
 }
@@ -137,34 +147,36 @@ async function waitForNodes(
   { client, signal }: ManageSession,
 ): Promise<Member[]> {
   const endsAt = performance.now() + timeoutMs;
-  const readLate = async () => {
+  const readUnfinished = async () => {
     const { members, invited } = await readCluster(client.cluster, { signal });
     return [...members, ...invited].filter(({ status }) => (status?.cleared_version ?? 0) < version);
   };
-  const findObstacle = (late: readonly Member[]): string | null => {
-    const working = late.filter(mayFinish);
+  const findObstacle = (unfinishedMembers: readonly Member[]): string | null => {
+    const working = unfinishedMembers.filter(mayFinish);
     return working.length === 0 || performance.now() > endsAt ? null : `waiting for ${listNodes(working)}`;
   };
-  return await waitUntil(readLate, findObstacle, { signal });
+  return await waitUntil(readUnfinished, findObstacle, { signal });
 }
 
 /** Whether waiting can show that the member has finished. */
 function mayFinish(member: Member): boolean {
-  const { isConnected, role, noAnswer: silence } = member;
-  if (isInvited(member) && silence !== null && silence.cause !== 'timeout') return false;
+  const { isConnected, role, noAnswer } = member;
+  if (isInvited(member) && noAnswer !== null && noAnswer.cause !== 'timeout') return false;
   return isConnected && role !== 'quarantined';
 }
 
-function describeLate(late: readonly Member[], version: number): string {
-  const lines = late.slice(0, MAX_NAMED).map((one) => `node ${one.id}: ${obstacleOf(one, version)}`);
-  const more = late.length - lines.length;
+function describeUnfinished(unfinishedMembers: readonly Member[], version: number): string {
+  const lines = unfinishedMembers
+    .slice(0, MAX_NAMED)
+    .map((one) => `node ${one.id}: ${obstacleOf(one, version)}`);
+  const more = unfinishedMembers.length - lines.length;
   return [...lines, ...(more > 0 ? [`and ${more} more; see metadctl status --all`] : [])].join('\n');
 }
 
 function obstacleOf(member: Member, version: number): string {
-  const { status, noAnswer: silence, address } = member;
+  const { status, noAnswer, address } = member;
   if (isInvited(member) && member.isAbsent) return `is an absent invited learner (${printable(address)})`;
-  if (silence?.cause === 'noLink') return 'is an invited learner; ask the leader for its status';
+  if (noAnswer?.cause === 'noLink') return 'is an invited learner; ask the leader for its status';
   if (status === null) return 'does not answer';
   if ((status.erased_version ?? 0) < version) return 'has not applied the erase';
   return printable(status.rewrite ?? 'has not begun');

@@ -7,7 +7,10 @@ import { waitUntil } from '../framework/progress.ts';
 /** How long the members may take to agree on the new cluster. */
 const FOUNDING_PATIENCE_MS = 10_000;
 
-/** `found`: allows a node with an empty data directory to found a cluster with the members of its `initial_cluster`. */
+/**
+ * `found`: allows a node with an empty data directory to found (bootstrap) a cluster with the members of its
+ * `initial_cluster`.
+ */
 export function foundCommand(options: ProgramOptions): Command {
   return manageCommand('found', 'Let nodes with empty data directories start a new cluster.')
     .option('--without <ids>', 'Start without these members, such as 3,4. They can be added later')

@@ -16,11 +16,16 @@ interface InviteFlags {
   readonly uses: string;
   readonly expires: string;
   readonly remove_after: string;
+  /** Whether its learners may pass on reports: the SSH host keys and passwords that guests post. */
   readonly reports?: true;
+  /** Whether its learners may pass on requests for identity tokens. */
   readonly tokens?: true;
 }
 
-/** `member invite`, `member invitations` and `member revoke`: learners that join by themselves. */
+/**
+ * `member invite`, `member invitations` and `member revoke`: manage invitations. An invitation is a secret with which a
+ * node joins by itself as an invited learner: an untrusted read replica that can never vote.
+ */
 export function invitationCommands(options: ProgramOptions): Command[] {
   const invite = manageCommand('invite', 'Make an invitation, with which learners join by themselves.')
     .option('--uses <number>', 'How many learners may join, or unlimited', checkUses, '1')
@@ -135,13 +140,15 @@ function describeCreated({ id, invitation, uses, expires, addresses }: NewInvita
   const learners =
     uses === null ? 'any number of learners' : `${uses} ${uses === 1 ? 'learner' : 'learners'}`;
   const end = expires === null ? 'It never expires' : `It expires at ${shortTime(expires)}`;
-  const isLocal = addresses.map(parseAddress).every((address) => address !== null && isLoopback(address));
+  const hasOnlyLoopback = addresses
+    .map(parseAddress)
+    .every((address) => address !== null && isLoopback(address));
   return [
     invitation,
     '',
     `This is the invitation ${id}, for ${learners}. ${end}.`,
     'It is a secret, and is never shown again. Save it in a file on the new machine, and run: metad --invitation_file FILE',
-    ...(isLocal
+    ...(hasOnlyLoopback
       ? [
           'The voters have loopback addresses, so only their own machine can join; see metad --advertise_cluster.',
         ]

@@ -32,6 +32,9 @@ export interface NewMember {
 /**
  * Carries out the `member` commands, in steps that each keep the quorum. Each method first checks how far an earlier
  * attempt has come, so a command can be repeated after an interruption.
+ *
+ * An invited learner is an untrusted read replica that joined by an invitation. It can be removed, but never gets a
+ * vote. In a `ClusterView`, `asked` is the status of the node that answers metadctl.
  */
 export class MemberChanges {
   readonly #session: ManageSession;
@@ -46,8 +49,8 @@ export class MemberChanges {
     showProgress(`adding node ${id} at ${address}`);
     await client.cluster.addLearner(id, address, { signal, timeoutMs: ADD_TIMEOUT_MS });
     if (votes) return this.promote(id);
-    const hasAll = await this.#waitUntilCaughtUp(id);
-    this.#say(`node ${id} is a learner${hasAll ? ' and has all data' : ''}`);
+    const hasAllData = await this.#waitUntilCaughtUp(id);
+    this.#say(`node ${id} is a learner${hasAllData ? ' and has all data' : ''}`);
   }
 
   async promote(id: number): Promise<void> {
@@ -59,7 +62,7 @@ export class MemberChanges {
       await this.#setVoters((voters) => [...voters, id]);
     }
     this.#say(`node ${id} votes`);
-    await this.#report();
+    await this.#printTolerance();
   }
 
   async demote(id: number): Promise<void> {
@@ -74,7 +77,7 @@ export class MemberChanges {
       await this.#addAgain(id, address);
     }
     this.#say(`node ${id} is a learner`);
-    await this.#report();
+    await this.#printTolerance();
   }
 
   async remove(id: number): Promise<void> {
@@ -87,7 +90,7 @@ export class MemberChanges {
       this.#session.warn(
         `the invitation of node ${id} would admit it again; to prevent that, run metadctl member revoke ${member.invitation}`,
       );
-    await this.#report(id);
+    await this.#printTolerance(id);
   }
 
   /** Puts a new node in place of an old one. A node that has lost its data replaces itself. */
@@ -101,14 +104,15 @@ export class MemberChanges {
     refuseInvited(view.asked, id, "can't replace a node; start the new one with --standby");
     const member = findMember(view, old);
     // Two members can't share an id or an address, so the old one must leave first.
-    const isInTheWay = old === id || (member?.status === null && member.address === readNodeAddress(address));
-    if (isInTheWay && member?.isConnected === false) await this.#removeMember(old);
+    const hasSameIdOrAddress =
+      old === id || (member?.status === null && member.address === readNodeAddress(address));
+    if (hasSameIdOrAddress && member?.isConnected === false) await this.#removeMember(old);
     if (old === id) return this.add({ id, address, votes });
     await this.add({ id, address, votes: false });
     if (votes) await this.#setVoters((voters) => [...without(voters, old), id]);
     await this.#removeMember(old);
     this.#say(`node ${id} has replaced node ${old}`);
-    await this.#report(old);
+    await this.#printTolerance(old);
   }
 
   /** Removes a voter or a learner. Returns the member, or undefined if the node was none. */
@@ -138,7 +142,7 @@ export class MemberChanges {
 
   /**
    * Adds a demoted voter as a learner. Removing its vote has removed it from the cluster, so this step ignores an
-   * interrupt.
+   * interrupt: stopping here would leave the node outside.
    */
   async #addAgain(id: number, address: string): Promise<void> {
     try {
@@ -177,8 +181,9 @@ export class MemberChanges {
   }
 
   /**
-   * Waits until a new member has nearly all log entries. This takes long if there is much data. Returns false if the node that
-   * answers can't know. The leader itself waits for the last entries before a node gets a vote.
+   * Waits until a new member has nearly all log entries. This takes long if there is much data. Returns false if the
+   * node that answers may not read the leader's status, and so can't tell. The leader itself waits for the last entries
+   * before a node gets a vote.
    */
   async #waitUntilCaughtUp(id: number): Promise<boolean> {
     let progressAt = performance.now();
@@ -194,10 +199,12 @@ export class MemberChanges {
       const reason = found ? `${found.fault}; ${found.remedy}` : `node ${id} can't be reached; start it`;
       throw new CommandError(printable(`${reason}, and repeat this command`), EXIT.unavailable);
     });
-    const closed = isLeaderStatusHidden(last) ? checkMembers(STATUS_HIDDEN, last) : null;
-    if (closed !== null)
-      this.#session.warn(`it is unknown whether node ${id} has all data: ${closed.fault}; ${closed.remedy}`);
-    return closed === null;
+    const hiddenStatusFault = isLeaderStatusHidden(last) ? checkMembers(STATUS_HIDDEN, last) : null;
+    if (hiddenStatusFault !== null)
+      this.#session.warn(
+        `it is unknown whether node ${id} has all data: ${hiddenStatusFault.fault}; ${hiddenStatusFault.remedy}`,
+      );
+    return hiddenStatusFault === null;
   }
 
   /** Waits until there is a leader, and no other change in progress. */
@@ -205,8 +212,9 @@ export class MemberChanges {
     const startedAt = performance.now();
     return this.#until((view) => {
       const { asked, leader, isChanging } = view;
-      const outside = findNonMemberFault(view);
-      if (outside !== null) throw new CommandError(`${outside.fault}; name another node with --endpoints`);
+      const nonMemberFault = findNonMemberFault(view);
+      if (nonMemberFault !== null)
+        throw new CommandError(`${nonMemberFault.fault}; name another node with --endpoints`);
       // A node that is cut off may see the leader's status, but can't send it a change.
       if (asked.current_leader !== null && (leader !== null || isLeaderStatusHidden(view)))
         return isChanging ? 'waiting for the end of another change' : null;
@@ -227,10 +235,10 @@ export class MemberChanges {
   }
 
   /**
-   * Prints how many failures the cluster tolerates. Prints nothing if the node that answers was just removed, as it
-   * can't know.
+   * Prints how many failures the cluster tolerates. Prints nothing if the node that answers was just removed, because
+   * that node no longer learns the cluster's state.
    */
-  async #report(removed?: number): Promise<void> {
+  async #printTolerance(removed?: number): Promise<void> {
     const { asked } = await readCluster(this.#session.client.cluster, this.#session);
     if (asked.id !== removed) this.#say(describeTolerance(await this.#waitUntilStable()));
   }

@@ -18,11 +18,11 @@ export async function readCluster(cluster: ManagedCluster, options: CallOptions)
     return viewOf(asked, others);
   };
   const first = await read();
-  // A busy member may miss one answer. One that hangs misses the next one too.
-  const isInDoubt = first.members.some(
-    ({ isConnected, noAnswer: silence }) => isConnected && silence?.cause === 'timeout',
+  // A busy member may miss one answer. So the cluster is read again: only a member that hangs misses both.
+  const hasMemberTimedOut = first.members.some(
+    ({ isConnected, noAnswer }) => isConnected && noAnswer?.cause === 'timeout',
   );
-  const view = isInDoubt ? await read() : first;
+  const view = hasMemberTimedOut ? await read() : first;
   const { asked } = view;
   if (view.members.length === 0)
     throw new CommandError(
@@ -37,8 +37,8 @@ export interface EndpointsView extends ClusterView {
 }
 
 /**
- * Like `readCluster`, and also checks that all endpoints belong to one cluster. The check comes second, because
- * `readCluster` may wait for nodes to start.
+ * Like `readCluster`, and also checks that all endpoints belong to one cluster. The check comes second: `readCluster`
+ * may wait for nodes to start, and an earlier check would miss those nodes.
  */
 export async function readEndpoints({ client, signal, findSplit }: ManageSession): Promise<EndpointsView> {
   const view = await readCluster(client.cluster, { signal });

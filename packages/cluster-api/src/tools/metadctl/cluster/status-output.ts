@@ -17,7 +17,10 @@ import { formatDocument, formatTable, type OutputForm } from '../framework/outpu
 
 interface StatusOptions {
   readonly output: OutputForm;
-  /** Whether the table has a row for each invited learner, however many there are. */
+  /**
+   * Whether the table has a row for each invited learner (a read replica that joined by an invitation), however many
+   * there are.
+   */
   readonly showsAll: boolean;
   /** Whether the node that answered belongs to a working cluster. Only then is the fault tolerance shown. */
   readonly isWorking: boolean;
@@ -28,7 +31,9 @@ const HEADINGS = ['NODE', 'ADDRESS', 'ROLE', 'VERSION', 'APPLIED', 'LAG', 'LEVEL
 /** Formats the output of `metadctl status`. */
 export function formatStatus(view: ClusterView, layout: StatusOptions): string {
   const { asked, leader, members, invited, voters, isChanging, faultTolerance } = view;
-  const erased = Math.max(...members.map(({ status }) => status?.erased_version ?? 0));
+  // An erase (`metadctl erase`) removes old values from all disks. A node has finished it once its `cleared_version`
+  // has reached the version of that erase.
+  const lastEraseVersion = Math.max(...members.map(({ status }) => status?.erased_version ?? 0));
   const all = [...members, ...invited];
   const document = {
     cluster: asked.cluster,
@@ -37,32 +42,37 @@ export function formatStatus(view: ClusterView, layout: StatusOptions): string {
     changing: isChanging,
     fault_tolerance: faultTolerance,
     last_backup: lastBackupOf(view),
-    members: all.map((member) => documentOf(member, erased)),
+    members: all.map((member) => documentOf(member, lastEraseVersion)),
   };
   return formatDocument(document, layout.output, {
-    table: () => tableOf(view, erased, layout),
+    table: () => tableOf(view, lastEraseVersion, layout),
     value: () => all.map(({ id, role }) => `${id} ${role}`).join('\n'),
   });
 }
 
-function tableOf(view: ClusterView, erased: number, { showsAll, isWorking }: StatusOptions): string {
+function tableOf(
+  view: ClusterView,
+  lastEraseVersion: number,
+  { showsAll, isWorking }: StatusOptions,
+): string {
   const { members, invited, isChanging } = view;
-  const isErasing = ({ status }: Member) => status !== null && (status.cleared_version ?? 0) < erased;
+  const isErasing = ({ status }: Member) =>
+    status !== null && (status.cleared_version ?? 0) < lastEraseVersion;
   const shown = showsAll ? invited : chooseRows(view, (one) => isUnwell(one, view) || isErasing(one));
-  const rows = [...members, ...shown].map((member) => rowOf(member, view, erased));
-  const hidden = invited.length - shown.length;
+  const rows = [...members, ...shown].map((member) => rowOf(member, view, lastEraseVersion));
+  const omittedCount = invited.length - shown.length;
   const backup = lastBackupOf(view);
   return [
     formatTable([HEADINGS, ...rows]).replace(/ +$/gm, ''),
-    ...(hidden > 0 ? [`${summarizeInvited(view)}; --all shows the ${hidden} without a row`] : []),
+    ...(omittedCount > 0 ? [`${summarizeInvited(view)}; --all shows the ${omittedCount} without a row`] : []),
     ...(isChanging ? ['a change of the voters is in progress'] : []),
     ...(backup === null ? [] : [`last backup: ${describeBackup(backup)}`]),
     ...(isWorking ? [describeTolerance(view)] : []),
   ].join('\n');
 }
 
-/** `erased` is the version of the cluster's last erase. */
-function documentOf(member: Member, erased: number) {
+/** Returns one member as `-o json` prints it. */
+function documentOf(member: Member, lastEraseVersion: number) {
   const { id, address, role, isVoter, isConnected, status, lag, isStale } = member;
   return {
     id,
@@ -81,7 +91,7 @@ function documentOf(member: Member, erased: number) {
     disk_short: status?.disk_short ?? null,
     stuck_threads: status?.stuck_threads ?? null,
     dropped_log_lines: status?.dropped_log_lines ?? null,
-    erase_finished: status && (status.cleared_version ?? 0) >= erased,
+    erase_finished: status && (status.cleared_version ?? 0) >= lastEraseVersion,
     ...(isInvited(member) && {
       invitation: member.invitation,
       absent: member.isAbsent,
@@ -97,7 +107,7 @@ function describeLink(member: Member, view: ClusterView): string | null {
   return member.status === null ? `does not answer, but node ${view.asked.id} is connected to it` : null;
 }
 
-function rowOf(member: Member, view: ClusterView, erased: number): string[] {
+function rowOf(member: Member, view: ClusterView, lastEraseVersion: number): string[] {
   const { id, address, role, status, lag, isStale } = member;
   const start = [String(id), printable(address), role];
   const link = describeLink(member, view);
@@ -119,7 +129,7 @@ function rowOf(member: Member, view: ClusterView, erased: number): string[] {
       ...(isStale && role !== 'quarantined' && !isStuck({ status }) ? ['stale'] : []),
       ...(status.sync_fault ? [printable(status.sync_fault)] : []),
       ...(status.disk_short ? ['disk nearly full'] : []),
-      ...((status.cleared_version ?? 0) < erased
+      ...((status.cleared_version ?? 0) < lastEraseVersion
         ? [`erase not finished${status.rewrite ? `: ${printable(status.rewrite)}` : ''}`]
         : []),
     ].join(', '),

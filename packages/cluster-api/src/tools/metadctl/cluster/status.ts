@@ -57,20 +57,25 @@ interface WaitReason {
 function findWaitReason(view: EndpointsView): WaitReason | null {
   const { leader, isChanging, members, split } = view;
   // Waiting can't help here: separate clusters never merge, and a node outside the cluster does not come back by
-  // itself. So the wait ends, and the command fails at once.
+  // itself. So `--wait` ends, and the command fails at once.
   if (split !== null || findNonMemberFault(view) !== null) return null;
   if (leader === null) return { what: 'waiting for a leader', why: findLeaderFault(view) };
   if (isChanging) return { what: 'waiting for the end of a change of the voters', why: null };
-  const late = members.filter((member) => !hasCaughtUp(member) || isStuck(member));
-  if (late.length > 0)
-    return { what: `waiting for ${listNodes(late)}`, why: checkMembers(NOT_CAUGHT_UP, view, late) };
-  const learning = view.invited.filter((learner) => isCatchingUp(learner, view));
-  return learning.length === 0 ? null : { what: `waiting for ${listNodes(learning)} to catch up`, why: null };
+  const laggingMembers = members.filter((member) => !hasCaughtUp(member) || isStuck(member));
+  if (laggingMembers.length > 0)
+    return {
+      what: `waiting for ${listNodes(laggingMembers)}`,
+      why: checkMembers(NOT_CAUGHT_UP, view, laggingMembers),
+    };
+  const laggingLearners = view.invited.filter((learner) => isCatchingUp(learner, view));
+  return laggingLearners.length === 0
+    ? null
+    : { what: `waiting for ${listNodes(laggingLearners)} to catch up`, why: null };
 }
 
 /**
- * Wraps `find`, and writes each new reason of a longer wait to standard error. Unlike the progress line, that also
- * reaches the log of a script.
+ * Wraps `find`, and writes each new reason to standard error once `QUIET_MS` have passed. Unlike the progress line,
+ * that also reaches the log of a script.
  */
 function explaining(
   find: (view: EndpointsView) => WaitReason | null,
@@ -112,8 +117,9 @@ async function watchStatus(session: ManageSession, format: (view: EndpointsView)
 function findProblem(view: EndpointsView): string | null {
   const { asked, leader, split, hasQuorum } = view;
   if (split !== null) return describeSplit(split);
-  const outside = findNonMemberFault(view);
-  if (asked.left_behind && outside !== null) return `${outside.fault}; ${outside.remedy}`;
+  const nonMemberFault = findNonMemberFault(view);
+  if (asked.left_behind && nonMemberFault !== null)
+    return `${nonMemberFault.fault}; ${nonMemberFault.remedy}`;
   if (asked.removed)
     return (
       `node ${asked.id} was removed from the cluster; for the current status, ask one of the members above ` +

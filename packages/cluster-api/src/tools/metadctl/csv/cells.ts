@@ -27,22 +27,26 @@ export function addressTexts(cell = ''): string[] {
 }
 
 export function hasAddress(cell = ''): boolean {
-  return /[.:]/.test(cell) && addressTexts(cell).some((text) => canonicalClient(bare(text)) !== null);
+  return (
+    /[.:]/.test(cell) &&
+    addressTexts(cell).some((text) => canonicalClient(withoutPrefixLength(text)) !== null)
+  );
 }
 
 /** Removes the prefix length or the netmask from an address. */
-export function bare(text: string): string {
+export function withoutPrefixLength(text: string): string {
   return text.replace(WITH_LENGTH, '$1$3');
 }
 
 /** Like `parseAddress`, but also takes the address of an interface, such as `10.0.0.11/24`. */
 export function parseInterfaceAddress(text: string): string {
-  const address = parseAddress(bare(text));
+  const address = parseAddress(withoutPrefixLength(text));
   const length = WITH_LENGTH.exec(text)?.[2];
   if (length === undefined) return address;
   const [bits, max] = [bitsOf(length), address.includes(':') ? 128 : 32];
   if (!(bits <= max)) throw new InvalidArgumentError(`Expected a netmask, or a prefix length up to ${max}.`);
-  // Both addresses of a point-to-point link belong to machines (RFC 3021).
+  // The first address of a subnet names the subnet, and is refused. /31 and /32 (/127 and /128) are exempt: there every
+  // address belongs to a machine (RFC 3021).
   const range = `${addressOf(address)}/${bits}`;
   const read = bits < max - 1 ? readRange(range) : null;
   if (read?.type === 'ok' && read.value === range)

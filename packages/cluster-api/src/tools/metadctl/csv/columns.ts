@@ -1,7 +1,7 @@
 import { canonicalPath } from '@metad/kv-store';
 import { FileError } from '../../../common/files/file-error.ts';
 import { isHostName } from '../framework/argument-parsers.ts';
-import { addressTexts, bare, cellText, hasAddress, keyOf } from './cells.ts';
+import { addressTexts, cellText, hasAddress, keyOf, withoutPrefixLength } from './cells.ts';
 
 // `metadctl apply` reads CSV tables of hosts from many tools, each with its own headings. This file decides which
 // columns hold the names, the addresses and the data.
@@ -36,7 +36,7 @@ export interface Columns {
    * The data columns that look like further address columns, by their heading and their cells. They cause a warning,
    * unless the user has chosen the columns.
    */
-  readonly doubtful: readonly number[];
+  readonly addressLike: readonly number[];
 }
 
 // Headings are compared by their letters and digits only.
@@ -44,7 +44,7 @@ export interface Columns {
 /** Headings for the name of a virtual machine. In a table with one of these, the column `Host` is the hypervisor. */
 const GUEST = /^(?:(?:vm|virtualmachine|guest)(?:name)?|instancename)$/;
 /** A yes or no. A column `VM` with only such cells says whether the machine is virtual, and holds no names. */
-const SWITCH = /^(?:yes|no|true|false|[ynx01])$/i;
+const YES_OR_NO = /^(?:yes|no|true|false|[ynx01])$/i;
 /** Headings for the name of a host, in order of preference. */
 const NAMES = [
   /^name$/,
@@ -54,7 +54,7 @@ const NAMES = [
 ];
 const HOST = /^host$/;
 /** The heading that `host list` writes. Other columns beside it are data, even if they hold addresses. */
-const OWN_ADDRESS = /^address(?:es)?$/;
+const HOST_LIST_ADDRESS = /^address(?:es)?$/;
 const ADDRESS = /^(?:primary|guest|vm|server)?ip(?:s|addr|addr?ess?(?:es?)?)?$/;
 /** Headings of address columns that complement each other: one for each IP version, or numbered ones. */
 const MORE_ADDRESSES = /^(?:(?:primary|secondary)?ip(?:v[46])?(?:addr|address(?:es)?)?|address)\d{0,2}$/;
@@ -83,7 +83,7 @@ export function candidatesIn(headings: readonly string[], flags: ColumnFlags) {
   const { name_column: name, address_column: addresses } = flags;
   return {
     names: name === undefined ? matching(headings, ...NAMES, HOST) : chosen([name]),
-    addresses: addresses ? chosen(addresses) : matching(headings, OWN_ADDRESS, ADDRESS, MORE_ADDRESSES),
+    addresses: addresses ? chosen(addresses) : matching(headings, HOST_LIST_ADDRESS, ADDRESS, MORE_ADDRESSES),
   };
 }
 
@@ -123,16 +123,18 @@ class ColumnChooser {
       data_column?.flatMap((one) => (one === 'none' ? [] : this.#chosen(one))) ??
       this.#all.filter((at) => at !== name && !addresses.includes(at));
     const keys = this.#headings.map(keyOf);
-    const alike = Map.groupBy(keys, (key) => key);
+    const columnsByKey = Map.groupBy(keys, (key) => key);
     for (const at of [name, ...prefixes, ...addresses, ...data])
-      if (alike.get(keys[at] ?? '')?.length !== 1)
+      if (columnsByKey.get(keys[at] ?? '')?.length !== 1)
         this.#fail(`the column ${JSON.stringify(keys[at])} occurs twice; rename one`);
-    const odd = data.map((at) => keys[at]).find((key) => canonicalPath(`/${key}`) !== `/${key}`);
-    if (odd !== undefined)
-      this.#fail(`the column ${JSON.stringify(odd)} can't be a path; use names such as zone or disk/size`);
+    const invalidKey = data.map((at) => keys[at]).find((key) => canonicalPath(`/${key}`) !== `/${key}`);
+    if (invalidKey !== undefined)
+      this.#fail(
+        `the column ${JSON.stringify(invalidKey)} can't be a path; use names such as zone or disk/size`,
+      );
     const others = (address_column ?? data_column) ? [] : candidatesIn(this.#headings, {}).addresses;
-    const doubtful = others.filter((at) => data.includes(at) && this.#hasOtherAddresses(at, addresses));
-    return { name, prefixes, addresses, data, doubtful };
+    const addressLike = others.filter((at) => data.includes(at) && this.#hasOtherAddresses(at, addresses));
+    return { name, prefixes, addresses, data, addressLike };
   }
 
   #chosen(heading: string): number {
@@ -141,24 +143,33 @@ class ColumnChooser {
     return at;
   }
 
+  /**
+   * Chooses the column with the names of the hosts.
+   * 1. The candidates are the columns of the first kind in `NAMES` that has a valid host name.
+   * 2. A column `Host` goes before them, unless it may name hypervisors: the table also has a column `Name` or a guest
+   *    column, or one of its values occurs with several guests.
+   * 3. The first candidate wins if the others only repeat its names. If they differ, the user must choose.
+   */
   #findName(): number {
     const hasNames = (at: number) =>
       this.#rows.length === 0 || this.#rows.some((row) => isHostName(textAt(row, at)));
     const [host] = matching(this.#headings, HOST).filter(hasNames);
-    const isNoSwitch = (at: number) => !this.#rows.every((row) => SWITCH.test(textAt(row, at)));
+    const isNotYesOrNo = (at: number) => !this.#rows.every((row) => YES_OR_NO.test(textAt(row, at)));
     const guests = matching(this.#headings, GUEST);
-    const isUsable = (at: number) => !guests.includes(at) || this.#rows.length === 0 || isNoSwitch(at);
+    const isUsable = (at: number) => !guests.includes(at) || this.#rows.length === 0 || isNotYesOrNo(at);
     const kinds = NAMES.map((kind) => matching(this.#headings, kind).filter(isUsable));
     // An empty column `Name` must not make guests take the names of their hypervisors.
-    const [decisive] = [...(kinds[0] ?? []), ...guests.filter(isUsable)];
+    const [nameOrGuestColumn] = [...(kinds[0] ?? []), ...guests.filter(isUsable)];
     const best = kinds.map((columns) => columns.filter(hasNames)).find((columns) => columns.length > 0) ?? [];
-    const isRival =
-      host !== undefined && decisive === undefined && !best.some((at) => this.#isShared(host, at));
-    const rivals = isRival ? [host, ...best] : best;
-    const [first = decisive ?? this.#onlyNameHeading()] = rivals;
-    if (rivals.every((other) => this.#isSameMachine(first, other))) return first;
+    const isHostColumnRival =
+      host !== undefined &&
+      nameOrGuestColumn === undefined &&
+      !best.some((at) => this.#namesHypervisors(host, at));
+    const candidates = isHostColumnRival ? [host, ...best] : best;
+    const [first = nameOrGuestColumn ?? this.#onlyNameHeading()] = candidates;
+    if (candidates.every((other) => this.#isSameMachine(first, other))) return first;
     return this.#fail(
-      `${this.#list(rivals)} could each name the hosts; choose one with --name-column HEADING`,
+      `${this.#list(candidates)} could each name the hosts; choose one with --name-column HEADING`,
     );
   }
 
@@ -182,7 +193,7 @@ class ColumnChooser {
   }
 
   /** Whether one value of the column `host` occurs with different guests. That column then names hypervisors. */
-  #isShared(host: number, guest: number): boolean {
+  #namesHypervisors(host: number, guest: number): boolean {
     const guests = new Map<string, string>();
     return this.#rows.some((row) => {
       const [owner, name] = [textAt(row, host), textAt(row, guest)];
@@ -191,21 +202,26 @@ class ColumnChooser {
     });
   }
 
+  /**
+   * Chooses the address columns among those whose headings fit. A single such column is taken as it is, and so are
+   * several without any address. Otherwise columns with other text are dropped. Of the rest, `Address` wins alone.
+   * Failing that, all are taken, but the user must choose if general headings such as `IP` and `Guest IP` disagree.
+   */
   #findAddresses(): number[] {
-    const named = candidatesIn(this.#headings, {}).addresses;
-    if (named.length === 1) return named;
-    // `Address` may be that of the building.
-    const usable = named.filter((at) => this.#hasAddresses(at) || !this.#isFilled(at));
-    if (named.length === 0) {
+    const byHeading = candidatesIn(this.#headings, {}).addresses;
+    if (byHeading.length === 1) return byHeading;
+    // A column `Address` may hold street addresses.
+    const usable = byHeading.filter((at) => this.#hasAddresses(at) || !this.#isFilled(at));
+    if (byHeading.length === 0) {
       const found = this.#all.filter((at) => this.#hasAddresses(at));
       const hint = found.length === 0 ? '' : `, although there are some in ${this.#list(found)}`;
       this.#fail(
         `found no heading for addresses among ${this.#list(this.#all)}${hint}; choose with --address-column HEADING`,
       );
     }
-    if (!usable.some((at) => this.#isFilled(at))) return named;
-    const [own] = matching(this.#headings, OWN_ADDRESS).filter((at) => usable.includes(at));
-    if (own !== undefined) return [own];
+    if (!usable.some((at) => this.#isFilled(at))) return byHeading;
+    const [hostListColumn] = matching(this.#headings, HOST_LIST_ADDRESS).filter((at) => usable.includes(at));
+    if (hostListColumn !== undefined) return [hostListColumn];
     const general = matching(this.#headings, ADDRESS).filter((at) => this.#hasAddresses(at));
     const [first = 0, ...others] = general;
     if (others.some((at) => this.#hasOtherAddresses(at, [first]) || this.#hasOtherAddresses(first, [at])))
@@ -223,11 +239,14 @@ class ColumnChooser {
     return this.#rows.some(({ cells }) => hasAddress(cells[at]));
   }
 
+  /** Whether some row has an address in the column `at` that it has in none of the columns `known`. */
   #hasOtherAddresses(at: number, known: readonly number[]): boolean {
     return this.#rows.some(({ cells }) => {
       if (!hasAddress(cells[at])) return false;
-      const taken = new Set(known.flatMap((other) => addressTexts(cells[other]).map(bare)));
-      return addressTexts(cells[at]).some((text) => !taken.has(bare(text)) && hasAddress(text));
+      const taken = new Set(known.flatMap((other) => addressTexts(cells[other]).map(withoutPrefixLength)));
+      return addressTexts(cells[at]).some(
+        (text) => !taken.has(withoutPrefixLength(text)) && hasAddress(text),
+      );
     });
   }
 

@@ -35,17 +35,20 @@ export function parseTables(text: string, flags: ColumnFlags, file: string): Tab
   const tables = new TableSplitter(header, flags, file);
   let lines: string[] | undefined;
   let line = header.line;
+  // Called for each record. It returns null, so that the parser keeps no copy.
   const add = (cells: string[]): null => {
     const breaks = cells.reduce((sum, cell) => sum + (cell.match(BREAK)?.length ?? 0), 0);
+    // A record with line breaks may have a real multi-line cell. But a ditto mark (") also opens a quote, which
+    // swallows the following rows. That is assumed if the record's first line and a later one each look like a row.
     if (breaks > 0) {
       lines ??= text.split(BREAK);
-      const [isWhole, ...others] = lines
+      const [isFirstLineRow, ...areLaterLinesRows] = lines
         .slice(line - 1, line + breaks)
         .map((one) => tables.isRow(one.split(delimiter)));
-      const inside = isWhole || line === header.line ? others.indexOf(true) : -1;
-      if (inside >= 0)
+      const swallowedAt = isFirstLineRow || line === header.line ? areLaterLinesRows.indexOf(true) : -1;
+      if (swallowedAt >= 0)
         throw new FileError(
-          `${file}:${line}: a quote makes the row in line ${line + inside + 1} part of a cell; remove the quote, or write the value instead of a ditto mark`,
+          `${file}:${line}: a quote makes the row in line ${line + swallowedAt + 1} part of a cell; remove the quote, or write the value instead of a ditto mark`,
         );
     }
     if (line > header.line) tables.add({ line, cells });
@@ -87,7 +90,7 @@ function findFirstHeader(text: string, flags: ColumnFlags, file: string): FirstH
       const start = { delimiter, offset, header: { line, cells } };
       if (isHeader(cells, flags)) return start;
       hasRows ||= cells.length > 1 && cells.some((cell) => hasAddress(cell));
-      if (!hasRows && filled(cells) >= Math.max(2, filled(likeliest?.header.cells ?? []) + 1))
+      if (!hasRows && countFilled(cells) >= Math.max(2, countFilled(likeliest?.header.cells ?? []) + 1))
         likeliest = start;
     }
     if (!breaks.test(text)) break;
@@ -102,7 +105,7 @@ function firstRecord(text: string, delimiter: string): string[] {
   try {
     return parse(text, { ...OPTIONS, delimiter, to: 1 })[0] ?? [];
   } catch (error) {
-    if (error instanceof CsvError) return []; // A title, or another delimiter.
+    if (error instanceof CsvError) return []; // The line is a title, or has another delimiter.
     throw error;
   }
 }
@@ -112,13 +115,13 @@ function isHeader(cells: readonly string[], flags: ColumnFlags): boolean {
   return names.length > 0 && addresses.length > 0 && !cells.some((cell) => hasAddress(cell));
 }
 
-function filled(cells: readonly string[]): number {
+function countFilled(cells: readonly string[]): number {
   return cells.filter((cell) => cell.trim() !== '').length;
 }
 
 /**
- * Divides rows into tables. A sheet may have several tables below each other, and a report repeats its header on each
- * page.
+ * Divides rows into tables, each of which is a header with its rows. A sheet may have several tables below each other,
+ * and a report repeats its header on each page.
  */
 class TableSplitter {
   readonly all: { readonly header: Row; readonly rows: Row[] }[] = [];
@@ -128,7 +131,10 @@ class TableSplitter {
   #candidates: ReturnType<typeof candidatesIn> = { names: [], addresses: [] };
   #rows: Row[] = [];
   #lastEmptyLine = 0;
-  #title: Row | undefined;
+  /**
+   * The last row with a single filled cell after an empty line. If a header comes next, it was a title, and is dropped.
+   */
+  #possibleTitle: Row | undefined;
 
   constructor(header: Row, flags: ColumnFlags, file: string) {
     this.#flags = flags;
@@ -138,14 +144,14 @@ class TableSplitter {
 
   add(row: Row): void {
     const { cells, line } = row;
-    const count = filled(cells);
+    const count = countFilled(cells);
     if (count === 0) this.#lastEmptyLine = line;
     else if (this.#startsTable(cells)) {
-      if (this.#title !== undefined && this.#rows.at(-1) === this.#title) this.#rows.pop();
+      if (this.#possibleTitle !== undefined && this.#rows.at(-1) === this.#possibleTitle) this.#rows.pop();
       if (cells.map(keyOf).join('\n') !== this.#headings.map(keyOf).join('\n')) this.#begin(row);
     } else {
       this.#rows.push(row);
-      if (count === 1 && this.#lastEmptyLine === line - 1) this.#title = row;
+      if (count === 1 && this.#lastEmptyLine === line - 1) this.#possibleTitle = row;
     }
   }
 
@@ -153,19 +159,28 @@ class TableSplitter {
   isRow(parts: readonly string[]): boolean {
     const cells = parts.map((part) => part.replace(/^"(.*)"$/, '$1'));
     const { names, addresses } = this.#candidates;
-    const isWhole = cells.length === this.#headings.length;
+    const hasAllCells = cells.length === this.#headings.length;
     return (
       names.some((at) => isHostName(cellText(cells[at] ?? ''))) &&
-      addresses.some((at) => hasAddress(cells[at]) || (isWhole && cells[at]?.trim() === ''))
+      addresses.some((at) => hasAddress(cells[at]) || (hasAllCells && cells[at]?.trim() === ''))
     );
   }
 
-  /** Whether a row is a new header. The cheap tests come first: most rows have an address, or an empty address cell. */
+  /**
+   * Whether a row is a new header. `isHeader` is slow, so cheap tests first rule out the usual rows: those with an
+   * address, and those with an empty address cell that follow no empty line.
+   */
   #startsTable(cells: readonly string[]): boolean {
     const { addresses } = this.#candidates;
     if (addresses.some((at) => hasAddress(cells[at]))) return false;
-    const isOpen = addresses.some((at) => at >= cells.length || addressTexts(cells[at]).length > 0);
-    return (isOpen || this.#lastEmptyLine > (this.#rows.at(-1)?.line ?? 0)) && isHeader(cells, this.#flags);
+    // An address cell is missing, or has text that is no address, such as a heading.
+    const hasOddAddressCell = addresses.some(
+      (at) => at >= cells.length || addressTexts(cells[at]).length > 0,
+    );
+    return (
+      (hasOddAddressCell || this.#lastEmptyLine > (this.#rows.at(-1)?.line ?? 0)) &&
+      isHeader(cells, this.#flags)
+    );
   }
 
   #begin(header: Row): void {

@@ -4,8 +4,8 @@ import { textAt, wordOf } from './columns.ts';
 import { type NamedRow, namePartsOf } from './row-names.ts';
 
 // Decides what it means if several rows of a CSV table have the same name. They can be one machine with several
-// addresses. But inventories also give one name to machines of different tenants or sites, and as one host these would
-// read each other's data. So all columns are compared, whether they are stored or not.
+// addresses. But inventories also give one name to machines of different tenants or sites, and if these became one
+// host, they would read each other's data. So all columns are compared, whether they are stored or not.
 
 /** Headings of columns in which a machine has only one value: its owner, its location, or its identity. */
 const OF_MACHINE = new RegExp(
@@ -31,7 +31,12 @@ const MAX_LISTED = 5;
  */
 export type Repetition =
   | { readonly type: 'conflict'; readonly line: number; readonly cause: string }
-  | { readonly type: 'merge'; readonly line: number; readonly warning: string; readonly isPlain: boolean };
+  | {
+      readonly type: 'merge';
+      readonly line: number;
+      readonly warning: string;
+      readonly differOnlyInAddresses: boolean;
+    };
 
 interface SeenCell {
   readonly line: number;
@@ -59,6 +64,7 @@ interface Heading {
   readonly key: string;
   /** Unique in its header, where a key can occur twice. */
   readonly id: string;
+  /** What the column describes. This decides whether rows of one name may differ in it; see `compare`. */
   readonly of: 'address' | 'machine' | 'interface' | 'unknown';
   readonly isInterface: boolean;
   readonly isUuid: boolean;
@@ -98,20 +104,29 @@ function findCollision(group: readonly NamedRow[]): Repetition | null {
   return { type: 'conflict', line, cause };
 }
 
-/** Compares the rows of one name, column by column. Returns null if they are certainly one machine. */
+/**
+ * Compares the rows of one name, column by column. Empty cells never conflict. The result is:
+ * - a conflict, if the rows differ in a column of the machine, in a column that is stored as data, or, for one network
+ *   interface, in a column of the interface;
+ * - null, if the rows are certainly one machine: they are exact copies, or all have the same UUID;
+ * - a merge with a warning otherwise.
+ */
 function compare(group: readonly NamedRow[], headingsOf: (row: NamedRow) => Heading[]): Repetition | null {
   const [first, second] = group;
   if (first === undefined || second === undefined) return null;
   const { name } = first;
   const seen = new Map<string, SeenCell>();
-  /** Returns the earlier value of this subject, if it is another one. */
+  /**
+   * Remembers the first cell for each `subject`, and returns that cell if `cell` has another value. A subject is a
+   * column in all rows (`any`), in the rows that fill it (`filled`), or in the rows of one interface (`nic`).
+   */
   const otherThan = (subject: string, cell: SeenCell): SeenCell | undefined => {
     const earlier = seen.get(subject) ?? cell;
     seen.set(subject, earlier);
     return earlier.value === cell.value ? undefined : earlier;
   };
   const differing = new Map<string, Heading>();
-  let ofData: Repetition | undefined;
+  let dataConflict: Repetition | undefined;
   for (const row of group) {
     const { line } = row;
     const headings = headingsOf(row);
@@ -122,9 +137,9 @@ function compare(group: readonly NamedRow[], headingsOf: (row: NamedRow) => Head
       const cell = { line, value: textAt(row, at) };
       if (otherThan(`any\n${id}`, cell)) differing.set(id, heading);
       if (cell.value === '' || of === 'address') continue;
-      const inRows = otherThan(`filled\n${id}`, cell);
-      const inNic = of === 'interface' && nic !== '' ? otherThan(`nic\n${id}\n${nic}`, cell) : undefined;
-      const earlier = of === 'machine' ? inRows : inNic;
+      const otherInRows = otherThan(`filled\n${id}`, cell);
+      const otherInNic = of === 'interface' && nic !== '' ? otherThan(`nic\n${id}\n${nic}`, cell) : undefined;
+      const earlier = of === 'machine' ? otherInRows : otherInNic;
       if (earlier !== undefined) {
         const subject = of === 'machine' ? name : `${quoted(nic)} of ${name}`;
         const values = `${quoted(cell.value)} here, but ${quoted(earlier.value)} in line ${earlier.line}`;
@@ -134,22 +149,22 @@ function compare(group: readonly NamedRow[], headingsOf: (row: NamedRow) => Head
           cause: `${subject} has the ${printable(key)} ${values}, ${TWO_MACHINES}`,
         };
       }
-      if (isStored && inRows !== undefined)
-        ofData ??= {
+      if (isStored && otherInRows !== undefined)
+        dataConflict ??= {
           type: 'conflict',
           line,
           cause: `${name} has another ${printable(key)} in an earlier row; it starts in line ${first.line}; if these are two machines, give each its own name; if they are one, choose other columns with --data-column or --name-column`,
         };
     }
   }
-  if (ofData !== undefined) return ofData;
+  if (dataConflict !== undefined) return dataConflict;
   const hasUuid = (row: NamedRow) =>
     headingsOf(row).some(({ isUuid }, at) => isUuid && textAt(row, at) !== '');
   const areCopies = differing.size === 0 && group.every(({ header }) => header === first.header);
   if (areCopies || group.every(hasUuid)) return null;
   const warning = describeMerge(first, group.length, [...differing.values()]);
-  const isPlain = [...differing.values()].every(({ of }) => of === 'address');
-  return { type: 'merge', line: second.line, warning, isPlain };
+  const differOnlyInAddresses = [...differing.values()].every(({ of }) => of === 'address');
+  return { type: 'merge', line: second.line, warning, differOnlyInAddresses };
 }
 
 function describeMerge({ name, line }: NamedRow, count: number, differing: readonly Heading[]): string {

@@ -27,12 +27,12 @@ const MAX_OPERATIONS = 1000;
 
 /** Returns a warning for each list that keeps old items after the new ones, because a merge removes nothing. */
 export function describeLeftoverItems({ lists, values, branches }: Leaves, before: Values): string[] {
-  const tails = new Set<string>();
+  const listsWithLeftovers = new Set<string>();
   for (const path of lists.size === 0 ? [] : before.keys()) {
     for (let item = path, up = parentOf(item); up !== null; item = up, up = parentOf(up))
-      if (lists.has(up) && !values.has(item) && !branches.has(item)) tails.add(up);
+      if (lists.has(up) && !values.has(item) && !branches.has(item)) listsWithLeftovers.add(up);
   }
-  return [...tails].map(
+  return [...listsWithLeftovers].map(
     (list) =>
       `${list} keeps items that the new list lacks; to remove them, put the list at ${list} with --replace`,
   );
@@ -60,42 +60,43 @@ type Session = Pick<ManageSession, 'client' | 'signal'>;
 
 /**
  * Plans one batch for all changes. The batch also deletes the values that it would hide or uncover. A batch that
- * removes something fails if the content has changed since it was read. Any other batch has that condition only with
- * `isExact`.
+ * removes something fails if the content has changed since it was read. `requiresUnchanged` gives that condition to any
+ * other batch, too.
  */
 export async function planChanges(
   changes: readonly PathChange[],
   content: Content,
   session: Session,
-  { isExact = false }: { readonly isExact?: boolean } = {},
+  { requiresUnchanged = false }: { readonly requiresUnchanged?: boolean } = {},
 ): Promise<PlannedWrite> {
   const { client, signal } = session;
   const { path, values, version } = content;
-  const own = changes.flatMap(differencesOf);
-  const covered = await findCovered(own, content, session);
-  const uncovered = await findUncovered(client, { roots: [path], values, version }, own, { signal });
-  const differences = [...uncovered.differences, ...covered.differences, ...own];
-  const replaced = own.some(({ to }) => to === null) ? changes : [];
+  const requested = changes.flatMap(differencesOf);
+  const covered = await findCovered(requested, content, session);
+  const uncovered = await findUncovered(client, { roots: [path], values, version }, requested, { signal });
+  const differences = [...uncovered.differences, ...covered.differences, ...requested];
+  // A merge can't remove values. So if any value is removed, each changed path is replaced whole.
+  const replaced = requested.some(({ to }) => to === null) ? changes : [];
   const replacedPaths = new Set(replaced.map((change) => change.path));
   const deleted = [...uncovered.branches, ...covered.differences.map(({ place }) => place)].filter(
     (branch) => findAtOrAbove(branch, replacedPaths) === null,
   );
   const operations = [
     ...deleted.map(deletionOf),
-    ...(replaced.length === 0 ? [mergeOf(path, own)] : replaced.map(replacementOf)),
+    ...(replaced.length === 0 ? [mergeOf(path, requested)] : replaced.map(replacementOf)),
   ];
-  const isGuarded = (isExact || deleted.length + replaced.length > 0) && values.size > 0;
+  const needsCondition = (requiresUnchanged || deleted.length + replaced.length > 0) && values.size > 0;
   return {
     differences,
     warnings: uncovered.warnings,
     batch: {
-      if: [...(isGuarded ? [{ path, version }] : []), ...covered.conditions, ...uncovered.conditions],
+      if: [...(needsCondition ? [{ path, version }] : []), ...covered.conditions, ...uncovered.conditions],
       do: operations.length <= MAX_OPERATIONS ? operations : rewrite(content, differences, deleted),
     },
   };
 }
 
-/** Finds the values above new ones, which the new ones would hide. */
+/** Finds the existing values that new values would cover, that is, hide: /a if /a/b is added. */
 async function findCovered(
   changes: readonly Difference[],
   { path, values }: Content,

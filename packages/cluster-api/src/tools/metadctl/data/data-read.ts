@@ -53,7 +53,10 @@ export function listCommand(options: ProgramOptions): Command {
     );
 }
 
-/** `find`: searches all names and values. */
+/**
+ * `find`: searches all names and values. That includes hidden values, such as /a while /a/b exists, which `get` does
+ * not show.
+ */
 export function findCommand(options: ProgramOptions): Command {
   return manageCommand('find', 'Find a text in names and values, in upper or lower case.')
     .argument('<text>', 'Text to find, such as 10.0.0.9')
@@ -66,8 +69,8 @@ export function findCommand(options: ProgramOptions): Command {
         for await (const [match, value] of client.data.find(text, { path, signal, onHidden }))
           found.set(match, value);
         if (found.size === 0) {
-          const isBlind = (await client.data.hidden(path, { signal })) === null;
-          const limit = isBlind ? "; a node before release 0.4.0 can't search hidden values" : '';
+          const cannotSearchHidden = (await client.data.hidden(path, { signal })) === null;
+          const limit = cannotSearchHidden ? "; a node before release 0.4.0 can't search hidden values" : '';
           throw new CommandError(`found no ${JSON.stringify(text)}${limit}`, EXIT.notFound);
         }
         if (output !== 'table') for (const match of hidden) warn(`${printable(match)} is ${HIDDEN}`);

@@ -54,28 +54,29 @@ async function planPut(
   { where, replace }: PutFlags,
   { client, signal }: ManageSession,
 ): Promise<PlannedWrite> {
-  const canBeUnread = !path.includes('*') && !replace;
+  // A credential may be allowed to write but not to read. A plain merge still works then: it needs no old values.
+  const mayWriteWithoutReading = !path.includes('*') && !replace;
   const found = await select(client, { path, where }, signal).catch((error: unknown) => {
-    if (canBeUnread && isForbidden(error)) return null;
+    if (mayWriteWithoutReading && isForbidden(error)) return null;
     throw error;
   });
   if (found === null) return planBlindWrite(path, valuesAt(path, document));
   const { content, matches, hasWildcard } = found;
   const changes = [...matches].map(([match, before]) => {
     const leaves = new Leaves().add(match, document);
-    if (replace) return { path: match, before, after: leaves.values, tails: [] };
+    if (replace) return { path: match, before, after: leaves.values, leftoverWarnings: [] };
     return {
       path: match,
       before,
       after: merge(before, leaves.values),
-      tails: describeLeftoverItems(leaves, before),
+      leftoverWarnings: describeLeftoverItems(leaves, before),
     };
   });
-  const plan = await planChanges(changes, content, { client, signal }, { isExact: hasWildcard });
-  const warnings = [...(plan.warnings ?? []), ...changes.flatMap(({ tails }) => tails)].slice(
-    0,
-    MAX_WARNINGS,
-  );
+  const plan = await planChanges(changes, content, { client, signal }, { requiresUnchanged: hasWildcard });
+  const warnings = [
+    ...(plan.warnings ?? []),
+    ...changes.flatMap(({ leftoverWarnings }) => leftoverWarnings),
+  ].slice(0, MAX_WARNINGS);
   return { ...plan, warnings, needsConsent: hasWildcard };
 }
 

@@ -67,7 +67,8 @@ async function compare(
       'use --from VERSION or --with CONTEXT|FILE; metadctl history lists the versions',
       EXIT.usage,
     );
-  // The API would wait for a future version. Here it is a typing mistake.
+  // The API would wait for a version that does not exist yet, but on a command line that is a typing mistake. This read
+  // updates `client.version` to the cluster's newest version, so that the mistake can be refused.
   await client.history(path, { tree, limit: 1, signal });
   const last = to ?? from;
   if (last > client.version)
@@ -76,8 +77,8 @@ async function compare(
 }
 
 /**
- * Returns the lines of `-o value`. Scripts take them for paths, so hosts, ranges and networks are listed only with
- * `--tree`.
+ * Returns the lines of `-o value`. Scripts take each line for a path of the data, so hosts, ranges and networks are
+ * listed only with `--tree`.
  */
 function pathsOf({ changes, records = [] }: Comparison, { tree }: DiffFlags): string[] {
   return [...changes, ...(tree === undefined ? [] : records)].map(({ path }) => path);

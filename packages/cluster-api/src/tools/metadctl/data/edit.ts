@@ -33,7 +33,9 @@ export function editCommand(options: ProgramOptions): Command {
         const content = { path, values: before, version: state.version };
         await withDraft(path, state.value, async (edited) => {
           const after = valuesAt(path, edited);
-          const plan = await planChanges([{ path, before, after }], content, session, { isExact: true });
+          const plan = await planChanges([{ path, before, after }], content, session, {
+            requiresUnchanged: true,
+          });
           await write(plan, flags, session);
           return !flags.dry_run;
         });
@@ -57,8 +59,8 @@ async function withDraft(
     const isUnchanged = existsSync(file) && readFileSync(file, 'utf8') === original;
     isSaved = await save(isUnchanged ? asParsed(content, path) : readDraft(file, isValue));
   } finally {
-    const isKept = !isSaved && existsSync(file) && readFileSync(file, 'utf8') !== original;
-    if (isKept) process.stderr.write(`Your text is in ${file}. ${adviceFor(path, file, isValue)}\n`);
+    const keepsDraft = !isSaved && existsSync(file) && readFileSync(file, 'utf8') !== original;
+    if (keepsDraft) process.stderr.write(`Your text is in ${file}. ${adviceFor(path, file, isValue)}\n`);
     else rmSync(dirname(file), { recursive: true });
   }
 }
@@ -67,6 +69,7 @@ function readDraft(file: string, isValue: boolean): Parsed {
   const text = readUserText(file);
   if (isValue) return asParsed(withoutLastBreak(text), file);
   const parsed = parseDocument(text, file);
+  // The form `words` is plain text without any YAML structure. It becomes one value.
   return parsed.form === 'words' ? asParsed(withoutLastBreak(text), file) : parsed;
 }
 

@@ -32,6 +32,7 @@ export function historyCommand(options: ProgramOptions): Command {
     .action((path: string, flags: Pick<HistoryOptions, 'tree' | 'before' | 'limit'>, command: Command) =>
       withClient(command, options, async ({ client, signal, show }) => {
         const { tree, before, limit } = flags;
+        // Without a path, a credential that may read only a part of the data gets that part of the history, and no 403.
         const partial = path === '/' && tree === undefined;
         const page = await client.history(path, { tree, before, limit, partial, signal });
         show(page, {
@@ -102,13 +103,13 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
     reachReport.reach === undefined ? described : `${described}\n${formatReachReport(reachReport)}`;
   if (output === 'table' && !flags.dry_run) print(text);
   warnings.forEach(warn);
-  const found = (all: readonly string[]) => ({
+  const resultFields = (all: readonly string[]) => ({
     changes: changes && printedChanges(changes),
     ...reachReport,
     ...(all.length > 0 && { warnings: all }),
   });
   if (flags.dry_run)
-    return show(entry && { ...entry, ...found(warnings) }, {
+    return show(entry && { ...entry, ...resultFields(warnings) }, {
       table: () => text,
       value: () => String(version),
     });
@@ -118,7 +119,7 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
   all.slice(warnings.length).forEach(warn);
   const isReversible = entry !== null && entry.changed !== null && changes?.length !== 0;
   show(
-    { version: undone.version, ...found(all) },
+    { version: undone.version, ...resultFields(all) },
     {
       table: () => `Done.${isReversible ? ` ${undoAdvice(undone)}` : ''}`,
       value: () => String(undone.version),
@@ -141,6 +142,7 @@ async function withAdvice<T>(undoing: Promise<T>): Promise<T> {
   }
 }
 
+/** `partial` is set if the credential may not read all data, so that the entry may lack changes. */
 type FoundEntry = HistoryEntry & { readonly partial?: true };
 
 /**
@@ -157,15 +159,15 @@ async function findEntry(
       if (isForbidden(error)) return null;
       throw error;
     });
-  const whole = await read(false);
-  const entry = (whole ?? (await read(true)))?.changes[0];
-  if (whole === null && entry?.version !== version) return null;
+  const fullPage = await read(false);
+  const entry = (fullPage ?? (await read(true)))?.changes[0];
+  if (fullPage === null && entry?.version !== version) return null;
   if (entry?.version !== version)
     throw new CommandError(
       `the history has no version ${version}; metadctl history lists them. Changes of credentials, session settings and signing keys can't be undone`,
       EXIT.notFound,
     );
-  if (entry.undo) return whole === null ? { ...entry, partial: true } : entry;
+  if (entry.undo) return fullPage === null ? { ...entry, partial: true } : entry;
   throw new CommandError(
     `version ${version} can't be undone: the content that it replaced is no longer kept`,
     EXIT.notFound,

@@ -62,7 +62,8 @@ async function awaitEnd(
   signals: () => number,
 ): Promise<void> {
   const killAt = performance.now() + GRACE_MS;
-  // `timeout` and a closing terminal send their signal twice. That counts as one.
+  // `timeout` and a closing terminal send their signal twice. The pause keeps the duplicate from counting as a second
+  // signal.
   await sleep(POLL_MS);
   const counted = signals();
   if (tree.find().length === 0) return;
@@ -81,24 +82,24 @@ async function awaitEnd(
 class ProcessTree {
   /** An environment variable that all descendants inherit. It identifies those whose parent has ended. */
   readonly #mark: string;
-  #members: ReadonlySet<number>;
+  #pids: ReadonlySet<number>;
 
   constructor(mark: string, first: number | undefined) {
     this.#mark = mark;
-    this.#members = new Set(first === undefined ? [] : [first]);
+    this.#pids = new Set(first === undefined ? [] : [first]);
   }
 
   /** Returns the ids of the processes that still run. Without `/proc`, it knows only the program itself. */
   find(): number[] {
-    if (!existsSync('/proc/self/stat')) return [...this.#members].filter((pid) => send(pid, 0));
+    if (!existsSync('/proc/self/stat')) return [...this.#pids].filter((pid) => send(pid, 0));
     const parents = runningProcesses();
-    const isKnown = (pid: number) => this.#members.has(pid) || procFile(pid, 'environ').includes(this.#mark);
-    const members = new Set([...parents.keys()].filter(isKnown));
-    // The loop also visits the members that it adds.
-    for (const member of members)
-      for (const [pid, parent] of parents) if (parent === member) members.add(pid);
-    this.#members = members;
-    return [...members];
+    const belongsToProgram = (pid: number) =>
+      this.#pids.has(pid) || procFile(pid, 'environ').includes(this.#mark);
+    const pids = new Set([...parents.keys()].filter(belongsToProgram));
+    // The loop also visits the processes that it adds, and so finds all descendants.
+    for (const ancestor of pids) for (const [pid, parent] of parents) if (parent === ancestor) pids.add(pid);
+    this.#pids = pids;
+    return [...pids];
   }
 
   /** Returns the number of processes that got the signal. */
@@ -127,7 +128,7 @@ function procFile(pid: number, name: string): string {
   }
 }
 
-/** False if the process has ended, or belongs to another user. */
+/** Sends a signal; 0 only tests the process. Returns false if the process has ended, or belongs to another user. */
 function send(pid: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(pid, signal);

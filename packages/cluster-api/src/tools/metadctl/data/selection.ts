@@ -56,7 +56,8 @@ export async function readContent(
   signal: AbortSignal,
 ): Promise<Content> {
   const values = new Map<string, string>();
-  // Later pages may be newer. A condition with the version of the first page notices that.
+  // The version of the first page; 0 until it arrives. Later pages may be newer, so a condition with this version also
+  // notices a change during the reading.
   let version = 0;
   for await (const [leaf, value] of client.data.leaves(path, { signal })) {
     version ||= client.version;
@@ -67,7 +68,7 @@ export async function readContent(
 
 /**
  * For a path without content, returns the first value of the nearest ancestor that has content. If that value is at the
- * ancestor itself, new content at `path` would hide it.
+ * ancestor itself, new content at `path` would hide it: reads don't show /a while /a/b exists.
  */
 export async function valueAbove(
   client: MetadManageClient,

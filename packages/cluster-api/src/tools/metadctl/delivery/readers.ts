@@ -7,7 +7,10 @@ import { manageCommand, type ProgramOptions, withClient } from '../framework/man
 
 const MAX_PAGE_READERS = 1000;
 
-/** `readers`: who can see a path of the data. */
+/**
+ * `readers`: lists the hosts, addresses and ranges whose mappings and rules let them see a path of the data.
+ * `client.audience` is the API's name for such queries, and has nothing to do with JWTs.
+ */
 export function readersCommand(options: ProgramOptions): Command {
   return manageCommand(
     'readers',

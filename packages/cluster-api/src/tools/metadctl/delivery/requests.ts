@@ -13,13 +13,17 @@ import { formatTable } from '../framework/output.ts';
 import { selectHost } from '../hosts/find-host.ts';
 
 interface RequestFlags {
+  /** Lists only the addresses that have no host, mapping, rules or range. */
   readonly unknown?: true;
   readonly limit: number;
 }
 
 const LIMITS = { standard: 50, max: 500 };
 
-/** `requests`: shows the request log, in which each node keeps the latest requests of guests to its metadata port. */
+/**
+ * `requests`: shows the request log, in which each node keeps the latest requests of guests to its metadata port.
+ * `client.audience` is the part of the API that queries this log, and has nothing to do with JWTs.
+ */
 export function requestsCommand(options: ProgramOptions): Command {
   return manageCommand('requests', 'Show the latest request for each address and path, on all nodes.')
     .argument('[host]', 'Name, address or id')
@@ -68,7 +72,10 @@ async function readRequests(
   });
 }
 
-/** Warns of the nodes that did not answer the peer query. The API lists them as `silent`. */
+/**
+ * Warns of the nodes whose requests are missing from a result. The node that metadctl asks collects the requests from
+ * all other nodes, and lists those that don't answer as `silent`.
+ */
 export function warnOfUnreachable(
   unreachable: readonly SilentNode[],
   { warn }: Pick<ManageSession, 'warn'>,
@@ -95,10 +102,14 @@ function formatRequests(requests: readonly GuestRequest[]): string {
   return formatTable([headings, ...rows.map((row) => row.map(printable))]).replace(/ +$/gm, '');
 }
 
+/** Formats a claim: a guest's statement that it has applied a version of its data, or has failed to. */
 function formatClaim(claim: Claim): string {
   return 'applied' in claim ? `applied ${claim.applied}` : `failed ${claim.failed} at ${claim.step}`;
 }
 
+/**
+ * Returns the notes on requests that are not shown: those beyond the limit, and those that nodes have lost (`gaps`).
+ */
 function notesOn({ truncated, gaps }: GuestRequests): string[] {
   const notes = gaps.map(({ node, cause, time }) => {
     if (cause === 'restart')

@@ -8,15 +8,17 @@ interface AdviceFlags {
 }
 
 /**
- * Returns the lines of advice for `metadctl rollout`: what the counts don't show, and what the operator can do next.
+ * Returns the lines of advice for `metadctl rollout`: what the counts don't show, and what the operator can do next. A
+ * rollout tells which hosts were sent the changes of a version; rollout.ts describes their states.
  */
 export function adviceOn(rollout: Rollout<AppliedState>, flags: AdviceFlags): string[] {
+  // `exact` is false if the cluster no longer knows the changes of the version `unkept`: this version or a later one.
   const { version, counts, hosts, silent: unreachable, exact, unkept = version } = rollout;
-  const later = [rollout, ...hosts].find(({ supersededBy }) => supersededBy)?.supersededBy;
+  const supersedingVersion = [rollout, ...hosts].find(({ supersededBy }) => supersededBy)?.supersededBy;
   const lines = adviceOnClaims(rollout, flags);
-  if (later)
+  if (supersedingVersion)
     lines.push(
-      `Version ${later} has replaced this one. Follow it with metadctl rollout ${later}${flags.applied ? ' --applied' : ''}, or make the change again.`,
+      `Version ${supersedingVersion} has replaced this one. Follow it with metadctl rollout ${supersedingVersion}${flags.applied ? ' --applied' : ''}, or make the change again.`,
     );
   else if (counts.behind > 0 && flags.wait)
     lines.push(

@@ -128,7 +128,8 @@ function parseStates(text: string): AppliedState[] {
 }
 
 /**
- * Reads the rollout. With `--wait`, polls until it is complete, has failed or is superseded, or until the time is up.
+ * Reads the rollout. With `--wait`, polls until it is complete, a host has failed, a later version has replaced the
+ * change, or the time is up.
  */
 async function follow(
   version: number,
@@ -139,8 +140,8 @@ async function follow(
   const startedAt = performance.now();
   const endsAt = startedAt + (wait ? timeout : 0);
   for (let [begunAt, marginMs] = [startedAt, 0]; ; begunAt = performance.now()) {
-    // The window of `--active` grows, so that its start stays fixed. Otherwise a host that the change has killed would
-    // count as idle.
+    // The window of `--active` grows, so that its start stays fixed. Otherwise a host that the change has crashed would
+    // drop out of the window and count as idle, and the rollout would look complete.
     const activeMs = active && Math.min(active + begunAt - startedAt + marginMs, ACTIVE_MS.max);
     const query = {
       applied: flags.applied === true,
@@ -153,10 +154,12 @@ async function follow(
     const timeoutMs = Math.max(endsAt - begunAt, LAST_READ_MS);
     const rollout = await client.audience.rollout(version, { ...query, timeoutMs });
     const now = performance.now();
-    // The node measures the window back from the arrival of the request, which an election may have delayed.
-    const isLate =
+    // The node measures the window back from the arrival of the request, which an election may have delayed. The window
+    // then starts too late, and may miss hosts that are behind. So the poll is repeated with a window that is longer by
+    // `marginMs`.
+    const wasPollDelayed =
       wait && active !== undefined && rollout.complete && now - begunAt > marginMs + MAX_DELAY_MS;
-    if (isLate) {
+    if (wasPollDelayed) {
       marginMs = now - begunAt;
       continue;
     }

@@ -35,7 +35,10 @@ export class DesiredState {
   readonly addresses = new Map<string, PartialGrant>();
   readonly ranges = new Map<string, PartialGrant>();
   readonly networks = new Map<string, NetworkSettings>();
-  /** Paths with wildcards, and `cloud-init`. The files say nothing about them, so they are never removed. */
+  /**
+   * Paths with wildcards, and `cloud-init`. They come from `export --exclude`. The files omit them on purpose, so
+   * `apply` never removes them.
+   */
   readonly exclude: string[] = [];
   /**
    * Whether the input is a CSV table. A table can't list ranges, networks or addresses without a host, so `--prune`
@@ -45,18 +48,15 @@ export class DesiredState {
   readonly warnings: string[] = [];
   readonly locations = new SourceLocations(this.data);
   /** Lines to print with the plan: how the columns of each table were understood. */
-  readonly columns: string[] = [];
+  readonly columnNotes: string[] = [];
   /** The hosts that come from a table, which identifies a machine only by its name. */
   readonly tableHosts = new Set<string>();
-  /**
-   * By name: the hosts that were merged from several rows, which could be different machines. `isPlain` means that the
-   * rows differ only in their addresses.
-   */
-  readonly merges = new Map<string, { readonly warning: string; readonly isPlain: boolean }>();
+  /** By name: the hosts that were merged from several rows, which could be different machines. */
+  readonly merges = new Map<string, { readonly warning: string; readonly differOnlyInAddresses: boolean }>();
   /** Lines to print with the plan: the names that `--fix-names` has changed. */
   readonly fixedNames: string[] = [];
   /** The addresses that a table lists for several machines. None of the table's hosts gets them. */
-  readonly shared = new Set<string>();
+  readonly sharedAddresses = new Set<string>();
   /** By path: the text of a cell before it was trimmed. If the cluster has this value, it already matches the table. */
   readonly untrimmed = new Map<string, string>();
   /** By address: the source location (`FILE:LINE`) of a skipped row that lists it. */

@@ -55,7 +55,7 @@ interface FolderListing {
 export function listFolder(folder: string): FolderListing {
   const { files, empty, hidden }: FolderListing = { files: [], empty: [], hidden: [] };
   let entries = 0;
-  const walk = (names: readonly string[], inside: string): void => {
+  const walk = (names: readonly string[], realFolder: string): void => {
     const found = readdirSync(join(folder, ...names), { withFileTypes: true });
     const before = files.length;
     for (const entry of found.sort((a, b) => (a.name < b.name ? -1 : 1))) {
@@ -69,10 +69,10 @@ export function listFolder(folder: string): FolderListing {
         if (isContent && !OF_TOOLS.test(entry.name)) hidden.push([...names, entry.name]);
         continue;
       }
-      if (entry.isSymbolicLink() && !staysInside(path, inside))
+      if (entry.isSymbolicLink() && !staysInside(path, realFolder))
         throw new FileError(`${path} is a link that leads out of ${folder}, or to a hidden file`);
       const kind = entry.isSymbolicLink() ? statSync(path) : entry;
-      if (kind.isDirectory()) walk([...names, entry.name], inside);
+      if (kind.isDirectory()) walk([...names, entry.name], realFolder);
       else if (kind.isFile()) files.push([...names, entry.name]);
       else throw new FileError(`${path} is not a regular file`);
     }
@@ -87,11 +87,11 @@ export function listFolder(folder: string): FolderListing {
 }
 
 /**
- * Whether a symbolic link leads to a visible file inside the folder. A commit must not be able to publish a file of the
- * machine that applies it, such as a token in `.git/config`.
+ * Whether a symbolic link leads to a visible file inside the folder. Otherwise anybody who can commit a link to the
+ * folder could copy a file of the machine that runs `apply` into the cluster, such as a token in `.git/config`.
  */
-function staysInside(link: string, inside: string): boolean {
+function staysInside(link: string, realFolder: string): boolean {
   const target = realpathSync(link);
-  const names = target.slice(inside.length).split(sep);
-  return target.startsWith(inside) && names.every((name) => !name.startsWith('.') || MOUNTED.test(name));
+  const names = target.slice(realFolder.length).split(sep);
+  return target.startsWith(realFolder) && names.every((name) => !name.startsWith('.') || MOUNTED.test(name));
 }

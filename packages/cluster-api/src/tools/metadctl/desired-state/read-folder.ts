@@ -54,7 +54,9 @@ export function readFolder(folder: string, flags: TableFlags): DesiredState {
   const tops = [...new Set(files.map(([top = '']) => top))];
   noteMisnamed(desired, folder, tops);
   if (tops.some((top) => TABLE.test(top))) {
+    // A folder counts as a table if hosts.csv is its only source of hosts, addresses, ranges and networks.
     desired.isTable = tops.every((top) => TABLE.test(top) || /^(?:data|exclude|cloud-init)\b/.test(top));
+    // A table can't state boot files. So without any in the folder, `--prune` must not remove those of the cluster.
     if (bootFiles.size === 0) desired.exclude.push(CLOUD_INIT);
   }
   return desired;
@@ -115,6 +117,7 @@ function addFile(
   const section = SECTIONS.find((one) => one === top);
   const parsed = parseTree(text, file);
   if (section === 'data' && keys.length > 0) {
+    // Several lines without any YAML structure are probably a mistake, such as `key:value`.
     if (parsed.form === 'words' && text.trim().includes('\n'))
       throw new FileError(`${file}:1: expected lines such as "key: value", with a space after the colon`);
     if (parsed.form !== 'empty') addData(desired, `/${keys.join('/')}`, parsed);

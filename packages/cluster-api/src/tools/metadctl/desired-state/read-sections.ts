@@ -16,56 +16,64 @@ import { CLOUD_INIT, type DesiredState, type PartialGrant } from './desired-stat
 import { HOST_SETTINGS, listOf, NETWORK_SETTINGS } from './setting-schemas.ts';
 
 // Validates the YAML and JSON files of `apply`, and adds their content to the desired state. A section is a top-level
-// key of a document, or a top-level file or folder of the same name.
+// key of a document, or a top-level file or folder of the same name. Invalid content throws a FileError with its file
+// and line.
+//
+// A `part` is a parsed subtree with its source location. The parser gives every scalar as a string, and null or an
+// omitted value as ''.
 
 export const SECTIONS = ['data', 'hosts', 'addresses', 'ranges', 'networks', 'exclude'] as const;
 export type Section = (typeof SECTIONS)[number];
 
 /** A subtree that the schema passes through, because a function below checks it. */
-const PART = z.custom<Tree>().optional();
-const GRANT = { mapping: PART, rules: PART };
-const FILE = z.union(
+const UNCHECKED_TREE = z.custom<Tree>().optional();
+/** A grant is a mapping with its access rules. Hosts, addresses and ranges have one. */
+const GRANT_FIELDS = { mapping: UNCHECKED_TREE, rules: UNCHECKED_TREE };
+const BOOT_FILE_CONTENT = z.union(
   [
     z.string().transform((text) => Buffer.from(text)),
     z.strictObject({ base64: z.base64() }).transform(({ base64 }) => Buffer.from(base64, 'base64')),
   ],
   'expected a text, or {base64: …}',
 );
-const HOST = membersOf({
+const HOST = objectWith({
   addresses: listOf(z.string('expected an IP address'), 256),
-  ...GRANT,
+  ...GRANT_FIELDS,
   ...HOST_SETTINGS,
-  cloudInit: membersOf(Object.fromEntries(BOOT_FILES.map((name) => [name, FILE]))),
-  data: PART,
+  cloudInit: objectWith(Object.fromEntries(BOOT_FILES.map((name) => [name, BOOT_FILE_CONTENT]))),
+  data: UNCHECKED_TREE,
 });
-const ONLY_GRANT = membersOf(GRANT);
-const NETWORK = membersOf(NETWORK_SETTINGS);
+const GRANT = objectWith(GRANT_FIELDS);
+const NETWORK = objectWith(NETWORK_SETTINGS);
 const PATH = z.string('expected a path').startsWith('/', 'expected a path that starts with "/"');
 const RULE = z.union(
   [
     z.strictObject({ allow: PATH }).transform(({ allow }) => ({ path: allow, mode: ALLOW }) as const),
     z.strictObject({ forbid: PATH }).transform(({ forbid }) => ({ path: forbid, mode: FORBID }) as const),
+    // The form of the API, in which mode 1 allows and 0 forbids.
     z.strictObject({ path: PATH, mode: z.enum(['0', '1']).transform((mode) => (mode === '1' ? 1 : 0)) }),
   ],
   'expected "allow: /PATH" or "forbid: /PATH"',
 );
 const RULES = listOf<AccessRule>(RULE, 200_000);
-const TARGET = z.union(
+/** What a key of a mapping leads to: a path of the data, or several paths that are merged as layers. */
+const MAPPING_TARGET = z.union(
   [PATH, z.array(PATH).min(1).max(16)],
   'expected a path that starts with "/", or a list of 1 to 16',
 );
 const EXCLUDE = listOf(z.union([z.literal(CLOUD_INIT), PATH], `expected a path, or ${CLOUD_INIT}`), 1000);
 
-function membersOf<Shape extends z.ZodRawShape>(shape: Shape) {
+/** Returns the schema of an object whose fields are all optional. It refuses unknown keys, and takes '' for `{}`. */
+function objectWith<Shape extends z.ZodRawShape>(shape: Shape) {
   const expected = `expected ${Object.keys(shape).join(', ')}`;
-  const members = z.strictObject(shape, {
+  const fields = z.strictObject(shape, {
     error: (issue) =>
       issue.code === 'unrecognized_keys' ? `unknown key; ${expected}` : `${expected} as keys`,
   });
-  return z.preprocess((tree) => (tree === '' ? {} : tree), members.partial());
+  return z.preprocess((tree) => (tree === '' ? {} : tree), fields.partial());
 }
 
-/** Adds a document whose keys are sections. Throws a FileError, like all functions here. */
+/** Adds a document whose keys are sections. */
 export function addSections(desired: DesiredState, document: Parsed): void {
   const advice = `expected ${SECTIONS.join(', ')} at the top; for plain data, use metadctl put PATH -f FILE`;
   if (!isTreeMap(document.tree)) fail(document, advice);
@@ -120,7 +128,7 @@ export function addItem(
       );
     if (data) addData(desired, dataPathOf(written), partOf(part, 'data'));
   } else {
-    check(ONLY_GRANT, part);
+    check(GRANT, part);
     add(desired[section], section === 'ranges' ? parseRange : parseAddress, readGrant(part));
   }
 }
@@ -139,14 +147,17 @@ function readMapping(part: Parsed): Mapping {
   if (part.tree === '') return {};
   if (!isTreeMap(part.tree)) fail(part, 'mapping: expected lines such as "node: /nodes/web-1"');
   for (const key of Object.keys(part.tree)) {
-    const member = partOf(part, key);
-    if (/^\.{0,2}$|\//.test(key)) fail(member, `the mapping key ${JSON.stringify(key)} must be one name`);
-    if (isTreeMap(member.tree)) readMapping(member);
-    else check(TARGET, member);
+    const entry = partOf(part, key);
+    if (/^\.{0,2}$|\//.test(key)) fail(entry, `the mapping key ${JSON.stringify(key)} must be one name`);
+    if (isTreeMap(entry.tree)) readMapping(entry);
+    else check(MAPPING_TARGET, entry);
   }
   return part.tree as Mapping;
 }
 
+/**
+ * Returns null for "no rules", with which a client may read all that its mapping shows. An empty list allows nothing.
+ */
 function readRules(part: Parsed): AccessRule[] | null {
   if (part.tree === '') return null;
   const rules = new Map<string, AccessRule>();
@@ -176,8 +187,8 @@ function check<Value>(schema: z.ZodType<Value>, { tree, where }: Parsed): Value 
     ...(issue?.path ?? []),
     ...(issue?.code === 'unrecognized_keys' ? issue.keys.slice(0, 1) : []),
   ];
-  const member = keys.findLast((key) => typeof key === 'string');
-  throw new FileError(`${where(keys)}: ${member === undefined ? '' : `${member}: `}${issue?.message}`);
+  const field = keys.findLast((key) => typeof key === 'string');
+  throw new FileError(`${where(keys)}: ${field === undefined ? '' : `${field}: `}${issue?.message}`);
 }
 
 function fail({ where }: Parsed, cause: string): never {

@@ -3,7 +3,7 @@ import { dataPathOf, MAX_HOST_ADDRESSES } from '@metad/kv-store/internal';
 import { canonicalClient } from '@metad/metad-api/internal';
 import { FileError } from '../../../common/files/file-error.ts';
 import { unescapeFormula } from '../../shared/spreadsheet-cells.ts';
-import { addressTexts, bare, cellText, keyOf, parseInterfaceAddress } from '../csv/cells.ts';
+import { addressTexts, cellText, keyOf, parseInterfaceAddress, withoutPrefixLength } from '../csv/cells.ts';
 import { type ColumnFlags, type Columns, chooseColumns, listOf, type Row } from '../csv/columns.ts';
 import { parseTables } from '../csv/parse-tables.ts';
 import { findRepetitions, type Repetition } from '../csv/repeated-names.ts';
@@ -13,7 +13,10 @@ import type { DesiredState } from './desired-state.ts';
 import { parseName } from './read-sections.ts';
 
 export interface TableFlags extends ColumnFlags {
-  /** For the addresses without `@NETWORK`, and the hosts without addresses. */
+  /**
+   * The network (a named address space) of addresses that are not written `ADDRESS@NETWORK`, and of hosts that have no
+   * address.
+   */
   readonly network?: string;
   readonly skip_invalid?: true;
   readonly fix_names?: true;
@@ -25,7 +28,11 @@ const MAX_VALUES = 2_000_000;
 /** A ditto mark, which people write in a spreadsheet for "the same as above". */
 const DITTO = /^(?:["“”〃]|''|-"-)$/;
 
-/** Adds the hosts of a CSV file. Rows of the same machine give one host several addresses. Throws a FileError. */
+/**
+ * Adds the hosts of a CSV file. The file may hold several tables, each with its own header. A row describes a real
+ * machine, and becomes a host: that machine's record in the cluster. Rows with the same name give one host several
+ * addresses. Throws a FileError.
+ */
 export function addTable(
   desired: DesiredState,
   { text, file }: { readonly text: string; readonly file: string },
@@ -49,8 +56,8 @@ export function addTable(
 }
 
 /**
- * Returns a function that formats a source location. It is made here so that the closure, which is kept, does not hold
- * on to the row.
+ * Returns a function that formats `FILE:LINE`. The desired state stores such functions for later messages. A closure
+ * made inside a method could keep the whole row in memory, and one made here can't.
  */
 function locationOf(file: string, line: number): () => string {
   return () => `${file}:${line}`;
@@ -68,9 +75,10 @@ class RowReader {
   readonly #hosts = new Map<string, { readonly line: number; readonly addresses: readonly string[] }>();
   /** By address: the first row that lists it. */
   readonly #firstRows = new Map<string, { readonly line: number; readonly name: string }>();
-  readonly #warnings = new Map<string, number>();
+  readonly #warningCounts = new Map<string, number>();
+  /** By column of the current table: the key below /nodes/NAME under which its cells would be stored. */
   #keys: readonly string[] = [];
-  #columns: Columns = { name: 0, prefixes: [], addresses: [], data: [], doubtful: [] };
+  #columns: Columns = { name: 0, prefixes: [], addresses: [], data: [], addressLike: [] };
 
   constructor(
     desired: DesiredState,
@@ -87,15 +95,16 @@ class RowReader {
   begin({ line, cells }: Row, columns: Columns): void {
     this.#keys = cells.map(keyOf);
     this.#columns = columns;
-    const { name, prefixes, addresses, data, doubtful } = columns;
+    const { name, prefixes, addresses, data, addressLike } = columns;
     const where = `${this.#file}:${line}`;
-    this.#desired.columns.push(
+    this.#desired.columnNotes.push(
       `${where}: names from ${listOf(cells, [...prefixes, name])}; addresses from ${listOf(cells, addresses)}; ` +
         (data.length === 0 ? 'no data' : `data from ${listOf(cells, data)}`),
     );
-    if (doubtful.length > 0)
+    // These columns look like addresses, but will be stored as plain values: the hosts don't get those addresses.
+    if (addressLike.length > 0)
       this.#desired.warnings.push(
-        `${where}: the addresses in ${listOf(cells, doubtful)} are only data; choose with --address-column HEADING`,
+        `${where}: the addresses in ${listOf(cells, addressLike)} are only data; choose with --address-column HEADING`,
       );
   }
 
@@ -105,7 +114,7 @@ class RowReader {
       .flatMap((at) => addressTexts(cells[at]))
       .map((text) => this.#inNetwork(text));
     const addresses = this.#checkOrSkip(row, texts);
-    const listed = texts.flatMap((text) => canonicalClient(bare(text)) ?? []);
+    const listed = texts.flatMap((text) => canonicalClient(withoutPrefixLength(text)) ?? []);
     this.#checkSharedAddresses(row, listed);
     if (addresses === null) {
       for (const address of listed) this.#desired.leftOut.set(address, `${this.#file}:${line}`);
@@ -113,11 +122,11 @@ class RowReader {
     }
     const earlier = this.#hosts.get(name);
     this.#hosts.set(name, { line: earlier?.line ?? line, addresses });
-    if (earlier === undefined) this.#explainName(row);
+    if (earlier === undefined) this.#noteRenameAndMerge(row);
     this.#addData(name, row);
   }
 
-  #explainName(row: NamedRow): void {
+  #noteRenameAndMerge(row: NamedRow): void {
     const { name, line, columns } = row;
     const written = namePartsOf(row, columns).join('-');
     if (written !== name)
@@ -128,10 +137,11 @@ class RowReader {
     if (repetition?.type === 'merge')
       this.#desired.merges.set(name, {
         warning: `${this.#file}:${repetition.line}: ${repetition.warning}`,
-        isPlain: repetition.isPlain,
+        differOnlyInAddresses: repetition.differOnlyInAddresses,
       });
   }
 
+  /** Like `#check`. With `--skip-invalid`, it warns of an invalid row and returns null. */
   #checkOrSkip(row: NamedRow, texts: readonly string[]): string[] | null {
     try {
       return this.#check(row, texts);
@@ -168,8 +178,8 @@ class RowReader {
     }
     this.#parseName(row);
     if (this.#desired.hosts.has(name)) this.#fail(line, `another file defines ${name}, too; keep one`);
-    // If the rows of a name conflict, none of them is used: the first row need not be the machine that has this host in
-    // the cluster.
+    // If the rows of a name conflict, none of them is used: they look like different machines, and an existing host of
+    // this name may be any of them.
     const repetition = this.#repetitions.get(name);
     if (repetition?.type === 'conflict') {
       if (!this.#flags.skip_invalid || line === repetition.line)
@@ -177,8 +187,8 @@ class RowReader {
       this.#fail(line, `${name} has rows that conflict, as in line ${repetition.line}`);
     }
     const earlier = this.#hosts.get(name);
-    const own = texts.map((text) => parseName(parseInterfaceAddress, text, where));
-    const addresses = [...new Set([...(earlier?.addresses ?? []), ...own])];
+    const addressesOfRow = texts.map((text) => parseName(parseInterfaceAddress, text, where));
+    const addresses = [...new Set([...(earlier?.addresses ?? []), ...addressesOfRow])];
     if (addresses.length > MAX_HOST_ADDRESSES)
       this.#fail(line, `a host can have ${MAX_HOST_ADDRESSES} addresses`);
     return addresses;
@@ -194,20 +204,20 @@ class RowReader {
   }
 
   /**
-   * Finds the addresses that the table lists for several machines, also in invalid rows. Any of these machines could
+   * Finds the addresses that the file lists for several machines, also in invalid rows. Any of these machines could
    * send requests from such an address, so it must not identify one of them.
    */
   #checkSharedAddresses(row: NamedRow, addresses: readonly string[]): void {
     const [name, line] = [machineOf(row), row.line];
-    const { shared } = this.#desired;
+    const { sharedAddresses } = this.#desired;
     for (const address of name === '' ? [] : addresses) {
       const first = this.#firstRows.get(address) ?? { name, line };
       this.#firstRows.set(address, first);
-      if (first.name === name || shared.has(address)) continue;
+      if (first.name === name || sharedAddresses.has(address)) continue;
       const cause = `the address ${address} is also in line ${first.line}`;
       if (!this.#flags.skip_invalid)
         this.#fail(line, `${cause}; keep one; to give such addresses to no host, add --skip-invalid`);
-      shared.add(address);
+      sharedAddresses.add(address);
       this.#warn('share an address', `${this.#file}:${line}: ${cause}; no host gets it`);
     }
   }
@@ -237,13 +247,16 @@ class RowReader {
     if (data.values.size > MAX_VALUES) this.#fail(line, 'a table can have 2,000,000 values; split it');
   }
 
-  /** Adds the hosts. A host without an address in the table keeps the addresses that a DHCP hook has bound. */
+  /**
+   * Adds the hosts. A host without an address in the file keeps the addresses that it has in the cluster, such as those
+   * from a DHCP hook.
+   */
   finish(): void {
-    const { hosts, warnings, locations, shared, leftOut } = this.#desired;
+    const { hosts, warnings, locations, sharedAddresses, leftOut } = this.#desired;
     const file = this.#file;
-    for (const address of shared) leftOut.delete(address);
+    for (const address of sharedAddresses) leftOut.delete(address);
     for (const [name, { line, addresses: listed }] of this.#hosts) {
-      const addresses = listed.filter((address) => !shared.has(address));
+      const addresses = listed.filter((address) => !sharedAddresses.has(address));
       hosts.set(name, { network: this.#flags.network, ...(addresses.length > 0 && { addresses }) });
       this.#desired.tableHosts.add(name);
       locations.note(`hosts/${name}`, locationOf(file, line));
@@ -255,14 +268,15 @@ class RowReader {
         `${file}:${line}: ${name} has no address ${listed.length > 0 ? 'of its own ' : ''}in the table`,
       );
     }
-    for (const [kind, count] of this.#warnings)
+    for (const [kind, count] of this.#warningCounts)
       if (count > MAX_WARNINGS)
         warnings.push(`${file}: … and ${(count - MAX_WARNINGS).toLocaleString('en')} more rows that ${kind}`);
   }
 
+  /** Adds a warning, up to the limit of its kind. `kind` completes the summary "… and 5 more rows that". */
   #warn(kind: string, text: string): void {
-    const count = (this.#warnings.get(kind) ?? 0) + 1;
-    this.#warnings.set(kind, count);
+    const count = (this.#warningCounts.get(kind) ?? 0) + 1;
+    this.#warningCounts.set(kind, count);
     if (count <= MAX_WARNINGS) this.#desired.warnings.push(text);
   }
 

@@ -3,20 +3,18 @@ import type { HostIdentity, ManagedHost, ManagedNetwork, ManagedRange } from '@m
 import { HOST_IDENTITY, NETWORK_NAME, readSeconds } from '@metad/metad-api/internal';
 import { z } from 'zod';
 
-// The schemas of the settings that `export` writes and `apply` reads. A new member of a host, a range or a network does
-// not compile until it is listed here, so that an export can't lose it.
+// The schemas of the settings that `export` writes and `apply` reads. A new field in the API's type of a host, a range
+// or a network does not compile until it is listed here, so that an export can't lose it.
 
-/** The members that need no schema here: the cluster generates them, or other code exports and applies them. */
-export const OTHER_MEMBERS = {
+/** The fields that need no schema here: the cluster generates them, or other code exports and applies them. */
+export const OTHER_FIELDS = {
   host: ['name', 'id', 'addresses', 'mapping', 'rules', 'differs', 'next', 'files', 'warnings'],
   range: ['range', 'mapping', 'rules'],
   network: ['name'],
 } as const;
 
-type Schemas<Item, Kind extends keyof typeof OTHER_MEMBERS> = {
-  readonly [Member in Exclude<keyof Item, (typeof OTHER_MEMBERS)[Kind][number]>]: z.ZodType<
-    Item[Member] | null
-  >;
+type Schemas<Item, Kind extends keyof typeof OTHER_FIELDS> = {
+  readonly [Field in Exclude<keyof Item, (typeof OTHER_FIELDS)[Kind][number]>]: z.ZodType<Item[Field] | null>;
 };
 
 /** Also accepts null, which the YAML reader has turned into an empty text. */
@@ -71,7 +69,7 @@ export const NETWORK_SETTINGS = {
 } satisfies Schemas<ManagedNetwork, 'network'>;
 
 type OptionalSettings<Shape extends Record<string, z.ZodType>> = {
-  readonly [Member in keyof Shape]?: z.output<Shape[Member]> | undefined;
+  readonly [Field in keyof Shape]?: z.output<Shape[Field]> | undefined;
 };
 export type HostSettings = OptionalSettings<typeof HOST_SETTINGS>;
 export type NetworkSettings = OptionalSettings<typeof NETWORK_SETTINGS>;
@@ -89,8 +87,8 @@ export function settingsOfHost(host: ManagedHost | null) {
 
 const SETTINGS = { host: HOST_SETTINGS, range: RANGE_SETTINGS, network: NETWORK_SETTINGS };
 
-/** Returns the members that `export` would lose, because they are newer than this program. */
-export function unknownMembers(kind: keyof typeof SETTINGS, members: readonly string[]): string[] {
-  const others: readonly string[] = OTHER_MEMBERS[kind];
-  return members.filter((member) => !others.includes(member) && !(member in SETTINGS[kind]));
+/** Returns the fields that `export` would lose, because they are newer than this program. */
+export function unknownMembers(kind: keyof typeof SETTINGS, fields: readonly string[]): string[] {
+  const others: readonly string[] = OTHER_FIELDS[kind];
+  return fields.filter((field) => !others.includes(field) && !(field in SETTINGS[kind]));
 }

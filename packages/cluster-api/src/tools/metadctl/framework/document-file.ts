@@ -39,17 +39,18 @@ export function readDocument(file: string, { raw, format }: FormatFlags = {}): P
     throw new FileError(`${name}:1: this is a file for cloud-init; ${RAW}, or --format yaml for its keys`);
   if (/\.[ct]sv$/i.test(file))
     throw new FileError(`${name} is a table; to add hosts, run metadctl apply ${name}; ${RAW}`);
-  const isNamed = /\.(?:json|ya?ml)$/i.test(file);
+  const hasJsonOrYamlName = /\.(?:json|ya?ml)$/i.test(file);
   try {
     const parsed = parseDocument(text, name);
+    // The form `words` is plain text without any YAML structure.
     if (parsed.form !== 'words' || text.trim() === 'null') return parsed;
     // YAML would join the lines of a plain text, such as a certificate.
-    if (!isNamed || !text.trim().includes('\n')) return asParsed(withoutLastBreak(text), name);
+    if (!hasJsonOrYamlName || !text.trim().includes('\n')) return asParsed(withoutLastBreak(text), name);
     throw new FileError(
       `${name}:1: expected lines such as "key: value", with a space after the colon; ${RAW}`,
     );
   } catch (error) {
-    if (error instanceof FileError && !isNamed && text.trim() !== '') error.message += `; ${RAW}`;
+    if (error instanceof FileError && !hasJsonOrYamlName && text.trim() !== '') error.message += `; ${RAW}`;
     throw error;
   }
 }

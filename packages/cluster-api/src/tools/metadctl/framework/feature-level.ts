@@ -1,8 +1,9 @@
 import { CommandError, EXIT, statusOf } from './command-error.ts';
 import type { ManageSession } from './manage-command.ts';
 
-// Hosts, ranges and networks need feature level 3. During a rolling upgrade from release 0.2.0, the cluster is still
-// below that level. These functions detect that, so that a command can fall back or say what to do.
+// The feature level says which commands all members of the cluster understand. Hosts, ranges and networks need level 3.
+// During a rolling upgrade from release 0.2.0, the cluster is still below that level. These functions detect that, so
+// that a command can fall back or say what to do.
 
 /**
  * Awaits a list of hosts, ranges or networks. Returns null if the cluster is below feature level 3 (409), or if the

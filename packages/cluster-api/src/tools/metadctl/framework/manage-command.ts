@@ -38,7 +38,10 @@ export interface ManageSession {
   readonly client: MetadManageClient;
   /** Returns a separate client for each endpoint, for a request that every node must get. */
   readonly eachNode: () => EndpointClient[];
-  /** Asks whether the endpoints belong to several clusters. The clients do that by themselves before the first write. */
+  /**
+   * Asks whether the endpoints belong to several clusters. `client` and those of `eachNode` check that by themselves
+   * before the first write.
+   */
   readonly findSplit: () => Promise<ClusterSplit | null>;
   /** Aborted when the user interrupts the command. */
   readonly signal: AbortSignal;
@@ -69,7 +72,8 @@ interface ManageFlags extends ConnectionFlags {
 }
 
 /**
- * The time limit of a request. It outlasts an election, but people would not wait as long as programs for a dead node.
+ * The time limit of a request. It outlasts an election, and is still short enough for a person who waits for a dead
+ * node.
  */
 const PATIENCE_MS = 20_000;
 /** Turns retries off: a call gives up at once if the pause before its next attempt would outlast its time limit. */
@@ -136,7 +140,7 @@ export async function withClient<T>(
   };
   try {
     const { output } = flags;
-    // Tables escape their cells, and may have colours.
+    // A table is printed as it is: its cells are already escaped, and escaping it again would break its colours.
     const print = (text: string) => printText(output === 'table' ? text : forStream(process.stdout, text));
     const show = (document: unknown, text: TextForms): void => {
       const formatted = formatDocument(document, output, text);
@@ -170,17 +174,17 @@ function withContext(flags: ManageFlags, command: Command): ConnectionFlags {
   const name = flags.context || file.current;
   if (name === null) return flags;
   const { endpoints, insecure, ca, ...credential } = file.get(name);
-  const isNamed = command.getOptionValueSource('context') === 'cli';
+  const isContextFromFlag = command.getOptionValueSource('context') === 'cli';
   const isGiven = (option: keyof ConnectionFlags): boolean => {
     const source = command.getOptionValueSource(option);
-    return source === 'cli' || (source === 'env' && !isNamed);
+    return source === 'cli' || (source === 'env' && !isContextFromFlag);
   };
   const hasCredential = (['token_file', 'cert', 'key'] as const).some(isGiven);
   return {
     ...(isGiven('endpoints') ? flags : { endpoints, insecure: flags.insecure ?? insecure }),
     ca: isGiven('ca') ? flags.ca : ca,
-    // The credential comes from one source as a whole, because a token from one and a certificate from the other would
-    // conflict.
+    // The credential comes from one source as a whole, because a token from the flags and a certificate from the
+    // context would conflict.
     ...pickCredential(hasCredential ? flags : credential),
   };
 }
@@ -193,10 +197,12 @@ function pickCredential({ token_file, cert, key }: Omit<ConnectionFlags, 'endpoi
 export function connectionOf(flags: ConnectionFlags): ConstructorParameters<typeof MetadManageClient>[0] {
   const endpoints = flags.endpoints.split(',').map((text) => endpointUrl(text.trim()));
   const token = flags.token_file === undefined ? null : tokenIn(flags.token_file);
-  const open = endpoints.find(({ protocol, host }) => protocol === 'http:' && !isOwnMachine(host));
-  if (token !== null && open !== undefined && flags.insecure !== true)
+  const unencryptedEndpoint = endpoints.find(
+    ({ protocol, host }) => protocol === 'http:' && !isOwnMachine(host),
+  );
+  if (token !== null && unencryptedEndpoint !== undefined && flags.insecure !== true)
     throw new CommandError(
-      `${open.origin}: the token would be sent unencrypted; use https://, or --insecure`,
+      `${unencryptedEndpoint.origin}: the token would be sent unencrypted; use https://, or --insecure`,
       EXIT.usage,
     );
   if ((flags.cert === undefined) !== (flags.key === undefined))
@@ -268,8 +274,8 @@ function explain({ kind, message, status, cause }: MetadError): CommandError {
     return new CommandError(
       'the token or certificate is missing, wrong or expired; pass a valid one with --token_file, or with --cert and --key',
     );
-  const isForeign = cause instanceof Error && 'code' in cause && UNKNOWN_AUTHORITY.has(cause.code);
-  const advice = isForeign ? '; pass the ca.crt of the cluster with --ca' : '';
+  const hasUnknownAuthority = cause instanceof Error && 'code' in cause && UNKNOWN_AUTHORITY.has(cause.code);
+  const advice = hasUnknownAuthority ? '; pass the ca.crt of the cluster with --ca' : '';
   return new CommandError(printable(message) + advice, EXIT_OF[kind] ?? EXIT.failed);
 }
 

@@ -3,15 +3,17 @@ import { amountOf, describeReach, MORE_EFFECTS, subjectOf } from '../../shared/r
 import { printable } from '../../shared/text.ts';
 
 /**
- * The reach of a write: which guests it affects (`reach`), and which values they gain or lose access to (`effects`). A
- * preview has these members only if the request asked for the reach.
+ * What a preview tells about the consequences of a write for guests. A preview has these fields only if the request
+ * asked for them.
+ * - `reach` counts the hosts, addresses and ranges that the write affects.
+ * - `effects` lists the values that they gain or lose access to. `effectsTruncated` is set if that list is cut.
  */
 export type ReachReport = Pick<WritePreview, 'reach' | 'effects' | 'effectsTruncated'>;
 
 const MAX_LISTED = 10;
 
 /**
- * Picks the reach out of a preview, without its empty members. Commands spread the result into their `-o json` output.
+ * Picks the report out of a preview, without its empty fields. Commands spread the result into their `-o json` output.
  */
 export function reachReportOf(preview: ReachReport | null | undefined): ReachReport {
   const { reach, effects = [], effectsTruncated } = preview ?? {};
@@ -22,7 +24,7 @@ export function reachReportOf(preview: ReachReport | null | undefined): ReachRep
   };
 }
 
-/** Formats the gains and losses of access, and then the summary of the reach. Empty if neither is known. */
+/** Formats the gains and losses of access, and then the counts in `reach`. Empty if neither is known. */
 export function formatReachReport(reachReport: ReachReport): string {
   const { reach } = reachReport;
   return [...effectLines(reachReport), ...(reach ? [describeReach(reach)] : [])].join('\n');

@@ -29,7 +29,10 @@ interface Plan {
   readonly needsConsent?: boolean;
   /** The command's own warnings. They are printed together with those of the cluster. */
   readonly warnings?: readonly string[];
-  /** The reach of the write. It is requested only for a dry run, and before a question to the user. */
+  /**
+   * Which guests the write affects, and how their access changes. It is requested only for a dry run, and before a
+   * question to the user.
+   */
   readonly reachReport?: ReachReport;
 }
 
@@ -47,8 +50,8 @@ const MAX_SHOWN = { beforeWrite: 20, dryRun: 10_000 };
 /** A removal of more values than this needs the user's consent. */
 const MAX_REMOVED_UNASKED = 100;
 /**
- * Among concurrent writers, one succeeds in each round. So at least this many commands can change the same thing at
- * once.
+ * The limit of `writeRetrying`. Among concurrent writers, one succeeds in each round. So at least this many commands
+ * can change the same thing at once.
  */
 const MAX_ATTEMPTS = 100;
 const PAUSE_MS = { first: 10, longest: 500 };
@@ -105,15 +108,15 @@ async function confirmAndSend(
   showDifferences(plan, flags, session);
   if (differences.length === 0 || flags.dry_run) return showResult(plan, null, session);
   const removed = countRemoved(plan);
-  const asks = needsQuestion(plan, flags);
-  if (asks) {
+  const asksUser = needsQuestion(plan, flags);
+  if (asksUser) {
     const { reachReport = {} } = plan;
     if (session.output === 'table') for (const line of effectLines(reachReport)) session.print(line);
     plan.warnings?.forEach(session.warn);
     const reach = reachReport.reach === undefined ? '' : `${describeReach(reachReport.reach)} `;
     await confirm(reach + question(differences.length - removed, removed), session.signal);
   }
-  showResult(plan, await withAdvice(send(plan, session)), session, asks ? plan.warnings : []);
+  showResult(plan, await withAdvice(send(plan, session)), session, asksUser ? plan.warnings : []);
 }
 
 /**
@@ -198,7 +201,8 @@ function showResult(
 function resultText({ differences, reachReport = {} }: Plan, result: WriteResult | null): string {
   if (result === null)
     return differences.length === 0 ? 'Nothing to change.' : formatReachReport(reachReport);
-  // A write that changed nothing has the version of an earlier one.
+  // `from` is undefined if the old value could not be read. Such a write may have changed nothing, and then returns the
+  // version of an earlier write. The advice to undo that version would be wrong.
   const mayBeUnchanged = differences.some(({ from }) => from === undefined);
   return mayBeUnchanged ? 'Done.' : `Done. ${undoAdvice(result)}`;
 }
@@ -208,12 +212,14 @@ function resultText({ differences, reachReport = {} }: Plan, result: WriteResult
  * preview, but its response may truncate them, so they are compared by their start.
  */
 export function joinWarnings(previewed: readonly string[], results: readonly WriteResult[]): string[] {
-  const isKnown = (written: string) => previewed.some((other) => other.startsWith(written));
-  const hasKnown = results.some(({ warnings = [] }) => warnings.some(isKnown));
+  const wasPreviewed = (written: string) => previewed.some((other) => other.startsWith(written));
+  // A warning with the remedy `listWarnings` only says that more warnings were left out. It is dropped if the preview
+  // has already shown the write's warnings.
+  const repeatsPreview = results.some(({ warnings = [] }) => warnings.some(wasPreviewed));
   const written = results.flatMap((result) =>
-    warningsExcept(result, ({ remedy }) => hasKnown && remedy === 'listWarnings'),
+    warningsExcept(result, ({ remedy }) => repeatsPreview && remedy === 'listWarnings'),
   );
-  return [...new Set([...previewed, ...written.filter((one) => !isKnown(one))])];
+  return [...new Set([...previewed, ...written.filter((one) => !wasPreviewed(one))])];
 }
 
 export const NO_UNDO = 'this write could not be undone';

@@ -21,8 +21,9 @@ import { leavesOf } from '../framework/output.ts';
 // Handles `--cloud-init FOLDER` of `host add` and `host edit`: reads the boot files, such as user-data, and plans their
 // write.
 //
-// A host stores its boot files as bytes. Below feature level 3 there are no host records, so the files are stored as a
-// seed instead: a branch of the data, to which the mapping key `cloud-init` leads.
+// A host, the cluster's record of a machine, stores its boot files as bytes. Below feature level 3 there are no host
+// records, so the files are stored as a seed instead: a branch of the data, to which the mapping key `cloud-init`
+// leads.
 
 const SEED_KEY = '/cloud-init';
 /** The highest `max_value_size` of a node. */
@@ -93,8 +94,8 @@ function seedPathOf({ name }: Host): string {
 }
 
 /**
- * Adjusts a grant to new boot files. Below feature level 3, it adds the mapping key of the seed. From level 3 on, it
- * removes that key.
+ * Adjusts a grant (the mapping and rules of an address) to new boot files. Below feature level 3, it adds the mapping
+ * key of the seed. From level 3 on, it removes that key.
  */
 export function withSeedKey(grant: Grant, host: Host, files: BootFiles | null): Grant {
   const [path, present] = [seedPathOf(host), grant.mapping.get(SEED_KEY)];
@@ -106,7 +107,10 @@ export function withSeedKey(grant: Grant, host: Host, files: BootFiles | null): 
   return editGrant(grant, { path: [[SEED_KEY, path]] });
 }
 
-/** Plans to replace everything that cloud-init gets. An old seed is removed, as the host could still read its secrets. */
+/**
+ * Plans to replace everything that cloud-init gets. An old seed is removed, because the guest could otherwise still
+ * read the secrets in it.
+ */
 export async function planBoot(
   host: Host,
   files: BootFiles | null,
@@ -158,7 +162,7 @@ export function summaryOf(bytes: Uint8Array): string {
   return `${bytes.length} bytes, sha256 ${hash('sha256', bytes).slice(0, 16)}`;
 }
 
-/** Builds the seed for the files. The default instance id is the host's name, so that metadctl 0.2.0 keeps it. */
+/** Builds the seed for the files. The default instance id is the host's name, so that metadctl 0.2.0 keeps that id. */
 function seedOf({ folder, content }: BootFiles, host: Host, instanceId: string | undefined): MetadataTree {
   const texts = [...content].map(([name, bytes]) => {
     if (isUtf8(bytes)) return [name, bytes.toString()];

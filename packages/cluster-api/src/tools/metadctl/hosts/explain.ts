@@ -22,6 +22,10 @@ import {
 import { formatTable } from '../framework/output.ts';
 import { HOST_ARGUMENT, type SelectedHost, selectHost } from './find-host.ts';
 
+// The terms of the output. A grant is the mapping and the access rules of an address. A mapping key with layers merges
+// several paths, and a value is "shadowed" if another layer's value takes its place. "Hidden" here means that the grant
+// does not let the address read the value.
+
 /** `explain`: what a host sees, and why. */
 export function explainCommand(options: ProgramOptions): Command {
   return manageCommand('explain', 'Show what a host sees, and which rule or layer decided.')
@@ -52,7 +56,7 @@ export async function addressToAsk(text: string, session: ManageSession): Promis
   const { client, signal, warn } = session;
   const ip = await findAddress(text, session);
   if (ip === undefined) return undefined;
-  // This path shows no data, so the answer is cheap.
+  // This path shows no data, so the answer is cheap. Only its refusals are needed.
   const { refusals = [] } = await client.explain({ ip, path: '/favicon.ico', limit: 1 }, { signal });
   for (const refusal of refusals)
     if (refusal.status === 401) warn(`${ip}: ${describeClientRefusal(refusal)}`);
@@ -91,26 +95,27 @@ interface ClientView {
 
 async function readView(
   { name }: Host,
-  own: Client,
+  hostClient: Client,
   path: string | undefined,
   { client, signal }: ManageSession,
 ): Promise<ClientView> {
-  const ask = (at: string) => client.explain({ ip: own.address, path: at, limit: MAX_VALUES }, { signal });
+  const ask = (at: string) =>
+    client.explain({ ip: hostClient.address, path: at, limit: MAX_VALUES }, { signal });
   const first = await ask(path ?? '/self');
   const { range = null } = first;
-  const served = range === null ? null : await client.ranges.get(range, { signal });
-  const grant = served?.found ? grantOf(served.value) : own;
+  const rangeState = range === null ? null : await client.ranges.get(range, { signal });
+  const grant = rangeState?.found ? grantOf(rangeState.value) : hostClient;
   const allowed = allowedOutsideSelf(grant);
   const explanations = [first];
   for (const one of path === undefined ? allowed : []) {
     const explanation = await ask(one);
-    // The root shows the branches of /self again.
+    // The explanation of / repeats the branches of /self, which have a mapping `key`. They are dropped.
     const branches = explanation.branches.filter(({ key }) => one !== '/' || key === undefined);
     explanations.push({ ...explanation, branches });
   }
   const coversAll = [...targetsOf(grant), ...allowed].includes('/');
   const hidesRest = path === undefined && !coversAll;
-  return { name, address: own.address, range, grant, explanations, hidesRest };
+  return { name, address: hostClient.address, range, grant, explanations, hidesRest };
 }
 
 function visiblePaths({ explanations }: ClientView): string[] {
@@ -142,8 +147,8 @@ function formatView(view: ClientView): string {
 }
 
 function formatContent({ name, address, range, grant, explanations, hidesRest }: ClientView): string {
-  const served = range === null ? address : `${address} (in the range ${range})`;
-  const title = name === null ? served : `${printable(name)} (${address})`;
+  const addressLabel = range === null ? address : `${address} (in the range ${range})`;
+  const title = name === null ? addressLabel : `${printable(name)} (${address})`;
   const [{ bootFiles, answer } = { answer: null }] = explanations;
   if (bootFiles !== undefined)
     return answer?.status === 200
@@ -223,7 +228,10 @@ function rowsOf({ path, data, leaves }: ExplainedBranch): string[][] {
     .sort(([, a = ''], [, b = '']) => (a < b ? -1 : 1));
 }
 
-/** The part of a rule's path that lies below the branch. Only the depth counts, as a rule can contain `*`. */
+/**
+ * The part of a rule's path that lies below the branch. The rule may contain `*`, so it is cut at the branch's depth,
+ * and not compared with the branch.
+ */
 function belowBranch(branch: string, rule: string): string {
   const depth = branch === '/' ? 1 : branch.split('/').length;
   return rule === '/' ? '' : rule.split('/').slice(depth).join('/');

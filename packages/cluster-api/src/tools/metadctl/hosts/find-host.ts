@@ -15,13 +15,13 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import { needsUpgrade, nullBelowLevel3 } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
-// Finds the host that a command's argument refers to: by its name, its id or one of its addresses. A client is an
-// address with its grant. Below feature level 3 there are no host records, so a host is put together from the mappings
-// that lead to /nodes/NAME.
+// Finds the host that a command's argument refers to: by its name, its id or one of its addresses. A host is the
+// cluster's record of a machine. A `Client` is an address with its grant (its mapping and access rules). Below feature
+// level 3 there are no host records, so a host is put together from the mappings that lead to /nodes/NAME.
 
 /**
- * The host that an argument refers to. `clients` has only one of its addresses if the argument was an address, and else
- * all.
+ * The host that an argument refers to. If the argument was an address, `clients` has only that address. Otherwise it
+ * has all addresses of the host.
  */
 export interface SelectedHost {
   readonly host: Host;
@@ -38,9 +38,10 @@ export async function selectHost(text: string, session: ManageSession): Promise<
     const host = await readOwner(address, session);
     return { host, clients: host.clients.filter((one) => one.address === address), isByAddress: true };
   }
-  const named = await readHost(text, session);
-  const mayBeId = !exists(named) && !named.isLegacyCluster && text.startsWith('h-');
-  const host = mayBeId ? await findHost({ id: text }, session) : named;
+  const hostByName = await readHost(text, session);
+  // The ids that the cluster gives to hosts start with `h-`.
+  const mayBeId = !exists(hostByName) && !hostByName.isLegacyCluster && text.startsWith('h-');
+  const host = mayBeId ? await findHost({ id: text }, session) : hostByName;
   if (host !== null && exists(host)) return { host, clients: host.clients, isByAddress: false };
   throw new CommandError(
     `no host is called "${printable(text)}"; metadctl host list shows all hosts`,
@@ -50,8 +51,8 @@ export async function selectHost(text: string, session: ManageSession): Promise<
 
 /** Like `selectHost`, but also throws for an unknown address. */
 export async function selectExistingHost(text: string, session: ManageSession): Promise<SelectedHost> {
-  const named = await selectHost(text, session);
-  if (exists(named.host)) return named;
+  const selected = await selectHost(text, session);
+  if (exists(selected.host)) return selected;
   throw new CommandError(
     `${text} has neither a mapping nor rules; add it with metadctl host add NAME ${text}`,
     EXIT.notFound,
@@ -81,6 +82,7 @@ export async function readHost(name: string, session: ManageSession): Promise<Ho
 export async function readOwner(address: string, session: ManageSession): Promise<Host> {
   const { client, signal } = session;
   const page = await nullBelowLevel3(client.hosts.page({ address, pageSize: 1, signal }));
+  // `ADDRESS@NETWORK` is an address outside the default network, and networks need feature level 3.
   if (page === null && address.includes('@')) throw needsUpgrade(`the address ${address}`);
   const record = page?.items[0];
   if (page !== null && record !== undefined) return hostOf(record, page.version);

@@ -2,7 +2,7 @@ import type { Grant } from '../../shared/grant.ts';
 import { printable, ruleText } from '../../shared/text.ts';
 import { formatTable } from '../framework/output.ts';
 
-/** Formats a grant as indented lines: the keys of its mapping, and then its rules. */
+/** Formats a grant (a mapping with its access rules) as indented lines: the keys of its mapping, and then its rules. */
 export function formatGrant({ mapping, rules }: Grant): string[] {
   const keys = [...mapping].map(([key, target]) => [
     `  /self${printable(key)}`,
@@ -25,7 +25,7 @@ export function grantCells({ mapping, rules }: Grant): string[] {
   return [String(rules?.length ?? '-'), keys.join(' ') || '-'];
 }
 
-/** The members of a grant in JSON and YAML output. */
+/** The fields of a grant in JSON and YAML output. */
 export function shownGrant({ mapping, rules }: Grant): object {
   return { mapping: Object.fromEntries(mapping), rules };
 }

@@ -20,7 +20,7 @@ interface Addition {
   readonly files: BootFiles | null;
 }
 
-/** `host add`: registers a machine, or gives it further addresses. */
+/** `host add`: creates a host (the cluster's record of a machine), or gives a host further addresses. */
 export function addCommand(options: ProgramOptions): Command {
   const add = writeCommand(
     'add',
@@ -51,21 +51,28 @@ async function planAddition(
   const before = await readHost(name, session);
   expectUsable(flags, before);
   expectSameTenant(flags, before);
-  const isOwn = (address: string) => before.clients.some((client) => client.address === address);
-  const wanted = addresses.filter((address) => !flags.take_over || !isOwn(address));
-  const owners = await readOwners(wanted, flags, session);
+  const hostHasAddress = (address: string) => before.clients.some((client) => client.address === address);
+  const newAddresses = addresses.filter((address) => !flags.take_over || !hostHasAddress(address));
+  const owners = await readOwners(newAddresses, flags, session);
+  // A grant is the mapping and the access rules of an address. The flags change the grants of all addresses.
   const edit = (grant: Grant) => editGrant(withSeedKey(grant, before, files), flags);
-  const isBlank = before.clients.length === 0 && isEmpty(firstGrant(before));
-  const start = isBlank ? fromStored(ruledGrant(name)) : undefined;
+  // A host without any grant starts with the default: it may read its own data. Otherwise a new address starts with the
+  // grant that the cluster would give it.
+  const hasNoGrant = before.clients.length === 0 && isEmpty(firstGrant(before));
+  const start = hasNoGrant ? fromStored(ruledGrant(name)) : undefined;
   const clients = [
     ...before.clients.map((client) => ({ address: client.address, ...edit(client) })),
-    ...wanted.map((address) => ({ address, ...edit(start ?? grantForNext(before, networkNameOf(address))) })),
+    ...newAddresses.map((address) => ({
+      address,
+      ...edit(start ?? grantForNext(before, networkNameOf(address))),
+    })),
   ];
-  // The networks are stated explicitly here. Otherwise the host would leave the networks in which it has no address at
-  // present.
-  const keeps =
-    flags.network !== undefined || (wanted.length > 0 && waitingNetworks(before, before.clients).length > 0);
-  const network = keeps && [...(flags.network ?? []), ...(before.record?.networks ?? [])];
+  // A host can be in a network in which it has no address yet, and wait for a DHCP hook there. A write of addresses
+  // would remove it from such networks, unless the write lists them.
+  const statesNetworks =
+    flags.network !== undefined ||
+    (newAddresses.length > 0 && waitingNetworks(before, before.clients).length > 0);
+  const network = statesNetworks && [...(flags.network ?? []), ...(before.record?.networks ?? [])];
   const plan = planChange({
     before,
     clients,

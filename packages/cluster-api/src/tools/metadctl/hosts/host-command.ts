@@ -23,7 +23,7 @@ import { removeCommand } from './host-remove.ts';
 import { REPORT_COMMANDS } from './host-reports.ts';
 import { showCommand } from './host-show.ts';
 
-/** `host`: the machines that read metadata. */
+/** `host`: manages hosts, the cluster's records of the machines that read metadata. */
 export function hostCommand(options: ProgramOptions): Command {
   const host = new Command('host').description('Manage the hosts that read metadata.').helpCommand(false);
   for (const make of [
@@ -40,7 +40,8 @@ export function hostCommand(options: ProgramOptions): Command {
   return host;
 }
 
-// `bind` and `release` send one write and read nothing, because the scope `addresses` allows no more.
+// `bind` and `release` send one write and read nothing, because a credential with only the scope `addresses`, such as
+// that of a DHCP hook, may do no more.
 
 interface AddressFlags {
   readonly take_over?: true;

@@ -51,8 +51,8 @@ async function planEdit(
 ): Promise<PlannedWrite> {
   const { host: before } = selected;
   expectUsable(flags, before);
-  const model = modelOf(selected, flags.like);
-  const edit = (grant: Grant) => editGrant(withSeedKey(model ?? grant, before, files), flags);
+  const copiedGrant = grantToCopy(selected, flags.like);
+  const edit = (grant: Grant) => editGrant(withSeedKey(copiedGrant ?? grant, before, files), flags);
   const address = newAddress(selected, flags.address);
   const clients: Client[] = before.clients.map((client) =>
     selected.clients.includes(client)
@@ -78,10 +78,10 @@ async function planEdit(
   };
 }
 
-/** Returns the grant that `--like` asks to copy. */
-function modelOf({ host }: SelectedHost, address: string | undefined): Grant | undefined {
-  const model = host.clients.find((client) => client.address === address);
-  if (address === undefined || model !== undefined) return model;
+/** Returns the grant (the mapping and rules) of the address in `--like`, or undefined without that flag. */
+function grantToCopy({ host }: SelectedHost, address: string | undefined): Grant | undefined {
+  const copiedGrant = host.clients.find((client) => client.address === address);
+  if (address === undefined || copiedGrant !== undefined) return copiedGrant;
   throw new CommandError(`--like: ${address} is not an address of this host`, EXIT.usage);
 }
 

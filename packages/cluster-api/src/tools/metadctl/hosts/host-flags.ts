@@ -97,8 +97,8 @@ function identityOf(
  */
 export function settingsOf(flags: HostFlags, clients: readonly Client[], { record }: Host): Settings {
   const { instance_id: instanceId, tenant, session, network } = flags;
-  const own = clients.map(({ address }) => networkNameOf(address));
-  const networks = network && [...new Set([...network, ...own])].sort();
+  const networksOfAddresses = clients.map(({ address }) => networkNameOf(address));
+  const networks = network && [...new Set([...network, ...networksOfAddresses])].sort();
   return {
     instanceId,
     tenant,
@@ -112,7 +112,7 @@ export function settingsOf(flags: HostFlags, clients: readonly Client[], { recor
  * Throws a CommandError if a flag needs a host record and there can be none: below feature level 3, or for an address
  * without a host.
  */
-export function expectUsable(flags: HostFlags, { name, isLegacyCluster: isEarlier, clients }: Host): void {
+export function expectUsable(flags: HostFlags, { name, isLegacyCluster, clients }: Host): void {
   const flag = (
     [
       'instance_id',
@@ -125,8 +125,8 @@ export function expectUsable(flags: HostFlags, { name, isLegacyCluster: isEarlie
       'take_over',
     ] as const
   ).find((one) => flags[one] !== undefined);
-  if (isEarlier && flag !== undefined) throw needsUpgrade(`--${flag}`);
-  if (isEarlier && hasLayers(flags)) throw needsUpgrade('--path with layers');
+  if (isLegacyCluster && flag !== undefined) throw needsUpgrade(`--${flag}`);
+  if (isLegacyCluster && hasLayers(flags)) throw needsUpgrade('--path with layers');
   const unusable = flag ?? (flags.cloud_init === undefined ? undefined : 'cloud_init');
   if (name !== null || unusable === undefined) return;
   const address = clients[0]?.address;
@@ -147,15 +147,15 @@ export async function readOwners(
   const owners = new Map<string, Host>();
   for (const address of addresses) {
     const owner = await readOwner(address, session);
-    if (exists(owner) && !takesOver) throw taken(address, owner);
+    if (exists(owner) && !takesOver) throw addressTakenError(address, owner);
     owners.set(address, owner);
   }
   return owners;
 }
 
-function taken(address: string, { name, isLegacyCluster: isEarlier }: Host): CommandError {
+function addressTakenError(address: string, { name, isLegacyCluster }: Host): CommandError {
   const state = name === null ? 'already has a mapping or rules' : `is already ${printable(name)}`;
-  const takeOver = isEarlier ? '' : ', take it with --take-over';
+  const takeOver = isLegacyCluster ? '' : ', take it with --take-over';
   return new CommandError(
     `${address} ${state}; change it with metadctl host edit ${address}${takeOver}, or remove it with metadctl host remove ${address}`,
     EXIT.conflict,

@@ -8,11 +8,14 @@ import { isHostName } from '../framework/argument-parsers.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { withoutControls } from '../framework/output.ts';
 
-// The formats of `host list --format`: a CSV table that `apply` can read back, and an Ansible inventory.
+// The formats of `host list --format`: a CSV table that `apply` can read back, and an Ansible inventory. A host is the
+// cluster's record of a machine, and its data lie at /nodes/NAME. That path has nothing to do with the nodes of the
+// cluster.
 
 /** A host with the addresses to list. */
 export interface ListedHost {
   readonly name: string;
+  /** Each is an IP address, or `ADDRESS@NETWORK` outside the default network. */
   readonly addresses: readonly string[];
 }
 
@@ -56,15 +59,15 @@ function csvPrinter(columns: readonly string[], cells: Cells, { print, warn }: M
       warn(`apply refuses a table with a second column ${column}`);
     else if (column !== keyOf(column))
       warn(`apply would store the column ${column} as another key, ${keyOf(column)}`);
-    const isExact = (value = '') => cellText(escapeFormula(value)) === value;
-    const [name] = [...cells].find(([, values]) => !isExact(values.get(column))) ?? [];
+    const survivesReimport = (value = '') => cellText(escapeFormula(value)) === value;
+    const [name] = [...cells].find(([, values]) => !survivesReimport(values.get(column))) ?? [];
     if (name !== undefined)
       warn(
         `the ${column} of ${name} has white space that apply drops if it writes the value; metadctl export keeps it`,
       );
   }
   const printRows = (rows: string[][]): void => {
-    // Some spreadsheets also split at semicolons and tabs.
+    // Some spreadsheets also split at semicolons and tabs, so cells with these are quoted, too.
     const safe = rows.map((row) => row.map(escapeFormula));
     const text = stringify(safe, { quoted_match: /[;\t\r]|^\s|\s$/, eof: false });
     if (rows.length > 0) print(process.stdout.isTTY ? withoutControls(text) : text);
@@ -93,17 +96,19 @@ function identifiersOf(
   texts: readonly string[],
   warn: ManageSession['warn'],
 ): Map<string, string> {
-  const alike = Map.groupBy(texts, (text) => text.replace(/\W/g, '_'));
-  const taken = new Set(alike.keys());
+  const textsByIdentifier = Map.groupBy(texts, (text) => text.replace(/\W/g, '_'));
+  const taken = new Set(textsByIdentifier.keys());
   const names = new Map<string, string>();
-  for (const [plain, group] of alike)
+  for (const [simpleName, group] of textsByIdentifier)
     for (const text of group) {
-      let name = plain;
-      if (group.length > 1 && text !== plain) {
+      let name = simpleName;
+      if (group.length > 1 && text !== simpleName) {
         name = text.replace(/\W/gu, (sign) => `_${sign.codePointAt(0)?.toString(16)}_`);
         while (taken.has(name)) name += '_';
         taken.add(name);
-        warn(`several names would become ${prefix}${plain}, so ${JSON.stringify(text)} is ${prefix}${name}`);
+        warn(
+          `several names would become ${prefix}${simpleName}, so ${JSON.stringify(text)} is ${prefix}${name}`,
+        );
       }
       names.set(text, prefix + name);
     }
@@ -112,8 +117,8 @@ function identifiersOf(
 
 /**
  * Quotes a value for the inventory. The tag `!unsafe` keeps Ansible from running a template, or from taking text for a
- * list. But from ansible-core 2.19 on, the tag also cancels the quotes, so that `NO` is false. So only texts with a
- * bracket or `#jinja2` get the tag: none of them is a YAML number, date or boolean.
+ * list. But from ansible-core 2.19 on, the tag also cancels the quotes, so that the text "NO" would become the boolean
+ * false. Therefore only texts with a bracket or `#jinja2` get the tag: none of them is a YAML number, date or boolean.
  */
 function ansibleText(value: string): string {
   const quoted = formatYaml(value, { isQuoted: true }).trimEnd();
@@ -142,9 +147,11 @@ function inventoryPrinter(
         }
         for (const group of [first, ...others].map(networkNameOf))
           groups.set(group, (groups.get(group) ?? new Set()).add(name));
+        // Ansible connects to the first address, without its `@NETWORK`.
+        const [ip] = first.split('@');
         return [
           `    "${name}":`,
-          `      ansible_host: "${first.split('@')[0]}"`,
+          `      ansible_host: "${ip}"`,
           ...[...(cells.get(name) ?? [])].map(variable),
         ];
       });

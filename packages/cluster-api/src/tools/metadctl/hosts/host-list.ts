@@ -89,9 +89,11 @@ async function printerFor(flags: ListFlags, session: ManageSession) {
     const printer = await (await import('./host-list-formats.ts')).hostPrinter(format, column ?? [], session);
     // A CSV table lists all addresses of a host, even with `--network`, because `apply` would release those that it
     // omits.
-    const only = format === 'csv' ? undefined : network;
+    const networkFilter = format === 'csv' ? undefined : network;
     const listed = ({ name, clients }: Host) =>
-      name === null ? [] : [{ name, addresses: inNetwork(clients, only).map(({ address }) => address) }];
+      name === null
+        ? []
+        : [{ name, addresses: inNetwork(clients, networkFilter).map(({ address }) => address) }];
     return { add: (hosts: readonly Host[]) => printer.add(hosts.flatMap(listed)), end: printer.end };
   }
   if (column !== undefined) throw new CommandError('--column needs --format', EXIT.usage);
@@ -128,10 +130,10 @@ async function readPage(
   if (page === null) return { hosts: await readHostsBelowLevel3(flags, session), next: null };
   const hosts = page.items.map((record) => hostOf(record, page.version));
   if (page.cursor !== null) return { hosts, next: { list, cursor: page.cursor } };
-  const hasUnnamed =
+  const listsAddressesWithoutHost =
     (prefix ?? instanceId) === undefined &&
     (await client.clients.page({ pageSize: 1, signal })).items.length > 0;
-  return { hosts, next: hasUnnamed ? { list: 'clients', cursor: null } : null };
+  return { hosts, next: listsAddressesWithoutHost ? { list: 'clients', cursor: null } : null };
 }
 
 /**

@@ -18,7 +18,7 @@ interface RemoveFlags extends WriteFlags {
 
 const MAX_NAMED_READERS = 5;
 
-/** `host remove`: ends a host, or takes one of several addresses from it. */
+/** `host remove`: removes a host, or takes one of several addresses from it. */
 export function removeCommand(options: ProgramOptions): Command {
   return writeCommand('remove', 'Remove a host. With one of several addresses, remove only this address.')
     .argument(...HOST_ARGUMENT)
@@ -57,7 +57,10 @@ async function planOf(
   };
 }
 
-/** Throws a CommandError if an address that stays has the host's data as its key `node`. */
+/**
+ * Throws a CommandError if an address that is not removed still has the mapping key `node` that leads to the host's
+ * data at /nodes/NAME.
+ */
 async function expectNoReaders(
   name: string,
   { host, clients }: SelectedHost,

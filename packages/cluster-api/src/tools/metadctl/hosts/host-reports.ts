@@ -129,15 +129,17 @@ interface KnownHost {
 
 /**
  * Returns the known_hosts entries of a report. They use only the name and the addresses that the operator chose: with
- * its self-reported hostname, a guest could pose as any machine. The addresses come from one network, as another tenant
- * may have the same ones.
+ * its self-reported hostname, a guest could pose as any machine. The addresses come from one network, because another
+ * network may use the same addresses for other machines.
  */
 function knownHostsOf({ name, addresses, boot }: HostReport, network: string | undefined): KnownHost[] {
-  const own = addresses.filter((one) => networkNameOf(one) === (network ?? DEFAULT_NETWORK)).map(addressOf);
-  if (network !== undefined && own.length === 0) return [];
-  // A mapping can give a host any name, also one that ssh would take for a pattern or an address.
-  const isPlain = /^[\w.-]+$/.test(name) && canonicalClient(name) === null;
-  const names = isPlain ? [name, ...own] : own;
+  const ipsInNetwork = addresses
+    .filter((one) => networkNameOf(one) === (network ?? DEFAULT_NETWORK))
+    .map(addressOf);
+  if (network !== undefined && ipsInNetwork.length === 0) return [];
+  // A mapping to /nodes/NAME creates a host with any NAME, even one that ssh would take for a pattern or an address.
+  const isNameSafeForSsh = /^[\w.-]+$/.test(name) && canonicalClient(name) === null;
+  const names = isNameSafeForSsh ? [name, ...ipsInNetwork] : ipsInNetwork;
   return names.length === 0 ? [] : (boot?.keys ?? []).map((key) => ({ names, key }));
 }
 

@@ -52,7 +52,7 @@ async function readWarnings({ record }: Host, { client, signal }: ManageSession)
  */
 export function documentsOf(host: Host, clients: readonly Client[]): object[] {
   const { name, record } = host;
-  const shared = record && {
+  const recordFields = record && {
     id: record.id,
     instanceId: record.instanceId,
     tenant: record.tenant ?? null,
@@ -68,14 +68,17 @@ export function documentsOf(host: Host, clients: readonly Client[]): object[] {
       ),
     }),
   };
-  if (clients.length === 0) return [{ name, address: null, ...shownGrant(firstGrant(host)), ...shared }];
-  return clients.map((client) => ({ name, address: client.address, ...shownGrant(client), ...shared }));
+  if (clients.length === 0)
+    return [{ name, address: null, ...shownGrant(firstGrant(host)), ...recordFields }];
+  return clients.map((client) => ({ name, address: client.address, ...shownGrant(client), ...recordFields }));
 }
 
 function formatHost(host: Host, last: LastRequest | null): string {
   const { clients } = host;
   const name = printable(host.name ?? '-');
   const title = `${name}  ${clients.map(({ address }) => address).join(' ') || '(no address)'}`;
+  // A host remembers the grant (mapping and rules) of an address that it has released. Its next address in that network
+  // gets no more access than that.
   const next = [...releasedGrantsOf(host.record)].flatMap(([network, grant]) => [
     '',
     `the next address in ${network}, at most`,

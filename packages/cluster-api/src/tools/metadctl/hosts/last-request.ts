@@ -4,7 +4,10 @@ import { ago } from '../../shared/text.ts';
 import { statusOf } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
-/** Many requests are read, because an open long poll may be older than many finished requests. */
+/**
+ * Many requests are read, because the newest come first, and an open long poll may be older than many finished
+ * requests.
+ */
 const MAX_REQUESTS = 500;
 
 /** The line "last asked" of `host show`, from the request log. An open request takes precedence over the latest one. */
@@ -35,11 +38,13 @@ export async function readLastRequest(
       limit: MAX_REQUESTS,
       signal,
     });
-    const own = requests.filter(
+    // Requests from before the host got its address were another machine's, and name no host. They count only while
+    // they are still open. A request that is not `identified` has the address of a proxy.
+    const requestsOfHost = requests.filter(
       (one) => one.identified && (one.host === (record?.name ?? null) || one.waiting),
     );
     return {
-      request: own.find(({ waiting }) => waiting) ?? own[0] ?? null,
+      request: requestsOfHost.find(({ waiting }) => waiting) ?? requestsOfHost[0] ?? null,
       hasGaps: unreachable.length + gaps.length > 0,
     };
   } catch (error) {

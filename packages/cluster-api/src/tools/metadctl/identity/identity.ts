@@ -23,7 +23,10 @@ type Settings = NonNullable<IdentityState['settings']>;
 const HEADINGS = ['ID', 'NODE', 'ALGORITHM', 'STATE', 'PUBLISHED', 'SIGNS UNTIL', 'EXPIRES'];
 const UNIT_SECONDS = { d: 86_400, h: 3600, m: 60, s: 1 } as const;
 
-/** `identity`: the issuer of the hosts' identity tokens, and its keys. */
+/**
+ * `identity`: manages identity tokens, the JWTs with which a guest proves to a verifier such as Vault which host it is.
+ * The cluster is their OpenID issuer, and each voter signs with keys of its own.
+ */
 export function identityCommand(options: ProgramOptions): Command {
   const identity = new Command('identity').description('Manage the signed identity of hosts.');
   const commands = [setupCommand, showCommand, keysCommand, rotateCommand, withdrawCommand];
@@ -106,8 +109,8 @@ function rotateCommand(options: ProgramOptions): Command {
       withClient(command, options, async (session) => {
         const { settings, keys } = await readEnabled(session);
         const { version } = await session.client.identity.rotate({ after, signal: session.signal });
-        // The voters make their new keys only shortly before these must sign. So the command waits for them only if
-        // that is soon.
+        // A voter publishes its next key only `noticeMs` before that key must sign. So the command waits for the new
+        // keys only if they are due at once.
         if (after * 1000 <= noticeMs({ rotationSeconds: settings.rotation }))
           await waitForKeys(session, keys);
         showDone(
@@ -138,7 +141,7 @@ function withdrawCommand(options: ProgramOptions): Command {
         const { version } = await session.client.identity.withdraw(id, { signal: session.signal });
         await waitForKeys(
           session,
-          all.filter((key) => keys.some((gone) => signsNoLonger(key, gone))),
+          all.filter((key) => keys.some((withdrawn) => isNoReplacement(key, withdrawn))),
         );
         showDone(version, 'Withdrawn. Verifiers notice that when they fetch the key set again.', session);
       }),
@@ -146,11 +149,15 @@ function withdrawCommand(options: ProgramOptions): Command {
 }
 
 /**
- * Whether `key` has the node and the algorithm of the withdrawn key `gone`, and stops signing no later. Such a key does
- * not count as its replacement.
+ * Whether `key` has the node and the algorithm of `withdrawn`, and stops signing no later. Such a key does not count as
+ * its replacement.
  */
-function signsNoLonger(key: ManagedKey, gone: ManagedKey): boolean {
-  return key.node === gone.node && key.algorithm === gone.algorithm && key.signsUntil <= gone.signsUntil;
+function isNoReplacement(key: ManagedKey, withdrawn: ManagedKey): boolean {
+  return (
+    key.node === withdrawn.node &&
+    key.algorithm === withdrawn.algorithm &&
+    key.signsUntil <= withdrawn.signsUntil
+  );
 }
 
 function offCommand(options: ProgramOptions): Command {

@@ -5,9 +5,9 @@ import type { ManageSession } from '../framework/manage-command.ts';
 const KEY_WAIT = { totalMs: 20_000, pauseMs: 200 };
 
 /**
- * Waits until each voter has published a signing key for each algorithm, not counting the keys in `replaced`. So the
- * next command of a script can get a token, or export the whole key set. It does not wait for voters that are down, and
- * warns of those that have no key in the end.
+ * Waits until each voter has published a key for signing identity tokens with each algorithm, not counting the keys in
+ * `replaced`. After that, the next command of a script can get a token, or export the whole key set. It does not wait
+ * for voters that are down, and warns of those that have no key in the end.
  */
 export async function waitForKeys(
   session: ManageSession,
@@ -32,6 +32,8 @@ export async function waitForKeys(
 }
 
 function hasNewKeys({ settings, keys }: IdentityState, node: number, old: ReadonlySet<string>): boolean {
-  const own = keys.filter((key) => key.node === node && key.state !== 'retired' && !old.has(key.id));
-  return (settings?.algorithms ?? []).every((algorithm) => own.some((key) => key.algorithm === algorithm));
+  const keysOfNode = keys.filter((key) => key.node === node && key.state !== 'retired' && !old.has(key.id));
+  return (settings?.algorithms ?? []).every((algorithm) =>
+    keysOfNode.some((key) => key.algorithm === algorithm),
+  );
 }

@@ -87,12 +87,14 @@ export class EtcdClient {
       showProgress(`read ${this.#keys.toLocaleString('en')} keys of etcd`);
       const last = kvs.at(-1)?.key;
       if (last !== undefined && last.compare(start) < 0) throw unexpected('etcd', 'the next keys');
+      // The next page starts at the last key plus a zero byte, which is the smallest greater key.
       start = more && last !== undefined ? Buffer.concat([last, Buffer.alloc(1)]) : null;
     }
   }
 
   /** Counts the keys that `below` has not listed. Returns null if the user may not count all keys. */
   async countUnread(): Promise<number | null> {
+    // In etcd, a range from a zero byte to a zero byte means all keys.
     const all = Buffer.alloc(1);
     try {
       return (await this.#range(all, all, { count_only: true }, 'all keys')).count - this.#keys;
@@ -154,7 +156,8 @@ export class EtcdClient {
           .join(': ');
         throw failure.code === CODE.denied ? new AccessDenied(message) : new CommandError(message);
       }
-      // The gateway is off, or refuses the common name of the certificate.
+      // A 404 or 400 without a gRPC status means that the gateway is off, or refuses the common name of the client
+      // certificate. The call is then repeated over gRPC.
       if (this.#download === this.#grpc || (error.httpStatus !== 400 && error.httpStatus !== 404))
         throw error;
       this.#download = this.#grpc;

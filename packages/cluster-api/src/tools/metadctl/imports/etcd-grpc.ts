@@ -18,7 +18,7 @@ type Fields = ReadonlyMap<number, readonly (Buffer | bigint)[]>;
 
 interface Call {
   readonly method: string;
-  /** The field number and the type of each member of the gateway's request, as in etcd's rpc.proto. */
+  /** By JSON key in the gateway's request: the field's number and type, as in etcd's rpc.proto. */
   readonly request: Readonly<Record<string, readonly [number, 'base64' | 'utf8' | 'number']>>;
   /** Converts the response into the JSON document that the gateway would return. */
   readonly answer: (fields: Fields) => object;
@@ -97,8 +97,8 @@ export function grpcDownloaderFor(source: URL, flags: SourceTlsFlags, signal: Ab
 }
 
 function encode(request: Call['request'], body: object): Buffer {
-  const parts = Object.entries(body).flatMap(([member, value]) => {
-    const [field = 0, type] = request[member] ?? [];
+  const parts = Object.entries(body).flatMap(([name, value]) => {
+    const [field = 0, type] = request[name] ?? [];
     if (type === undefined || value === undefined) return [];
     if (type === 'number') return [varint(8 * field + VARINT), varint(value)];
     const bytes = Buffer.from(value, type);

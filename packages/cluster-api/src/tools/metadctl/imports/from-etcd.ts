@@ -8,7 +8,8 @@ import type { ImportBuffer } from './import-buffer.ts';
 
 // The original Metad, the Go program that metad replaces, stores everything in etcd. It keeps its data at PREFIX/path.
 // Its mappings are at /_metad/mapping/GROUP/ADDRESS/key, and its rules at /_metad/rule/GROUP/ADDRESS, whatever the
-// prefix is. Each of its groups becomes a network here.
+// prefix is. A group is a separate set of mappings and rules. Each group becomes a network (a named address space)
+// here.
 
 export interface EtcdOptions {
   /** A canonical path. */
@@ -17,7 +18,7 @@ export interface EtcdOptions {
   readonly groups: ReadonlyMap<string, string>;
 }
 
-const OWN = '/_metad';
+const METAD_PREFIX = '/_metad';
 const GROUP_KEY = /^\/_metad\/(mapping|rule)\/([^/]+)(\/.+)$/s;
 
 /** Reads the data, and the original Metad's mappings and rules. */
@@ -29,7 +30,7 @@ export async function readEtcd(
   let seen: ReadonlyMap<string, number>;
   try {
     seen = await readGroups(etcd, buffer, groups);
-    for await (const [key, value] of etcd.below(prefix, buffer, OWN))
+    for await (const [key, value] of etcd.below(prefix, buffer, METAD_PREFIX))
       buffer.addValue(prefix === ROOT ? key : key.slice(prefix.length), value);
   } finally {
     hideProgress();
@@ -67,7 +68,7 @@ async function readGroups(
 ): Promise<Map<string, number>> {
   const seen = new Map<string, number>();
   try {
-    for await (const [key, value] of etcd.below(OWN, buffer)) {
+    for await (const [key, value] of etcd.below(METAD_PREFIX, buffer)) {
       const [, kind, group = '', path = ''] = GROUP_KEY.exec(key) ?? [];
       if (kind === undefined) {
         buffer.leaveOut(key, 'it is neither a mapping nor rules');
@@ -80,9 +81,13 @@ async function readGroups(
       else buffer.addRules(network, path.slice(1), parseJson(value.toString()));
     }
   } catch (error) {
-    // A mapping must never be imported without its rules.
+    // Missing access is tolerated only if no group was asked for, and none was read in part. A mapping that is imported
+    // without its rules could show more than it did.
     if (!(error instanceof AccessDenied) || groups.size + seen.size > 0) throw error;
-    buffer.leaveOut('any mappings and rules of the original Metad', `this user of etcd may not read ${OWN}/`);
+    buffer.leaveOut(
+      'any mappings and rules of the original Metad',
+      `this user of etcd may not read ${METAD_PREFIX}/`,
+    );
   }
   return seen;
 }

@@ -2,7 +2,10 @@ import { CommandError } from '../framework/command-error.ts';
 import { type Downloader, unexpected } from './http-client.ts';
 import type { ImportBuffer } from './import-buffer.ts';
 
-/** Reads the manage port of the original Metad. Its group becomes `network`. */
+/**
+ * Reads the manage port of the original Metad, the Go program that metad replaces. Its mappings and rules are imported
+ * into `network`.
+ */
 export async function readMetad(download: Downloader, buffer: ImportBuffer, network: string): Promise<void> {
   const read = async (tree: string): Promise<object> => {
     const document = await download(`/v1/${tree}`);
@@ -23,11 +26,11 @@ export async function readMetad(download: Downloader, buffer: ImportBuffer, netw
  * Yields the values of a tree. It avoids recursion, because the source could nest deeply enough to overflow the stack.
  */
 function* leavesIn(tree: object): Iterable<readonly [path: string, value: string]> {
-  const open: [path: string, part: unknown][] = [['', tree]];
-  for (const [path, part] of open) {
+  const queue: [path: string, part: unknown][] = [['', tree]];
+  for (const [path, part] of queue) {
     if (typeof part === 'string') yield [path, part];
     else if (part instanceof Object && !Array.isArray(part))
-      for (const [name, member] of Object.entries(part)) open.push([`${path}/${name}`, member]);
+      for (const [name, child] of Object.entries(part)) queue.push([`${path}/${name}`, child]);
     else
       throw new CommandError(
         `the original Metad has only text, but ${path} is something else; between two of these clusters, use metadctl export`,

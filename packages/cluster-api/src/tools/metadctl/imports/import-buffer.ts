@@ -13,7 +13,8 @@ const MAX_KEYS = 2_000_000;
 const MAX_BYTES = 1024 ** 3;
 
 /**
- * The original Metad's rules. As in Go's JSON decoder, member names may have either case, and a missing member is zero.
+ * The rules of the original Metad, the Go program that metad replaces. Mode 1 allows, 0 forbids, and for -1 see
+ * `convertRules`. As in Go's JSON decoder, field names may have either case, and a missing field is zero.
  */
 const RULES = z
   .array(
@@ -86,7 +87,8 @@ export class ImportBuffer {
     this.#count(address.length);
     if (client === null) this.leaveOut(`the rules of ${address} in ${network}`, NO_ADDRESS);
     else {
-      // Without rules, the client would read all that its mapping shows.
+      // Invalid rules become an empty list, which allows nothing. Without any list, the client would read all that its
+      // mapping shows.
       if (rules === null) this.leaveOut(`the rules of ${client}`, 'they are invalid, so it may read nothing');
       this.#rules.set(client, rules ?? []);
     }
@@ -135,8 +137,9 @@ export class ImportBuffer {
 const NO_ADDRESS = 'that is not an IP address as a client would have it';
 
 /**
- * Returns the client for an address in a network, or null unless the address is spelled canonically. The original Metad
- * compares addresses as text, so another spelling never matched a client.
+ * Returns the client for an address in a network (`ADDRESS@NETWORK`, or `ADDRESS` in the default network), or null
+ * unless the address is spelled canonically. The original Metad compares addresses as text, so another spelling never
+ * matched a client.
  */
 function clientIn(network: string, address: string): string | null {
   if (address.includes('@') || canonicalClient(address) !== address) return null;

@@ -33,7 +33,10 @@ interface SetFlags extends WriteFlags, ProxyFlags {
   readonly reports?: 'true' | 'false';
 }
 
-/** `network`: the settings of tenants' networks. */
+/**
+ * `network`: manages the settings of networks. A network is a named address space, such as a tenant's: the same address
+ * in two networks is two clients.
+ */
 export function networkCommand(options: ProgramOptions): Command {
   const network = new Command('network').description('Manage the settings of networks.');
   for (const make of [setCommand, listCommand, showCommand, removeCommand]) network.addCommand(make(options));
@@ -81,11 +84,11 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
   };
   const after = { ...before, proxies, ...others };
   const onlyIf = before === null ? 'absent' : { version };
-  // Taking a proxy off must not create settings.
-  const isEmpty = before === null && proxies.length === 0 && Object.keys(others).length === 0;
-  const isIdle = flags.remove_proxies !== undefined && isEmpty;
+  // `--remove-proxies` on a network without settings must not create an empty record for it.
+  const wouldBeEmpty = before === null && proxies.length === 0 && Object.keys(others).length === 0;
+  const hasNothingToChange = flags.remove_proxies !== undefined && wouldBeEmpty;
   return {
-    differences: isIdle ? [] : networkDifferences(name, before, after),
+    differences: hasNothingToChange ? [] : networkDifferences(name, before, after),
     send: () => session.client.networks.put(name, after, { onlyIf, signal: session.signal }),
     preview: ({ reach }) =>
       session.client.dryRun.network(name, after, { onlyIf, reach, signal: session.signal }),

@@ -21,8 +21,12 @@ const RANGE = ['<range>', 'Such as 10.0.8.0/24, or 10.0.8.0/24@red', parseRange]
 
 type RangeFlags = WriteFlags & GrantFlags;
 
-/** `range`: one mapping and its rules for all addresses of a prefix that have no mapping or rules of their own. */
+/**
+ * `range`: one grant (a mapping with its access rules) for all addresses of a prefix that have no mapping or rules of
+ * their own.
+ */
 export function rangeCommand(options: ProgramOptions): Command {
+  // Completes a command that writes. `change` returns the range's new grant, or null to remove the range.
   const writing = (command: Command, change: (range: Range, flags: RangeFlags) => Grant | null) =>
     command.argument(...RANGE).action((range: string, flags: RangeFlags) =>
       withClient(command, options, (session) => {

@@ -18,11 +18,15 @@ const MAX_NAMES = 1_000;
 export async function complete(program: Command, words: readonly string[]): Promise<readonly string[]> {
   const current = words.at(-1) ?? '';
   const earlier = words.slice(0, -1);
-  const { command, operands, open } = locate(program, earlier);
+  const { command, operands, pendingOption } = locate(program, earlier);
   const candidates = (): readonly string[] | Promise<readonly string[]> => {
-    if (open !== null) {
-      const stored = storedNames(/<(.*)>/.exec(open.flags)?.[1], current, earlier);
-      return open.argChoices ?? stored ?? namesFor(open.long === '--context' ? 'context' : open.flags);
+    if (pendingOption !== null) {
+      const stored = storedNames(/<(.*)>/.exec(pendingOption.flags)?.[1], current, earlier);
+      return (
+        pendingOption.argChoices ??
+        stored ??
+        namesFor(pendingOption.long === '--context' ? 'context' : pendingOption.flags)
+      );
     }
     const help = command.createHelp();
     if (current.startsWith('-')) return help.visibleOptions(command).flatMap(({ long }) => long ?? []);
@@ -47,26 +51,26 @@ interface Position {
   /** Number of arguments before the current word. */
   readonly operands: number;
   /** The option whose value is the current word. */
-  readonly open: Option | null;
+  readonly pendingOption: Option | null;
 }
 
 function locate(program: Command, words: readonly string[]): Position {
   let command = program;
   let operands = 0;
-  let open: Option | null = null;
+  let pendingOption: Option | null = null;
   for (const word of words) {
-    if (open !== null) {
-      open = null;
+    if (pendingOption !== null) {
+      pendingOption = null;
     } else if (word.startsWith('-') && word !== '-') {
       const option = command.options.find(({ long, short }) => word === long || word === short);
-      open = option?.required ? option : null;
+      pendingOption = option?.required ? option : null;
     } else {
       const next = command.commands.find((one) => one.name() === word || one.aliases().includes(word));
       if (next === undefined) operands += 1;
       else command = next;
     }
   }
-  return { command, operands, open };
+  return { command, operands, pendingOption };
 }
 
 function takesEndpoints({ options }: Command): boolean {
@@ -92,7 +96,7 @@ function storedNames(
     const page = await (kind === 'host'
       ? client.hosts.page({ ...options, prefix })
       : client.networks.page(options));
-    // A mapping can give a host any name, also one with control characters.
+    // A mapping to /nodes/NAME creates a host with any NAME, even one with control characters.
     return page.items.map(({ name }) => name).filter((name) => name === printable(name));
   });
 }

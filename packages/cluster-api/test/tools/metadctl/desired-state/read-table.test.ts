@@ -13,7 +13,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 function read(content: string | Buffer, flags?: InputFlags) {
   const file = join(folder, 't.csv');
   writeFileSync(file, content);
-  const { hosts, data, warnings, merges, columns, fixedNames } = readDesiredState(file, flags);
+  const { hosts, data, warnings, merges, columnNotes, fixedNames } = readDesiredState(file, flags);
   const dataOf = (name: string) =>
     [...data.values].flatMap(([path, value]) =>
       path.startsWith(`/nodes/${name}/`) ? `${path.slice(`/nodes/${name}/`.length)}=${value}` : [],
@@ -22,7 +22,7 @@ function read(content: string | Buffer, flags?: InputFlags) {
   return {
     hosts: [...hosts].map(([name, { addresses = [] }]) => [name, ...addresses, ...dataOf(name)].join(' ')),
     warnings: [...warnings, ...[...merges.values()].map(({ warning }) => warning)].map(short),
-    columns: columns.map(short),
+    columns: columnNotes.map(short),
     fixedNames: fixedNames.map(short),
   };
 }
