@@ -15,12 +15,15 @@ import { type SnapshotStep, SnapshotStore } from './snapshots/snapshot-store.ts'
 import { StateMachine } from './state/state-machine.ts';
 import { COPY_PART } from './state-copy.ts';
 
-/** The name of a state file. log.db has the number of the present one. */
+/**
+ * The name of a state file. Each file that replaces the state gets a higher number, its generation. log.db stores the
+ * present generation.
+ */
 export function stateFileName(generation: number): string {
   return generation === 1 ? 'state.db' : `state-${generation}.db`;
 }
 
-/** The numbers of all state files in a data directory, complete or not. */
+/** The generations of all state files in a data directory, complete or not. */
 export function stateGenerations(dataDir: string): number[] {
   return databasesIn(dataDir).flatMap((file) => {
     const generation = Number(/^state(?:-(\d+))?\.db$/.exec(basename(file))?.[1] ?? 1);
@@ -74,8 +77,8 @@ export function openFiles(dataDir: string, onStep: (step: SnapshotStep) => void)
 }
 
 /**
- * Throws if the state that log.db names is missing, but a later one exists. Then log.db is older than the state: an
- * unfinished installation of a snapshot would have left both states.
+ * Throws if the state that log.db names is missing, but a later one exists. Then log.db is older than the state. A
+ * crash during the installation of a snapshot can't be the cause, as it leaves both state files.
  */
 function checkNoLaterState(dataDir: string, log: LogStore): void {
   const later = stateGenerations(dataDir).find((generation) => generation > log.stateGeneration);
@@ -85,8 +88,8 @@ function checkNoLaterState(dataDir: string, log: LogStore): void {
 }
 
 /**
- * Opens the state. If it is damaged and the other files can rebuild it, the error says so, as no other node is needed
- * then.
+ * Opens the state. If it is damaged and the other files can rebuild it, the error says so. The operator can then repair
+ * this node without the help of another node.
  */
 function openState(stateFile: string, log: LogStore, snapshots: SnapshotStore): StateMachine {
   try {

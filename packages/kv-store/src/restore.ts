@@ -42,14 +42,14 @@ export interface RestorePlan {
 }
 
 /**
- * A restored state starts at the next multiple of this, as clients may know any version that the old cluster made after
- * the backup. No cluster makes this many versions between a backup and its restore, and the numbers suffice for 8000
- * restores.
+ * The version of a restored state jumps to the next multiple of this step. The old cluster may have made more versions
+ * after the backup, and clients may remember them, so the new cluster must not reuse those numbers. No cluster makes
+ * this many versions between a backup and its restore, and the safe integers suffice for 8000 restores.
  */
 export const VERSION_STEP = 2 ** 40;
 
 /** Files of a node in its data directory, complete or not. */
-const OWN_FILE = /^(log\.db|state(-\d+)?\.db|snapshots$)/;
+const NODE_FILE = /^(log\.db|state(-\d+)?\.db|snapshots$)/;
 
 /** The first version of a restored state. `before` is the version of the backup. */
 export function versionAfterRestore(before: Version): Version {
@@ -69,7 +69,7 @@ export function restoreBackup(plan: RestorePlan): {
   const dataDir = resolve(plan.dataDir);
   const backup = verifyBackup(plan.backup);
   createDirectory(dataDir);
-  const found = namingFile(dataDir, () => readdirSync(dataDir)).find((name) => OWN_FILE.test(name));
+  const found = namingFile(dataDir, () => readdirSync(dataDir)).find((name) => NODE_FILE.test(name));
   if (found !== undefined) {
     const advice = 'a restore does not replace data; choose another directory, or remove it';
     throw new StoreError('io', `${dataDir} holds ${found} of a node: ${advice}`);
@@ -85,6 +85,7 @@ export function restoreBackup(plan: RestorePlan): {
   }
 }
 
+/** The number of the restored state file. A new log.db names file 1, and `LogStore.restore` needs a higher number. */
 const STATE_GENERATION = 2;
 
 function writeFiles(dataDir: string, plan: RestorePlan): Version {
@@ -101,7 +102,10 @@ function writeFiles(dataDir: string, plan: RestorePlan): Version {
   return position.version;
 }
 
-/** Copies the rows, with the position of a new cluster's first entry. The file gets its name once it is synced. */
+/**
+ * Copies the rows, and sets their position (last applied entry, membership, version) to that of a new cluster's first
+ * entry. The file gets its name once it is synced.
+ */
 function writeState(stateFile: string, plan: RestorePlan): Position {
   const part = `${stateFile}.part`;
   namingFile(part, () => copyPrivately(plan.backup, part));
@@ -127,7 +131,7 @@ function replaceSettings(db: Database.Database, { settings = () => [] }: Restore
   const level = db.prepare<[], number>('SELECT feature_level FROM state').pluck().get() ?? 0;
   const insert = db.prepare('INSERT INTO settings (name, value) VALUES (?, ?)');
   db.transaction(() => {
-    // Whoever had access to the old cluster has none to the new one.
+    // The settings include the credentials, and those of the old cluster must not be valid in the new cluster.
     db.exec('DELETE FROM settings');
     for (const setting of settings(before, level)) insert.run(...setting);
   })();
@@ -144,15 +148,21 @@ function resetPosition(db: Database.Database, { backup, membership, identity }: 
   const applied = { term: term(1), leader: identity.node, index: logIndex(1) };
   const next = versionAfterRestore(before.version);
   const history = new HistoryTable(db, HISTORY_LIMITS);
-  const trimmed = history.add({ version: next, time: before.time, author: RESTORED, changes: null });
+  const lastTrimmedVersion = history.add({
+    version: next,
+    time: before.time,
+    author: RESTORED,
+    changes: null,
+  });
   const position = {
     ...before,
     applied,
     version: next,
     membership: { logId: applied, membership },
-    // Clients may have seen other changes of the old cluster after the backup.
+    // A client may have read a value that the old cluster wrote after the backup. So all rows count as set by the
+    // restore, and a precondition `unchangedSince` with an older version fails.
     versionFloor: next,
-    historyStart: trimmed ?? before.historyStart,
+    historyStart: lastTrimmedVersion ?? before.historyStart,
   };
   db.prepare<PositionRow>(SAVE_POSITION).run(...encodePosition(position));
   return position;

@@ -24,8 +24,9 @@ interface CopyParts {
 
 /**
  * A new state file with only the rows of the present state. It replays the log until it can replace the present file. A
- * node makes one to convert the layout of its tables (table-layout.ts), and after an erase: SQLite leaves removed bytes
- * inside live pages, even with `secure_delete`. The steps are:
+ * node makes one to convert the layout of its tables (table-layout.ts), and after an erase (the command that removes
+ * old values, such as a leaked secret): SQLite leaves removed bytes inside live pages, even with `secure_delete`. The
+ * steps are:
  *
  * 1. `Store.copyState` copies the rows like a snapshot. The copy then replays the log, while the node goes on with the
  *    old file.
@@ -37,9 +38,11 @@ interface CopyParts {
 export class StateCopy {
   readonly state: StateMachine;
   readonly generation: number;
-  /** The file has no trace of what entries up to this one have removed. */
+  /**
+   * The last entry that the copied rows included. The file has no trace of values that were removed up to that entry.
+   */
   readonly index: LogIndex;
-  /** The last erase among these entries. */
+  /** The version of the last erase up to `index`; 0 if there was none. */
   readonly erasedVersion: Version;
   readonly #parts: CopyParts;
 
@@ -52,27 +55,27 @@ export class StateCopy {
   }
 
   /**
-   * Replays some entries. Resolves to true if none were left at the call. Rejects with a StoreError if the copy is of
-   * no use.
+   * Replays some entries. Resolves to true if none were left at the call. Rejects with a StoreError if the copy can
+   * never catch up.
    */
   async advance(): Promise<boolean> {
-    if (this.#isLost) throw new StoreError('io', 'the log has moved on while the state was copied');
+    if (this.#cannotCatchUp) throw new StoreError('io', 'the log has moved on while the state was copied');
     const target = this.#parts.source.applied.index;
     const entries = this.#nextEntries(STEP_BYTES);
-    const large = entries[this.state.applyUpToLarge(entries).results.length];
-    if (large !== undefined) await this.state.applyLarge(large);
+    const largeEntry = entries[this.state.applyUpToLarge(entries).results.length];
+    if (largeEntry !== undefined) await this.state.applyLarge(largeEntry);
     return this.state.applied.index >= target;
   }
 
   /** Replays the last entries, if they are few. Returns whether the copy equals the state now. */
   finish(): boolean {
-    if (this.#isLost) return false;
+    if (this.#cannotCatchUp) return false;
     this.state.applyUpToLarge(this.#nextEntries(LAST_STEP_BYTES));
     return this.state.applied.index === this.#parts.source.applied.index;
   }
 
   /** Whether a snapshot has replaced the state, or entries that the copy needs were compacted. */
-  get #isLost(): boolean {
+  get #cannotCatchUp(): boolean {
     const { present, source, log } = this.#parts;
     return present() !== source || this.state.applied.index < log.compacted.index;
   }

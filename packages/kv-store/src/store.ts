@@ -45,7 +45,7 @@ export interface StoreOptions {
   readonly cacheBytes?: number;
 }
 
-/** The part of a Ready that is written to the disk. */
+/** The part of a Ready (the output of one round of raft-core) that is written to the disk. */
 export type PersistedReady = Pick<Ready, 'snapshot' | 'entries' | 'hardState' | 'mustSync'>;
 
 /** The data directory of one node: its log, its state and its snapshots. */
@@ -58,10 +58,11 @@ export class Store {
   #state: StateMachine;
   #hasCheckpointThread = false;
   /** The number of backups and copies of the state that are being written. */
-  #backups = 0;
+  #runningBuilds = 0;
   #copy: StateCopy | 'building' | null = null;
   /**
-   * The number of the newest state file. No two files get the same name, as a thread may still be closing the first.
+   * The number of the newest state file. A number is never reused, as a thread may still be closing the earlier file of
+   * that name.
    */
   #lastGeneration = 0;
 
@@ -121,7 +122,8 @@ export class Store {
 
   /**
    * Writes a Ready. If it has `mustSync`, call `log.sync` afterwards. A snapshot must have been received completely. It
-   * becomes the state, durably, and the batch for the readers is returned. Otherwise returns null.
+   * becomes the state, durably, and the returned batch tells this node's readers to switch to the new file. Otherwise
+   * returns null.
    */
   write({ snapshot, entries, hardState, mustSync }: PersistedReady): AppliedBatch | null {
     const batch = { entries, hardState, sync: mustSync };
@@ -177,7 +179,7 @@ export class Store {
   /**
    * Copies the state into a new file, in a worker thread. Only one at a time: end it with `adoptCopy` or `dropCopy`.
    * Rejects with a StoreError, or with the reason of `signal`. With `converts`, tables of the old layout get the new
-   * one.
+   * layout (see table-layout.ts).
    * @internal
    */
   async copyState(signal: AbortSignal, { converts = false } = {}): Promise<StateCopy> {
@@ -201,15 +203,15 @@ export class Store {
   }
 
   /**
-   * Makes the copy the state, and returns the batch for the readers. Changes nothing if the copy must advance first, or
-   * if the disk is full. No entry may be in the middle of being applied.
+   * Makes the copy the state, and returns the batch for the readers. Changes nothing if the copy must advance first or
+   * a backup is being written (`behind`), or if the disk is full. No entry may be in the middle of being applied.
    * @internal
    */
   adoptCopy(copy: StateCopy): AppliedBatch | 'behind' | 'full' {
     // A backup needs the present file, and may be writing erased values to the data directory.
-    if (this.#backups > 0) return 'behind';
-    const isEqual = unlessFull(() => copy.finish(), null);
-    if (isEqual !== true) return isEqual === null ? 'full' : 'behind';
+    if (this.#runningBuilds > 0) return 'behind';
+    const hasCaughtUp = unlessFull(() => copy.finish(), null);
+    if (hasCaughtUp !== true) return hasCaughtUp === null ? 'full' : 'behind';
     copy.state.makeDurable();
     if (!this.log.switchState(copy.generation)) return 'full';
     this.#state.close();
@@ -290,9 +292,9 @@ export class Store {
   }
 
   #build(plan: SnapshotPlan, signal: AbortSignal): Promise<SnapshotManifest> {
-    this.#backups += 1;
+    this.#runningBuilds += 1;
     return runSnapshotWorker({ type: 'build', plan }, signal).finally(() => {
-      this.#backups -= 1;
+      this.#runningBuilds -= 1;
     });
   }
 

@@ -8,7 +8,7 @@ import type { NodeIdentity } from './log/node-identity.ts';
 import { verifyBackup } from './snapshots/snapshot-manifest.ts';
 import { Store } from './store.ts';
 
-/** The contents of a data directory without errors. */
+/** What `verifyDataDirectory` found in a data directory that has no errors. */
 export interface DirectoryReport {
   /** Null if no node was ever started here successfully. */
   readonly identity: NodeIdentity | null;
@@ -34,7 +34,7 @@ export function verifyDataDirectory(dataDir: string): DirectoryReport {
   if (!existsSync(join(dataDir, 'log.db'))) {
     throw new StoreError('io', `${dataDir} has no log.db, so it is not the data directory of a node`);
   }
-  // Store.open would create a new one.
+  // Store.open would create a missing state, and so hide its loss.
   if (!hasState(dataDir)) {
     throw new StoreError(
       'damaged',

@@ -28,7 +28,7 @@ import { Preconditions } from './preconditions.ts';
 import { settingsAfter, withdrawals } from './settings/key-set.ts';
 import { rejoinSettingsAfter } from './settings/rejoin-records.ts';
 import { type SettingsCommand, SettingsTable } from './settings/settings-table.ts';
-import { type ChangedRows, changesOf, hostsOf, joinChanges } from './tables/change.ts';
+import { type ChangedRows, changesOf, clientsOf, joinChanges } from './tables/change.ts';
 import { findHidden } from './tables/hidden-rows.ts';
 import { LARGE_LIMITS, type LargeLimits } from './tables/large-edits.ts';
 import { type Effect, type Position, timeOfWrite } from './tables/position.ts';
@@ -61,13 +61,13 @@ const ROWS_PER_HOST = 5;
 const VOTERS_CHANGED = { author: 'a change of the voters', undoBytes: 0 };
 
 interface ContentChange extends ChangedRows {
-  /** Whether restored rows have kept their old versions. */
+  /** Whether an undo has moved rows back with their old versions, so that `Position.versionFloor` must rise. */
   readonly hasOldVersions?: boolean;
 }
 
 /**
- * Applies commands to the rows. The result depends only on the command, the rows and the position. Must run inside a
- * transaction.
+ * Applies commands to the rows. The result depends only on the command, the rows and the Position (version, time,
+ * feature level and so on) before the entry. Must run inside a transaction.
  */
 export class CommandApplier {
   readonly #db: Database.Database;
@@ -109,7 +109,8 @@ export class CommandApplier {
   }
 
   /**
-   * Returns a function to call after a rollback to this point. The commands in between must have no idempotency key.
+   * Returns a function that resets the sums in memory after a rollback to this point. The commands in between must have
+   * no idempotency key.
    */
   mark(): () => void {
     const resets = [this.#history.mark(), this.#kept.mark()];
@@ -128,10 +129,10 @@ export class CommandApplier {
     if (command.type !== 'write') return false;
     const { operations } = command;
     if (isUndo(operations) || operations[0]?.type === 'erase') return true;
-    const scans = command.preconditions.some(
+    const scansMappings = command.preconditions.some(
       ({ type, tree, path }) => type === 'absent' && tree === 'mapping' && networkAt(path) !== null,
     );
-    if (scans && this.#clients.exceed(rows)) return true;
+    if (scansMappings && this.#clients.exceed(rows)) return true;
     if (operations.reduce((sum, one) => sum + this.#rowsOf(one), 0) > rows) return true;
     if (!clearsAny(operations)) return false;
     const { data, mapping } = byKind(operations);
@@ -147,11 +148,11 @@ export class CommandApplier {
     const present = this.#records.stored.host(operation.name)?.addresses ?? [];
     const given = operation.type === 'putHost' ? operation : undefined;
     const grants = [given, present[0] === undefined ? undefined : this.#clients.grant(present[0])];
-    const each = grants.reduce(
+    const rowsPerAddress = grants.reduce(
       (sum, grant) => sum + (grant?.mapping?.length ?? 0) + (grant?.rules?.length ?? 0),
       1,
     );
-    return ROWS_PER_HOST + each * (present.length + (given?.addresses?.length ?? 1));
+    return ROWS_PER_HOST + rowsPerAddress * (present.length + (given?.addresses?.length ?? 1));
   }
 
   /** Whether a request with this key was applied, so that a write proposed at `now` would not be applied again. */
@@ -166,11 +167,14 @@ export class CommandApplier {
       case 'setFeatureLevel':
         return this.#raiseLevel(command.level, before);
       default:
-        return this.#applyBare(command, before);
+        return this.#applyOutsideWrite(command, before);
     }
   }
 
-  /** Plans a write that would be applied as a registration. Null for any other write. Changes no row. */
+  /**
+   * Plans a write that would be applied as a registration: one that only adds new hosts. Null for any other write.
+   * Changes no row.
+   */
   planRegistration(write: WriteCommand, before: Position): Registration | null {
     const time = timeOfWrite(write.time, before);
     return planRegistration(write, {
@@ -182,17 +186,17 @@ export class CommandApplier {
   }
 
   /**
-   * Applies a membership entry. Updates the rejoin records of invited learners. Withdraws the signing keys of all nodes
-   * that are not voters in the new membership, as those nodes may be gone for good.
+   * Applies a membership entry. Updates the records with which invited learners can join again. Withdraws the signing
+   * keys of all nodes that are not voters in the new membership, as those nodes may be gone for good.
    */
   applyMembership(membership: Membership, before: Position): Effect {
     const step = { before: before.membership.membership, after: membership, index: before.applied.index + 1 };
     this.#settings.apply([
       { type: 'setSettings', settings: rejoinSettingsAfter(this.#settings.reader, step) },
     ]);
-    const staying: ReadonlySet<number> = voters(membership);
-    const gone = this.#settings.keySet().keys.filter(({ node }) => !staying.has(node));
-    return this.#setSettings(withdrawals(gone), VOTERS_CHANGED, { time: before.time, before });
+    const voterIds: ReadonlySet<number> = voters(membership);
+    const keysOfNonVoters = this.#settings.keySet().keys.filter(({ node }) => !voterIds.has(node));
+    return this.#setSettings(withdrawals(keysOfNonVoters), VOTERS_CHANGED, { time: before.time, before });
   }
 
   #raiseLevel(level: number, before: Position): Effect {
@@ -200,13 +204,13 @@ export class CommandApplier {
     // Release 0.1.0 has not recorded which versions set the rules, so they count as set by the newest one.
     if (before.featureLevel < UNDO_LEVEL && featureLevel >= UNDO_LEVEL) this.#rules.touchAll(before.version);
     const hasHosts =
-      before.featureLevel < HOSTS_LEVEL && featureLevel >= HOSTS_LEVEL && this.#findHosts(before);
+      before.featureLevel < HOSTS_LEVEL && featureLevel >= HOSTS_LEVEL && this.#createMappedHosts(before);
     const changes = hasHosts ? [{ type: 'reset', version: before.version } as const] : [];
     return { result: { type: 'applied', version: before.version }, changes, updates: { featureLevel } };
   }
 
   /** Creates the hosts that the mappings from before `HOSTS_LEVEL` lead to. Returns whether there are any. */
-  #findHosts(before: Position): boolean {
+  #createMappedHosts(before: Position): boolean {
     const hosts = this.#editHosts(before.version, before.time, before);
     const all = this.#clients.all();
     const { rows } = this.#limits.large;
@@ -222,7 +226,7 @@ export class CommandApplier {
   #editHosts(next: Version, time: number, { digest }: Position): HostEdits {
     return new HostEdits(this.#records, this.#clients, {
       version: next,
-      seed: `${digest.toString('hex')} ${time}`,
+      idSeed: `${digest.toString('hex')} ${time}`,
     });
   }
 
@@ -243,10 +247,10 @@ export class CommandApplier {
    * on.
    */
   #findRefusal(write: WriteCommand, time: number, before: Position): WriteResult | null {
-    const known = write.idempotencyKey === '' ? null : this.#requests.find(write, time);
-    if (known !== null) {
-      return known.isSame
-        ? { type: 'repeated', version: known.version }
+    const earlier = write.idempotencyKey === '' ? null : this.#requests.find(write, time);
+    if (earlier !== null) {
+      return earlier.hasSameContent
+        ? { type: 'repeated', version: earlier.version }
         : { type: 'keyReused', version: before.version };
     }
     if (write.preconditions.length === 0) return null;
@@ -286,8 +290,9 @@ export class CommandApplier {
       { type: 'setSettings', settings: [[ERASED_SETTING, String(at.before.version + 1)]] },
     ];
     eraseOldValues(this.#db, path, tables);
-    const effect = this.#record(write, at, (recording) => this.#execute(operations, recording));
-    // The hidden values have become old values of this version. So a read of an older version is refused, not wrong.
+    const effect = this.#makeVersion(write, at, (recording) => this.#execute(operations, recording));
+    // The hidden values (`/a` while `/a/b` exists) were just removed, so they are old values of this version. Marking
+    // them as erased makes a read of an older version fail, rather than give a wrong answer.
     if (hidden.length > 0) eraseOldValues(this.#db, path, tables);
     return effect;
   }
@@ -297,21 +302,24 @@ export class CommandApplier {
     write: Pick<WriteCommand, 'author' | 'undoBytes'>,
     at: { readonly time: number; readonly before: Position },
   ): Effect {
-    return this.#record(write, at, (recording) =>
+    return this.#makeVersion(write, at, (recording) =>
       this.#execute([{ type: 'setSettings', settings }], recording),
     );
   }
 
-  /** Applies an undo, or operations that may share a write. The hosts or the later versions can still refuse them. */
+  /**
+   * Applies an undo, or operations that may share a write. A conflict with a host, or for an undo with a later version,
+   * can still refuse the write.
+   */
   #applyOperations(write: WriteCommand, time: number, before: Position): Effect {
     const { operations } = write;
-    const isData = operations.every((one) => 'tree' in one && one.tree === 'data');
+    const changesOnlyData = operations.every((one) => 'tree' in one && one.tree === 'data');
     const hosts =
-      isData || before.featureLevel < HOSTS_LEVEL
+      changesOnlyData || before.featureLevel < HOSTS_LEVEL
         ? null
         : this.#editHosts(version(before.version + 1), time, before);
-    const record = (change: (recording: Recording) => ContentChange): Effect =>
-      this.#record(write, { time, before }, (recording) => {
+    const makeVersion = (change: (recording: Recording) => ContentChange): Effect =>
+      this.#makeVersion(write, { time, before }, (recording) => {
         const changed = change(recording);
         if (hosts === null) return changed;
         if (isRegistration(operations, this.#records))
@@ -332,13 +340,13 @@ export class CommandApplier {
           : new HostPlan(hosts, this.#settings, before.featureLevel).expand(operations, write);
       return 'cause' in plan
         ? refused(plan)
-        : record((recording) => this.#execute(plan, recording, hosts !== null));
+        : makeVersion((recording) => this.#execute(plan, recording, hosts !== null));
     }
     const [undo] = operations;
     const effect = this.#undo.withKept(undo.version, () => {
       const checked = this.#conflicts.check(undo, before, write);
       if ('cause' in checked || checked.type !== 'clear') return refused(checked);
-      return record((recording) => this.#restore(undo, checked, hosts, recording));
+      return makeVersion((recording) => this.#restore(undo, checked, hosts, recording));
     });
     return effect ?? refused({ type: 'notKept' });
   }
@@ -352,18 +360,19 @@ export class CommandApplier {
     const clients =
       mapping === 'many'
         ? this.#clients.all()
-        : [...new Set([...(mapping ? hostsOf(mapping) : []), ...(rules ?? [])])];
+        : [...new Set([...(mapping ? clientsOf(mapping) : []), ...(rules ?? [])])];
     hosts.follow(clients);
     return { ...changed, records: hosts.finish(clients, recording) };
   }
 
   /** Runs `change` and makes a version of it, unless it changes nothing. */
-  #record(
+  #makeVersion(
     { author, undoBytes }: Pick<WriteCommand, 'author' | 'undoBytes'>,
     { time, before }: { readonly time: number; readonly before: Position },
     change: (recording: Recording) => ContentChange,
   ): Effect {
     const next = version(before.version + 1);
+    // 0: keep no old values. Null (first feature level): keep them only in the history.
     const keptWriter = undoBytes ? this.#kept.begin(next, undoBytes) : null;
     const target = undoBytes === null ? HISTORY_ONLY : keptWriter;
     const prior = new PriorValues(this.#limits.history.maxVersionBytes, target);
@@ -374,7 +383,7 @@ export class CommandApplier {
     const trimmed = this.#history.add({ version: next, time, author, changes: prior.finish() });
     this.#kept.end(keptWriter, { version: next, time, author });
     return {
-      result: { type: 'applied', version: next, ...(prior.hasLost ? { isFinal: true } : {}) },
+      result: { type: 'applied', version: next, ...(prior.hasLostValues ? { isFinal: true } : {}) },
       changes,
       updates: {
         version: next,
@@ -389,7 +398,7 @@ export class CommandApplier {
    * Applies a command without a write around it, as the oldest logs have them. Adds nothing to the history, as other
    * nodes may have applied the same entry with a release that had no history.
    */
-  #applyBare(command: ContentCommand, before: Position): Effect {
+  #applyOutsideWrite(command: ContentCommand, before: Position): Effect {
     const next = version(before.version + 1);
     const changes = changesOf(this.#execute([command], { version: version(0), prior: null }), next);
     if (changes.length === 0) return withoutChange({ type: 'applied', version: before.version });
@@ -400,7 +409,11 @@ export class CommandApplier {
     };
   }
 
-  #execute(operations: readonly ContentCommand[], recording: Recording, hasNetworks = false): ContentChange {
+  #execute(
+    operations: readonly ContentCommand[],
+    recording: Recording,
+    expandsNetworks = false,
+  ): ContentChange {
     const { data, mapping, rules, settings } = byKind(operations);
     const hasNewSettings = this.#settings.apply(settings);
     return {
@@ -409,7 +422,7 @@ export class CommandApplier {
         mapping.length === 0
           ? null
           : this.#trees.mapping.apply(
-              hasNetworks ? this.#clients.withinNetworks(mapping) : mapping,
+              expandsNetworks ? this.#clients.withinNetworks(mapping) : mapping,
               recording,
             ),
       rules: rules.length === 0 ? null : this.#rules.apply(rules, recording),
@@ -435,7 +448,7 @@ export class CommandApplier {
       return cleared[name].length === 0 ? change : joinChanges(change, tree.apply(cleared[name], recording));
     };
     const [data, mapping] = [restoreTree('data'), restoreTree('mapping')];
-    // The tree has its rows back, so this version can't be undone a second time.
+    // The kept rows were moved into the tree, not copied, so the version can't be undone a second time.
     if (hasOldVersions) this.#kept.expire(undone);
     const rules = this.#rules.apply([...cleared.rules, ...this.#undo.ruleCommands(undone)], recording);
     return { data, mapping, rules, hasOldVersions };

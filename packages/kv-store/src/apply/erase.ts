@@ -10,7 +10,7 @@ import type { RequestTable } from './tables/request-table.ts';
 export interface ErasableVersions {
   /** The versions with old values in the history. */
   readonly inHistory: readonly Version[];
-  /** The versions with old values that are kept for an undo. */
+  /** The versions with old values in the tables that an undo restores from (see KeptValues). */
   readonly inKept: readonly Version[];
   /** The versions that changed something at or below the path, or may have. */
   readonly changing: readonly Version[];
@@ -25,8 +25,10 @@ const PAGE_ROWS = 64;
  * Removes the old values at and below a path, boot files included. Must run inside a transaction.
  *
  * - The history marks each of these values as erased, so other paths can still be read at old versions.
- * - A version that lost a value can't be undone, so all its kept data and files go.
- * - The digests of the affected requests go too, as they would confirm a guess of a value.
+ * - A version can't be undone without all its old values. So all data and files that were kept for its undo are
+ *   removed.
+ * - The hashes that are stored with the idempotency keys of the affected writes are removed too. With such a hash, a
+ *   guess of a value could be confirmed.
  *
  * The bytes are still in the files afterwards. Each node removes them by writing new files: see StateCopy.
  */
@@ -39,9 +41,10 @@ export function eraseOldValues(
   let step = search.next();
   while (!step.done) step = search.next();
   const { inHistory, inKept, changing } = step.value;
-  const covers = matcherOf(path);
+  const isAtErasedPath = matcherOf(path);
+  // A change is [kind, name, old value]. It has no old value if the name was new, or if the history has only names.
   const erased = (change: ChangedName | PriorValue) =>
-    covers(change) && change[2] != null ? [change[0], change[1], null, ERASED] : change;
+    isAtErasedPath(change) && change[2] != null ? [change[0], change[1], null, ERASED] : change;
   for (const version of inHistory)
     tables.history.rewrite(version, (text) => JSON.stringify(decodeNames(text).map(erased)));
   tables.kept.erase(inKept);
@@ -91,12 +94,13 @@ function* searchHistory(db: Database.Database, path: string) {
       `SELECT version, changes FROM history WHERE version > ? ORDER BY version LIMIT ${PAGE_ROWS}`,
     )
     .raw();
-  const covers = matcherOf(path);
+  const isAtErasedPath = matcherOf(path);
   const [inHistory, changing]: [Version[], Version[]] = [[], []];
   for (let after: number | undefined = 0; after !== undefined; ) {
     const rows = page.all(after);
     for (const [version, text] of rows) {
-      const changes = text === null ? null : decodeNames(text).filter(covers);
+      const changes = text === null ? null : decodeNames(text).filter(isAtErasedPath);
+      // Null: the history lacks even the names, so the version may have changed the path.
       if (changes?.length !== 0) changing.push(version);
       if (changes?.some((change) => change[2] != null)) inHistory.push(version);
     }
@@ -122,10 +126,14 @@ function matcherOf(path: string): (change: ChangedName | PriorValue) => boolean 
   };
 }
 
-/** The records `HOST/FILE` that count as being at or below a path; null for none. */
+/**
+ * The names of the boot files that count as being at or below a path; null for none. The record `HOST/FILE` counts as
+ * `/nodes/HOST/cloud-init/FILE`.
+ */
 function fileNamesAt(path: string): NameRange | null {
   const [top = 'nodes', host, folder = 'cloud-init', file, deeper] = segmentsOf(path);
   if (top !== 'nodes' || folder !== 'cloud-init' || deeper !== undefined) return null;
+  // `/` and `/nodes` cover the files of all hosts.
   if (host === undefined) return { path: '', from: '', to: '\u{10ffff}' };
   const name = file === undefined ? host : `${host}/${file}`;
   return { path: name, from: `${name}/`, to: `${name}0` };

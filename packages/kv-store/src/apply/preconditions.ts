@@ -61,7 +61,7 @@ export class Preconditions {
       return condition.type === 'unchangedSince' && condition.version <= position.version
         ? lookBack(condition.version, position)
         : 'fails';
-    if (tree !== 'data' && tree !== 'mapping') return this.#checkNamed(tree, condition, position);
+    if (tree !== 'data' && tree !== 'mapping') return this.#checkSingleRow(tree, condition, position);
     switch (condition.type) {
       case 'absent':
         return resultOf(!this.#hasValue(tree, path));
@@ -77,26 +77,29 @@ export class Preconditions {
   }
 
   /** Checks a precondition on rules or on a record. These have one row each. */
-  #checkNamed(
+  #checkSingleRow(
     kind: Exclude<ConditionKind, TreeName | 'hostData'>,
     condition: Precondition,
     position: Position,
   ) {
     const name = condition.path.slice(1);
-    const changed = kind === 'rules' ? this.#rulesVersion.get(name) : this.#registry.row(kind, name)?.touched;
+    const changedAt =
+      kind === 'rules' ? this.#rulesVersion.get(name) : this.#registry.row(kind, name)?.touched;
     if (condition.type !== 'unchangedSince')
-      return resultOf((changed === undefined) === (condition.type === 'absent'));
+      return resultOf((changedAt === undefined) === (condition.type === 'absent'));
     if (condition.version > position.version) return 'fails';
-    if (changed !== undefined) return resultOf(Math.max(changed, position.versionFloor) <= condition.version);
+    if (changedAt !== undefined)
+      return resultOf(Math.max(changedAt, position.versionFloor) <= condition.version);
     return kind === 'rules' ? lookBack(condition.version, position) : 'fails';
   }
 
   /**
    * Checks `unchangedSince` in a tree. The row of a leaf has the version of its last change. A branch needs the
-   * history.
+   * history, and so does a hidden value (`/a` while `/a/b` exists).
    */
   #checkUnchanged(tree: TreeName, { path, version }: Omit<PendingCondition, 'index'>, position: Position) {
-    // No client can have seen this version. If it held, later changes up to that version would count as seen.
+    // The version does not exist yet, so the sender can't have read it. If the condition held, the write could
+    // overwrite changes that the sender has never seen.
     if (version > position.version) return 'fails';
     const row = this.#trees[tree].row.get(path);
     if (row?.hidden === 0) return resultOf(Math.max(row.version, position.versionFloor) <= version);
@@ -104,7 +107,7 @@ export class Preconditions {
     return lookBack(version, position);
   }
 
-  /** As for reads, the root always exists, and so does each network. */
+  /** As for reads, the root always exists. So does the path for all mappings of a network, `/@NAME`. */
   #exists(tree: TreeName, path: string): boolean {
     return path === ROOT || (tree === 'mapping' && networkAt(path) !== null) || this.#hasValue(tree, path);
   }
@@ -128,20 +131,21 @@ export class Preconditions {
     const byPath = groupByPath(pending);
     const since = Math.min(...pending.map(({ version }) => version));
     let first = Number.POSITIVE_INFINITY;
-    const fail = (conditions: readonly PendingCondition[], changed: number) => {
-      for (const { index, version } of conditions) if (version < changed) first = Math.min(first, index);
+    const fail = (conditions: readonly PendingCondition[], changedAt: number) => {
+      for (const { index, version } of conditions) if (version < changedAt) first = Math.min(first, index);
     };
-    for (const [changed, changes] of this.#changesAfter.iterate(since)) {
+    for (const [changedAt, changes] of this.#changesAfter.iterate(since)) {
       // The names were too large to keep: anything may have changed.
-      if (changes === null) fail(pending, changed);
+      if (changes === null) fail(pending, changedAt);
       else {
         for (const [kind, name] of decodeNames(changes)) {
-          if (kind === 'rules') fail(byPath.get(`rules:/${name}`) ?? [], changed);
+          if (kind === 'rules') fail(byPath.get(`rules:/${name}`) ?? [], changedAt);
           if (kind !== 'data' && kind !== 'mapping') continue;
+          // In the mapping tree, the path above a client is that of its network: `/` or `/@NAME`.
           const top = kind === 'data' ? ROOT : networkPath(networkNameOf(clientAt(name)));
           for (let at: string | null = name; at !== null; at = parentOf(at)) {
             const found = byPath.get(`${kind}:${at === ROOT ? top : at}`);
-            if (found !== undefined) fail(found, changed);
+            if (found !== undefined) fail(found, changedAt);
           }
         }
       }
@@ -156,8 +160,9 @@ export class Preconditions {
  */
 function lookBack(version: Version, position: Position): 'holds' | 'fails' | 'askHistory' {
   if (version === position.version) return 'holds';
-  const isKept = version >= position.historyStart && position.version - version <= MAX_LOOK_BACK_VERSIONS;
-  return isKept ? 'askHistory' : 'fails';
+  const canSearchHistory =
+    version >= position.historyStart && position.version - version <= MAX_LOOK_BACK_VERSIONS;
+  return canSearchHistory ? 'askHistory' : 'fails';
 }
 
 function groupByPath(pending: readonly PendingCondition[]): Map<string, PendingCondition[]> {

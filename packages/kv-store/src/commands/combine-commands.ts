@@ -24,6 +24,7 @@ export function combineCommands(commands: readonly TreeCommand[]): NetChange {
   if (commands.length === 1 && only !== undefined) return netChangeOf(only);
   if (commands.every((command) => command.type === 'merge'))
     return { cleared: [], removed: [], leaves: eachOnce(commands.flatMap(({ leaves }) => leaves)) };
+  // The numbers are indexes in `commands`: of the last command that cleared the path, or that set the leaf.
   const cleared = new Map<string, number>();
   const removed = new Set<string>();
   const leaves = new Map<string, { readonly value: string; readonly setBy: number }>();
@@ -36,7 +37,7 @@ export function combineCommands(commands: readonly TreeCommand[]): NetChange {
     }
     for (const [path, value] of netChange.leaves) leaves.set(path, { value, setBy: index });
   }
-  /** Whether a command after `after` clears the path or one above it. */
+  /** Whether a command with an index above `after` (-1 = any command) clears the path or a path above it. */
   const isCleared = (path: string | null, after: number) => {
     for (let at = path; at !== null; at = parentOf(at)) if ((cleared.get(at) ?? -1) > after) return true;
     return false;
@@ -66,8 +67,8 @@ function netChangeOf(command: TreeCommand): NetChange {
 }
 
 /**
- * Up to this many leaves, comparing all pairs is cheaper than a Map, for which V8 interns each path in the old
- * generation.
+ * Up to this many leaves, comparing all pairs is cheaper than a Map, for which V8 would intern each path in the old
+ * generation of its heap.
  */
 const MAX_COMPARED = 16;
 

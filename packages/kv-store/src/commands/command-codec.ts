@@ -100,8 +100,8 @@ export function commandForLevel(bytes: Uint8Array, level: number): Uint8Array | 
   if (needed > UNDO_LEVEL) return null;
   // The cluster is at the first level. The write has a form there, unless `UNDO_LEVEL` added one of its operations.
   const command = decodeCommand(bytes);
-  const isNewer = ({ type }: Operations[number]) => COMMANDS[type].level === UNDO_LEVEL;
-  if (command.type !== 'write' || command.operations.some(isNewer)) return null;
+  const needsUndoLevel = ({ type }: Operations[number]) => COMMANDS[type].level === UNDO_LEVEL;
+  if (command.type !== 'write' || command.operations.some(needsUndoLevel)) return null;
   return encodeCommand({ ...command, undoBytes: null });
 }
 
@@ -120,7 +120,8 @@ function decodeUntagged(bytes: Uint8Array): Command {
   if (bytes.byteLength < start) throw new CommandFormatError('the write is cut off');
   const write = readWrite(stampOf(bytes), unpack(bytes, start, MAX_WRITE_DEPTH));
   if (write.isByAdmin && level < HOSTS_LEVEL) throw new CommandFormatError('a write has 4 fields, not 5');
-  // Released nodes accept the commands up to `HOSTS_LEVEL` in any format, and all nodes must accept the same entries.
+  // Only commands above `HOSTS_LEVEL` are checked against the format. Earlier releases accept the lower commands in any
+  // format, and all nodes must accept the same entries.
   if (levelOfOperations(write.operations) > Math.max(level, HOSTS_LEVEL))
     throw new CommandFormatError(`a write of format ${format} has a newer command`);
   return write;
@@ -141,8 +142,8 @@ function unpack(bytes: Uint8Array, start: number, maxDepth: number): unknown {
 type Stamp = Pick<WriteCommand, 'time' | 'undoBytes'>;
 
 /**
- * Stamps the bytes of a write in place. Expects valid bytes. Does nothing if the write has a stamp, as it may be in a
- * log already, or if the command is not a write.
+ * Stamps the bytes of a write in place. Expects valid bytes. Does nothing if the command is not a write, or if it has a
+ * stamp (its time is not 0): those bytes may be in a log already, and must not change.
  */
 export function stampWrite(command: Uint8Array, stamp: Stamp): void {
   if (command[0] !== BARE_FORMAT && stampOf(command).time === 0) writeStamp(command, stamp);
@@ -164,7 +165,7 @@ function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
   return new DataView(buffer, byteOffset, byteLength);
 }
 
-/** A tree is encoded as its index. */
+/** A tree, and the kind of a precondition, are encoded as their index in these lists. */
 const TREES: readonly TreeName[] = ['data', 'mapping'];
 const CONDITION_KINDS: readonly ConditionKind[] = [...TREES, 'rules', 'host', 'range', 'network', 'hostData'];
 
@@ -377,7 +378,10 @@ export function isIdempotencyKey(value: unknown): value is string {
 
 const VISIBLE_ASCII = /^[\x21-\x7e]+$/;
 
-/** Versions are decimal digits, as MessagePack has several forms for integers above 127. */
+/**
+ * A version of the state is a string of decimal digits. Equal commands must have equal bytes, and MessagePack has
+ * several forms for an integer above 127.
+ */
 function readVersion(value: unknown): Version {
   const number = Number(value);
   if (!Number.isSafeInteger(number) || number < 0 || String(number) !== value)

@@ -11,8 +11,9 @@ import type { IssuerCommand } from './issuer.ts';
 import type { RegistryCommand } from './registry.ts';
 
 /**
- * The first byte of an encoded write, by the feature level that the write needs. A node stops at a format that it does
- * not know, rather than misread it. The bytes 1 and 6 are taken: see `BARE_FORMAT` and `TAGGED_FORMAT`.
+ * The first byte of an encoded write, by the feature level that the write needs (the number that says which commands
+ * all members understand). A node stops at a format that it does not know, rather than misread it. The bytes 1 and 6
+ * are taken: see `BARE_FORMAT` and `TAGGED_FORMAT`.
  */
 export const WRITE_FORMATS = {
   [FIRST_FEATURE_LEVEL]: 2,
@@ -38,7 +39,10 @@ interface CommandRow<Type extends CommandType> {
    * read it, and they would stop. Some content needs a higher level than its command: see `levelOfWrite`.
    */
   readonly level: WriteLevel;
-  /** Says which file encodes the command: command-codec.ts (`basic`), registry-codec.ts or issuer-codec.ts. */
+  /**
+   * Says which file encodes the command: command-codec.ts (`basic`), registry-codec.ts (hosts and other records), or
+   * issuer-codec.ts (the issuer of identity tokens and its signing keys).
+   */
   readonly family: FamilyOf<Type>;
   /** Whether the command never shares a write with another one. */
   readonly isAlone: boolean;

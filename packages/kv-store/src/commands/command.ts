@@ -2,7 +2,10 @@ import type { HostConflict, RecordKind, RegistryCommand } from './registry.ts';
 import type { AccessRule, Leaf, Setting, TreeName } from './state-content.ts';
 import type { Version } from './version.ts';
 
-/** The kinds of rows that a write can change: values of a tree, access rules, or records of the registry. */
+/**
+ * The kinds of rows that a write can change: values of a tree, access rules, or records of the registry (the table of
+ * hosts, address ranges and networks).
+ */
 export type ChangeKind = TreeName | 'rules' | RecordKind;
 
 /**
@@ -12,8 +15,8 @@ export type ChangeKind = TreeName | 'rules' | RecordKind;
 export type ConditionKind = TreeName | 'rules' | 'host' | 'range' | 'network' | 'hostData';
 
 /**
- * One change of the data, the mappings or the rules. All of it is canonical and checked before it is proposed. So
- * applying it needs no decision that could differ between nodes. Only commands on hosts can be refused.
+ * One change of the data, the mappings or the rules. Its paths are canonical and its content is checked before it is
+ * proposed. So applying it needs no decision that could differ between nodes. Only commands on hosts can be refused.
  */
 export type ContentCommand =
   /** Sets each leaf and keeps the rest (PUT; a KV `Put` is a merge of one leaf). */
@@ -25,7 +28,7 @@ export type ContentCommand =
       readonly path: string;
       readonly leaves: readonly Leaf[];
     }
-  /** Removes each path with everything below it (DELETE; `subs` gives several). */
+  /** Removes each path with everything below it (DELETE; its parameter `subs` gives several paths). */
   | { readonly type: 'delete'; readonly tree: TreeName; readonly paths: readonly string[] }
   /** Removes the value of one path and keeps everything below it (KV `Del`). */
   | { readonly type: 'deleteValue'; readonly tree: TreeName; readonly path: string }
@@ -59,8 +62,8 @@ export interface UndoCommand {
 export type Precondition =
   /**
    * The path exists (see `present`), and nothing at or below it changed after `version`. Fails as well if the history
-   * does not reach back that far, or if `version` does not exist yet: the client must read again.
-   * Rules and the data of a host need not exist.
+   * does not reach back that far, or if `version` does not exist yet: the sender must read again. For `rules` and
+   * `hostData` the path need not exist.
    */
   | {
       readonly type: 'unchangedSince';
@@ -72,15 +75,15 @@ export type Precondition =
   | { readonly type: 'absent'; readonly tree: ConditionKind; readonly path: string }
   /** There is a value at or below the path. Always holds for the root, which reads find in an empty tree too. */
   | { readonly type: 'present'; readonly tree: ConditionKind; readonly path: string }
-  /** The path itself has this value, shown or hidden. */
+  /** The path itself has this value, even if the value is hidden (as `/a` is while `/a/b` exists). */
   | { readonly type: 'equals'; readonly tree: TreeName; readonly path: string; readonly value: string };
 
-/** One request of a client: applied as one version, or not at all. */
+/** One request to the manage API: applied as one version, or not at all. */
 export interface WriteCommand {
   readonly type: 'write';
   /** Milliseconds since 1970; 0 until the leader stamps it (`stampWrite`), right before it proposes the write. */
   readonly time: number;
-  /** The client's address, or `name (address)`; empty if unknown. */
+  /** The sender's address, or `name (address)`; empty if unknown. */
   readonly author: string;
   /** A request with a key is applied once, however often it is sent; empty = no key. */
   readonly idempotencyKey: string;
@@ -90,7 +93,10 @@ export interface WriteCommand {
    * only in the history, as in release 0.1.0.
    */
   readonly undoBytes: number | null;
-  /** Allows changes of hosts that have an identity. Needs feature level 3. A retry may set it differently. */
+  /**
+   * Set only if the sender has the scope `admin`. Allows changes of hosts that have an identity, and so can get
+   * identity tokens (JWTs). Needs feature level 3. A retry may set it differently.
+   */
   readonly isByAdmin?: true;
   readonly preconditions: readonly Precondition[];
   /** Applied in this order. */

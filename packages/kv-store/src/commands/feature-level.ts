@@ -12,7 +12,7 @@ export const FIRST_FEATURE_LEVEL = 1;
 
 /**
  * Adds undo, settings such as credentials, and `WriteCommand.undoBytes`. The first entries of every new cluster raise
- * it to this level, as only releases that know it can found a cluster together.
+ * it to this level, which is safe because only releases that know this level can bootstrap a cluster together.
  */
 export const UNDO_LEVEL = 2;
 
@@ -23,7 +23,8 @@ export const UNDO_LEVEL = 2;
 export const OWN_KEYS_LEVEL = 3;
 
 /**
- * A backup from this level on is restored with its session modes. Older ones are restored as their release promised.
+ * A restore keeps the session modes (which clients need a session token) of a backup from this level on. By default it
+ * drops those of an older backup, as the release that wrote it promised.
  */
 export const KEPT_SESSIONS_LEVEL = 3;
 
@@ -31,12 +32,13 @@ export const KEPT_SESSIONS_LEVEL = 3;
 export const HOSTS_LEVEL = 3;
 
 /**
- * A host remembers the grants of its released addresses, and a new address sees no more than those did. An undo gives
- * back an address that its version took over. It also checks what a host without an address would see at its next one.
+ * A host remembers the grants (mappings with their rules) of its released addresses, and a new address sees no more
+ * than the released addresses did. An undo gives back an address that its version took over. It also checks what a host
+ * without an address would see at its next address.
  */
 export const NEXT_GRANTS_LEVEL = 4;
 
-/** An erase also removes the hidden values at and below its path. */
+/** An erase also removes the hidden values (such as `/a` while `/a/b` exists) at and below its path. */
 export const ERASES_HIDDEN_LEVEL = 4;
 
 /** The time of the state may go back, and the signing keys can get new dates. */
@@ -48,7 +50,7 @@ export const LOOSE_YAML_LEVEL = 4;
 /** A command may have a tag: see tag.ts. */
 export const TAGS_LEVEL = 4;
 
-/** A membership may have invited learners. */
+/** A membership may have invited learners: read replicas that joined by an invitation. */
 export const INVITATIONS_LEVEL = 4;
 
 /** A node that knows this level answers peer queries about its request log. */

@@ -10,7 +10,10 @@ export class CommandFormatError extends Error {
   override readonly name = 'CommandFormatError';
 }
 
-/** Like `flatMap`, which is several times slower. A large write is encoded in one turn of a serving thread. */
+/**
+ * Like `flatMap`, which is several times slower. Speed matters here: a thread that serves requests encodes a large
+ * write without a pause.
+ */
 export function flatPairs<T>(items: readonly T[], pairOf: (item: T) => readonly [Plain, Plain]): Plain[] {
   const flat = new Array<Plain>(2 * items.length);
   let at = 0;

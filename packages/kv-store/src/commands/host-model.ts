@@ -1,6 +1,7 @@
-// The rules for host names, for the first grant of a host, and for the grant of a new address. A grant is a mapping
-// with its rules. The state machine, the manage API, metadctl and the console all use this module, so it must also run
-// in a browser.
+// The rules for host names, for the first grant of a host, and for the grant of a new address. A host is the record of
+// a VM, and its data are at `/nodes/NAME`. A grant is a mapping with its access rules: it decides what one address may
+// read. The state machine, the manage API, metadctl and the console all use this module, so it must also run in a
+// browser.
 
 import { canonicalPath, parentOf, segmentsOf } from './path.ts';
 import {
@@ -53,7 +54,8 @@ export function unruledGrant(name: string): Grant {
 }
 
 /**
- * The first grant of a host from `metadctl host add` or the console. A later key needs a rule, which these tools add.
+ * The first grant of a host from `metadctl host add` or the console. It has a rule, so a mapping key that is added
+ * later is readable only with another rule. These tools add that rule.
  */
 export function ruledGrant(name: string): Grant {
   return { ...unruledGrant(name), rules: [{ path: dataPathOf(name), mode: ALLOW }] };
@@ -62,8 +64,9 @@ export function ruledGrant(name: string): Grant {
 /** All grants of a host. There is at least one. */
 export interface HostGrants {
   readonly addresses: readonly (readonly [address: string, grant: Grant])[];
-  /** `parked` and `next` are those of HostRecord. */
+  /** The grant that the host keeps for its next address while it has no address; otherwise null. */
   readonly parked: Grant | null;
+  /** For each network, the grant of the addresses that the host has released there. */
   readonly next: readonly NetworkGrant[];
 }
 
@@ -73,15 +76,15 @@ export interface HostGrants {
  */
 export function nextGrant({ addresses, parked, next }: HostGrants, network: string): Grant {
   const all = [...addresses.map(([address, grant]) => [networkNameOf(address), grant] as const), ...next];
-  const own = all.filter(([one]) => one === network);
-  if (own.length > 0) return narrowest(own.map(([, grant]) => grant));
+  const inNetwork = all.filter(([one]) => one === network);
+  if (inNetwork.length > 0) return narrowest(inNetwork.map(([, grant]) => grant));
   return narrowest([...(parked === null ? [] : [parked]), ...all.map(([, grant]) => grant)]);
 }
 
 /**
  * Returns a grant that hides everything that any of the grants hides. It has their common keys, their common allowing
- * rules, and all forbidding rules. The precedence of a rule depends only on its path. So an allowing rule that wins in
- * the result also wins in each of the grants.
+ * rules, and all forbidding rules. This is safe because the precedence of a rule depends only on its path: an allowing
+ * rule that wins in the result is in each of the grants, and wins there too.
  */
 export function narrowest(grants: readonly Grant[]): Grant {
   const [first = NO_GRANT, ...others] = grants;
@@ -111,7 +114,7 @@ function isSameMap<Value>(one: ReadonlyMap<string, Value>, other: ReadonlyMap<st
   return one.size === other.size && [...one].every(([key, value]) => other.get(key) === value);
 }
 
-/** The canonical paths that a mapping leads to. */
+/** The canonical paths that a mapping leads to. A key with layers (several paths that are merged) gives all of them. */
 export function mappedPaths(mapping: readonly Leaf[]): string[] {
   return [...shownKeys({ mapping }).values()].flatMap(targetsOf).map(canonicalPath);
 }
@@ -130,5 +133,5 @@ function shownKeys({ mapping }: Pick<Grant, 'mapping'>): Map<string, string> {
 function modesOf({ mapping, rules }: Grant): Map<string, AccessRule['mode']> {
   if (rules !== null) return new Map(rules.map(({ path, mode }) => [path, mode]));
   const targets = mappedPaths(mapping).filter((path) => !segmentsOf(path).includes('*'));
-  return new Map(targets.map((path) => [path, 1]));
+  return new Map(targets.map((path) => [path, ALLOW]));
 }

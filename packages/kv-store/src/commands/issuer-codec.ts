@@ -5,7 +5,16 @@ import { type Issuer, type IssuerCommand, SIGNING_ALGORITHMS, type SigningAlgori
 import type { Plain } from './message-pack.ts';
 
 /**
- * Encodes a command on the issuer. Numbers are decimal digits, as MessagePack has several forms for integers above 127.
+ * Encodes a command on the issuer of identity tokens (JWTs that name a host), or on its signing keys.
+ *
+ * - `setIssuer` sets the issuer's URL, algorithms and periods. An empty list stands for null, which turns identity off.
+ * - `addKey` publishes a voter's key. `follows` is the id of the key after which it starts to sign; empty = at once.
+ * - `retireKeys` makes all keys stop signing, but they stay published, so their tokens stay valid.
+ * - `withdrawKey` removes a key from the published set, so verifiers refuse its tokens.
+ * - `redateKeys` adjusts the dates of the keys after the cluster's time was corrected.
+ *
+ * Numbers are strings of decimal digits. Equal commands must have equal bytes, and MessagePack has several forms for an
+ * integer above 127.
  */
 export function issuerFields(command: IssuerCommand): Plain[] {
   const { code } = COMMANDS[command.type];
@@ -28,7 +37,10 @@ export function issuerFields(command: IssuerCommand): Plain[] {
   }
 }
 
-/** Decodes a command on the issuer. Returns null for the code of another command. Throws a CommandFormatError. */
+/**
+ * Decodes a command on the issuer. `next` returns the next field of the command. Returns null for the code of another
+ * command. Throws a CommandFormatError.
+ */
 export function readIssuerFields(code: unknown, next: () => unknown): IssuerCommand | null {
   switch (code) {
     case COMMANDS.setIssuer.code:
@@ -37,13 +49,13 @@ export function readIssuerFields(code: unknown, next: () => unknown): IssuerComm
       return {
         type: 'addKey',
         id: readText(next()),
-        node: readCount(next()),
+        node: readWholeNumber(next()),
         algorithm: readAlgorithm(next()),
         publicKey: readText(next()),
         follows: readText(next()),
       };
     case COMMANDS.retireKeys.code:
-      return { type: 'retireKeys', afterSeconds: readCount(next()) };
+      return { type: 'retireKeys', afterSeconds: readWholeNumber(next()) };
     case COMMANDS.redateKeys.code:
       return { type: 'redateKeys' };
     case COMMANDS.withdrawKey.code:
@@ -60,8 +72,8 @@ function readIssuer(fields: readonly unknown[]): Issuer | null {
   return {
     url: readText(url),
     algorithms: algorithms.map(readAlgorithm),
-    lifetimeSeconds: readCount(lifetime),
-    rotationSeconds: readCount(rotation),
+    lifetimeSeconds: readWholeNumber(lifetime),
+    rotationSeconds: readWholeNumber(rotation),
   };
 }
 
@@ -71,8 +83,8 @@ function readAlgorithm(value: unknown): SigningAlgorithm {
   return algorithm;
 }
 
-function readCount(value: unknown): number {
-  const count = Number(value);
-  if (Number.isSafeInteger(count) && count >= 0 && String(count) === value) return count;
+function readWholeNumber(value: unknown): number {
+  const number = Number(value);
+  if (Number.isSafeInteger(number) && number >= 0 && String(number) === value) return number;
   throw new CommandFormatError('expected a whole number');
 }

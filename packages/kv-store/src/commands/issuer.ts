@@ -1,7 +1,8 @@
 import type { Setting } from './state-content.ts';
 
-// The issuer of identity tokens (JWTs), and the public keys with which the voters sign them. Both are stored as
-// settings. So each change makes a version, but no undo brings a key back. key-set.ts applies the commands.
+// The issuer of identity tokens (JWTs that name a host), and the public keys with which the voters sign them. Both are
+// stored as settings. A change of settings makes a version, but can't be undone, so no undo brings a key back.
+// key-set.ts applies the commands.
 
 export const SIGNING_ALGORITHMS = ['RS256', 'ES256'] as const;
 export type SigningAlgorithm = (typeof SIGNING_ALGORITHMS)[number];
@@ -11,7 +12,7 @@ export const ISSUER_SETTING = 'identity/issuer';
 /** The setting of a `SigningKey` is this prefix and the key's id. */
 export const SIGNING_KEY_SETTING = 'identity/key/';
 
-// These limits are part of the format.
+// These limits are part of the format: with other values, a node would make other rows of the same log.
 /** Maximum number of keys of one node in the key set, including those that no longer sign. */
 export const MAX_NODE_KEYS = 64;
 /** A key stays this long after its last token has expired, for verifiers whose clocks are behind. */
@@ -54,16 +55,16 @@ export type IssuerCommand =
       SigningKey,
       'id' | 'node' | 'algorithm' | 'publicKey'
     >)
-  /** All present keys stop signing after this time at the latest. Their tokens stay valid. */
+  /** All present keys stop signing at most `afterSeconds` after this write. Their tokens stay valid. */
   | { readonly type: 'retireKeys'; readonly afterSeconds: number }
   /** Fits the dates of the keys to a corrected time; see `redatedKeys`. Needs `CORRECTED_TIME_LEVEL`. */
   | { readonly type: 'redateKeys' }
-  /** Removes a key from the key set. An empty id stands for all keys. */
+  /** Removes a key from the published key set, so verifiers refuse its tokens. An empty id stands for all keys. */
   | { readonly type: 'withdrawKey'; readonly id: string };
 
 /**
- * The time at which a key leaves the key set. It follows from the key's record alone, so it holds even if its node is
- * dead.
+ * The time at which a key leaves the key set. It follows from the key's record alone, so the key expires even if its
+ * node is down.
  */
 export function keyExpiry({ signsUntil, lifetimeSeconds }: SigningKey): number {
   return signsUntil + lifetimeSeconds * 1000 + KEY_GRACE_MS;

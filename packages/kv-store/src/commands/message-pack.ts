@@ -5,8 +5,8 @@ import { WireError, WireReader } from './wire-reader.ts';
 /** The part of MessagePack that commands use: nested lists of strings and of integers from 0 to 127. */
 export type Plain = string | number | readonly Plain[];
 
-// command-codec.bytes.test.ts fails if a new msgpackr writes other bytes than the released one.
-// With records, the integers from 64 to 127 would take two bytes.
+// command-codec.bytes.test.ts fails if a new msgpackr writes other bytes than the released one. With msgpackr's
+// extension "records", the integers from 64 to 127 would take two bytes.
 const packr = new Packr({ useRecords: false });
 
 const KEPT_BUFFER_BYTES = 64 * 1024;
@@ -15,7 +15,8 @@ const KEPT_BUFFER_BYTES = 64 * 1024;
 export function packPlain(value: Plain, headBytes: number): Buffer {
   // All encoders of a thread share one buffer. A command needs a copy: it lives long and is stamped in place.
   const bytes = Buffer.from(packr.pack(value, RESET_BUFFER_MODE | RESERVE_START_SPACE | headBytes));
-  // That buffer never shrinks. Its replacement must be new, as unsent peer frames may be views of an earlier one.
+  // The shared buffer never shrinks, so it is replaced after a large command. No earlier buffer can be reused for that,
+  // as frames that wait to be sent to other nodes may be views of it.
   if (bytes.length > KEPT_BUFFER_BYTES) packr.useBuffer(Buffer.allocUnsafeSlow(KEPT_BUFFER_BYTES));
   return bytes.fill(0, 0, headBytes);
 }

@@ -6,7 +6,7 @@ export const ROOT = '/';
  * and with `..` resolved, but never above the root.
  */
 export function canonicalPath(path: string): string {
-  if (isPlain(path)) return path;
+  if (isSurelyCanonical(path)) return path;
   const segments: string[] = [];
   for (const segment of path.split('/')) {
     if (segment === '..') segments.pop();
@@ -16,13 +16,13 @@ export function canonicalPath(path: string): string {
 }
 
 export function isCanonicalPath(path: string): boolean {
-  return isPlain(path) || canonicalPath(path) === path;
+  return isSurelyCanonical(path) || canonicalPath(path) === path;
 }
 
 /**
  * A quick check that is true for most canonical paths. It is false for the root and for names that start with a dot.
  */
-function isPlain(path: string): boolean {
+function isSurelyCanonical(path: string): boolean {
   return path.startsWith('/') && !path.endsWith('/') && !path.includes('//') && !path.includes('/.');
 }
 

@@ -26,6 +26,10 @@ import {
 /** Encodes null. A field that may be undefined is wrapped in a list, which is then empty. */
 const NONE = 0;
 
+/**
+ * Encodes a command on the registry (hosts, address ranges and networks), or another RegistryCommand: first its code,
+ * then its fields in the order in which `readFields` reads them.
+ */
 export function registryFields(command: RegistryCommand): Plain[] {
   if (isIssuerCommand(command)) return issuerFields(command);
   const { code } = COMMANDS[command.type];
@@ -187,6 +191,7 @@ function readFields(code: unknown, next: () => unknown): RegistryCommand | null 
   }
 }
 
+/** Reads an optional part of `putHost`: a list with the value, or an empty list if the part stays unchanged. */
 function readPart<T>(value: unknown, read: (part: unknown) => T): T | undefined {
   const items = readList(value);
   if (items.length > 1) throw new CommandFormatError('a part of a host occurs twice');

@@ -5,9 +5,11 @@ import type { Version } from './version.ts';
 /*
  * The records of the table `registry` (hosts, ranges and networks), and the commands that change them.
  *
- * Mappings and rules belong to clients: `10.0.0.5`, or `10.0.0.5@red` outside the default network. A host is a record
- * that owns clients. While it has an address, it has no mapping or rules besides theirs. So `/v1/hosts` and the Metad
- * API can't disagree, and a read needs no join.
+ * Mappings and rules belong to clients: `10.0.0.5`, or `10.0.0.5@red` outside the default network. A host is the record
+ * of a VM, and owns the clients that are its addresses. While it has an address, it has no mapping or rules besides
+ * those of its clients. So `/v1/hosts` and the older Metad API, which edits mappings and rules by address, can't
+ * disagree, and a read needs no join. A range is an IP prefix whose addresses without a host, mapping or rules share
+ * one mapping and its rules.
  */
 
 /**
@@ -18,6 +20,10 @@ import type { Version } from './version.ts';
 export const RECORD_KINDS = ['host', 'file', 'session', 'range', 'network'] as const;
 export type RecordKind = (typeof RECORD_KINDS)[number];
 
+/**
+ * Whether reads need a session token, as in EC2's IMDSv2. `reported` answers reads without a token, but lists their
+ * clients.
+ */
 export const SESSION_MODES = ['off', 'reported', 'required'] as const;
 export type SessionMode = (typeof SESSION_MODES)[number];
 
@@ -30,7 +36,7 @@ export const SESSION_STAMP_SETTING = 'session/stamp';
 
 export const DEFAULT_NETWORK = 'default';
 
-// These limits are part of the format.
+// These limits are part of the format: with other values, a node would make other rows of the same log.
 export const MAX_HOST_ADDRESSES = 256;
 /** Maximum number of mapping keys and rules that one write may give to the addresses of its hosts. */
 export const MAX_HOST_ROWS = 200_000;
@@ -54,7 +60,10 @@ export interface HostIdentity {
 }
 
 export interface HostRecord {
-  /** The id of this life: the host from its creation to its removal. No other host ever gets it. */
+  /**
+   * The id of this life of the host. A life lasts from the host's creation to its removal, so a host that is added
+   * again under the same name has another id.
+   */
   readonly id: string;
   /** The version that began this life, or the undo that brought it back. */
   readonly born: Version;
@@ -75,11 +84,12 @@ export interface HostRecord {
   /** The grant for the next address, while the host has no address. Otherwise null. */
   readonly parked: Grant | null;
   /**
-   * The grant of the released addresses of each network, until the host gets another address there. So a release loses
-   * no restriction. Sorted, and only for the host's `networks`. Absent if empty, and below `NEXT_GRANTS_LEVEL`.
+   * The grant of the released addresses of each network, until the host gets another address in that network. The new
+   * address then sees no more than the released addresses did. Sorted, and only for the host's `networks`. Absent if
+   * empty, and below `NEXT_GRANTS_LEVEL`.
    */
   readonly next?: readonly NetworkGrant[] | undefined;
-  /** If the host has an identity, only a write that `isByAdmin` may change the host. */
+  /** Set if the host can get identity tokens. Then only a write that `isByAdmin` may change the host. */
   readonly identity?: HostIdentity | undefined;
 }
 
@@ -89,13 +99,13 @@ export interface Binding {
   /** The version that gave the address to this host. */
   readonly since: Version;
   /**
-   * The id of the address lease, which lasts while one host has the address. Each binding gets a new id, and the waits
-   * and streams of the old lease end. The name `tenure` is stored.
+   * The id of the address lease, which lasts while one host has the address. Each binding gets a new id, and the long
+   * polls and streams of the old lease end. The field name `tenure` is part of the stored JSON.
    */
   readonly tenure: string;
   /**
-   * Whether session tokens are valid only for this lease. False if a mapping bound the address: its tokens work as in
-   * 0.2.0.
+   * Whether session tokens are valid only for this lease. False if a mapping bound the address: its session tokens are
+   * not tied to a lease, as in release 0.2.0.
    */
   readonly bindsTokens: boolean;
 }
@@ -121,8 +131,8 @@ export interface PutHost {
 }
 
 /**
- * The parts of a guest's report. `boot` is cloud-init's `phone_home`; `password` is the encrypted password of a Windows
- * guest.
+ * The parts of a report, which a guest posts after its boot. `boot` is cloud-init's `phone_home`; `password` is the
+ * encrypted password of a Windows guest.
  */
 export const REPORT_PARTS = ['boot', 'password'] as const;
 export type ReportPart = (typeof REPORT_PARTS)[number];
@@ -199,8 +209,8 @@ export type RegistryCommand =
   /** The state does not interpret the value. An empty one removes the record. */
   | { readonly type: 'setNetwork'; readonly name: string; readonly value: string }
   /**
-   * Sets all these settings, unless one of them exists. The values may be random, so a retry may have others, or omit
-   * this.
+   * Sets all these settings, unless one of them exists. The values may be random, so a retry of the write may have
+   * other values, or lack this command.
    */
   | { readonly type: 'initSettings'; readonly settings: readonly Setting[] };
 
@@ -227,7 +237,7 @@ export const CONFLICT_CAUSES = [
   'foreignNetwork',
   'tooManyAddresses',
   'tooManyRows',
-  /** An undo: `host` has since lost an address, or ended. */
+  /** An undo: `host` has since lost an address, or was removed. */
   'movedOn',
   /** `host` has an identity, or would get one, and the write is not an admin's. */
   'needsAdmin',
@@ -260,7 +270,10 @@ export function networkAt(path: string): string | null {
   return path.startsWith('/@') ? path.slice(2) : null;
 }
 
-/** Whether a value of the mapping tree is a JSON list of layers. All other values are one path. */
+/**
+ * Whether a value of the mapping tree is a JSON list of layers: several paths whose data are merged into one key. All
+ * other values are one path.
+ */
 export function hasLayers(value: string): boolean {
   return value.startsWith('["/');
 }

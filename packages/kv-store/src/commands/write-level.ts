@@ -3,8 +3,8 @@ import { COMMANDS, WRITE_FORMATS, type WriteLevel } from './command-table.ts';
 import { FIRST_FEATURE_LEVEL, HOSTS_LEVEL, UNDO_LEVEL } from './feature-level.ts';
 import { clientAt, hasLayers } from './registry.ts';
 
-// A write is encoded in the format of the lowest feature level that has it. So the leader can tell from the first byte
-// whether all members can read the write.
+// A write is encoded in the format of the lowest feature level that has it. The cluster's feature level says what all
+// members understand. So the leader can tell from the first byte whether all members can read the write.
 
 const LEVEL_BY_FORMAT = new Map<number | undefined, number>(
   Object.entries(WRITE_FORMATS).map(([level, format]) => [format, Number(level)]),
@@ -15,7 +15,7 @@ export function levelOfFormat(format: number | undefined): number | undefined {
   return LEVEL_BY_FORMAT.get(format);
 }
 
-/** The highest level that the table gives to any of the operations. Does not look at their content. */
+/** The highest level that `COMMANDS` gives to any of the operations. Does not look at their content. */
 export function levelOfOperations(operations: Operations): WriteLevel {
   let highest: WriteLevel = FIRST_FEATURE_LEVEL;
   for (const { type } of operations) {
@@ -30,7 +30,7 @@ export function levelOfWrite(write: WriteCommand): WriteLevel {
   const level = levelOfOperations(write.operations);
   if (level >= HOSTS_LEVEL) return level;
   if (contentNeedsHostsLevel(write)) return HOSTS_LEVEL;
-  // The first two formats differ in their stamp, so the stamp alone chooses between them.
+  // The first two formats differ only in `undoBytes`, which the first one lacks.
   return write.undoBytes === null ? FIRST_FEATURE_LEVEL : UNDO_LEVEL;
 }
 
@@ -41,12 +41,18 @@ function contentNeedsHostsLevel({ preconditions, operations, isByAdmin }: WriteC
   );
 }
 
-/** Below `HOSTS_LEVEL` a precondition is about the data or the mappings, and never about a whole network. */
+/**
+ * Below `HOSTS_LEVEL` a precondition is about the data or the mappings, and never about a whole network (the path
+ * `/@NAME`).
+ */
 function conditionNeedsHostsLevel({ tree, path }: Precondition): boolean {
   return tree === 'mapping' ? path.startsWith('/@') : tree !== 'data';
 }
 
-/** Whether the operation sets rules or a mapping for a client such as `10.0.0.5@red`, or a mapping with layers. */
+/**
+ * Whether the operation sets rules or a mapping for a client outside the default network, such as `10.0.0.5@red`, or a
+ * mapping with layers (several paths for one key).
+ */
 function setsNetworkOrLayers(operation: Operations[number]): boolean {
   if (operation.type === 'setRules') return operation.rules.some(([client]) => client.includes('@'));
   // A deletion in a network needs no higher level: below `HOSTS_LEVEL` it finds nothing, in any release.

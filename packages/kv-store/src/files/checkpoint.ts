@@ -19,8 +19,8 @@ export class Checkpoints {
   #attemptedPages = 0;
 
   constructor(db: Database.Database) {
-    // On macOS, fsync leaves data in the drive's cache, and the WAL is overwritten after a checkpoint. Other systems
-    // ignore this.
+    // On macOS, a plain fsync leaves data in the drive's cache. The WAL is overwritten after a checkpoint, so a power
+    // failure could then lose both copies of a page. Other systems ignore this pragma.
     setPragmas(db, 'checkpoint_fullfsync = ON');
     this.#status = db.prepare<[], WalRow>('PRAGMA wal_checkpoint(NOOP)').raw();
     // PASSIVE does not wait: pages that readers still need stay in the WAL.

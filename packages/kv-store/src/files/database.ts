@@ -10,7 +10,9 @@ export interface FileFormat {
   readonly title: string;
   /** SQLite's `application_id`: identifies the kind of file. */
   readonly applicationId: number;
-  /** SQLite's `user_version`. Increase it when `ddl` or the meaning of a column changes. */
+  /**
+   * SQLite's `user_version`. The number of the file format: increase it when `ddl` or the meaning of a column changes.
+   */
   readonly version: number;
   /** Creates the tables of an empty file, with their first rows. */
   readonly ddl: string;

@@ -13,9 +13,10 @@ const FRAME_HEADER_BYTES = 24;
 const CHUNK_BYTES = 1024 * 1024;
 
 /**
- * Writes the used part of a write-ahead log over itself, so that the next sync puts all of it on disk. After a failed
- * write Linux treats the page as clean. Only the process that had the file open gets the error: for the next process
- * every sync succeeds, whatever is on the disk. `db` has `file` open, and no thread may write to it meanwhile.
+ * Writes the used part of a write-ahead log over itself, so that the next sync puts all of it on disk. This is needed
+ * because Linux marks a cached page as clean even if writing it to the disk has failed. Only the process that had the
+ * file open gets the error: for the next process every sync succeeds, whatever is on the disk. `db` has `file` open,
+ * and no thread may write to it meanwhile.
  */
 export function rewriteWal(file: string, db: Database.Database): void {
   const bytes = usedWalBytes(db);

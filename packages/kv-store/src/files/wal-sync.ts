@@ -10,7 +10,7 @@ import { namingFile, namingFileAsync } from './store-error.ts';
 export class WalSync {
   readonly #file: string;
   #handle: number | null = null;
-  #running = 0;
+  #runningSyncs = 0;
   #closed = false;
 
   /** `database` is the main file, which SQLite has open. */
@@ -20,7 +20,7 @@ export class WalSync {
 
   /** Whether a sync of `inBackground` has not ended yet. */
   get isRunning(): boolean {
-    return this.#running > 0;
+    return this.#runningSyncs > 0;
   }
 
   /** Syncs, and blocks the thread. After an error nobody knows what is on the disk, even if a later sync succeeds. */
@@ -32,10 +32,10 @@ export class WalSync {
   /** Syncs in Node's thread pool. Transactions that are committed meanwhile may not be covered. */
   inBackground(): Promise<void> {
     const handle = this.#open();
-    this.#running += 1;
+    this.#runningSyncs += 1;
     const ended = new Promise<void>((resolve, reject) => {
       fdatasync(handle, (error) => {
-        this.#running -= 1;
+        this.#runningSyncs -= 1;
         this.#closeIfIdle();
         if (error === null) resolve();
         else reject(error);
@@ -60,7 +60,7 @@ export class WalSync {
   }
 
   #closeIfIdle(): void {
-    if (!this.#closed || this.#running > 0 || this.#handle === null) return;
+    if (!this.#closed || this.#runningSyncs > 0 || this.#handle === null) return;
     closeSync(this.#handle);
     this.#handle = null;
   }

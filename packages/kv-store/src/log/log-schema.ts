@@ -13,9 +13,9 @@ const STATE_FILE_TABLE = `
 `;
 
 /**
- * Two additions. `peer_disk` has the last known state of other nodes' disks: a disk that returns with less was rolled
- * back. `identity.proposal` has the cluster that this node has agreed to found (JSON; NULL: none), so that the node
- * continues with the same proposal after a restart.
+ * Two additions. `peer_disk` has the last known state of other nodes' disks. If a node later shows a lower term or a
+ * shorter log, its disk was rolled back. `identity.proposal` has the cluster that this node has agreed to bootstrap
+ * (JSON; NULL: none), so that the node continues with the same proposal after a restart.
  */
 const PEER_DISK_TABLE = `
   ALTER TABLE identity ADD COLUMN proposal TEXT;
@@ -28,6 +28,10 @@ const PEER_DISK_TABLE = `
   ) STRICT;
 `;
 
+/**
+ * An erase removes old values from the rows, but their bytes stay in the files until the node has rewritten them. This
+ * table says up to which erase that is done.
+ */
 const CLEARED_TABLE = `
   CREATE TABLE cleared (
     id      INTEGER PRIMARY KEY CHECK (id = 1), -- there is one row

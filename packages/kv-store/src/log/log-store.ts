@@ -77,9 +77,9 @@ export class LogStore implements LogReader {
   #compacted: LogId;
   #lastLog: LogId;
   #stateGeneration: number;
-  #cleared: Version | null = null;
+  #clearedVersion: Version | null = null;
   /** Whether there may be rows of compacted entries. */
-  #unpurged = true;
+  #mayHaveCompactedRows = true;
 
   private constructor(file: string, db: Database.Database, wal: WalSync) {
     this.#file = file;
@@ -211,12 +211,13 @@ export class LogStore implements LogReader {
     this.#compacted = last;
     this.#lastLog = logIdOfEntry(batch.entries.at(-1)) ?? last;
     this.#stateGeneration = stateGeneration;
-    this.#unpurged = true;
+    this.#mayHaveCompactedRows = true;
   }
 
   /**
-   * Compacts all entries up to `upTo`, which the state must have durably. Needs no sync, as losing this is harmless.
-   * `purge` removes the rows. Returns the last compacted entry, which is unchanged if the disk is full.
+   * Compacts all entries up to `upTo`, which the state must have durably. Needs no sync: if a crash loses the
+   * compaction, the log only starts earlier. `purge` removes the rows. Returns the last compacted entry, which is
+   * unchanged if the disk is full.
    */
   compact(upTo: LogIndex): LogId {
     if (upTo <= this.#compacted.index) return this.#compacted;
@@ -225,7 +226,7 @@ export class LogStore implements LogReader {
     const save = () => this.#statements.saveCompacted.run(to.term, to.leader, to.index);
     if (unlessFull(() => this.#error.attempt(save), null) === null) return this.#compacted;
     this.#compacted = to;
-    this.#unpurged = true;
+    this.#mayHaveCompactedRows = true;
     return to;
   }
 
@@ -234,10 +235,10 @@ export class LogStore implements LogReader {
    * disk is full.
    */
   purge(limits: PurgeLimits = DEFAULT_PURGE_LIMITS): boolean {
-    if (!this.#unpurged) return false;
+    if (!this.#mayHaveCompactedRows) return false;
     const { index } = this.#compacted;
     const more = unlessFull(() => this.#error.attempt(() => this.#purge.immediate(index, limits)), null);
-    this.#unpurged = more ?? true;
+    this.#mayHaveCompactedRows = more ?? true;
     return more ?? false;
   }
 
@@ -256,12 +257,13 @@ export class LogStore implements LogReader {
   }
 
   /**
-   * The version of the last erase whose values are in no file of this node.
+   * The version of the last erase (the command that removes old values) whose values are in no file of this node; 0 if
+   * there is none.
    * @internal
    */
   get clearedVersion(): Version {
-    this.#cleared ??= this.#error.run(() => readClearedVersion(this.#db));
-    return this.#cleared;
+    this.#clearedVersion ??= this.#error.run(() => readClearedVersion(this.#db));
+    return this.#clearedVersion;
   }
 
   /**
@@ -276,7 +278,7 @@ export class LogStore implements LogReader {
     const vacuum = () => vacuumLog(this.#db, this.#checkpoints, cleared);
     if (unlessFull(() => this.#error.attempt(vacuum), null) === null) return false;
     this.syncNow();
-    this.#cleared = null;
+    this.#clearedVersion = null;
     // The next write syncs these zeros, off the thread.
     this.#error.run(() => reserveFile(wal, reservedBytes));
     return true;
@@ -346,7 +348,7 @@ export class LogStore implements LogReader {
     this.#commitSynced({ entries: [], hardState: null, sync: true }, { identity });
   }
 
-  /** The last saved state of the other nodes' disks. */
+  /** The last saved state of the other nodes' disks, by which a node notices that one of them was rolled back. */
   peerDisks(): PeerDisks {
     return this.#error.run(() => this.#rows.peerDisks());
   }

@@ -84,8 +84,8 @@ export function writeBatch(
 }
 
 /**
- * Restarts the log after a snapshot. The entries that it includes are left to `purgeFirst`, as removing all could take
- * long.
+ * Restarts the log after a snapshot. The entries that the snapshot includes are left to `purgeFirst`, as removing them
+ * all at once could take long.
  */
 function writeSwitch(statements: LogStatements, { last, stateGeneration }: SnapshotSwitch): void {
   statements.truncate.run(last.index + 1);
@@ -131,8 +131,8 @@ export function readClearedVersion(db: Database.Database): Version {
 }
 
 /**
- * Leaves no byte of a removed row in log.db or its write-ahead log, and then stores `cleared`. Must run outside a
- * transaction.
+ * Leaves no byte of a removed row in log.db or its write-ahead log, and then stores `cleared`: the version of the last
+ * erase whose values are in no file of this node. Must run outside a transaction.
  */
 export function vacuumLog(db: Database.Database, checkpoints: Checkpoints, cleared: Version): void {
   // A full disk may have stopped the purge.

@@ -8,18 +8,18 @@ export interface NodeIdentity {
   readonly instance: string;
   /** Id of the cluster; null until the node has joined one. */
   readonly cluster: string | null;
-  /** The new cluster that this node has agreed to found; absent if there is none. */
+  /** The new cluster that this node has agreed to found (bootstrap); absent if there is none. */
   readonly proposal?: FoundingProposal;
 }
 
-/** A cluster that its members agree on before any of them writes its first entry. */
+/** The id and membership of a new cluster. Its members agree on them before any of them writes its first entry. */
 export interface FoundingProposal {
   /** Random id. */
   readonly cluster: string;
   readonly membership: Membership;
 }
 
-/** The last known state of another node's disk. */
+/** The last known state of another node's disk. If that node later shows less than `mark`, its disk was rolled back. */
 export interface PeerDisk {
   /** Random name of its data directory. */
   readonly instance: string;

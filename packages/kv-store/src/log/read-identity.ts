@@ -13,8 +13,8 @@ import { decodeIdentity, type NodeIdentity } from './node-identity.ts';
 export function readIdentity(dataDir: string): NodeIdentity | null {
   const file = join(dataDir, 'log.db');
   if (!existsSync(file)) return null;
-  // Reads a copy, because SQLite creates side files even if it only reads. A node that starts meanwhile could lose
-  // those files.
+  // Reads a copy, because SQLite creates side files even if it only reads. A node that starts meanwhile would use the
+  // same side files, and could lose them.
   const folder = mkdtempSync(join(tmpdir(), 'metad-identity-'));
   const copy = join(folder, 'log.db');
   try {

@@ -27,7 +27,8 @@ export interface SnapshotPlan extends SnapshotOrigin {
 
 /**
  * Copies a state into a snapshot file and syncs it. Uses one read transaction, so the copy has one version. The writer
- * can go on, but its write-ahead log grows until the copy ends. Calls `rest` after each part. Throws a StoreError.
+ * can go on, but its write-ahead log grows until the copy ends. Calls `rest` after each chunk of rows, so that the
+ * caller can pause the thread. Throws a StoreError.
  */
 export function buildSnapshot(plan: SnapshotPlan, rest: () => void = () => undefined): SnapshotManifest {
   const { stateFile, to, cluster } = plan;

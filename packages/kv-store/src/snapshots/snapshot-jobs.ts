@@ -13,7 +13,7 @@ export type SnapshotJob =
 
 /**
  * Runs a job on this thread. Throws a StoreError, with the code `damaged` or `newerFormat` if the snapshot can't be
- * used. `rest` is called after each part of a copy.
+ * used. `rest` is called after each part of a copy, and may pause the thread: see `restHalfTheTime`.
  */
 export function runSnapshotJob(job: SnapshotJob, rest?: () => void): SnapshotManifest {
   switch (job.type) {

@@ -32,7 +32,10 @@ const SNAPSHOT_FILE: FileFormat = {
  */
 export interface SnapshotManifest {
   readonly format: number;
-  /** Feature level of the state. A node that does not know it can't use the snapshot. */
+  /**
+   * Feature level of the state: the number that says which commands the cluster may use. A node that does not know it
+   * can't use the snapshot.
+   */
   readonly featureLevel: number;
   /** Id of the cluster; null if it was not known. */
   readonly cluster: string | null;
@@ -69,6 +72,7 @@ type ManifestRow = readonly [format: number, featureLevel: number, cluster: stri
  * Turns a copy of a state into a snapshot: writes the manifest, then the checksum. Nobody else may have the file open.
  */
 export function sealSnapshot(file: string, { cluster }: SnapshotOrigin): void {
+  // The checksum covers the file that stores it. So random bytes take its place first, by which its offset is found.
   const placeholder = randomBytes(CHECKSUM_BYTES);
   const db = new Database(file, { fileMustExist: true });
   try {
@@ -104,7 +108,7 @@ export function verifyBackup(file: string): SnapshotManifest {
   return manifest;
 }
 
-/** The reason why a file can't be read, as SQLite does not tell it; null if it can. */
+/** The reason why a file can't be read; null if it can. SQLite's own error would not give the reason. */
 function unreadableReason(file: string): string | null {
   try {
     const handle = openSync(file, 'r');

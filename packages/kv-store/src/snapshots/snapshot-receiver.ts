@@ -85,7 +85,7 @@ export class SnapshotReceiver {
     await namingFileAsync(this.file, async () => {
       this.#handle ??= await open(this.file, offset === 0 ? 'w' : 'r+', PRIVATE_FILE);
       const { bytesWritten } = await this.#handle.write(chunk, 0, chunk.byteLength, offset);
-      this.#checkWhole(bytesWritten, chunk);
+      this.#checkFullyWritten(bytesWritten, chunk);
       await this.#syncGradually(this.#handle, chunk.byteLength);
     });
     return this.#advance(chunk);
@@ -96,7 +96,7 @@ export class SnapshotReceiver {
     namingFile(this.file, () => {
       const handle = openSync(this.file, offset === 0 ? 'w' : 'r+', PRIVATE_FILE);
       try {
-        this.#checkWhole(writeSync(handle, chunk, 0, chunk.byteLength, offset), chunk);
+        this.#checkFullyWritten(writeSync(handle, chunk, 0, chunk.byteLength, offset), chunk);
       } finally {
         closeSync(handle);
       }
@@ -152,7 +152,7 @@ export class SnapshotReceiver {
   }
 
   /** A disk that is nearly full writes only a part, and reports the error with the next write. */
-  #checkWhole(written: number, chunk: Uint8Array): void {
+  #checkFullyWritten(written: number, chunk: Uint8Array): void {
     if (written === chunk.byteLength) return;
     throw new StoreError('io', `${this.file}: only ${written} of ${chunk.byteLength} bytes could be written`);
   }
@@ -169,8 +169,8 @@ export class SnapshotReceiver {
   /** Completes the transfer if the verified file is the offered snapshot, and refuses it otherwise. */
   #checkAgainstOffer(manifest: SnapshotManifest): ReceiveOutcome {
     const { meta, bytes, checksum } = this.offer;
-    const same = manifest.checksum === checksum && manifest.bytes === bytes;
-    if (!same || !isDeepStrictEqual(manifest.meta, meta)) {
+    const hasOfferedBytes = manifest.checksum === checksum && manifest.bytes === bytes;
+    if (!hasOfferedBytes || !isDeepStrictEqual(manifest.meta, meta)) {
       return this.#refuse(`the received snapshot is not the announced one, of entry ${meta.last.index}`);
     }
     this.#state = 'complete';

@@ -42,7 +42,7 @@ export class SnapshotStore {
   readonly #closing = new AbortController();
   #building = false;
   #receiver: SnapshotReceiver | null = null;
-  #receivers = 0;
+  #receiverCount = 0;
   #received: ReceivedSnapshot[] = [];
 
   private constructor(directory: string, snapshots: SnapshotFile[], onStep: (step: SnapshotStep) => void) {
@@ -58,7 +58,7 @@ export class SnapshotStore {
     for (const file of databasesIn(directory)) {
       const last = logIdOfName(basename(file));
       if (last !== null) snapshots.push({ file, last });
-      else if (PART.test(basename(file))) removeDatabase(file);
+      else if (UNFINISHED_FILE.test(basename(file))) removeDatabase(file);
     }
     return new SnapshotStore(directory, snapshots.sort(byAge), onStep);
   }
@@ -144,8 +144,8 @@ export class SnapshotStore {
     const current = this.#receiver;
     if (current !== null && !current.hasEnded && current.offer.checksum === offer.checksum) return current;
     this.#abandonReceiver();
-    this.#receivers += 1;
-    const file = join(this.#directory, `received-${this.#receivers}.part`);
+    this.#receiverCount += 1;
+    const file = join(this.#directory, `received-${this.#receiverCount}.part`);
     this.#receiver = new SnapshotReceiver(file, {
       offer,
       signal: this.#closing.signal,
@@ -286,7 +286,7 @@ export class SnapshotStore {
 
 const BUILDING = 'building.part';
 /** Unfinished files of this class. Other files in the directory are left alone. */
-const PART = /^(building|received-\d+)\.part$/;
+const UNFINISHED_FILE = /^(building|received-\d+)\.part$/;
 
 /** The steps of taking and receiving a snapshot. Tests crash after each of them. */
 export type SnapshotStep = 'built' | 'renamed' | 'oldRemoved' | 'received';

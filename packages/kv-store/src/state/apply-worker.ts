@@ -3,7 +3,10 @@ import { runJob } from '../files/worker.ts';
 import type { ApplyInput } from './large-jobs.ts';
 import { StateMachine } from './state-machine.ts';
 
-/** Applies one entry, or previews one write, in a state that the consensus thread has open as well. That thread writes nothing meanwhile. */
+/**
+ * The worker thread of LargeJobs. Applies one entry, or previews one write, in a state that the consensus thread has
+ * open as well. The consensus thread writes nothing meanwhile.
+ */
 const { file, job, limits }: ApplyInput = workerData;
 
 const result = runJob(() => {

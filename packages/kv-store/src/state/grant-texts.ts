@@ -2,7 +2,10 @@ import type Database from 'better-sqlite3';
 import type { AccessMode } from '../commands/state-content.ts';
 import { type Version, version } from '../commands/version.ts';
 
-/** `address`: the clients of hosts. `unnamed`: those that have a mapping or rules, and no host. */
+/**
+ * A client is an address in a network. `address`: the clients that belong to a host. `unnamed`: the clients that have a
+ * mapping or rules, and no host.
+ */
 export type ClientKind = 'address' | 'unnamed';
 
 /**
@@ -16,7 +19,10 @@ export type GrantPaths = readonly [
 
 const MAX_LISTED_BYTES = 2048;
 
-/** Reads the mappings and rules of many clients quickly, without compiling them. Must run inside a transaction. */
+/**
+ * Reads the grants (mappings with their access rules) of many clients quickly, as text and without compiling them. Must
+ * run inside a transaction.
+ */
 export class GrantTexts {
   readonly #statements: ReturnType<typeof prepareStatements>;
 
@@ -74,8 +80,8 @@ function prepareStatements(db: Database.Database) {
         "SELECT name FROM registry WHERE kind = 'host' AND name > ? ORDER BY name LIMIT 1 OFFSET CAST(? AS INTEGER)",
       )
       .pluck(),
-    // In a host's record, only `parked` and `next` have the member `mapping`. Inside a string, the quotes would be
-    // escaped.
+    // In a host's record, only the grants that it keeps for a future address (`parked` and `next`) have the field
+    // `mapping`. The pattern can't match inside a string, where the quotes would be escaped.
     unbound: db
       .prepare<[after: string, last: string], string>(
         `SELECT name FROM registry WHERE kind = 'host' AND name > ? AND name <= ?

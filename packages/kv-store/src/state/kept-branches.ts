@@ -21,7 +21,10 @@ interface KeptRecord {
 /** Returns the first kept name in byte order that is not before `from`. */
 type Seek = (from: string) => string | undefined;
 
-/** Tells where a version made its changes, from the values that an undo would restore. Reads few of them. */
+/**
+ * Tells where a version made its changes, from the old values that are kept for its undo. There may be a million of
+ * them, so it seeks in their index and reads only a few.
+ */
 export class KeptBranches {
   readonly #db: Database.Database;
   readonly #first: Database.Statement<[version: number, kind: ChangeKind, from: string], string>;
@@ -65,7 +68,10 @@ export class KeptBranches {
     return RECORD_KINDS.flatMap((kind) => ofKind.all(version, kind));
   }
 
-  /** Returns a Seek for each table that has old values of the version: `kept`, and its aside tables. */
+  /**
+   * Returns a Seek for each table that has old values of the version: `kept`, and the aside tables that a very large
+   * deletion makes.
+   */
   #seeks(version: Version, kind: ChangeKind): Seek[] {
     const aside = asideTables(this.#db, version)
       .filter(({ tree }) => tree === kind)

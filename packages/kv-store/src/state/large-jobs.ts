@@ -16,9 +16,9 @@ export interface ApplyInput {
 }
 
 /**
- * Runs a large entry or a large preview in a worker thread, one at a time, so that the consensus thread can go on
- * sending heartbeats. The worker writes to state.db on its own connection. The caller must write nothing to that file
- * meanwhile.
+ * Runs a large entry (see `CommandApplier.isLarge`), or the preview (dry run) of a large write, in a worker thread, one
+ * at a time, so that the consensus thread can go on sending heartbeats. The worker writes to state.db on its own
+ * connection. The caller must write nothing to that file meanwhile.
  */
 export class LargeJobs {
   readonly #file: string;

@@ -9,19 +9,22 @@ import type { Preview, PreviewedChange } from './preview.ts';
 import { hostAbove, type VersionEffects } from './version-effects.ts';
 
 /**
- * Previews a registration from its plan alone, without writing a row. Returns null if the write must be applied to find
- * out: it changes a setting, or data outside the empty branches of its hosts, or it is too large to be undone.
+ * Previews a registration (a write that only adds new hosts) from its plan alone, without writing a row. Returns null
+ * if only applying the write can tell its effects. That is so if it changes a setting, if it changes data outside the
+ * still empty branches `/nodes/NAME` of its hosts, or if it is too large to be undone.
  */
 export function planPreview(
   { hosts, commands, records }: Registration,
   undoBytes: number | null,
   effects: VersionEffects,
 ): Pick<Preview, 'changes' | 'access'> | null {
-  const planned = new Map(
+  const plannedRecords = new Map(
     records.filter(({ kind }) => kind === 'host').map(({ name, value }) => [name, value]),
   );
-  const access = hosts.map((put) => effects.accessOfNew(put, JSON.parse(planned.get(put.name) ?? '')));
-  const empty = new Set(access.filter(({ hasOlderData }) => !hasOlderData).map(({ name }) => name));
+  const access = hosts.map((put) => effects.accessOfNew(put, JSON.parse(plannedRecords.get(put.name) ?? '')));
+  const hostsWithEmptyBranch = new Set(
+    access.filter(({ hasOlderData }) => !hasOlderData).map(({ name }) => name),
+  );
   const found: ChangesByKind = { rules: [], records: [], mapping: [], file: [], data: [] };
   for (const command of commands) {
     if (command.type === 'setSettings' && command.settings.length > 0) return null;
@@ -34,7 +37,8 @@ export function planPreview(
       // Allows one data command for each host, so that no command overwrites or removes the values of another.
       const host = hostAbove(command.type === 'replace' ? command.path : (leaves[0]?.[0] ?? ''));
       const branch = dataPathOf(host);
-      if (!empty.delete(host) || !leaves.every(([path]) => isAtOrBelow(path, branch))) return null;
+      if (!hostsWithEmptyBranch.delete(host) || !leaves.every(([path]) => isAtOrBelow(path, branch)))
+        return null;
     }
     for (const [path, value] of eachOnce(leaves)) found[tree].push(added(tree, path, value));
   }

@@ -11,9 +11,11 @@ export interface Preview {
   readonly changes: readonly PreviewedChange[];
   /** Whether there are more changes than these. */
   readonly isTruncated: boolean;
+  /** The changes of who may read what. */
   readonly access: readonly AccessChange[];
   /**
-   * All settings of sessions afterwards, if any of them changes. Host commands change them, and the history omits that.
+   * All settings of session tokens after the write, if any of them changes. Commands on hosts can change them, and
+   * `changes` never lists settings.
    */
   readonly sessionSettings?: readonly Setting[];
 }

@@ -14,7 +14,8 @@ const MAX_CHANGES = 10_000;
 const MAX_CHARACTERS = 4 * 1024 * 1024;
 
 /**
- * Applies writes on the writer's connection, reads what they did, and rolls them back. A registration is only planned.
+ * Makes previews (dry runs): applies a write on the writer's connection, reads what it did, and rolls it back. A
+ * registration, which only adds new hosts, is usually previewed from its plan and not applied.
  */
 export class Previewer {
   readonly #db: Database.Database;
@@ -36,7 +37,7 @@ export class Previewer {
         const { access, changes } = planned;
         return { version: before.version, result, ...firstOf(isBrief ? [] : changes), access };
       }
-      const stamp = this.#view.setting(SESSION_STAMP_SETTING);
+      const sessionStamp = this.#view.setting(SESSION_STAMP_SETTING);
       const { result } = commands.apply({ ...write, idempotencyKey: '' }, before);
       const { version } = result;
       const head = { version: before.version, result };
@@ -45,8 +46,10 @@ export class Previewer {
       const access = [...this.#view.effects().accessChanges(version, undone)].filter(
         (one) => one !== undefined,
       );
-      const isSame = this.#view.setting(SESSION_STAMP_SETTING) === stamp;
-      const settings = isSame ? {} : { sessionSettings: this.#view.settings(SESSION_SETTINGS) };
+      const hasSameSessionSettings = this.#view.setting(SESSION_STAMP_SETTING) === sessionStamp;
+      const settings = hasSameSessionSettings
+        ? {}
+        : { sessionSettings: this.#view.settings(SESSION_SETTINGS) };
       return { ...head, ...this.#changesOf(version), access, ...settings };
     } finally {
       // SQLite has rolled back by itself after a disk error.
@@ -55,6 +58,10 @@ export class Previewer {
     }
   }
 
+  /**
+   * Lists the changes of a version, up to the limits. The old values come from the history, or from the values kept for
+   * an undo if they are too large for the history. The new values are the present rows.
+   */
   #changesOf(version: Version): Pick<Preview, 'changes' | 'isTruncated'> {
     const effects = this.#view.effects();
     const listed = effects.listed(version)?.toSorted(([a], [b]) => rankOf(a) - rankOf(b));
@@ -73,8 +80,8 @@ export class Previewer {
       characters += (before?.length ?? 0) + (after?.length ?? 0);
       if (characters > MAX_CHARACTERS) return { changes, isTruncated: true };
     }
-    const isWhole = listed !== undefined || (priors.length > 0 && !effects.hasTables(version));
-    return { changes, isTruncated: !isWhole || priors.length > MAX_CHANGES };
+    const hasAllOldValues = listed !== undefined || (priors.length > 0 && !effects.hasTables(version));
+    return { changes, isTruncated: !hasAllOldValues || priors.length > MAX_CHANGES };
   }
 }
 
@@ -90,8 +97,8 @@ function firstOf(all: readonly PreviewedChange[]): Pick<Preview, 'changes' | 'is
 }
 
 /**
- * The sort order of changes. Changes of access come first, so a truncated list has them: a sender can foresee them
- * least.
+ * The sort order of changes. The kinds that are not listed here (rules, hosts, ranges and so on) come first, then
+ * mappings. So a truncated list still has the changes of access, which are the hardest for the sender to foresee.
  */
 function rankOf(kind: ChangeKind): number {
   return ['mapping', 'file', 'data'].indexOf(kind);

@@ -71,9 +71,10 @@ export class StateDatabase implements StateSource {
   }
 
   /**
-   * Reads version `atLeast` or a newer one. The reads of one turn of the event loop share a transaction while it is new
-   * enough, as starting and ending one costs more than reading a leaf. So `atLeast` must be the newest version that any
-   * client may know.
+   * Reads version `atLeast` or a newer one. The reads of one turn of the event loop share a transaction while its
+   * version is at least `atLeast`, as starting and ending a transaction costs more than reading a leaf. The shared
+   * transaction does not see later writes. So pass the newest version that any client may know, or a client could get
+   * older data than it has already seen.
    */
   readInTurn<T>(atLeast: Version, query: (view: StateView) => T): T {
     return this.#reading(() => {
@@ -90,7 +91,8 @@ export class StateDatabase implements StateSource {
   }
 
   /**
-   * Makes the next `readInTurn` see everything that is applied by now. Some writes, such as reports, make no version.
+   * Makes the next `readInTurn` see everything that is applied by now. `atLeast` can't ensure that for writes that make
+   * no version, such as the reports of guests.
    */
   renewTurn(): void {
     assert(!this.#isReading, 'no read is under way');

@@ -67,9 +67,9 @@ export class StateMachine {
   readonly #settings: SettingsTable;
   readonly #checkpoints: StateCheckpoints;
   readonly #size: DatabaseSize;
-  /** The size of the file at an applied index, as it is asked for often. */
+  /** Caches the used size of the file at an applied index, as callers ask for it often. */
   #used: { readonly index: number; readonly bytes: number } | null = null;
-  readonly #walIndex: number;
+  readonly #walIndexHandle: number;
   /**
    * Whether the file had a table of the old layout (see table-layout.ts) when it was opened. If not, it never gets one.
    * @internal
@@ -101,7 +101,7 @@ export class StateMachine {
     this.#applyAll = db.transaction((entries, stopsAtLarge) => this.#applyRows(entries, stopsAtLarge));
     this.#position = this.#readPosition();
     checkKnownLevel(this.featureLevel, `${file} has`, UPGRADE_ADVICE);
-    this.#walIndex = reserveWalIndex(file);
+    this.#walIndexHandle = reserveWalIndex(file);
   }
 
   /**
@@ -198,7 +198,7 @@ export class StateMachine {
   }
 
   /**
-   * The version of the last erase; 0 if there was none.
+   * The version of the last erase (the command that removes old values); 0 if there was none.
    * @internal
    */
   get erasedVersion(): Version {
@@ -228,8 +228,8 @@ export class StateMachine {
   }
 
   /**
-   * Applies the entries before the first large one, which may be none. During a large preview, each entry counts as
-   * large.
+   * Applies the entries before the first large one, which may be none. An entry is large if it could block this thread
+   * for too long: pass it to `applyLarge`. While a worker runs a preview, each entry counts as large.
    */
   applyUpToLarge(entries: readonly Entry[]): AppliedEntries {
     if (!this.#largeJobs.isPreviewing) return this.#apply(entries, true);
@@ -257,8 +257,9 @@ export class StateMachine {
   }
 
   /**
-   * Applies a write as if it were the next entry, and rolls it back. A large one takes a worker thread, for which
-   * entries wait. Rejects if the state is closed first, or with a StoreError, which has no lasting effect.
+   * Applies a write as if it were the next entry, and rolls it back. A large write is previewed in a worker thread, and
+   * entries wait until that has ended. Rejects if the state is closed first, or with a StoreError, which has no lasting
+   * effect.
    * @internal
    */
   async preview(write: WriteCommand, options: PreviewOptions = {}): Promise<Preview> {
@@ -335,7 +336,7 @@ export class StateMachine {
     this.#largeJobs.close();
     this.#checkpoints.close();
     this.#db.close();
-    closeSync(this.#walIndex);
+    closeSync(this.#walIndexHandle);
   }
 
   #apply(entries: readonly Entry[], stopsAtLarge: boolean): AppliedEntries {
@@ -368,7 +369,9 @@ export class StateMachine {
       const command = readCommand(entry, position, this.#file);
       if (stopsAtLarge && command !== null && this.#commands.isLarge(command)) break;
       const effect =
-        command === null ? this.#applyOther(entry, position) : this.#commands.apply(command, position);
+        command === null
+          ? this.#applyWithoutCommand(entry, position)
+          : this.#commands.apply(command, position);
       changes.push(...effect.changes);
       results.push(effect.result);
       position = advance(position, entry, effect.updates);
@@ -380,7 +383,7 @@ export class StateMachine {
     return [position, { batch: { applied, version: position.version, changes }, results }];
   }
 
-  #applyOther({ payload }: Entry, before: Position): Effect {
+  #applyWithoutCommand({ payload }: Entry, before: Position): Effect {
     return payload.type === 'membership'
       ? this.#commands.applyMembership(payload.membership, before)
       : unchanged(before);
@@ -395,8 +398,8 @@ export class StateMachine {
   }
 
   /**
-   * The write-ahead log has everything since the last checkpoint, and SQLite syncs the file before it starts the log
-   * again. The directory has the names of both.
+   * The main file needs no sync here: the write-ahead log has everything since the last checkpoint, and SQLite syncs
+   * the main file before it restarts the write-ahead log. The directory is synced for the names of both files.
    */
   #filesToSync(): readonly string[] {
     return [`${this.#file}-wal`, dirname(this.#file)];

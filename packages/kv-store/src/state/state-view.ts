@@ -48,11 +48,16 @@ export interface HistoryChange {
   readonly isErased?: true;
 }
 
-/** The state at one version. Valid only inside `read`, or until its cursor is closed. */
+/**
+ * The state at one version. Valid only inside `read`, or until its cursor is closed.
+ *
+ * A value is hidden while there are values below its path, as `/a` is while `/a/b` exists. A leaf is a value that is
+ * not hidden. As in the Metad API, `host` in the methods on rules is a client's address, not a host record.
+ */
 export class StateView {
   readonly #db: Database.Database;
   readonly #statements: ReturnType<typeof prepareStatements>;
-  readonly #isOpen: () => boolean;
+  readonly #isInTransaction: () => boolean;
   #additions: ReturnType<typeof prepareAdditions> | null = null;
   #registry: RegistryView | null = null;
   #effects: VersionEffects | null = null;
@@ -60,11 +65,11 @@ export class StateView {
   /** Cached until the transaction ends. */
   #state: StateRow | null = null;
 
-  /** `isOpen` tells whether the connection has an open transaction. */
-  constructor(db: Database.Database, isOpen: () => boolean) {
+  /** `isInTransaction` asks the connection. */
+  constructor(db: Database.Database, isInTransaction: () => boolean) {
     this.#db = db;
     this.#statements = prepareStatements(db);
-    this.#isOpen = isOpen;
+    this.#isInTransaction = isInTransaction;
   }
 
   /** Must be called after a new transaction was started. */
@@ -303,12 +308,16 @@ export class StateView {
     return { applied, version, digest, featureLevel, historyStart };
   }
 
+  /** Asserts that the transaction is still open, and returns the statements. */
   #open(): ReturnType<typeof prepareStatements> {
-    assert(this.#isOpen(), 'a state view must be used inside its transaction');
+    assert(this.#isInTransaction(), 'a state view must be used inside its transaction');
     return this.#statements;
   }
 
-  /** Prepared at their first use, because a backup of release 0.1.0 lacks their tables. */
+  /**
+   * The statements that need tables of later releases. They are prepared at their first use, because a backup of
+   * release 0.1.0 lacks those tables.
+   */
   #openAdditions(): ReturnType<typeof prepareAdditions> {
     this.#open();
     this.#additions ??= prepareAdditions(this.#db);
@@ -318,6 +327,7 @@ export class StateView {
 
 type StateRow = [...LogIdRow, version: number, digest: string, featureLevel: number, historyStart: number];
 
+/** `expired` is null if the table `undo` has no row for the version. Only the history can have its old values then. */
 type HistoryRow = [
   version: number,
   time: number,
@@ -331,7 +341,7 @@ function changeOf([kind, path, before, mark]: PriorValue): HistoryChange {
 }
 
 /** The cast keeps SQLite from planning the statement again on each run, as it does for a plain parameter of LIMIT. */
-const COUNT = 'CAST(? AS INTEGER)';
+const LIMIT_PARAMETER = 'CAST(? AS INTEGER)';
 
 function prepareStatements(db: Database.Database) {
   return {
@@ -359,14 +369,14 @@ function prepareAdditions(db: Database.Database) {
     history: db
       .prepare<[before: number, limit: number], HistoryRow>(
         `SELECT version, time, author, changes, (SELECT NOT ${IS_UNDOABLE} FROM undo WHERE undo.version = history.version)
-         FROM history WHERE version <= ? ORDER BY version DESC LIMIT ${COUNT}`,
+         FROM history WHERE version <= ? ORDER BY version DESC LIMIT ${LIMIT_PARAMETER}`,
       )
       .raw(),
     undoable: db
       .prepare<[before: number, limit: number], [version: number, time: number, author: string]>(
         `SELECT version, time, author FROM undo
          WHERE ${IS_UNDOABLE} AND version <= min(?, (SELECT history_start FROM state))
-         ORDER BY version DESC LIMIT ${COUNT}`,
+         ORDER BY version DESC LIMIT ${LIMIT_PARAMETER}`,
       )
       .raw(),
     kept: new KeptBranches(db),
@@ -390,17 +400,19 @@ function prepareTree(db: Database.Database, table: TreeName) {
     value: db.prepare<[path: string], string>(`SELECT value FROM ${table} WHERE path = ?`).pluck(),
     leaves: db.prepare<[path: string, from: string, to: string], Leaf>(leaves).raw(),
     firstPage: db
-      .prepare<[path: string, from: string, to: string, limit: number], Leaf>(`${leaves} LIMIT ${COUNT}`)
+      .prepare<[path: string, from: string, to: string, limit: number], Leaf>(
+        `${leaves} LIMIT ${LIMIT_PARAMETER}`,
+      )
       .raw(),
     nextPage: db
       .prepare<[after: string, to: string, limit: number], Leaf>(
-        `${shown} AND path > ? AND path < ? ORDER BY path LIMIT ${COUNT}`,
+        `${shown} AND path > ? AND path < ? ORDER BY path LIMIT ${LIMIT_PARAMETER}`,
       )
       .raw(),
     count: db.prepare<[], number>(`SELECT count(*) FROM ${table}`).pluck(),
     values: db
       .prepare<[after: string, limit: number], Leaf>(
-        `SELECT path, value FROM ${table} WHERE path > ? ORDER BY path LIMIT ${COUNT}`,
+        `SELECT path, value FROM ${table} WHERE path > ? ORDER BY path LIMIT ${LIMIT_PARAMETER}`,
       )
       .raw(),
   };

@@ -20,7 +20,7 @@ import {
 } from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
 
-/** Everything that decides what the machines of a host see, and who they are. */
+/** Everything that decides what the guests of a host (the record of a VM) see, and who they are. */
 export interface HostAccess extends HostGrants, Pick<HostRecord, 'id' | 'tenant' | 'networks'> {
   readonly session: string | null;
 }
@@ -31,9 +31,9 @@ interface BeforeAndAfter<Value> {
   readonly after: Value;
 }
 
-/** A part of a version that may change who reads what. */
+/** A part of a version that may change who reads what. A Grant is a mapping with its access rules. */
 export type AccessChange =
-  /** `hasOlderData`: the host is new, and its branch has values from before this version. */
+  /** `hasOlderData`: the host is new, and its branch `/nodes/NAME` has values from before this version. */
   | ({ readonly type: 'host'; readonly hasOlderData: boolean } & BeforeAndAfter<HostAccess | null>)
   /**
    * An address that now has no registered host. `hasOlderData` is about the branch that its key `node` newly leads to.
@@ -41,7 +41,10 @@ export type AccessChange =
   | ({ readonly type: 'client'; readonly hasOlderData: boolean } & BeforeAndAfter<Grant>)
   | ({ readonly type: 'range' } & BeforeAndAfter<Grant | null>)
   | ({ readonly type: 'network' } & BeforeAndAfter<string | null>)
-  /** An undo has restored values of a host that has changed since. Only below `NEXT_GRANTS_LEVEL`, which refuses that. */
+  /**
+   * An undo has restored values of a host that has changed since. From `NEXT_GRANTS_LEVEL` on, the undo itself checks
+   * for such exposure, so this occurs only below that level.
+   */
   | { readonly type: 'restored'; readonly name: string; readonly after: HostAccess }
   /** The old values were not kept. */
   | { readonly type: 'unknown' };
@@ -81,8 +84,9 @@ export class VersionEffects {
   }
 
   /**
-   * Checks the next `limit` addresses of hosts after `after`, and returns those that may read another host's data. It
-   * only searches the texts of their grants, so it may return too many. `last` is null after the last address.
+   * Checks the next `limit` addresses of hosts after `after`, and returns the wide ones: those that may read another
+   * host's data. It only searches the texts of their grants, so it may return too many. `last` is null after the last
+   * address.
    */
   wideAddresses(after: string, limit: number): { readonly names: string[]; readonly last: string | null } {
     const last = this.#statements.lastAddress.get(after, limit) ?? null;
@@ -111,7 +115,7 @@ export class VersionEffects {
    * some.
    */
   keptPage(version: Version, kind: ChangeKind, page: { readonly after: string; readonly limit: number }) {
-    if (this.#statements.isWhole.get(version) !== 1 || this.hasTables(version)) return null;
+    if (this.#statements.isUndoable.get(version) !== 1 || this.hasTables(version)) return null;
     return this.#statements.keptPage.all(version, kind, page.after, page.limit);
   }
 
@@ -126,8 +130,8 @@ export class VersionEffects {
   }
 
   /**
-   * The hosts that the next `versions` kept versions after `after` removed. `last` is the last of those versions, or
-   * null.
+   * Looks at the next `versions` versions after `after` whose old values are kept for an undo, and returns the hosts
+   * that they removed. `last` is the last version that it looked at; null if there was none.
    */
   endedHosts(after: number, versions: number): { readonly hosts: EndedHost[]; readonly last: number | null } {
     const last = this.#statements.lastKept.get(after, versions) ?? null;
@@ -142,8 +146,9 @@ export class VersionEffects {
   }
 
   /**
-   * Like `accessChanges` for a write with these operations that has ended at `version`. A registration needs no old
-   * values for that, and need not read the rows that it has added.
+   * Like `accessChanges` for a write with these operations that has ended at `version`. For a registration (a write
+   * that only adds new hosts), the changes follow from the operations. That saves reading its old values and the rows
+   * that it has added.
    */
   *accessChangesBy(operations: Operations, version: Version): Generator<AccessChange | undefined> {
     const found = hostsToRegister(operations);
@@ -179,6 +184,9 @@ export class VersionEffects {
   /**
    * Yields the changes of access that a version made. Also yields undefined between steps, so that the caller can
    * pause. `undone` is the version that this one undid, if it is an undo.
+   *
+   * A changed mapping or rule list is reported as a change of the client's host, if that host is registered or has
+   * changed too. Otherwise it is reported as a change of the client.
    */
   *accessChanges(version: Version, undone: Version | null): Generator<AccessChange | undefined> {
     const listed = this.listed(version);
@@ -205,9 +213,10 @@ export class VersionEffects {
     }
     for (const name of clients) {
       const owner = this.#registry.binding(name)?.host;
-      const isOwned = owner !== undefined && (hosts.has(owner) || present.host(owner)?.isRegistered);
-      if (isOwned) hosts.add(owner);
-      yield isOwned
+      const isReportedWithHost =
+        owner !== undefined && (hosts.has(owner) || present.host(owner)?.isRegistered);
+      if (isReportedWithHost) hosts.add(owner);
+      yield isReportedWithHost
         ? undefined
         : this.#ofClient({ name, before: earlier.grant(name), after: present.grant(name) }, version);
     }
@@ -220,8 +229,8 @@ export class VersionEffects {
 
   #ofClient(change: BeforeAndAfter<Grant>, version: Version): AccessChange {
     const host = hostShownBy(change.after);
-    const isNew = host !== null && host !== hostShownBy(change.before);
-    return { type: 'client', ...change, hasOlderData: isNew && this.#hasOlderData(host, version) };
+    const showsOtherHost = host !== null && host !== hostShownBy(change.before);
+    return { type: 'client', ...change, hasOlderData: showsOtherHost && this.#hasOlderData(host, version) };
   }
 
   /**
@@ -277,8 +286,10 @@ function addressesWith(condition: string): string {
 }
 
 /**
- * SQL: whether an address may read data of another host. It allows for targets that are layers, or paths that are not
- * canonical.
+ * SQL: whether an address may read data of another host. With rules, that is so if a rule's path starts with `/nodes`
+ * and is not the host's own branch, starts with a wildcard, or is the root. Without rules, it is so if a mapping target
+ * other than the host's own branch contains `nodes` or a segment with a leading dot, or could be the root. These
+ * searches also work for layers (a JSON list of paths), and for paths that are not canonical.
  */
 const MAY_BE_WIDE = `iif(rules.host IS NOT NULL,
   instr(replace(rules, '"' || own || '"', ''), '"/nodes') OR instr(rules, '"/*') OR instr(rules, '"/"'),
@@ -307,7 +318,7 @@ function prepareStatements(db: Database.Database) {
       )
       .raw(),
     keptOf: db.prepare<[version: number, kind: string], AccessPrior>(`${kept} = ?`).raw(),
-    isWhole: db
+    isUndoable: db
       .prepare<[version: number], 0 | 1>(`SELECT ${IS_UNDOABLE} FROM undo WHERE version = ?`)
       .pluck(),
     keptPage: db
@@ -321,7 +332,8 @@ function prepareStatements(db: Database.Database) {
         'SELECT max(version) FROM (SELECT version FROM undo WHERE version > ? ORDER BY version LIMIT CAST(? AS INTEGER))',
       )
       .pluck(),
-    // The keys of a registered host's addresses go together with a change of its record.
+    // Finds removed host records, and removed keys `node`. A key is left out if the same version changed the record of
+    // the host that the key led to (`substr` cuts off `/nodes/`): the record then tells whether the host was removed.
     ended: db
       .prepare<[after: number, last: number], [kind: string, name: string, before: string]>(
         `SELECT kind, name, before FROM undo JOIN main.kept ON kept.version = undo.version AND kind IN ('host', 'mapping')

@@ -375,9 +375,9 @@ describe('the history', () => {
     expect([kept.length, prior.finish()]).toEqual([2, '[["data","/a"],["data","/b"]]']);
     for (const path of ['/c', '/d', '/e', '/f']) prior.note(['data', path, null]);
     expect([kept.length, prior.finish()]).toEqual([6, null]);
-    expect([prior.takesValues, prior.isOpen]).toEqual([true, true]);
+    expect([prior.takesValues, prior.takesNames]).toEqual([true, true]);
     prior.note(['data', '/g', 'z'.repeat(400)]);
-    expect([kept.length, prior.takesValues, prior.isOpen]).toEqual([0, false, false]);
+    expect([kept.length, prior.takesValues, prior.takesNames]).toEqual([0, false, false]);
   });
 
   test('has a limit in bytes, not in characters', () => {

@@ -25,7 +25,8 @@ export function decodeValues(text: string): readonly PriorValue[] | null {
 }
 
 /**
- * Whether the history is enough to undo these changes. A removal can be undone only from KeptValues, where it expires.
+ * Whether the history is enough to undo these changes. It is not if anything was removed: a removal can be undone only
+ * while KeptValues has its old values.
  */
 export function areUndoable(values: readonly PriorValue[]): boolean {
   return values.every(([, , , removed]) => removed === undefined);

@@ -7,8 +7,8 @@ export interface HistoryLimits {
   readonly maxVersions: number;
   readonly maxBytes: number;
   /**
-   * A version with larger changes is kept without the old values. If that is still too large, without the names as
-   * well.
+   * A version with larger changes is kept without the old values. If the changed names alone are too large, it is kept
+   * without them as well.
    */
   readonly maxVersionBytes: number;
 }

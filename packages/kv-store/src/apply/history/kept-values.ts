@@ -24,7 +24,10 @@ export function holdsNewNames(maxBytes: number, names: readonly string[]): boole
   return names.reduce((sum, name) => sum + rowBytes + Buffer.byteLength(name), 0) <= maxBytes;
 }
 
-/** SQL for a row of the table `undo`: whether its version can be undone. */
+/**
+ * SQL for a row of the table `undo`: whether its version can be undone. A row of the kind `erased` marks a version
+ * whose values an erase has removed.
+ */
 export const IS_UNDOABLE = `(expired = 0 AND NOT EXISTS (
   SELECT 1 FROM main.kept WHERE kept.version = undo.version AND kind = 'erased'))`;
 
@@ -36,9 +39,10 @@ export interface KeptVersion {
 
 /**
  * The old values that an undo needs, a row for each: those of versions that removed something, and those that are too
- * large for the history. The leader stamps a budget into each write. Above it, the oldest versions expire. An
- * expired version may have a million rows, so the versions after it remove them in small parts. Must run inside a
- * transaction.
+ * large for the history. They are in the table `kept`, and the table `undo` has a row for each of their versions. The
+ * leader stamps a budget in bytes into each write. Above that budget, the oldest versions expire: they can't be undone
+ * any more. An expired version may have a million rows, so the versions after it remove them in small parts. Must run
+ * inside a transaction.
  */
 export class KeptValues {
   readonly #db: Database.Database;
@@ -151,7 +155,7 @@ export class KeptWriter {
   readonly #removeAll: () => void;
   #rows = 0;
   #bytes = 0;
-  #isOver = false;
+  #isCancelled = false;
 
   constructor(maxBytes: number, add: (value: PriorValue) => void, removeAll: () => void) {
     this.maxBytes = maxBytes;
@@ -161,15 +165,16 @@ export class KeptWriter {
 
   /** 0 if nothing is kept. */
   get rows(): number {
-    return this.#isOver ? 0 : this.#rows;
+    return this.#isCancelled ? 0 : this.#rows;
   }
 
   get bytes(): number {
     return this.#bytes;
   }
 
-  get isOver(): boolean {
-    return this.#isOver;
+  /** Whether nothing of the version is kept: its values exceeded the budget, or `cancel` was called. */
+  get isCancelled(): boolean {
+    return this.#isCancelled;
   }
 
   add(value: PriorValue): void {
@@ -179,17 +184,17 @@ export class KeptWriter {
 
   /** Counts rows. The caller must add them if this returns true. */
   reserve(rows: number, textBytes: number): boolean {
-    if (this.#isOver) return false;
+    if (this.#isCancelled) return false;
     this.#rows += rows;
     this.#bytes += rows * rowBytes + textBytes;
-    this.#isOver = this.#bytes > this.maxBytes;
-    if (this.#isOver) this.cancel();
-    return !this.#isOver;
+    this.#isCancelled = this.#bytes > this.maxBytes;
+    if (this.#isCancelled) this.cancel();
+    return !this.#isCancelled;
   }
 
   /** Keeps nothing of the version. */
   cancel(): void {
-    this.#isOver = true;
+    this.#isCancelled = true;
     this.#removeAll();
   }
 }

@@ -6,8 +6,8 @@ import type { KeptWriter } from './kept-values.ts';
 const overhead = 16;
 
 /**
- * Stands for the KeptWriter if the write is from a cluster at the first feature level. Only the history gets its
- * values.
+ * Stands for the KeptWriter if the write is from a cluster at the first feature level. Such a write keeps its old
+ * values only in the history.
  */
 export const HISTORY_ONLY = 'historyOnly';
 
@@ -22,16 +22,20 @@ export interface Recording {
 /**
  * Collects the old values that one write replaces. They go to two tables:
  * - The history gets them as one text. If that is too large, it gets only the names, or nothing.
- * - KeptValues gets them if the write removes something, or if they are too large for the history.
+ * - KeptValues, from which an undo restores them, gets them if the write removes something, or if they are too large
+ *   for the history.
  */
 export class PriorValues {
-  /** Whether the change may be recorded without names: see `noteMany`. */
+  /**
+   * Whether a very large removal may be recorded without its names (`noteMany`). False at the first feature level,
+   * whose history also lacks the mark for a removed name.
+   */
   readonly takesMany: boolean;
   readonly #maxBytes: number;
   #keptWriter: KeptWriter | null;
   /** Values, or only names once the values are too large; null once the names are too large as well. */
   #noted: (PriorValue | ChangedName)[] | null = [];
-  #holdsValues: boolean;
+  #keepsValuesForHistory: boolean;
   #removesAny = false;
   #valuesLength = 0;
   #namesLength = 0;
@@ -41,35 +45,39 @@ export class PriorValues {
     this.takesMany = keptWriter !== HISTORY_ONLY;
     this.#maxBytes = maxBytes;
     this.#keptWriter = keptWriter === HISTORY_ONLY ? null : keptWriter;
-    this.#holdsValues = keptWriter !== null;
+    this.#keepsValuesForHistory = keptWriter !== null;
   }
 
   /** If false, `note` ignores `before`, so the caller need not read it. */
   get takesValues(): boolean {
-    return this.#holdsValues || this.#writesDirectly;
+    return this.#keepsValuesForHistory || this.#writesToKeptValues;
   }
 
   /** If false, `note` does nothing more. */
-  get isOpen(): boolean {
-    return this.#noted !== null || this.#writesDirectly;
+  get takesNames(): boolean {
+    return this.#noted !== null || this.#writesToKeptValues;
   }
 
   /** Whether the write removed something that can't be restored. */
-  get hasLost(): boolean {
-    return this.#removesAny && !this.#holdsValues && (this.#keptWriter === null || this.#keptWriter.isOver);
+  get hasLostValues(): boolean {
+    return (
+      this.#removesAny &&
+      !this.#keepsValuesForHistory &&
+      (this.#keptWriter === null || this.#keptWriter.isCancelled)
+    );
   }
 
   /** Adds the old value of a changed name. Call it once for each name. */
   note(value: PriorValue): void {
     const [kind, name, before, removed] = value;
     if (removed === 1) this.#removesAny = true;
-    if (this.#writesDirectly) this.#keptWriter?.add(value);
+    if (this.#writesToKeptValues) this.#keptWriter?.add(value);
     if (this.#noted === null) return;
     this.#namesLength += name.length + overhead;
     this.#valuesLength += name.length + (before?.length ?? 0) + overhead;
     const valueInHistory: PriorValue = this.takesMany ? value : [kind, name, before];
-    this.#noted.push(this.#holdsValues ? valueInHistory : [kind, name]);
-    if (this.#holdsValues && this.#valuesLength > this.#maxBytes) this.#dropValues();
+    this.#noted.push(this.#keepsValuesForHistory ? valueInHistory : [kind, name]);
+    if (this.#keepsValuesForHistory && this.#valuesLength > this.#maxBytes) this.#dropValues();
     if (this.#namesLength > this.#maxBytes) this.#noted = null;
   }
 
@@ -78,7 +86,7 @@ export class PriorValues {
    * is null.
    */
   noteMany(): KeptWriter | null {
-    if (this.#holdsValues) this.#dropValues();
+    if (this.#keepsValuesForHistory) this.#dropValues();
     this.#noted = null;
     this.#removesAny = true;
     return this.#keptWriter;
@@ -88,7 +96,7 @@ export class PriorValues {
   keepNothing(): void {
     this.#keptWriter?.cancel();
     this.#keptWriter = null;
-    this.#holdsValues = false;
+    this.#keepsValuesForHistory = false;
     this.#noted = null;
   }
 
@@ -98,17 +106,17 @@ export class PriorValues {
    */
   finish(): string | null {
     const text = this.#encodeNoted();
-    if (text === null && this.#holdsValues) {
+    if (text === null && this.#keepsValuesForHistory) {
       this.#dropValues();
       return this.#encodeNoted();
     }
-    if (this.#removesAny && this.#holdsValues) this.#keepNoted();
+    if (this.#removesAny && this.#keepsValuesForHistory) this.#keepNoted();
     return text;
   }
 
-  /** Whether each value goes directly to KeptValues. */
-  get #writesDirectly(): boolean {
-    return !this.#holdsValues && this.#keptWriter !== null && !this.#keptWriter.isOver;
+  /** Whether each value goes to KeptValues at once, because the values have become too large for the history. */
+  get #writesToKeptValues(): boolean {
+    return !this.#keepsValuesForHistory && this.#keptWriter !== null && !this.#keptWriter.isCancelled;
   }
 
   #encodeNoted(): string | null {
@@ -118,7 +126,7 @@ export class PriorValues {
 
   #dropValues(): void {
     this.#keepNoted();
-    this.#holdsValues = false;
+    this.#keepsValuesForHistory = false;
     this.#noted = this.#noted?.map(([kind, name]): ChangedName => [kind, name]) ?? null;
   }
 

@@ -7,7 +7,11 @@ import type { Leaf } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
 import { decodeRules } from '../tables/rule-table.ts';
 
-/** Reads the stored mappings and rules by client. Must run inside a transaction. */
+/**
+ * Reads the stored mappings and rules by client. A client is an address in a network: `10.0.0.5`, or `10.0.0.5@red`
+ * outside the default network. Its mapping is the branch `/CLIENT` of the mapping tree, and the column `rules.host` has
+ * the client too. Must run inside a transaction.
+ */
 export class ClientRows {
   readonly #statements: ReturnType<typeof prepareStatements>;
 
@@ -15,7 +19,7 @@ export class ClientRows {
     this.#statements = prepareStatements(db);
   }
 
-  /** The stored mapping and rules of a client. Includes hidden values of the mapping. */
+  /** The stored mapping and rules of a client. Includes hidden values of the mapping (`/a` while `/a/b` exists). */
   grant(client: string): Grant {
     const { from, to } = rangeBelow(`/${client}`);
     const rules = this.#statements.rules.get(client);
@@ -34,9 +38,10 @@ export class ClientRows {
   }
 
   /**
-   * The host that the client's key `node` leads to, and the version that set the key. Null outside the default network.
+   * The host NAME if the client's key `node` leads to `/nodes/NAME`, and the version that set the key. Null otherwise,
+   * and outside the default network.
    */
-  named(client: string): { readonly host: string; readonly since: Version } | null {
+  hostByNodeKey(client: string): { readonly host: string; readonly since: Version } | null {
     const row = client.includes('@') ? undefined : this.#statements.leaf.get(`/${client}/node`);
     const host = row && hostNamedBy(row.value);
     return row && host ? { host, since: row.version } : null;
@@ -58,22 +63,22 @@ export class ClientRows {
   }
 
   /**
-   * Rewrites commands on the mappings: the path of a whole network (see `networkPath`) becomes the paths of its
-   * clients.
+   * Rewrites commands on the mappings: the path of a whole network (`/` for the default network, else `/@NAME`) becomes
+   * the paths of its clients.
    */
   withinNetworks(commands: readonly TreeCommand[]): readonly TreeCommand[] {
     if (!commands.some(clearsNetwork)) return commands;
     const stored = this.#statements.mapped.all();
     const networks = new Set<string>();
-    const kept: TreeCommand[] = [];
+    const rewritten: TreeCommand[] = [];
     const survives = ([path]: Leaf) => !networks.has(networkNameOf(path.split('/', 2)[1] ?? ''));
     // Goes backwards, as clearing a network also removes the keys that earlier commands have set in it.
     for (const command of commands.toReversed()) {
       const cleared = clearedBy(command);
-      if (command.type === 'deleteValue') kept.push(command);
+      if (command.type === 'deleteValue') rewritten.push(command);
       if ('leaves' in command)
-        kept.push({ type: 'merge', tree: 'mapping', leaves: command.leaves.filter(survives) });
-      kept.push({
+        rewritten.push({ type: 'merge', tree: 'mapping', leaves: command.leaves.filter(survives) });
+      rewritten.push({
         type: 'delete',
         tree: 'mapping',
         paths: cleared.filter((path) => networkAt(path) === null),
@@ -85,7 +90,7 @@ export class ClientRows {
       .map((client) => `/${client}`);
     return [
       { type: 'delete', tree: 'mapping', paths: paths.length === stored.length ? [ROOT] : paths },
-      ...kept.reverse(),
+      ...rewritten.reverse(),
     ];
   }
 }
@@ -97,10 +102,10 @@ export function clearedBy(command: TreeCommand): readonly string[] {
   const network = networkAt(command.path);
   if (network === null) return [command.path];
   // The replacement of a network also replaces the clients of other networks for which it has leaves.
-  const foreign = command.leaves
+  const foreignClients = command.leaves
     .map(([path]) => clientAt(path))
     .filter((one) => networkNameOf(one) !== network);
-  return [command.path, ...new Set(foreign.map((client) => `/${client}`))];
+  return [command.path, ...new Set(foreignClients.map((client) => `/${client}`))];
 }
 
 export function clearsNetwork(command: TreeCommand): boolean {

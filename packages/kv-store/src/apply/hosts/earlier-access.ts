@@ -17,7 +17,9 @@ export type AccessPrior = readonly [kind: ChangeKind, name: string, before: stri
 export class EarlierAccess {
   readonly #rows: ClientRows;
   readonly #registry: RegistryView;
+  /** By client: the old values of its mapping keys. Null: the key did not exist. */
   readonly #keys = new Map<string, [key: string, value: string | null][]>();
+  /** By `KIND NAME`: the old values of rules and records. Null: the row did not exist. */
   readonly #others = new Map<string, string | null>();
 
   constructor(rows: ClientRows, registry: RegistryView, priors: Iterable<AccessPrior> = []) {
@@ -44,6 +46,7 @@ export class EarlierAccess {
     return JSON.parse(this.record('host', name) ?? 'null');
   }
 
+  /** The client's mapping with its rules. */
   grant(client: string): Grant {
     const present = this.#rows.grant(client);
     const mapping = new Map(present.mapping);

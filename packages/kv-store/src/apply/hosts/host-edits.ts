@@ -15,7 +15,8 @@ import type { RecordEdits } from './record-edits.ts';
 import { type IndexKind, indexName } from './registry-view.ts';
 
 /**
- * Changes hosts during one write, together with the owners of their addresses and their indexes.
+ * Changes hosts (the records of VMs) during one write, together with their indexes and bindings. A binding says which
+ * host owns a client, which is an address in a network. Each new binding starts an address lease, whose id is `tenure`.
  *
  * A registered host is one that a host command has put. Mappings make hosts, too: a free address of the default network
  * whose key `node` leads to `/nodes/NAME` belongs to the host NAME. Such a host follows its mappings and has no
@@ -25,23 +26,23 @@ export class HostEdits {
   readonly records: RecordEdits;
   readonly rows: ClientRows;
   /** The clients whose owner a host command has decided, whatever their mappings say. */
-  readonly settled = new Set<string>();
+  readonly decidedClients = new Set<string>();
   readonly #version: Version;
-  readonly #seed: string;
-  /** Set during an undo. It restores the records of registered hosts, so all their addresses count as `settled`. */
+  readonly #idSeed: string;
+  /** Set during an undo. It restores the records of registered hosts, so all their addresses count as `decidedClients`. */
   isUndoing = false;
-  #ids = 0;
+  #idCount = 0;
 
-  /** `seed` is the source of new ids. It must be equal on all nodes, and differ from the seed of every other entry. */
+  /** `idSeed` is the source of new ids. It must be equal on all nodes, and different for every entry. */
   constructor(
     records: RecordEdits,
     rows: ClientRows,
-    at: { readonly version: Version; readonly seed: string },
+    at: { readonly version: Version; readonly idSeed: string },
   ) {
     this.records = records;
     this.rows = rows;
     this.#version = at.version;
-    this.#seed = at.seed;
+    this.#idSeed = at.idSeed;
     records.discard();
   }
 
@@ -54,17 +55,21 @@ export class HostEdits {
   }
 
   /**
-   * Returns a new id in hexadecimal digits. It is a hash of the seed, so it is equal on all nodes and never repeats.
-   * The sender can't choose ids, because a retry of its request must be the same command.
+   * Returns a new id in hexadecimal digits. It is a hash of `idSeed`, so it is equal on all nodes and never repeats.
+   * The sender can't choose ids, because a retry of its request would have new random ids, and so would not be the same
+   * command.
    */
-  unique(length: number): string {
-    this.#ids += 1;
-    return hash('sha256', `${this.#seed} ${this.#ids}`).slice(0, length);
+  newId(length: number): string {
+    this.#idCount += 1;
+    return hash('sha256', `${this.#idSeed} ${this.#idCount}`).slice(0, length);
   }
 
-  /** The record of a new host, with new ids. */
+  /**
+   * The record of a new host, with new ids. A life is a host from its creation to its removal, and has its own `id`.
+   */
   newLife(): HostRecord {
-    const digits = this.unique(41);
+    // 24 digits for the host's id, and 17 for an instance id like those of EC2.
+    const digits = this.newId(41);
     const [id, instanceId] = [`h-${digits.slice(0, 24)}`, `i-${digits.slice(24)}`];
     return {
       id,
@@ -91,7 +96,7 @@ export class HostEdits {
 
   /** Gives the address to the host, with a new address lease. The host's record must have the address. */
   bind(client: string, host: string): void {
-    this.#bind(client, { host, since: this.#version, tenure: this.unique(16), bindsTokens: true });
+    this.#bind(client, { host, since: this.#version, tenure: this.newId(16), bindsTokens: true });
   }
 
   /** Frees a client for the host `name`, if its present owner is another host that is not registered. */
@@ -100,66 +105,77 @@ export class HostEdits {
     const host = owner === name ? null : this.host(owner);
     if (host === null || host.isRegistered) return;
     const addresses = host.addresses.filter((one) => one !== client);
-    this.#derive(owner, addresses.length === 0 ? null : { ...host, addresses });
+    this.#setWithoutHistory(owner, addresses.length === 0 ? null : { ...host, addresses });
     this.#bind(client, null);
   }
 
-  /** Updates the owners of these clients from their stored mappings and rules, which may have changed. */
+  /**
+   * Updates the owners of these clients from their stored mappings and rules, which may have changed. A client stays
+   * with a registered host, unless `#staysRegistered` releases it. Any other client goes to the host that its key
+   * `node` leads to, if `#adopt` allows that, and else has no owner.
+   */
   follow(clients: readonly string[]): void {
-    const left = new Set<string>();
+    const formerOwners = new Set<string>();
     for (const client of clients) {
       if (this.#staysRegistered(client)) continue;
       const binding = this.binding(client);
       const owner = binding && this.host(binding.host);
-      const named = this.rows.named(client);
+      const mapped = this.rows.hostByNodeKey(client);
       if (binding !== null && owner !== null) {
-        if (named?.host === binding.host) continue;
-        this.#derive(binding.host, { ...owner, addresses: owner.addresses.filter((one) => one !== client) });
-        left.add(binding.host);
+        if (mapped?.host === binding.host) continue;
+        this.#setWithoutHistory(binding.host, {
+          ...owner,
+          addresses: owner.addresses.filter((one) => one !== client),
+        });
+        formerOwners.add(binding.host);
       }
-      const isAdopted = named !== null && this.#adopt(named.host, client);
-      // The address keeps its lease: for a client of the Metad API a new target is an ordinary change, and its waits go
-      // on.
+      const isAdopted = mapped !== null && this.#adopt(mapped.host, client);
+      // The address keeps its lease: for a client of the Metad API a new target is an ordinary change, and its long
+      // polls go on.
       const lease = () => ({
-        tenure: binding?.tenure ?? this.unique(16),
+        tenure: binding?.tenure ?? this.newId(16),
         bindsTokens: binding?.bindsTokens ?? false,
       });
-      this.#bind(client, isAdopted ? { ...named, ...lease() } : null);
+      this.#bind(client, isAdopted ? { ...mapped, ...lease() } : null);
     }
     // Hosts without an address are removed last, as a host that moves to another address lives on.
-    for (const name of left) if (this.host(name)?.addresses.length === 0) this.#derive(name, null);
+    for (const name of formerOwners)
+      if (this.host(name)?.addresses.length === 0) this.#setWithoutHistory(name, null);
     for (const name of new Set(clients.map((client) => this.binding(client)?.host)))
       if (name !== undefined) this.#followSeed(name);
   }
 
   /** Writes the records and their indexes. `clients` are those whose mappings or rules have changed. */
   finish(clients: readonly string[], recording: Recording): NonNullable<ChangedRows['records']> | null {
-    const [hosts, owned, networks] = [new Set<string>(), new Set<string>(), new Set<string>()];
+    const [hosts, affectedClients, networks] = [new Set<string>(), new Set<string>(), new Set<string>()];
     const changed = this.records.changed();
     for (const { kind, name, stored, value } of changed) {
-      if (kind === 'address') owned.add(name);
+      if (kind === 'address') affectedClients.add(name);
       else if (kind === 'network') networks.add(name);
       else if (kind === 'range') networks.add(networkNameOf(name));
       else hosts.add(name.split('/', 1)[0] ?? name);
       if (kind === 'host') this.#reindex(name, stored, value);
     }
-    for (const name of hosts) for (const client of this.host(name)?.addresses ?? []) owned.add(client);
-    for (const client of new Set([...clients, ...owned])) {
+    for (const name of hosts)
+      for (const client of this.host(name)?.addresses ?? []) affectedClients.add(client);
+    for (const client of new Set([...clients, ...affectedClients])) {
       const binding = this.binding(client);
       if (binding !== null) hosts.add(binding.host);
       const hasRows = this.rows.has(client);
+      // The index `unnamed` has the clients with a mapping or rules but no host; `empty` has those with a host only.
       this.records.mark('unnamed', client, binding === null && hasRows);
-      // Only an address that had an owner can be marked already.
+      // Skips a needless removal: only an address that had an owner can be in the index `empty`.
       if (!hasRows || this.records.wasStored('address', client))
         this.records.mark('empty', client, binding !== null && !hasRows);
     }
     this.records.flush(recording, hosts);
-    return changed.length === 0 ? null : { clients: [...owned], networks: [...networks] };
+    return changed.length === 0 ? null : { clients: [...affectedClients], networks: [...networks] };
   }
 
   /**
-   * Replaces `follow` and `finish` for a registration. Its addresses were free and have a grant now, so only hosts need
-   * indexes.
+   * Replaces `follow` and `finish` for a registration, which is a write that only adds new hosts. Its addresses were
+   * free, and now have a host and a mapping or rules. So they belong in neither `unnamed` nor `empty`, and only the
+   * hosts need index rows.
    */
   finishNew(recording: Recording): NonNullable<ChangedRows['records']> {
     const clients: string[] = [];
@@ -176,15 +192,15 @@ export class HostEdits {
   /**
    * Whether a registered host keeps the client. Releases the address in two cases. It has lost both its mapping and its
    * rules, which is how programs of the Metad API remove a machine. Or its key `node` now leads to another host, whose
-   * machine must not get this host's boot files.
+   * guest must not get this host's boot files.
    */
   #staysRegistered(client: string): boolean {
     const name = this.binding(client)?.host;
     const host = name === undefined ? null : this.host(name);
     if (name === undefined || !host?.isRegistered) return false;
-    if (this.isUndoing || this.settled.has(client)) return true;
-    const named = this.rows.named(client);
-    const isReassigned = named?.since === this.#version && named.host !== name;
+    if (this.isUndoing || this.decidedClients.has(client)) return true;
+    const mapped = this.rows.hostByNodeKey(client);
+    const isReassigned = mapped?.since === this.#version && mapped.host !== name;
     if (!isReassigned && (this.rows.has(client) || this.records.stored.row('empty', client))) return true;
     const addresses = host.addresses.filter((one) => one !== client);
     this.save(name, { ...host, addresses, parked: addresses.length === 0 ? NO_GRANT : null });
@@ -199,22 +215,22 @@ export class HostEdits {
     const host = this.host(name);
     if (host === null) return;
     const instanceId = this.records.stored.instanceIdOf(host);
-    if (instanceId !== host.instanceId) this.#derive(name, { ...host, instanceId });
+    if (instanceId !== host.instanceId) this.#setWithoutHistory(name, { ...host, instanceId });
   }
 
   /**
-   * Adds a mapped client to a host, and returns whether it did. A registered host refuses: that would hand out its boot
-   * files.
+   * Adds a mapped client to a host, and returns whether it did. A registered host is refused: a mapping alone must not
+   * give an address the boot files of such a host.
    */
   #adopt(name: string, client: string): boolean {
     const host = this.host(name) ?? { ...this.newLife(), networks: [DEFAULT_NETWORK] };
     if (host.isRegistered || host.addresses.length >= MAX_HOST_ADDRESSES) return false;
-    this.#derive(name, { ...host, addresses: [...host.addresses, client] });
+    this.#setWithoutHistory(name, { ...host, addresses: [...host.addresses, client] });
     return true;
   }
 
   /** Sets or removes a host's record without history, as the change follows from the mappings. */
-  #derive(name: string, host: HostRecord | null): void {
+  #setWithoutHistory(name: string, host: HostRecord | null): void {
     this.records.set('host', name, host && JSON.stringify(host));
   }
 

@@ -26,9 +26,13 @@ import { PlannedGrants } from './planned-grants.ts';
 type HostChange = Omit<PutHost, 'type' | 'name' | 'creates' | 'takesOver'> & { readonly takesOver?: boolean };
 
 /**
- * Turns the registry commands of one write into edits of records, and into ordinary commands on the mappings, rules and
- * settings of each address. The plan is made in memory. So a conflict, such as a taken address, refuses the whole write
- * before a row changes.
+ * Turns the registry commands of one write (those on hosts, address ranges and networks) into edits of records, and
+ * into ordinary commands on the mappings, rules and settings of each address. The plan is made in memory. So a
+ * conflict, such as a taken address, refuses the whole write before a row changes.
+ *
+ * A host is the record of a VM. Each of its addresses has a grant: a mapping with its access rules. A host without an
+ * address keeps a `parked` grant for its next address. From `NEXT_GRANTS_LEVEL` on, a host also remembers in `next` the
+ * grants of its released addresses, so that a new address sees no more than they did.
  */
 export class HostPlan {
   readonly #hosts: HostEdits;
@@ -60,8 +64,8 @@ export class HostPlan {
       const conflict = this.#plan(operation);
       if (conflict !== null) return conflict;
     }
-    const guarded = isByAdmin ? null : findGuardedHost(this.#hosts, this.#grants);
-    if (guarded !== null) return needsAdmin(guarded);
+    const guardedHost = isByAdmin ? null : findGuardedHost(this.#hosts, this.#grants);
+    if (guardedHost !== null) return needsAdmin(guardedHost);
     return [...this.#grants.commands, { type: 'setSettings', settings: [...this.#settings] }];
   }
 
@@ -110,11 +114,13 @@ export class HostPlan {
     if (found === null && !command.creates) return { cause: 'noHost', host: name, address: '' };
     const host = found ?? { ...this.#hosts.newLife(), parked: unruledGrant(name) };
     // A host that moves out of a network must not be bound there again by that network's DHCP hook.
-    const left = new Set(addresses?.length ? host.addresses.map(networkNameOf) : []);
-    if (this.#keepsNextGrants) for (const network of leftNetworks(host, addresses ?? [])) left.add(network);
-    const isNowhere = found === null && !addresses?.length;
+    const networksToLeave = new Set(addresses?.length ? host.addresses.map(networkNameOf) : []);
+    if (this.#keepsNextGrants)
+      for (const network of leftNetworks(host, addresses ?? [])) networksToLeave.add(network);
+    const isNewWithoutAddress = found === null && !addresses?.length;
     const networks =
-      command.networks ?? (isNowhere ? [DEFAULT_NETWORK] : host.networks.filter((one) => !left.has(one)));
+      command.networks ??
+      (isNewWithoutAddress ? [DEFAULT_NETWORK] : host.networks.filter((one) => !networksToLeave.has(one)));
     return this.#change(name, host, { ...command, networks });
   }
 
@@ -159,7 +165,14 @@ export class HostPlan {
     return conflict;
   }
 
-  /** Plans any change of one host, and registers the host. All commands on a host's addresses end here. */
+  /**
+   * Plans any change of one host, and registers the host. All commands on a host's addresses end here. The steps are:
+   *
+   * 1. Free the added addresses, or report a conflict.
+   * 2. Give each added address a grant that is derived from the host's other grants. An address that stays gets only
+   *    the mapping or rules that the change has. A removed address loses both.
+   * 3. Carry over the session modes, set the boot files, and save the record.
+   */
   #change(name: string, host: HostRecord, change: HostChange): HostConflict | null {
     const addresses = change.addresses ?? host.addresses;
     const networks = [
@@ -173,26 +186,31 @@ export class HostPlan {
       const conflict = this.#free(address, change.takesOver ?? false);
       if (conflict !== null) return conflict;
     }
-    const isMoving = added.length + removed.length > 0 || addresses.length === 0 || host.next !== undefined;
-    const grants = this.#keepsNextGrants && isMoving ? this.#grantsOf(host, change) : null;
+    const needsAllGrants =
+      added.length + removed.length > 0 || addresses.length === 0 || host.next !== undefined;
+    const grants = this.#keepsNextGrants && needsAllGrants ? this.#grantsOf(host, change) : null;
     const grantFor = (address: string): Grant =>
       grants === null ? this.#copyFor(address, host, change) : nextGrant(grants, networkNameOf(address));
-    const last = grants && (grants.parked ?? narrowest(grants.addresses.map(([, grant]) => grant)));
-    const parked = addresses.length === 0 ? sortedGrant(last ?? grantFor('')) : null;
+    const grantToPark = grants && (grants.parked ?? narrowest(grants.addresses.map(([, grant]) => grant)));
+    // Below `NEXT_GRANTS_LEVEL`, the parked grant is the grant of a new address in the default network ('').
+    const parked = addresses.length === 0 ? sortedGrant(grantToPark ?? grantFor('')) : null;
     const next = grants === null ? [] : nextGrants(grants, { addresses, networks });
+    // Each remembered grant gets a copy of the change's mapping and rules, so each counts against the limits.
     if (!next.every(() => this.#fitsLimits(change))) return { cause: 'tooManyRows', host: name, address: '' };
     for (const address of addresses) {
       const grant = added.includes(address) ? grantFor(address) : change;
       if (!this.#fitsLimits(grant)) return { cause: 'tooManyRows', host: name, address };
       this.#grants.set(address, grant);
-      if (grant.mapping !== undefined || grant.rules !== undefined) this.#hosts.settled.add(address);
+      if (grant.mapping !== undefined || grant.rules !== undefined) this.#hosts.decidedClients.add(address);
     }
     for (const address of removed) this.#grants.set(address, NO_GRANT);
     this.#moveModes(name, host, { added, removed, session: change.session });
     const instanceId = change.instanceId ?? this.#presentInstanceId(name, host);
     if (change.files !== undefined) this.#setFiles(name, change.files);
     const identity = change.identity === undefined ? host.identity : (change.identity ?? undefined);
-    // Neutron finds a host by its instance id. So a write of data must not decide which machine gets an identity.
+    // With `followsSeed`, the instance id is read from the data. OpenStack's Neutron finds a host by its instance id,
+    // so a write of data could then decide which guest gets the host's identity tokens. A host with an identity
+    // therefore never follows its seed.
     const followsSeed =
       host.followsSeed && change.instanceId === undefined && !change.files?.length && identity === undefined;
     const tenant = change.tenant ?? host.tenant;
@@ -235,8 +253,8 @@ export class HostPlan {
 
   /** The grant of a new address below `NEXT_GRANTS_LEVEL`: a copy of the grant of one other address, or the parked grant. */
   #copyFor(address: string, host: HostRecord, change: HostChange): Grant {
-    const model = modelFor(address, host.addresses);
-    return withParts(model === undefined ? (host.parked ?? NO_GRANT) : this.#grants.get(model), change);
+    const source = addressToCopy(address, host.addresses);
+    return withParts(source === undefined ? (host.parked ?? NO_GRANT) : this.#grants.get(source), change);
   }
 
   /**
@@ -252,13 +270,13 @@ export class HostPlan {
   }
 
   /**
-   * The instance id that the host's machine has now. A machine that boots from a branch of the data has the id in that
-   * branch. If it got another id, cloud-init would set the machine up again.
+   * The instance id that the host's guest has now. A guest that boots from a branch of the data (its seed) has the id
+   * in that branch. If it got another id, cloud-init would set the guest up again.
    */
   #presentInstanceId(name: string, host: HostRecord): string {
     const { stored } = this.#hosts.records;
-    const own = host.addresses.filter((address) => stored.binding(address)?.host === name);
-    return (host.followsSeed ? stored.seededInstanceId(own) : undefined) ?? host.instanceId;
+    const storedAddresses = host.addresses.filter((address) => stored.binding(address)?.host === name);
+    return (host.followsSeed ? stored.seededInstanceId(storedAddresses) : undefined) ?? host.instanceId;
   }
 
   #filesOf(host: string): readonly string[] {
@@ -276,8 +294,8 @@ export class HostPlan {
   }
 
   /**
-   * Carries session modes that were set by address over to the host's new addresses. A mode that all its addresses
-   * share becomes the mode of the host.
+   * Carries session modes (whether reads need a session token) that were set by address over to the host's new
+   * addresses. A mode that all its addresses share becomes the mode of the host. The empty mode means that none is set.
    */
   #moveModes(
     name: string,
@@ -297,13 +315,14 @@ export class HostPlan {
     const modeOf = (address: string | undefined) =>
       address === undefined ? '' : this.#setting(CLIENT_MODE_SETTING + address);
     const first = modeOf(addresses[0]);
-    const isCommon = first !== '' && addresses.every((address) => modeOf(address) === first);
-    // Without history: settings have no undo, so an undo must leave the host with this mode.
-    if (isCommon) records.set('session', name, first);
+    const haveSameMode = first !== '' && addresses.every((address) => modeOf(address) === first);
+    // Set without history. The modes of the addresses are settings, which an undo does not bring back. So an undo must
+    // leave the host with this mode.
+    if (haveSameMode) records.set('session', name, first);
     if (session !== undefined) records.record('session', name, session);
-    if (isCommon || session !== undefined) for (const address of addresses) this.#setMode(address, '');
+    if (haveSameMode || session !== undefined) for (const address of addresses) this.#setMode(address, '');
     for (const address of added) {
-      const mode = modeOf(modelFor(address, [...removed, ...addresses]));
+      const mode = modeOf(addressToCopy(address, [...removed, ...addresses]));
       if (mode !== '' || records.get('session', name) !== null) this.#setMode(address, mode);
     }
     for (const address of removed) this.#setMode(address, '');
@@ -311,9 +330,7 @@ export class HostPlan {
 
   #setMode(address: string, mode: string): void {
     if (this.#setting(CLIENT_MODE_SETTING + address) === mode) return;
-    this.#settings
-      .set(CLIENT_MODE_SETTING + address, mode)
-      .set(SESSION_STAMP_SETTING, this.#hosts.unique(32));
+    this.#settings.set(CLIENT_MODE_SETTING + address, mode).set(SESSION_STAMP_SETTING, this.#hosts.newId(32));
   }
 
   #setting(name: string): string {
@@ -322,6 +339,6 @@ export class HostPlan {
 }
 
 /** The address that a new one is copied from: the first one in its network, or else the first one. */
-function modelFor(address: string, others: readonly string[]): string | undefined {
+function addressToCopy(address: string, others: readonly string[]): string | undefined {
   return others.find((one) => networkNameOf(one) === networkNameOf(address)) ?? others[0];
 }

@@ -5,9 +5,10 @@ import { clearedBy, clearsNetwork } from './client-rows.ts';
 import type { HostEdits } from './host-edits.ts';
 import type { PlannedGrants } from './planned-grants.ts';
 
-// Only a write with the mark `isByAdmin` may change a host that has an identity. This is checked when the write is
-// applied, because the host may get its identity after the sender's scopes were checked. So no race and no route gets
-// around the check, and a sender that forgets the mark is refused. RegistryUndo makes the same check for an undo.
+// Only a write with the mark `isByAdmin` may change a host that has an identity, which lets its guest get identity
+// tokens (JWTs). This is checked when the write is applied, because the host may get its identity after the sender's
+// scopes were checked. So no race and no route gets around the check, and a sender that forgets the mark is refused.
+// RegistryUndo makes the same check for an undo.
 
 export function needsAdmin(host: string): HostConflict {
   return { cause: 'needsAdmin', host, address: '' };
@@ -26,7 +27,7 @@ export function findGuardedHost(hosts: HostEdits, grants: PlannedGrants): string
     if (hasIdentity(host) || hosts.host(host)?.identity !== undefined) return host;
   }
   if (stored.names('identity', { limit: 1 }).length === 0) return null;
-  // A change of a mapping or of rules can also release the address.
+  // The mappings and rules of such a host's addresses are guarded too. A change of them can even release the address.
   const clients = new Set(grants.commands.flatMap(clientsOf));
   if (grants.commands.some((one) => 'tree' in one && one.tree === 'mapping' && clearsNetwork(one)))
     for (const name of stored.names('identity', { limit: Number.MAX_SAFE_INTEGER }))

@@ -1,24 +1,27 @@
 import { type HostGrants, isSameGrant, narrowest, nextGrant } from '../../commands/host-model.ts';
 import { type Grant, type HostRecord, type NetworkGrant, networkNameOf } from '../../commands/registry.ts';
 
-// Maintains `HostRecord.next`: the grants of a host's released addresses. From `NEXT_GRANTS_LEVEL` on, a new address gets
-// the grant that it would get if the host still had those addresses. So a release loses no restriction.
+// Maintains `HostRecord.next`: the grants (mappings with their rules) of a host's released addresses. From
+// `NEXT_GRANTS_LEVEL` on, a new address gets the grant that it would get if the host still had those addresses. So
+// releasing an address and binding another one never lets the host read more.
 
 /**
- * Returns `HostRecord.next` for a host that had the grants `before`, and now has these addresses and sorted networks.
+ * Returns `HostRecord.next` for a host that had the grants `before`, and now has these addresses and sorted networks. A
+ * network needs no item if the host never had a grant there, or if its present addresses there already give a new
+ * address the same grant.
  */
 export function nextGrants(
   before: HostGrants,
   { addresses, networks }: Pick<HostRecord, 'addresses' | 'networks'>,
 ): NetworkGrant[] {
-  const known = new Map(before.addresses);
-  const used = new Set([...known.keys()].map(networkNameOf));
-  for (const [network] of before.next) used.add(network);
+  const grantsBefore = new Map(before.addresses);
+  const networksWithGrant = new Set([...grantsBefore.keys()].map(networkNameOf));
+  for (const [network] of before.next) networksWithGrant.add(network);
   const byNetwork = Map.groupBy(addresses, networkNameOf);
   return networks.flatMap((network): NetworkGrant[] => {
-    if (!used.has(network)) return [];
+    if (!networksWithGrant.has(network)) return [];
     const grant = nextGrant(before, network);
-    const present = byNetwork.get(network)?.map((address) => known.get(address) ?? grant);
+    const present = byNetwork.get(network)?.map((address) => grantsBefore.get(address) ?? grant);
     return present && isSameGrant(narrowest(present), grant) ? [] : [[network, sortedGrant(grant)]];
   });
 }
@@ -28,12 +31,14 @@ export function nextGrants(
  * released. The host would leave these networks too if it still had its addresses there.
  */
 export function leftNetworks(host: HostRecord, addresses: readonly string[]): readonly string[] {
-  const entered = addresses.filter((address) => !host.networks.includes(networkNameOf(address)));
-  const isParked = host.addresses.length === 0;
-  if (addresses.length === 0 || (!isParked && entered.length === 0)) return [];
+  const addressesInNewNetworks = addresses.filter(
+    (address) => !host.networks.includes(networkNameOf(address)),
+  );
+  const hasNoAddress = host.addresses.length === 0;
+  if (addresses.length === 0 || (!hasNoAddress && addressesInNewNetworks.length === 0)) return [];
   if (host.next !== undefined) return host.next.map(([network]) => network);
   // The host never had an address, or lost it at a lower feature level.
-  return isParked && entered.length === addresses.length ? host.networks : [];
+  return hasNoAddress && addressesInNewNetworks.length === addresses.length ? host.networks : [];
 }
 
 /** Returns the grant with its mapping, its rules, or both replaced. An undefined part stays. */

@@ -8,23 +8,26 @@ interface PlannedGrant {
   rules: Grant['rules'];
 }
 
-/** The mappings and rules as the commands of a write leave them, before any row changes. */
+/**
+ * The grants (the mapping and the rules of each client address) as the commands of a write leave them, before any row
+ * changes.
+ */
 export class PlannedGrants {
   readonly commands: ContentCommand[] = [];
   readonly #rows: ClientRows;
   readonly #clients = new Map<string, PlannedGrant>();
   readonly #clearedNetworks = new Set<string>();
   /** The number of `commands` that `#clients` reflects. The others are evaluated only when `get` needs their result. */
-  #followed = 0;
+  #evaluatedCount = 0;
 
   constructor(rows: ClientRows) {
     this.#rows = rows;
   }
 
   get(client: string): Grant {
-    for (const command of this.commands.slice(this.#followed)) this.#follow(command);
-    this.#followed = this.commands.length;
-    const { mapping, rules } = this.#of(client);
+    for (const command of this.commands.slice(this.#evaluatedCount)) this.#evaluate(command);
+    this.#evaluatedCount = this.commands.length;
+    const { mapping, rules } = this.#plannedGrantOf(client);
     return { mapping: [...mapping], rules };
   }
 
@@ -45,21 +48,23 @@ export class PlannedGrants {
     else if (rules !== undefined) this.commands.push({ type: 'setRules', rules: [[client, rules]] });
   }
 
-  #follow(command: ContentCommand): void {
+  #evaluate(command: ContentCommand): void {
     if (command.type === 'setRules')
-      for (const [client, rules] of command.rules) this.#of(client).rules = rules;
-    if (command.type === 'deleteRules') for (const client of command.hosts) this.#of(client).rules = null;
+      for (const [client, rules] of command.rules) this.#plannedGrantOf(client).rules = rules;
+    if (command.type === 'deleteRules')
+      for (const client of command.hosts) this.#plannedGrantOf(client).rules = null;
     if (!('tree' in command) || command.tree !== 'mapping') return;
     for (const path of clearedBy(command)) this.#clear(path);
-    if (command.type === 'deleteValue') this.#of(clientAt(command.path)).mapping.delete(keyAt(command.path));
+    if (command.type === 'deleteValue')
+      this.#plannedGrantOf(clientAt(command.path)).mapping.delete(keyAt(command.path));
     for (const [path, value] of 'leaves' in command ? command.leaves : [])
-      this.#of(clientAt(path)).mapping.set(keyAt(path), value);
+      this.#plannedGrantOf(clientAt(path)).mapping.set(keyAt(path), value);
   }
 
   #clear(path: string): void {
     const network = networkAt(path);
     if (network === null) {
-      const [{ mapping }, cleared] = [this.#of(clientAt(path)), keyAt(path)];
+      const [{ mapping }, cleared] = [this.#plannedGrantOf(clientAt(path)), keyAt(path)];
       for (const key of mapping.keys()) if (isAtOrBelow(key, cleared)) mapping.delete(key);
       return;
     }
@@ -67,7 +72,7 @@ export class PlannedGrants {
     for (const [client, { mapping }] of this.#clients) if (networkNameOf(client) === network) mapping.clear();
   }
 
-  #of(client: string): PlannedGrant {
+  #plannedGrantOf(client: string): PlannedGrant {
     let planned = this.#clients.get(client);
     if (planned === undefined) {
       const { mapping, rules } = this.#rows.grant(client);

@@ -15,14 +15,17 @@ interface Edit {
   prior?: string | null;
 }
 
-/** Collects the changes that one write makes to the table `registry`, so that the write can still be refused. */
+/**
+ * Collects the changes that one write makes to the table `registry` (hosts, address ranges, networks and their
+ * indexes). It keeps them in memory until `flush`, so that the write can still be refused.
+ */
 export class RecordEdits {
   /** Reads the rows as they were before this write. Does not show the collected changes. */
   readonly stored: RegistryView;
   readonly reports: ReportTable;
   /**
-   * In the order of their first use, even a read. The history lists the records in this order, so it must be equal on
-   * all nodes.
+   * In the order in which the write first read or changed the rows. The history lists the records in this order, so it
+   * must be equal on all nodes.
    */
   #edits: Edit[] = [];
   /** By kind, then by name: a key made of both would have to be copied and hashed for each look-up. */
@@ -82,12 +85,14 @@ export class RecordEdits {
 
   /**
    * Writes the rows. `hosts` are those of which any part has changed. The history gets their records even if the
-   * records are unchanged, so that an undo knows which life, with which addresses, the version was about.
+   * records are unchanged, so that an undo knows the id and the addresses that each host had at this version.
    */
   flush({ version, prior }: Recording, hosts: ReadonlySet<string>): void {
     for (const { kind, name, stored, value, prior: before } of this.#edits) {
+      // The column `touched` of a host has the last version that changed any part of it, such as a boot file.
       const isTouched = kind === 'host' && value !== null && hosts.has(name);
       if (before !== undefined && isRecordKind(kind) && (before !== value || isTouched))
+        // The fourth item, 1, marks a removal.
         prior?.note(value === null ? [kind, name, before, 1] : [kind, name, before]);
       if (value === stored) {
         if (isTouched) this.#touch.run(version, name);

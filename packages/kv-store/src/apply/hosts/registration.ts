@@ -10,10 +10,10 @@ import type { RecordEdits } from './record-edits.ts';
 import { mapsSeed } from './registry-view.ts';
 
 /*
- * A registration is a write that only adds new hosts, with any data. It is planned like any other write, so it has the
- * same refusals. Then its plan saves work:
+ * A registration is a write that only adds new hosts (records of VMs), with any data. It is planned like any other
+ * write, so it has the same refusals. Then its plan saves work:
  *
- * - Its addresses were free, so no owner has to follow a mapping (`HostEdits.finishNew`).
+ * - Its addresses were free, so no other host can lose an address by the new mappings (`HostEdits.finishNew`).
  * - Its changes of access come from its operations, not from the history (`VersionEffects.accessChangesBy`).
  * - If its data fill the empty branches of its hosts, its preview comes from the plan too (`planPreview`).
  *
@@ -60,7 +60,10 @@ export function isRegistration(operations: Operations, records: RecordEdits): bo
   return hosts !== null && areNew(hosts, records);
 }
 
-/** Call it after the plan. The history lists records in the order of their first use, and this check uses them. */
+/**
+ * Call it after the plan. The history lists records in the order of their first use, and this check reads records, so
+ * an earlier call would change that order.
+ */
 function areNew(hosts: readonly PutHost[], records: RecordEdits): boolean {
   return hosts.every(({ name }) => !records.wasStored('host', name));
 }
@@ -81,15 +84,15 @@ export function hostsToRegister(operations: Operations): readonly PutHost[] | nu
 }
 
 /**
- * Whether the command alone determines the new host. It does not if it takes addresses over, if its empty grant needs a
- * row in the index `empty`, or if the data may decide its instance id.
+ * Whether the command alone determines the new host. It does not if it takes addresses over, if it gives its addresses
+ * neither a mapping nor rules (they then need rows in the index `empty`), or if the data may decide its instance id.
  */
 function isSelfContained({ creates, takesOver, mapping, rules }: PutHost): boolean {
   if (!creates || takesOver || (mapping?.length === 0 && rules == null)) return false;
   return mapping === undefined || (mapping.length <= MAX_KEYS && !mapsSeed(mapping));
 }
 
-/** The grant of each address of a new host, as it would be read from the rows. */
+/** The grant (mapping and rules) of each address of a new host, as it would be read from the rows. */
 export function firstGrantOf(host: PutHost): Grant {
   const { mapping, rules } = withParts(unruledGrant(host.name), host);
   return mapping.length <= 1 ? { mapping, rules } : sortedGrant({ mapping: [...new Map(mapping)], rules });

@@ -16,11 +16,12 @@ import type { Version } from '../../commands/version.ts';
  * The kinds of index rows in the table `registry`. They follow from the records, mappings and rules, and have no
  * history.
  *
- * - `address`: the Binding of a client.
- * - `id`, `instance`, `member`: the hosts by id, by instance id and by network; see `indexName`.
+ * - `address`: the Binding of a client (an address such as `10.0.0.5@red`), which names the host that owns it.
+ * - `id`, `instance`, `member`: the hosts by id, by instance id and by network; see `indexName`. `member` is not about
+ *   the members of the cluster.
  * - `unnamed`: the clients that have a mapping or rules, but no host.
  * - `empty`: the clients that have a host, but neither a mapping nor rules.
- * - `identity`: the hosts that have an identity.
+ * - `identity`: the hosts that can get identity tokens.
  */
 export type IndexKind = 'address' | 'id' | 'instance' | 'member' | 'unnamed' | 'empty' | 'identity';
 export type RowKind = RecordKind | IndexKind | 'report';
@@ -30,8 +31,8 @@ export interface RecordRow {
   /** The version that set the value. */
   readonly version: Version;
   /**
-   * The version of the last change. For a host this includes its files, its session mode, and the grants of its
-   * addresses.
+   * The version of the last change. For a host this includes its files, its session mode, and the mappings and rules of
+   * its addresses.
    */
   readonly touched: Version;
 }
@@ -55,7 +56,11 @@ export function indexName(key: string, host: string): string {
   return `${encodeURIComponent(key)}/${host}`;
 }
 
-/** Reads hosts, ranges and networks. Every look-up uses the primary key. Must run inside a transaction. */
+/**
+ * Reads the table `registry`: hosts (the records of VMs), address ranges and networks. Every look-up uses the primary
+ * key. For ranges of names: `NAME\0` is the first name after NAME, U+10FFFF is the last character, and `0` follows `/`.
+ * Must run inside a transaction.
+ */
 export class RegistryView {
   readonly #statements: ReturnType<typeof prepareStatements>;
 
@@ -148,8 +153,8 @@ export class RegistryView {
   }
 
   /**
-   * The report of a host, if it has the host's present ids. A write of data can change the instance id and leave an old
-   * report.
+   * The report that the host's guest posted after its boot, if the report has the host's present id and instance id. A
+   * write of data can change the instance id and leave an old report.
    */
   report(name: string): Report | undefined {
     const report = this.#parsed<Report>('report', name);
@@ -171,9 +176,11 @@ export class RegistryView {
   seededInstanceId(clients: readonly string[]): string | undefined {
     const { seedKey, leaf } = this.#statements;
     for (const client of clients) {
+      // The full path of the instance id in the mapping tree. `key` is the mapping key at or above that path.
       const whole = `/${client}${SEED_KEY}${INSTANCE_ID}`;
       const [key, target] = seedKey.get({ key: `/${client}${SEED_KEY}`, whole }) ?? [];
       if (key === undefined || target === undefined) continue;
+      // A key may lead to several paths (layers), of which the last one wins.
       for (const layer of targetsOf(target).toReversed()) {
         const found = leaf.get(canonicalPath(layer + whole.slice(key.length)));
         if (found !== undefined) return found;

@@ -4,18 +4,20 @@ import type { SigningKey } from '../../commands/issuer.ts';
 const MAX_LEAD_MS = 60_000;
 
 /**
- * Returns the signing keys with dates that fit the corrected `time`, or null if their dates already fit.
+ * Returns the signing keys of identity tokens with dates that fit the corrected `time`, or null if their dates already
+ * fit.
  *
- * After the time has gone back, keys from the future would sign for too long. So the whole schedule moves back, until
- * the newest key is published now. But the earlier time may be the wrong one. If the later time returns and thereby
- * ends all keys at once, they get their former dates again.
+ * - The time has gone back, so keys were published in the future and would sign for too long. The whole schedule then
+ *   moves back, until the newest key is published now. Each key remembers its old dates in `former`.
+ * - That step back was itself the mistake, and the time has jumped forward again. All moved keys have then stopped
+ *   signing at once, and they get their `former` dates again.
  */
 export function redatedKeys(keys: readonly SigningKey[], time: number): SigningKey[] | null {
   const leadMs = lastPublished(keys) - time;
   if (leadMs > MAX_LEAD_MS) return keys.map((key) => movedBack(key, { leadMs, time }));
-  const haveRunOut =
+  const haveAllMovedKeysEnded =
     keys.length > 0 && keys.every((key) => key.signsUntil <= time && key.former !== undefined);
-  if (!haveRunOut) return null;
+  if (!haveAllMovedKeysEnded) return null;
   const restored = keys.map(({ former, ...key }) => ({ ...key, ...former }));
   return lastPublished(restored) <= time ? restored : null;
 }

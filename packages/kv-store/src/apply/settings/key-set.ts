@@ -11,7 +11,7 @@ import {
 import type { Setting } from '../../commands/state-content.ts';
 import { redatedKeys } from './key-dates.ts';
 
-/** The issuer and the public keys in the state. */
+/** The issuer of identity tokens (JWTs that name a host), and the public keys with which the voters sign them. */
 export interface KeySet {
   /** Null: identity is off, and there are no keys. */
   readonly issuer: Issuer | null;
@@ -53,7 +53,7 @@ export function settingsAfter(before: KeySet, command: IssuerCommand, context: K
   return [[ISSUER_SETTING, issuer === null ? '' : JSON.stringify(issuer)], ...settings];
 }
 
-/** The settings that remove these keys. */
+/** The settings that remove these keys: an empty value removes a setting. */
 export function withdrawals(keys: readonly SigningKey[]): Setting[] {
   return keys.map(({ id }) => [SIGNING_KEY_SETTING + id, '']);
 }
@@ -68,10 +68,10 @@ function keysAfter(
       return keys.map((key) => underIssuer(key, issuer, time));
     case 'addKey': {
       const { id, node, algorithm, publicKey, follows } = command;
-      const own = keys.filter((key) => key.node === node);
-      const isWanted = voters.has(node) && issuer.algorithms.includes(algorithm);
-      if (!isWanted || own.length >= MAX_NODE_KEYS || keys.some((key) => key.id === id)) return keys;
-      const start = Math.max(time, own.find((key) => key.id === follows)?.signsUntil ?? time);
+      const nodeKeys = keys.filter((key) => key.node === node);
+      const isKeyAllowed = voters.has(node) && issuer.algorithms.includes(algorithm);
+      if (!isKeyAllowed || nodeKeys.length >= MAX_NODE_KEYS || keys.some((key) => key.id === id)) return keys;
+      const start = Math.max(time, nodeKeys.find((key) => key.id === follows)?.signsUntil ?? time);
       const signsUntil = start + issuer.rotationSeconds * 1000;
       const isReplaced = (key: SigningKey) =>
         key.node === node && key.algorithm === algorithm && key.id !== follows && key.signsUntil >= start;
@@ -100,18 +100,22 @@ function keysAfter(
 }
 
 /**
- * Adapts a key to new settings of the issuer. A key that still signs must outlive longer tokens, and obey a shorter
- * rotation.
+ * Adapts a key to new settings of the issuer. If the key still signs, it must stay published for a longer token
+ * lifetime, and stop signing earlier under a shorter rotation period.
  */
 function underIssuer(key: SigningKey, issuer: Issuer, time: number): SigningKey {
   if (key.signsUntil <= time) return key;
   if (!issuer.algorithms.includes(key.algorithm)) return endingBy(key, time);
   const lifetimeSeconds = Math.max(key.lifetimeSeconds, issuer.lifetimeSeconds);
-  // A key is published at most half a period before it begins, so unchanged settings end no key early.
+  // The limit is 1.5 rotation periods, in milliseconds. A key is published at most half a period before it starts to
+  // sign, and signs for one period. So unchanged settings end no key early.
   return endingBy({ ...key, lifetimeSeconds }, time + issuer.rotationSeconds * 1500);
 }
 
-/** Makes a key stop signing at `time` at the latest. A key that is ended early never gets its former dates back. */
+/**
+ * Makes a key stop signing at `time` at the latest. A key that is ended early loses its `former` dates, so that
+ * `redatedKeys` can't make it sign again.
+ */
 function endingBy(key: SigningKey, time: number): SigningKey {
   if (key.signsUntil <= time) return key;
   const { former: _, ...ended } = key;

@@ -2,8 +2,9 @@ import type { Membership } from '@metad/raft-core';
 import type { Setting } from '../../commands/state-content.ts';
 import type { SettingsReader } from './key-set.ts';
 
-// A learner that joins by an invitation uses the invitation up once, and gets a rejoin record. With that record it can
-// join again without another use. The records and the counts of uses are settings, but they make no version. So a group
+// An invited learner is a read replica that joins the cluster by itself, with a secret invitation that allows a number
+// of uses. Its first join counts as one use, and gives it a rejoin record. With that record it can join again after an
+// absence, without another use. The records and the counts of uses are settings, but they make no version. So a group
 // of learners that scales up and down can't push an operator's changes out of the history.
 
 /** The setting of a rejoin record is this prefix and the node id. */
@@ -14,7 +15,9 @@ export const INVITATION_USES_SETTING = 'invitation-uses/';
 /** The number of former members whose rejoin records are kept. Part of the format. */
 export const MAX_FORMER_RECORDS = 1000;
 
-/** Records that the learner with this key has joined by an invitation, and that no operator has removed it since. */
+/**
+ * Records that the learner with this public key has joined by an invitation, and that no operator has removed it since.
+ */
 export interface RejoinRecord {
   readonly key: string;
   readonly invitation: string;
@@ -47,6 +50,7 @@ export function rejoinSettingsAfter(
     `${REJOIN_SETTING}${node}`,
     JSON.stringify({ key: record.key, invitation: record.invitation, index }),
   ];
+  // A learner has joined. The `instance` of an invited learner is its public key.
   for (const [node, { instance: key = '', invitation }] of after.nodes) {
     if (invitation === undefined || before.nodes.has(node)) continue;
     const record = readRejoinRecord(stored, node);
@@ -57,6 +61,7 @@ export function rejoinSettingsAfter(
     ];
     return [saved(node, { key, invitation }), uses];
   }
+  // A learner has left. Its record gets the index of this entry, by which the oldest records are found.
   for (const [node, { invitation }] of before.nodes) {
     const record = invitation === undefined || after.nodes.has(node) ? null : readRejoinRecord(stored, node);
     if (record !== null) return [saved(node, record), ...removalsOfOldest(stored, before)];
@@ -64,7 +69,10 @@ export function rejoinSettingsAfter(
   return [];
 }
 
-/** The settings that remove the records of the learners that left first, so that one more record fits the limit. */
+/**
+ * The settings that remove the records of the learners that left first, so that one more record fits
+ * `MAX_FORMER_RECORDS`. An empty value removes a setting.
+ */
 function removalsOfOldest(stored: SettingsReader, { nodes }: Membership): Setting[] {
   const members = new Set([...nodes.keys()].map((node) => `${REJOIN_SETTING}${node}`));
   return stored

@@ -3,8 +3,9 @@ import { clientAt } from '../../commands/registry.ts';
 import type { Version } from '../../commands/version.ts';
 
 /**
- * What one command changed, for waiting readers. It has names and no values: an affected reader reads again. A
- * command that changes nothing makes no version and no Change.
+ * What one command changed, for readers that wait in a long poll or a stream. It has names and no values: an affected
+ * reader reads again. A command that changes nothing makes no version and no Change. Despite its name, the field
+ * `hosts` has client addresses or networks, never host records.
  */
 export type Change =
   | ({ readonly type: 'data'; readonly version: Version } & ChangedLeaves)
@@ -20,8 +21,9 @@ export type Change =
   | { readonly type: 'reset'; readonly version: Version };
 
 /**
- * All leaves that appeared, disappeared or changed their value, each once. Includes leaves that a new leaf below them
- * hides, and leaves that are no longer hidden. Does not include hidden values.
+ * All leaves that appeared, disappeared or changed their value, each once. A value is hidden while there are values
+ * below its path, as `/a` is while `/a/b` exists. So a leaf also disappears when it becomes hidden, and appears when it
+ * is no longer hidden. A value that stays hidden is not included.
  */
 export interface ChangedLeaves {
   /** Those that appeared come first. */
@@ -50,7 +52,10 @@ export interface ChangedRows {
   readonly rules: readonly string[] | null;
   /** Whether settings changed, which concern no reader of the trees. */
   readonly hasNewSettings?: boolean;
-  /** Null or absent if no record changed. */
+  /**
+   * The clients and networks that changed records (hosts, ranges, networks) affect. Null or absent if no record
+   * changed.
+   */
   readonly records?: { readonly clients: readonly string[]; readonly networks: readonly string[] } | null;
 }
 
@@ -66,7 +71,7 @@ export function changesOf(
   const changes: Change[] = [];
   if (data !== null) changes.push({ type: 'data', version: next, ...data });
   if (hasNewSettings) changes.push({ type: 'data', version: next, paths: [], appeared: 0 });
-  if (mapping !== null) changes.push({ type: 'mapping', version: next, hosts: hostsOf(mapping) });
+  if (mapping !== null) changes.push({ type: 'mapping', version: next, hosts: clientsOf(mapping) });
   if (rules !== null) changes.push({ type: 'rules', version: next, hosts: rules });
   if (records) changes.push({ type: 'owner', version: next, hosts: records.clients });
   if (records?.networks.length) changes.push({ type: 'network', version: next, hosts: records.networks });
@@ -74,7 +79,7 @@ export function changesOf(
 }
 
 /** The clients that changed leaves of the mapping tree belong to, without duplicates. */
-export function hostsOf({ paths }: ChangedLeaves): string[] {
+export function clientsOf({ paths }: ChangedLeaves): string[] {
   return [...new Set(paths.map(clientAt))];
 }
 
@@ -84,9 +89,10 @@ export function joinChanges(one: TreeChange | null, other: TreeChange | null): T
   if (one === 'many' || other === 'many') return 'many';
   // `one` came first, so it says whether a leaf existed before both.
   const appeared = new Set(one.paths.slice(0, one.appeared));
-  const shown = new Set(one.paths.slice(one.appeared));
+  const shownBefore = new Set(one.paths.slice(one.appeared));
   for (const [i, path] of other.paths.entries()) {
-    if (!appeared.has(path) && !shown.has(path)) (i < other.appeared ? appeared : shown).add(path);
+    if (!appeared.has(path) && !shownBefore.has(path))
+      (i < other.appeared ? appeared : shownBefore).add(path);
   }
-  return { paths: [...appeared, ...shown], appeared: appeared.size };
+  return { paths: [...appeared, ...shownBefore], appeared: appeared.size };
 }

@@ -17,7 +17,7 @@ const PAGE_ROWS = 512;
  */
 export function readHiddenPage(db: Database.Database, path: string, after: string | null): HiddenPage {
   const { from, to } = rangeBelow(path);
-  const own = db
+  const atPath = db
     .prepare<[path: string], string>('SELECT path FROM data WHERE path = ? AND hidden = 1')
     .pluck();
   const below = db
@@ -28,7 +28,7 @@ export function readHiddenPage(db: Database.Database, path: string, after: strin
     .all(after === null || after === path ? from : after, to);
   const paths = below.filter(([, hidden]) => hidden === 1).map(([found]) => found);
   return {
-    paths: after === null ? [...own.all(path), ...paths] : paths,
+    paths: after === null ? [...atPath.all(path), ...paths] : paths,
     last: below[PAGE_ROWS - 1]?.[0] ?? null,
   };
 }

@@ -46,10 +46,10 @@ export interface LargeRecording {
 }
 
 /**
- * Removes any number of rows of one tree, and restores them, without handling them one by one. Removed rows are kept in
- * a table of their own, the aside table. If most rows of the tree are removed, the tree's table itself becomes the
- * aside table, and the few others are moved to a new one. So deleting everything moves no row. The caller must update
- * `hidden`.
+ * Removes any number of rows of one tree, and restores them, without handling them one by one. For an undo, removed
+ * rows are kept in a table of their own, the aside table. If most rows of the tree are removed, the tree's table itself
+ * becomes the aside table, and the few others are moved to a new one. So deleting everything moves no row. The caller
+ * must update the column `hidden`, which says whether a path has rows below it.
  */
 export class LargeEdits {
   readonly #db: Database.Database;
@@ -85,19 +85,21 @@ export class LargeEdits {
   ): readonly string[] | null {
     const db = this.#db;
     const ranges = disjoint(paths.map(rangeBelow));
-    const shown = this.#shownIn(ranges, except);
+    const removedLeaves = this.#leavesIn(ranges, except);
     const sums = ranges.map((range) => this.#measureRange(range, Number.MAX_SAFE_INTEGER));
-    const isKept = keptWriter !== null && sums.every(({ rows, bytes }) => keptWriter.reserve(rows, bytes));
+    const keepsRemovedRows =
+      keptWriter !== null && sums.every(({ rows, bytes }) => keptWriter.reserve(rows, bytes));
     const removedRows = sums.reduce((sum, { rows }) => sum + rows, 0);
     db.exec('CREATE TEMP TABLE spared (path TEXT PRIMARY KEY) WITHOUT ROWID');
     const spare = db.prepare<[string]>('INSERT OR IGNORE INTO spared (path) VALUES (?)');
     for (const path of except) spare.run(path);
     const aside = asideTable(this.#tree, version);
     if (this.#countRows(this.#tree) < 2 * removedRows) {
+      // More than half of the rows are removed, so it is cheaper to move those that stay.
       db.exec(`ALTER TABLE ${this.#tree} RENAME TO ${aside}; ${treeTable(this.#tree)}`);
       this.#move(gapsBetween(ranges), aside, this.#tree);
       this.#moveSpared(aside);
-    } else if (isKept) {
+    } else if (keepsRemovedRows) {
       db.exec(treeTable(this.#tree, aside));
       this.#move(ranges, this.#tree, aside);
       this.#moveSpared(aside);
@@ -106,8 +108,8 @@ export class LargeEdits {
       this.#remove(ranges, this.#tree, 'AND path NOT IN (SELECT path FROM spared)');
     }
     db.exec('DROP TABLE spared');
-    if (!isKept) db.exec(`DROP TABLE IF EXISTS ${aside}`);
-    return shown;
+    if (!keepsRemovedRows) db.exec(`DROP TABLE IF EXISTS ${aside}`);
+    return removedLeaves;
   }
 
   /** Whether there is an aside table of this version. */
@@ -115,11 +117,14 @@ export class LargeEdits {
     return asideTables(this.#db, removedBy).some(({ tree }) => tree === this.#tree);
   }
 
-  /** Restores the rows that a version removed, unchanged. They replace present rows with the same path. */
+  /**
+   * Restores the rows that a version removed, unchanged. They replace present rows with the same path. The smaller of
+   * the two tables is copied into the larger one, which then is the tree's table.
+   */
   putBack(removedBy: Version): RestoredRows {
     const aside = asideTable(this.#tree, removedBy);
-    const isSmaller = this.#countRows(this.#tree) < this.#countRows(aside);
-    const [from, to] = isSmaller ? [this.#tree, aside] : [aside, this.#tree];
+    const isTreeSmaller = this.#countRows(this.#tree) < this.#countRows(aside);
+    const [from, to] = isTreeSmaller ? [this.#tree, aside] : [aside, this.#tree];
     const select = (rest: string) => this.#db.prepare<[], string>(`SELECT path FROM ${rest}`).pluck().all();
     const paths = select(`${aside} ORDER BY path LIMIT ${this.#limits.names + 1}`);
     const returned = {
@@ -129,13 +134,13 @@ export class LargeEdits {
       unchanged: new Set(select(`${from} AS a CROSS JOIN ${to} AS b USING (path) WHERE a.value = b.value`)),
     };
     this.#db.exec(
-      `INSERT OR ${isSmaller ? 'IGNORE' : 'REPLACE'} INTO ${to} SELECT * FROM ${from}; DROP TABLE ${from}`,
+      `INSERT OR ${isTreeSmaller ? 'IGNORE' : 'REPLACE'} INTO ${to} SELECT * FROM ${from}; DROP TABLE ${from}`,
     );
-    if (isSmaller) this.#db.exec(`ALTER TABLE ${aside} RENAME TO ${this.#tree}`);
+    if (isTreeSmaller) this.#db.exec(`ALTER TABLE ${aside} RENAME TO ${this.#tree}`);
     return returned;
   }
 
-  #shownIn(ranges: readonly Range[], except: ReadonlySet<string>): readonly string[] | null {
+  #leavesIn(ranges: readonly Range[], except: ReadonlySet<string>): readonly string[] | null {
     const rows = `SELECT path FROM ${this.#tree} WHERE path >= ? AND path < ? AND hidden = 0`;
     const statement = this.#db.prepare<[string, string], string>(rows).pluck();
     const found: string[] = [];

@@ -27,7 +27,10 @@ export interface Position {
   readonly featureLevel: number;
   /** Time of the last write, in milliseconds since 1970. See `timeOfWrite`. */
   readonly time: number;
-  /** Rows with an older version count as set by this one, as their own version can't be relied on. */
+  /**
+   * Rows with an older version count as set by this version. It rises when rows change without getting a true version
+   * of their own: in a restore, in the undo of a very large deletion, and by commands of the oldest releases.
+   */
   readonly versionFloor: Version;
   /** The history has all changes after this version. */
   readonly historyStart: Version;
@@ -42,19 +45,20 @@ export interface Effect {
 }
 
 /**
- * A stamp may be this far behind the state's time although no clock was corrected: after a new leader or a retry.
- * Part of the format.
+ * A stamp (the time that the leader put into a write) may be this far behind the state's time although no clock was
+ * corrected: after a new leader or a retry. Part of the format.
  */
 const MAX_STAMP_LAG_MS = 10_000;
 
 /**
  * The time at which a write with this stamp (0 = none) is applied. The time goes back only if the stamp is far behind,
- * as after a clock was corrected. Either of the two times may be the wrong one. So code that reacts to the step
- * destroys no more than it must: see `redatedKeys` and RequestTable.
+ * as after a clock was corrected. But the stamp may be wrong, and the later time right. So code that reacts to a step
+ * back must discard as little as it can: see `redatedKeys` and RequestTable.
  */
 export function timeOfWrite(stamp: number, { time, featureLevel }: Position): number {
-  const isCorrected = featureLevel >= CORRECTED_TIME_LEVEL && stamp > 0 && stamp < time - MAX_STAMP_LAG_MS;
-  return isCorrected ? stamp : Math.max(stamp, time);
+  const wasClockCorrected =
+    featureLevel >= CORRECTED_TIME_LEVEL && stamp > 0 && stamp < time - MAX_STAMP_LAG_MS;
+  return wasClockCorrected ? stamp : Math.max(stamp, time);
 }
 
 /** The position after `entry`. */

@@ -18,7 +18,8 @@ export const REQUEST_LIMITS: RequestLimits = { maxAgeMs: 24 * 60 * 60 * 1000, ma
 const trimInterval = 64;
 
 /**
- * The newest rows, this many, are not trimmed by age: the state's time may be wrongly ahead, and be corrected later.
+ * This many of the newest rows are never trimmed by age. The state's time may be wrongly ahead, which would make recent
+ * requests look expired. After the time is corrected, their retries must still be recognized.
  */
 const spareRequests = 10_000;
 
@@ -54,10 +55,13 @@ export class RequestTable {
     return this.#bytes;
   }
 
-  /** Finds an earlier request with the key of this write. `isSame`: it had the same content. Null if there is none. */
-  find(write: WriteCommand, time: number): { readonly isSame: boolean; readonly version: Version } | null {
+  /** Finds an earlier request with the key of this write. `hasSameContent`: it had the same content. Null if there is none. */
+  find(
+    write: WriteCommand,
+    time: number,
+  ): { readonly hasSameContent: boolean; readonly version: Version } | null {
     const row = this.#rowOf(write.idempotencyKey, time);
-    return row && { isSame: row.digest.equals(digestOf(write)), version: version(row.version) };
+    return row && { hasSameContent: row.digest.equals(digestOf(write)), version: version(row.version) };
   }
 
   /** Whether `find` would find this key. */
@@ -80,8 +84,8 @@ export class RequestTable {
   }
 
   /**
-   * Removes the digests of the requests that ended at these versions. A retry of one is then refused, not applied
-   * again.
+   * Removes the digests of the requests whose result was one of these versions. A retry of such a request then counts
+   * as a reuse of its key: it is refused, not applied again.
    */
   forgetContent(versions: readonly Version[]): void {
     this.#statements.forget.run(JSON.stringify(versions));
@@ -91,15 +95,20 @@ export class RequestTable {
     const row = this.#statements.find.get(idempotencyKey);
     const oldest = time - this.#limits.maxAgeMs;
     if (row === undefined || row.time < oldest) return null;
-    // A request from the future has a wrong time. It keeps that time, but expires as soon as any later request does.
+    // A request with a time in the future was stamped by a wrong clock. It keeps that time, but counts as expired as
+    // soon as a request that was applied after it has expired.
     return row.time > time && this.#statements.laterBefore.get(row.number, oldest) !== undefined ? null : row;
   }
 
+  /**
+   * Removes the requests that are too old, except the newest `spareRequests`. Also removes enough of the oldest that
+   * the table stays within `maxRequests` until the next trim.
+   */
   #trim(time: number, featureLevel: number): void {
     const { maxAgeMs, maxRequests } = this.#limits;
-    const youngEnough = this.#statements.firstSince.get(time - maxAgeMs) ?? 0;
+    const firstYoungEnough = this.#statements.firstSince.get(time - maxAgeMs) ?? 0;
     const firstSpare = this.#last + 1 - (featureLevel >= CORRECTED_TIME_LEVEL ? spareRequests : 0);
-    const first = Math.max(Math.min(youngEnough, firstSpare), this.#last - maxRequests + trimInterval);
+    const first = Math.max(Math.min(firstYoungEnough, firstSpare), this.#last - maxRequests + trimInterval);
     this.#bytes -= this.#statements.bytes.get(first) ?? 0;
     this.#statements.removeBefore.run(first);
   }

@@ -6,7 +6,10 @@ import type { Recording } from '../history/prior-values.ts';
 
 export type RuleCommand = Extract<ContentCommand, { readonly type: 'setRules' | 'deleteRules' }>;
 
-/** The writing side of the access rules. Must run inside a transaction. */
+/**
+ * The writing side of the access rules. As in the Metad API, `host` here is a client's address, not a host record. Must
+ * run inside a transaction.
+ */
 export class RuleTable {
   readonly #get: Database.Statement<[host: string], string>;
   readonly #set: Database.Statement<[host: string, rules: string, version: number]>;
@@ -29,6 +32,7 @@ export class RuleTable {
       if (before === after) continue;
       if (after === undefined) this.#remove.run(host);
       else this.#set.run(host, after, version);
+      // The fourth item, 1, marks a removal.
       prior?.note(after === undefined ? ['rules', host, before ?? null, 1] : ['rules', host, before ?? null]);
       changed.push(host);
     }

@@ -74,7 +74,11 @@ const SETTINGS_TABLE = `
     ) STRICT;
 `;
 
-/** Hosts, ranges, networks and their indexes; see RegistryView. Empty below `HOSTS_LEVEL`. */
+/**
+ * Hosts (the records of VMs), address ranges, networks and their indexes; see RegistryView. `version` is the version
+ * that set the value. For a host, `touched` is the last version that changed any part of it, such as a boot file. Empty
+ * below `HOSTS_LEVEL`.
+ */
 const REGISTRY_TABLE = `
   CREATE TABLE registry (
     kind    TEXT NOT NULL,
@@ -88,7 +92,8 @@ const REGISTRY_TABLE = `
 
 /**
  * The replicated state. All nodes that have applied the same entries have the same rows. At the first feature level,
- * this also holds for nodes of release 0.1.0, which have none of the additions.
+ * this also holds for nodes of release 0.1.0, which lack the tables in `additions`. Here `version` is the number of the
+ * file format; the columns named `version` have versions of the state.
  */
 export const STATE_FORMAT: FileFormat = {
   title: "a metad node's state",

@@ -19,8 +19,8 @@ export interface TableDefinition {
 }
 
 /**
- * A mapping's value is a few paths, and each first read scans the mappings. So they stay WITHOUT ROWID, which is
- * faster.
+ * The tables of the mappings stay WITHOUT ROWID, which is faster for small values. A mapping's value is only a few
+ * paths, and the first read of each client scans its mapping.
  */
 const MAPPING_TABLE = /^(mapping|kept_mapping_\d+)$/;
 

@@ -59,7 +59,8 @@ export class Tree {
 
   /**
    * Applies commands in order, as one change: a row that has its old value in the end is not written. Returns null if
-   * nothing has changed.
+   * nothing has changed. There are three cases: leaves that only fill empty branches (`#addBranches`), a very large
+   * removal (`#applyLarge`), and all other changes, which are planned and written row by row.
    */
   apply(commands: readonly TreeCommand[], recording: Recording): TreeChange | null {
     const netChange = combineCommands(commands);
@@ -75,8 +76,8 @@ export class Tree {
     if (prior !== null && removesAny) this.#noteRemoved(edits, prior);
     if (clearsOnly) for (const path of netChange.cleared) this.#removeWithBelow(path);
     else this.#write(edits, version);
-    const stale = clearsOnly ? this.#nearestAbove(netChange.cleared) : this.#findStale(edits);
-    return this.#refreshEdited(edits, stale, version);
+    const toRecheck = clearsOnly ? this.#nearestAbove(netChange.cleared) : this.#findRowsToRecheck(edits);
+    return this.#refreshEdited(edits, toRecheck, version);
   }
 
   /**
@@ -90,14 +91,15 @@ export class Tree {
     const present = new Map(
       this.#statements.rowsBetween.all(from, to).map(({ path, hidden }) => [path, hidden]),
     );
-    const own = this.#statements.hidden.get(area);
-    if (own !== undefined) present.set(area, own);
+    const areaHidden = this.#statements.hidden.get(area);
+    if (areaHidden !== undefined) present.set(area, areaHidden);
     const restored = this.#large.putBack(removedBy);
-    const around = [area, ...present.keys(), ...restored.hidden];
-    const stale = this.#nearestAbove(around);
-    for (const path of around) if (this.#statements.hidden.get(path) !== undefined) stale.add(path);
-    const hiddenChanges = this.#refreshHidden(stale, version);
-    // Restored mappings must count as new when an older version is undone, as they could expose its data.
+    const nearbyPaths = [area, ...present.keys(), ...restored.hidden];
+    const toRecheck = this.#nearestAbove(nearbyPaths);
+    for (const path of nearbyPaths) if (this.#statements.hidden.get(path) !== undefined) toRecheck.add(path);
+    const hiddenChanges = this.#refreshHidden(toRecheck, version);
+    // Restored rows have their old versions. But the undo of an older version checks only newer mappings for whether
+    // they would expose its data. So all mappings get this version.
     if (this.#name === 'mapping') this.#statements.touchAll.run(version);
     return restored.paths === null
       ? 'many'
@@ -113,30 +115,33 @@ export class Tree {
     hiddenChanges: HiddenChanges,
   ): ChangedLeaves {
     const appeared: string[] = [];
-    const shown: string[] = [];
+    const shownBefore: string[] = [];
     const restored = new Set(paths);
     for (const path of paths) {
       const isShown = this.#statements.hidden.get(path) === 0;
       if (present.get(path) !== 0) {
         if (isShown) appeared.push(path);
-      } else if (!isShown || !unchanged.has(path)) shown.push(path);
+      } else if (!isShown || !unchanged.has(path)) shownBefore.push(path);
     }
     for (const [path, hidden] of hiddenChanges)
-      if (!restored.has(path)) (hidden === 0 ? appeared : shown).push(path);
-    return { paths: [...appeared, ...shown], appeared: appeared.length };
+      if (!restored.has(path)) (hidden === 0 ? appeared : shownBefore).push(path);
+    return { paths: [...appeared, ...shownBefore], appeared: appeared.length };
   }
 
   /** Whether there is no row at or below the path. */
-  #isFree(path: string): boolean {
+  #isBranchEmpty(path: string): boolean {
     const { from, to } = rangeBelow(path);
-    return this.#statements.isFree.get(path, from, to) === 1;
+    return this.#statements.isBranchEmpty.get(path, from, to) === 1;
   }
 
-  /** The branches that a change fills, if it does nothing else and they have no rows yet; else null. */
+  /**
+   * The branches that a change fills, if it does nothing else and they have no rows yet; else null. A branch is a
+   * cleared path, or the parent of a leaf that is not inside an earlier branch.
+   */
   #newBranches({ cleared, removed, leaves }: NetChange): string[] | null {
     // For one merged value, checking its branch would save nothing.
     if (removed.length > 0 || leaves.length < (cleared.length === 0 ? 2 : 1)) return null;
-    if (!cleared.every((path) => this.#isFree(path))) return null;
+    if (!cleared.every((path) => this.#isBranchEmpty(path))) return null;
     const branches = new Set(cleared);
     let last = cleared[0];
     for (const [path] of leaves) {
@@ -144,7 +149,7 @@ export class Tree {
       const parent = parentOf(path) ?? ROOT;
       let above: string | null = parent;
       while (above !== null && !branches.has(above)) above = parentOf(above);
-      if (above === null && !this.#isFree(parent)) return null;
+      if (above === null && !this.#isBranchEmpty(parent)) return null;
       last = above ?? parent;
       branches.add(last);
     }
@@ -152,8 +157,8 @@ export class Tree {
   }
 
   /**
-   * Inserts the leaves of empty branches, without a look-up for each row. Every registration of a host with data runs
-   * this.
+   * Inserts the leaves of empty branches, without a look-up for each row. This is the usual case when a new host is
+   * added together with its data.
    */
   #addBranches(branches: string[], leaves: readonly Leaf[], { version, prior }: Recording): ChangedLeaves {
     const parents = new Set<string>();
@@ -173,8 +178,8 @@ export class Tree {
       if (!isHidden) appeared.push(path);
     }
     this.#added.flush();
-    const covered = this.#refreshHidden(this.#nearestAbove(branches), version).map(([path]) => path);
-    return { paths: [...appeared, ...covered], appeared: appeared.length };
+    const newlyHidden = this.#refreshHidden(this.#nearestAbove(branches), version).map(([path]) => path);
+    return { paths: [...appeared, ...newlyHidden], appeared: appeared.length };
   }
 
   /** Whether many more rows are removed than set. The number of set rows is limited by the size of the command. */
@@ -191,17 +196,17 @@ export class Tree {
    * others.
    */
   #applyLarge({ cleared, removed, leaves }: NetChange, { version, prior }: Recording): TreeChange {
-    const named = new Set([...cleared, ...removed, ...leaves.map(([path]) => path)]);
+    const namedPaths = new Set([...cleared, ...removed, ...leaves.map(([path]) => path)]);
     const edits = this.#plan({ cleared: [], removed: [...cleared, ...removed], leaves }, prior);
     if (prior !== null) this.#noteRemoved(edits, prior);
     const keptWriter = prior?.noteMany() ?? null;
-    const removedLeaves = this.#large.removeBelow(cleared, named, { version, keptWriter });
+    const removedLeaves = this.#large.removeBelow(cleared, namedPaths, { version, keptWriter });
     this.#write(edits, version);
-    const stale = this.#findStale(edits);
-    for (const path of this.#nearestAbove([...named])) stale.add(path);
-    // Also if the value is unchanged, as the rows below it may be removed.
-    for (const [path] of leaves) stale.add(path);
-    const { paths, appeared } = this.#refreshEdited(edits, stale, version);
+    const toRecheck = this.#findRowsToRecheck(edits);
+    for (const path of this.#nearestAbove([...namedPaths])) toRecheck.add(path);
+    // A leaf whose value is unchanged needs the check too, as the rows that hid it may be removed.
+    for (const [path] of leaves) toRecheck.add(path);
+    const { paths, appeared } = this.#refreshEdited(edits, toRecheck, version);
     return removedLeaves === null ? 'many' : { paths: [...paths, ...removedLeaves], appeared };
   }
 
@@ -238,10 +243,13 @@ export class Tree {
     }
   }
 
-  /** Notes the old values of removed rows. `#planSet` has noted those of the others. */
+  /**
+   * Notes the old values of removed rows, with the mark 1 for a removal. `#planSet` has noted the old values of set
+   * rows.
+   */
   #noteRemoved(edits: Edits, prior: PriorValues): void {
     for (const [path, { value }] of edits) {
-      if (!prior.isOpen) return;
+      if (!prior.takesNames) return;
       if (value !== undefined) continue;
       const before = prior.takesValues ? this.#statements.value.get(path) : undefined;
       prior.note([this.#name, path, before ?? null, 1]);
@@ -262,19 +270,19 @@ export class Tree {
   }
 
   /** Updates `hidden` after the values were written. Returns the changed leaves. */
-  #refreshEdited(edits: Edits, stale: Set<string>, version: Version): ChangedLeaves {
+  #refreshEdited(edits: Edits, toRecheck: Set<string>, version: Version): ChangedLeaves {
     const appeared: string[] = [];
-    const shown: string[] = [];
+    const shownBefore: string[] = [];
     for (const [path, { before, value }] of edits) {
-      const hidden = stale.delete(path) ? this.#hasRowsBelow(path) : (before ?? 0);
+      const hidden = toRecheck.delete(path) ? this.#hasRowsBelow(path) : (before ?? 0);
       if (value !== undefined && hidden !== (before ?? 0))
         this.#statements.setHidden.run(hidden, version, path);
-      if (before === 0) shown.push(path);
+      if (before === 0) shownBefore.push(path);
       else if (value !== undefined && hidden === 0) appeared.push(path);
     }
-    for (const [path, hidden] of this.#refreshHidden(stale, version))
-      (hidden === 0 ? appeared : shown).push(path);
-    return { paths: [...appeared, ...shown], appeared: appeared.length };
+    for (const [path, hidden] of this.#refreshHidden(toRecheck, version))
+      (hidden === 0 ? appeared : shownBefore).push(path);
+    return { paths: [...appeared, ...shownBefore], appeared: appeared.length };
   }
 
   /** Updates `hidden` of existing rows. Returns those where it was wrong. */
@@ -291,17 +299,17 @@ export class Tree {
 
   /**
    * The rows whose `hidden` may be wrong: each new row, and the nearest row above each added or removed path. Rows
-   * further up have that nearest row below them, so they stay hidden.
+   * further up still have that nearest row below them, so they stay hidden.
    */
-  #findStale(edits: Edits): Set<string> {
-    const stale = new Set<string>();
+  #findRowsToRecheck(edits: Edits): Set<string> {
+    const toRecheck = new Set<string>();
     const walked = new Set<string>();
     for (const [path, { before, value }] of edits) {
       if (before !== undefined && value !== undefined) continue;
-      if (value !== undefined) stale.add(path);
-      this.#addNearestAbove(path, stale, walked);
+      if (value !== undefined) toRecheck.add(path);
+      this.#addNearestAbove(path, toRecheck, walked);
     }
-    return stale;
+    return toRecheck;
   }
 
   /** The nearest row above each path. After a deletion of these paths, only their `hidden` may be wrong. */
@@ -355,7 +363,7 @@ function prepareStatements(db: Database.Database, table: TreeName) {
     anyBetween: db.prepare<[from: string, to: string], unknown>(
       `SELECT 1 FROM ${table} WHERE path >= ? AND path < ? LIMIT 1`,
     ),
-    isFree: db
+    isBranchEmpty: db
       .prepare<[path: string, from: string, to: string], 0 | 1>(
         `SELECT NOT EXISTS (SELECT 1 FROM ${table} WHERE path = ?)
            AND NOT EXISTS (SELECT 1 FROM ${table} WHERE path >= ? AND path < ?)`,

@@ -8,7 +8,8 @@ import { RegistryView } from '../hosts/registry-view.ts';
 
 /**
  * Finds hosts to which an undo would expose data, in ways that the rows of mappings and rules don't show. Since the
- * undone version, a host may have got a new life or tenant, a new network, or another grant for its next address.
+ * undone version, a host (the record of a VM) may have been added, or removed and added again, which gives it a new id.
+ * It may also have got a new tenant, a new network, or another grant (mapping and rules) for its next address.
  */
 export class HostExposure {
   readonly #rows: ClientRows;
@@ -39,27 +40,34 @@ export class HostExposure {
       .raw();
   }
 
-  /** Returns the first such host; null if there is none. `shows` tests whether a grant shows the restored data. */
+  /**
+   * Returns the first host to which the undo would expose data; null if there is none. `shows` tests whether a grant
+   * shows the restored data. Only hosts that changed after the version count, in two cases:
+   *
+   * - The host can read the data, now or at a next address, and has another id or tenant than at the version.
+   * - Its next address in some network could read the data, and that network or its grant there is new.
+   */
   findReader(version: Version, shows: (grant: Grant) => boolean): string | null {
     const present = new EarlierAccess(this.#rows, this.#registry);
     let earlier: EarlierAccess | undefined;
     for (const [name, text] of this.#changed.all(version)) {
       const host: HostRecord = JSON.parse(text);
       const grants = present.grantsOf(host);
-      const waiting = host.networks.filter(
+      const networksAwaitingAddress = host.networks.filter(
         (network) =>
           !host.addresses.some((address) => networkNameOf(address) === network) &&
           shows(nextGrant(grants, network)),
       );
-      const isReading = grants.addresses.some(([, grant]) => shows(grant));
-      if (waiting.length === 0 && !isReading) continue;
+      const canReadNow = grants.addresses.some(([, grant]) => shows(grant));
+      if (networksAwaitingAddress.length === 0 && !canReadNow) continue;
       earlier ??= new EarlierAccess(this.#rows, this.#registry, this.#priors.all({ version }));
       const old = earlier.host(name);
       if (old?.id !== host.id || old.tenant !== host.tenant) return name;
-      const had = earlier.grantsOf(old);
-      const isNew = (network: string): boolean =>
-        !old.networks.includes(network) || !isSameGrant(nextGrant(had, network), nextGrant(grants, network));
-      if (waiting.some(isNew)) return name;
+      const oldGrants = earlier.grantsOf(old);
+      const hasNewAccessIn = (network: string): boolean =>
+        !old.networks.includes(network) ||
+        !isSameGrant(nextGrant(oldGrants, network), nextGrant(grants, network));
+      if (networksAwaitingAddress.some(hasNewAccessIn)) return name;
     }
     return null;
   }

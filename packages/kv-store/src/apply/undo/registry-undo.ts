@@ -15,6 +15,7 @@ import type { HostEdits } from '../hosts/host-edits.ts';
 import { needsAdmin } from '../hosts/identity-guard.ts';
 import { RegistryView } from '../hosts/registry-view.ts';
 
+/** A record that the version changed. `removed` is 1 if it removed the record; `before` is null if it created it. */
 interface KeptRecord {
   readonly kind: RecordKind;
   readonly name: string;
@@ -22,17 +23,20 @@ interface KeptRecord {
   readonly before: string | null;
 }
 
+/** A host from its creation to its removal. A host that is added again has the same name, but another id. */
 interface HostLife {
   readonly name: string;
   readonly id: string;
 }
 
 /**
- * The part of an undo that concerns records and the owners of addresses. Must run inside `Undo.withKept`.
+ * The part of an undo that concerns records (hosts with their boot files, address ranges, networks) and the owners of
+ * addresses. "The version" is always the version that is undone. Must run inside `Undo.withKept`.
  *
- * An undo never takes an address from a host that got it later. From `NEXT_GRANTS_LEVEL` on, it does reverse a takeover by
- * its own version, while the new owner is unchanged. It never gives a mapping or rules back to an address that its host
- * has lost. A host that it brings back has its old ids but new address leases, so its old tokens stay invalid.
+ * An undo never takes an address from a host that got it later. From `NEXT_GRANTS_LEVEL` on, it does give back an
+ * address that the version itself moved to another host, if that host is unchanged since. It never gives a mapping or
+ * rules back to an address that its host has lost. A host that it brings back has its old ids but new address leases,
+ * so its old session tokens stay invalid.
  */
 export class RegistryUndo {
   readonly #stored: RegistryView;
@@ -56,8 +60,8 @@ export class RegistryUndo {
   ): HostConflict | Obstacle | null {
     const records = this.#statements.records.all(version);
     const hosts = records.filter(({ kind }) => kind === 'host');
-    const guarded = isByAdmin ? undefined : this.#findGuardedHost(version, hosts);
-    if (guarded !== undefined) return needsAdmin(guarded);
+    const guardedHost = isByAdmin ? undefined : this.#findGuardedHost(version, hosts);
+    if (guardedHost !== undefined) return needsAdmin(guardedHost);
     const isReturnable = featureLevel >= NEXT_GRANTS_LEVEL ? this.#returnable(hosts, version) : () => false;
     for (const kept of hosts) {
       const conflict = this.#checkHost(kept, version, isReturnable);
@@ -72,7 +76,7 @@ export class RegistryUndo {
   /** Restores the records. Returns the commands that clear the addresses which their hosts lose by that. */
   restore(version: Version, hosts: HostEdits): ContentCommand[] {
     hosts.isUndoing = true;
-    const lost: string[] = [];
+    const lostAddresses: string[] = [];
     const records = this.#statements.records.all(version);
     for (const { kind, name, before } of records) {
       if (kind !== 'host') {
@@ -80,7 +84,7 @@ export class RegistryUndo {
         continue;
       }
       const [present, restored] = [hosts.host(name), hostIn(before)];
-      lost.push(...(present?.addresses.filter((one) => !restored?.addresses.includes(one)) ?? []));
+      lostAddresses.push(...(present?.addresses.filter((one) => !restored?.addresses.includes(one)) ?? []));
       if (present !== null && present.id !== restored?.id) hosts.save(name, null);
       for (const address of restored?.addresses ?? []) hosts.takeFromMapped(address, name);
       // The host stays registered, as it may have a session mode or files that must not outlive it.
@@ -89,12 +93,12 @@ export class RegistryUndo {
       hosts.records.record('session', name, null);
       for (const file of this.#stored.files(name)) hosts.records.record('file', `${name}/${file.name}`, null);
     }
-    // A host that has lost an address may come after the one that gets it back.
-    const freed = new Set(lost);
+    // The loop above may have freed an address after it had bound that address to its earlier host. Bind it again.
+    const freed = new Set(lostAddresses);
     for (const { name } of records.filter(({ kind }) => kind === 'host'))
       for (const address of hosts.host(name)?.addresses ?? [])
         if (freed.has(address) && hosts.binding(address) === null) hosts.bind(address, name);
-    return lost.flatMap((client) => this.#clearLater(client, version));
+    return lostAddresses.flatMap((client) => this.#clearLater(client, version));
   }
 
   /**
@@ -126,15 +130,19 @@ export class RegistryUndo {
    * owner.
    */
   #returnable(hosts: readonly KeptRecord[], version: Version): (address: string) => boolean {
-    const own = new Set(hosts.map(({ name }) => name));
+    const hostsOfVersion = new Set(hosts.map(({ name }) => name));
     return (client) => {
       const owner = this.#stored.binding(client)?.host;
       if (owner !== undefined && (this.#stored.row('host', owner)?.touched ?? 0) > version) return false;
-      if (owner !== undefined && this.#stored.host(owner)?.isRegistered) return own.has(owner);
+      if (owner !== undefined && this.#stored.host(owner)?.isRegistered) return hostsOfVersion.has(owner);
       return this.#statements.hasLater.get({ version, client, ...rangeBelow(`/${client}`) }) === 0;
     };
   }
 
+  /**
+   * Checks one host that the version changed. The conflict is `taken` if an address that the host would get back is in
+   * use. It is `movedOn` if the host was removed or replaced later, or has changed again and lacks such an address.
+   */
   #checkHost(
     kept: KeptRecord,
     version: Version,
@@ -143,35 +151,37 @@ export class RegistryUndo {
     const { name } = kept;
     const present = this.#stored.host(name);
     const restored = hostIn(kept.before);
-    const missing =
+    const addressesToReturn =
       restored?.addresses.filter((one) => present?.id !== restored.id || !present.addresses.includes(one)) ??
       [];
-    for (const address of missing) {
+    for (const address of addressesToReturn) {
       const owner = this.#stored.binding(address)?.host;
       if ((owner !== undefined || this.#rows.has(address)) && !isReturnable(address))
         return { cause: 'taken', host: owner ?? '', address };
     }
-    // The version has only the rows that it changed. They can't rebuild an address or a host that ended later.
-    const isOtherLife =
+    // Only the rows that the version changed are kept. They can't rebuild an address or a host that was removed later.
+    const wasRemovedOrReplaced =
       present === undefined
         ? kept.removed === 0 && restored !== null
         : present.id !== restored?.id && present.born > version;
-    const hasMovedOn = isOtherLife || (missing.length > 0 && this.#hasChanged(kept, version));
+    const hasMovedOn =
+      wasRemovedOrReplaced || (addressesToReturn.length > 0 && this.#hasChanged(kept, version));
     return hasMovedOn ? { cause: 'movedOn', host: name, address: '' } : null;
   }
 
   /**
    * Finds an address whose mapping or rules the version changed, and that has since left its host or got another host.
    */
-  #findNewOwner(version: Version, ownHosts: ReadonlySet<string>): HostConflict | null {
+  #findNewOwner(version: Version, hostsOfVersion: ReadonlySet<string>): HostConflict | null {
     let earlier: ReadonlyMap<string, HostLife> | undefined;
     for (const address of this.#statements.clients.all({ version })) {
       const binding = this.#stored.binding(address);
-      if (binding !== undefined && (binding.since <= version || ownHosts.has(binding.host))) continue;
+      if (binding !== undefined && (binding.since <= version || hostsOfVersion.has(binding.host))) continue;
       earlier ??= this.#ownersAt(version);
       const owner = earlier.get(address);
       if (binding === undefined) {
-        // Otherwise the next machine with this address would read the host's data.
+        // The address has left its host. If it got its mapping back, the next guest with it would read that host's
+        // data.
         if (owner !== undefined) return { cause: 'movedOn', host: owner.name, address };
         continue;
       }

@@ -32,8 +32,9 @@ export interface UndoAreas {
 
 /**
  * Finds the reasons to refuse an undo: later writes changed the same paths, or newer rules or mappings could show the
- * restored data. The client can override both. Reads the present rows in the smallest branch (the area) that has all
- * restored values, and not each restored value, as there may be a million. Must run inside `Undo.withKept`.
+ * restored data. The sender can override both. "The version" is always the version that is undone, and the table `kept`
+ * has its old values. Reads the present rows in the smallest branch (the area) that has all restored values, and not
+ * each restored value, as there may be a million. Must run inside `Undo.withKept`.
  */
 export class UndoConflicts {
   readonly #db: Database.Database;
@@ -59,7 +60,8 @@ export class UndoConflicts {
     const others = asideTables(this.#db, version).map(
       ({ tree, table }) => `UNION ALL SELECT ${version}, '${tree}', path, 1, value FROM main.${table}`,
     );
-    // The view replaces the table of the same name, so that all statements include the aside tables.
+    // The view replaces the table of the same name, so that all statements include the aside tables, which have the
+    // rows of a very large deletion.
     this.#db.exec(`CREATE TEMP VIEW kept AS
       SELECT version, kind, name, removed, before FROM main.kept ${others.join(' ')}`);
     try {
@@ -102,10 +104,11 @@ export class UndoConflicts {
     [first, last]: readonly [string | null | undefined, string | null | undefined],
   ): string | null {
     if (first == null || last == null) return null;
-    // In byte order `/a-b` is between `/a` and `/a/b`.
+    // In byte order `/a-b` is between `/a` and `/a/b`. If there is such a name, the area must include the parent of
+    // `/a`.
     const below = rangeBelow(first).from;
-    const isWhole = this.#statements.between.get(version, tree, first, below) === undefined;
-    return commonAncestor(isWhole ? first : (parentOf(first) ?? ROOT), last);
+    const hasNoSiblingBetween = this.#statements.between.get(version, tree, first, below) === undefined;
+    return commonAncestor(hasNoSiblingBetween ? first : (parentOf(first) ?? ROOT), last);
   }
 
   #findLaterChange(undone: Undone): { readonly kind: ChangeKind; readonly name: string } | null {
@@ -113,8 +116,8 @@ export class UndoConflicts {
       const path = this.#findLaterRow(undone, tree);
       if (path !== null) return { kind: tree, name: path };
     }
-    const host = this.#statements.changedRules.get(undone.version);
-    return host === undefined ? null : { kind: 'rules', name: host };
+    const client = this.#statements.changedRules.get(undone.version);
+    return client === undefined ? null : { kind: 'rules', name: client };
   }
 
   /**
@@ -125,7 +128,7 @@ export class UndoConflicts {
     const area = this.#areaOf(version, tree);
     if (area === null) return null;
     const { rowAt, rowsBelow, missing } = this.#statements[tree];
-    // Rows that an undo has moved back are new, but have old versions: then all rows must be checked.
+    // Rows that an undo has moved back are new, but have old versions: then all rows must be checked (-1).
     const since = floor > version ? -1 : version;
     for (let at: string | null = area; at !== null; at = parentOf(at)) {
       const row = rowAt.get(at, since);
@@ -137,6 +140,11 @@ export class UndoConflicts {
     return missing.get(version) ?? null;
   }
 
+  /**
+   * Whether a present row conflicts with the undo. A row that is not newer than the version conflicts only if a later
+   * undo has moved it back to a path that the version changed. A newer row conflicts if the version changed its path,
+   * or if the undo restores a value above or below it.
+   */
   #isLater([path, setBy]: Row, version: Version, tree: TreeName): boolean {
     const { removedAt, hasValue } = this.#statements;
     const removed = removedAt.get(version, tree, path);
@@ -155,26 +163,28 @@ export class UndoConflicts {
 
   /** Finds a range, client or host that got access to the restored data after the version. */
   #findExposed(version: Version, featureLevel: number): string | null {
-    const { rulesSince, rulesOf, freedSince, targets, rangesSince } = this.#statements;
+    const { rulesSince, rulesOf, lostRulesSince, targets, rangesSince } = this.#statements;
     const restores = (path: string) =>
       this.#statements.hasValue.get(version, 'data', path) !== undefined ||
       this.#restoresBelow(version, 'data', path);
+    // A key of a mapping may lead to several paths, its layers.
     const shows = (target: string) => targetsOf(target).some((layer) => restores(canonicalPath(layer)));
     const allows = ({ path, mode }: AccessRule) => mode === ALLOW && restores(fixedPart(path));
-    const grants = ({ mapping, rules }: Grant) =>
+    const grantShows = ({ mapping, rules }: Grant) =>
       rules?.some(allows) ?? mapping.some(([, target]) => shows(target));
-    for (const [range, text] of rangesSince.iterate({ version })) if (grants(JSON.parse(text))) return range;
-    for (const [host, rules] of rulesSince.iterate(version)) {
-      if (decodeRules(rules).some(allows)) return host;
+    for (const [range, text] of rangesSince.iterate({ version }))
+      if (grantShows(JSON.parse(text))) return range;
+    for (const [client, rules] of rulesSince.iterate(version)) {
+      if (decodeRules(rules).some(allows)) return client;
     }
     // A client without rules may read the targets of its mapping.
-    const freed = new Set(freedSince.all({ version }));
+    const clientsThatLostRules = new Set(lostRulesSince.all({ version }));
     for (const [path, target, setBy] of targets.iterate()) {
-      const [host = ''] = segmentsOf(path);
-      const isNew = setBy > version || freed.has(host);
-      if (isNew && rulesOf.get(host) === undefined && shows(target)) return host;
+      const [client = ''] = segmentsOf(path);
+      const hasNewAccess = setBy > version || clientsThatLostRules.has(client);
+      if (hasNewAccess && rulesOf.get(client) === undefined && shows(target)) return client;
     }
-    return featureLevel >= NEXT_GRANTS_LEVEL ? this.#exposure.findReader(version, grants) : null;
+    return featureLevel >= NEXT_GRANTS_LEVEL ? this.#exposure.findReader(version, grantShows) : null;
   }
 }
 
@@ -200,14 +210,14 @@ function fixedPart(path: string): string {
 }
 
 function prepareStatements(db: Database.Database) {
-  const own = 'FROM main.kept WHERE version = ? AND kind = ?';
+  const keptWithoutAside = 'FROM main.kept WHERE version = ? AND kind = ?';
   const kept = 'FROM kept WHERE version = ? AND kind = ?';
   type Scope = [version: number, kind: string];
   return {
     data: prepareTree(db, 'data'),
     mapping: prepareTree(db, 'mapping'),
-    first: db.prepare<Scope, string>(`SELECT name ${own} ORDER BY name LIMIT 1`).pluck(),
-    last: db.prepare<Scope, string>(`SELECT name ${own} ORDER BY name DESC LIMIT 1`).pluck(),
+    first: db.prepare<Scope, string>(`SELECT name ${keptWithoutAside} ORDER BY name LIMIT 1`).pluck(),
+    last: db.prepare<Scope, string>(`SELECT name ${keptWithoutAside} ORDER BY name DESC LIMIT 1`).pluck(),
     between: db.prepare<[...Scope, after: string, before: string], 1>(
       `SELECT 1 ${kept} AND name > ? AND name < ? LIMIT 1`,
     ),
@@ -227,7 +237,8 @@ function prepareStatements(db: Database.Database) {
         'SELECT host, rules FROM rules WHERE version > ? ORDER BY host',
       )
       .raw(),
-    // The clients of a removed range get a wider one, so then all ranges count as new.
+    // The clients of a removed range fall back to a range with a shorter prefix, which may be old. So after the removal
+    // of any range, all ranges count as new.
     rangesSince: db
       .prepare<{ version: number }, [range: string, grant: string]>(
         `SELECT name, value FROM registry WHERE kind = 'range' AND (version > :version OR EXISTS (
@@ -238,7 +249,7 @@ function prepareStatements(db: Database.Database) {
     rulesOf: db.prepare<[host: string], 1>('SELECT 1 FROM rules WHERE host = ?'),
     // Clients that may have lost their rules later. Only the history has versions of which nothing is kept: those of
     // the first feature level, and those written while the state was at its quota.
-    freedSince: db
+    lostRulesSince: db
       .prepare<{ version: number }, string>(
         `SELECT name FROM undo JOIN kept ON kept.version = undo.version AND kind = 'rules' AND removed = 1
          WHERE undo.version > :version

@@ -23,6 +23,7 @@ export class Undo {
    */
   withKept<T>(version: Version, act: () => T): T | null {
     const { expired, changes, add, removeAll } = this.#statements;
+    // 1: expired or erased. 0: `kept` has the values. Undefined: only the history can have them.
     const isExpired = expired.get(version);
     if (isExpired === 1) return null;
     if (isExpired === 0) return act();
@@ -59,10 +60,10 @@ export class Undo {
   ruleCommands(version: Version): RuleCommand[] {
     return this.#statements.valuesAfter
       .all(version, 'rules', '')
-      .map(([host, before]) =>
+      .map(([client, before]) =>
         before === null
-          ? { type: 'deleteRules', hosts: [host] }
-          : { type: 'setRules', rules: [[host, decodeRules(before)]] },
+          ? { type: 'deleteRules', hosts: [client] }
+          : { type: 'setRules', rules: [[client, decodeRules(before)]] },
       );
   }
 }
