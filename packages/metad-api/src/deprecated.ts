@@ -33,7 +33,7 @@ import { jsonBody, namesIn, needs, queryOf, response } from './routing/schemas.t
 import { webBody as currentWebBody } from './routing/web-exchange.ts';
 
 // Adapters that keep the deprecated exports of earlier releases working, on top of the current code. `index.ts` exports
-// them, and `createMetadApps` adds the deprecated members of `MetadApps`. New code must not use them.
+// them, and `createMetadApps` adds the deprecated fields of `MetadApps`. New code must not use them.
 
 /** @deprecated Use `Reason`. */
 export type RefusalReason = 'noLeader' | 'overloaded' | 'tooLarge' | 'stateFull' | 'stopping';
@@ -139,7 +139,7 @@ interface CurrentMembers {
   readonly claimants: BudgetAccounts;
 }
 
-/** The members of `MetadApps` that have a deprecated form. */
+/** The fields of `MetadApps` that have a deprecated form. */
 export interface CompatibleMembers {
   /** Answers a request to the metadata API, independent of `node:http`. */
   readonly metadata: (request: ApiRequest | OldRequest, writer: ResponseWriter) => void;

@@ -48,7 +48,10 @@ export interface MetadApps extends CompatibleMembers {
   setNeutronSecrets(secrets: readonly string[]): void;
   /** Finds the budget account ("claimant") that a request or a connection of the metadata port is charged to. */
   readonly claimants: BudgetAccounts;
-  /** The request log of this node. `answer` answers the peer queries that other members send with `Replica.survey`. */
+  /**
+   * The request log of this node. `answer` answers the questions about this log (peer queries) that other members send
+   * with `Replica.survey`.
+   */
   readonly observations: Pick<DeliveryTracker, 'answer' | 'followStatus' | 'countGuests'>;
   /** Whether this node is out of touch with the leader, and the age of its last successful read barrier. */
   readonly staleness: Pick<Staleness, 'isStale' | 'ageMs'>;
@@ -60,12 +63,12 @@ export interface MetadApps extends CompatibleMembers {
   readsWithoutToken(): ReadsWithoutToken;
   /** The number of requests and streams that are held open. */
   waiters(): number;
-  /** Ends all waits and streams, and holds no new ones. Plain reads continue. */
+  /** Ends all long polls and streams, and holds no new ones. Plain reads continue. */
   stop(): void;
 }
 
 export interface BudgetsInUse {
-  /** Waits, streams, and requests that wait for this node to catch up. */
+  /** Long polls, streams, and requests that wait for this node to catch up. */
   readonly waits: BudgetUse;
   readonly transfers: TransfersInUse;
   /** Requests in the queue for large answers. */
@@ -111,8 +114,9 @@ export interface MetadDependencies extends DeliveryOptions {
 }
 
 /**
- * The caches of address owners and of budget accounts have this many entries for each cached profile. Each read may
- * need the former, and each connection the latter. Their entries are far smaller than a profile.
+ * The caches of address owners and of budget accounts have this many entries for each cached profile (a client's
+ * compiled rules and mapping). Each read may need an owner, and each connection an account. These entries are far
+ * smaller than a profile.
  */
 const RECORDS_PER_PROFILE = 8;
 

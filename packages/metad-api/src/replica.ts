@@ -58,9 +58,9 @@ export type ProposeOutcome =
   | { readonly type: 'preconditionFailed'; readonly version: Version; readonly precondition: number }
   /** Not applied: a different write has used the idempotency key. `version` is that of the state. */
   | { readonly type: 'keyReused'; readonly version: Version }
-  /** Not applied. `version` is that of the state. */
+  /** Not applied: the write conflicts with the records of hosts. `version` is that of the state. */
   | { readonly type: 'hostConflict'; readonly version: Version; readonly conflict: HostConflict }
-  /** Not undone. `version` is that of the state. */
+  /** The write was to undo an earlier one, and `obstacle` prevents that. `version` is that of the state. */
   | { readonly type: 'undoRefused'; readonly version: Version; readonly obstacle: Obstacle }
   /** Not applied, and never will be. The write can safely be sent again. */
   | ({ readonly type: 'refused' } & Problem)
@@ -81,8 +81,8 @@ export interface ReplicaStatus {
   /** Whether this node has applied everything that was committed when it first found a leader after its start. */
   readonly caughtUp: boolean;
   /**
-   * Whether clients may read the last known state although `caughtUp` is false. This helps machines to boot when no leader
-   * was found for a long time. Default: false.
+   * Whether clients may read the last known state although `caughtUp` is false. This helps guests to boot when no
+   * leader was found for a long time. Default: false.
    */
   readonly showsLastState?: boolean;
   /** Whether this node will stop soon. It still answers, but clients should go to another node. Default: false. */
@@ -105,7 +105,7 @@ export interface ReplicaStatus {
   readonly lackOfRoom?: string | null;
   /** Why this running node must not answer requests. Null or absent if it may. */
   readonly quarantine?: string | null;
-  /** The host names in the addresses of the members, in lower case. */
+  /** The DNS names in the addresses of the members, in lower case. */
   readonly memberHosts?: readonly string[];
   /** The id of this node. Default: this node is alone. */
   readonly id?: number;

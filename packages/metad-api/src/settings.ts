@@ -11,7 +11,10 @@ export interface MetadSettings {
   readonly neutronSecrets?: readonly string[];
   /** Origins of web pages that may read the metadata API; `*` for all. */
   readonly allowedOrigins: readonly string[];
-  /** Whether a request for `/` with EC2's token header gets the versions of the EC2 view. Default: false. */
+  /**
+   * Whether a request for `/` with EC2's token header gets the list of EC2's API versions, and not the data. Default:
+   * false.
+   */
   readonly listsEc2Versions?: boolean;
   /** Maximum size of one request body. */
   readonly maxBodyBytes: number;
@@ -22,13 +25,13 @@ export interface MetadSettings {
   readonly maxLeaves: number;
   readonly maxPathDepth: number;
   readonly maxPathBytes: number;
-  /** Maximum number of waits and streams. Further ones get status 503. */
+  /** Maximum number of long polls and streams. Further ones get status 503. */
   readonly maxWaiters: number;
-  /** Maximum number of waits and streams per client address (0 = no limit). Further ones get status 429. */
+  /** Maximum number of long polls and streams per client address (0 = no limit). Further ones get status 429. */
   readonly maxWaitersPerAddress: number;
-  /** Duration of a wait without a `timeout` parameter. */
+  /** Duration of a long poll without a `timeout` parameter. */
   readonly waitTimeoutSeconds: number;
-  /** Maximum duration of a wait. A longer `timeout` is reduced to this. */
+  /** Maximum duration of a long poll. A longer `timeout` is reduced to this. */
   readonly maxWaitTimeoutSeconds: number;
   /** Maximum random delay of the answer to a change, without a `jitter` parameter. */
   readonly waitJitterSeconds: number;

@@ -125,12 +125,12 @@ test('the waiter index finds waiters by visible path and by host, and removes th
     ['two', 'alike', 'root'],
     ['root'],
   ]);
-  expect(index.ofHost('h1').map(({ name }) => name)).toEqual(['root', 'two']);
+  expect(index.ofClient('h1').map(({ name }) => name)).toEqual(['root', 'two']);
   expect(new Set(index.all())).toEqual(new Set(waiters));
   index.delete(waiters[1] ?? expect.fail());
   expect(at('/a/b')).toEqual(['alike', 'root']);
   for (const waiter of waiters) index.delete(waiter);
-  expect([at('/a/b'), index.ofHost('h1'), index.ofHost('h2'), index.all()]).toEqual([[], [], [], []]);
+  expect([at('/a/b'), index.ofClient('h1'), index.ofClient('h2'), index.all()]).toEqual([[], [], [], []]);
 });
 
 test('request IDs are unique, also between processes', () => {

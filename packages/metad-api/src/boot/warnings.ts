@@ -23,13 +23,16 @@ const CHECKS: Readonly<Record<string, Check>> = {
   'network_data.json': checkNetworkData,
   'network-config': (bytes, files) => {
     const { faults, gaps } = translateNetwork(bytes);
+    // A stored `network_data.json` replaces the translation for OpenStack, so the gaps of that translation don't
+    // matter.
     return files('network_data.json') === undefined ? [...faults, ...gaps] : faults;
   },
 };
 
 /**
- * Returns warnings about everything in a host's boot files that guests would ignore or fail on. Each warning starts
- * with the name of its file. Warnings are never stored: they are made anew from the files.
+ * Returns warnings about everything in a host's boot files (`user-data` and the other files for cloud-init) that guests
+ * would ignore or fail on. Each warning starts with the name of its file. Warnings are never stored: they are made anew
+ * from the files.
  */
 export function* bootWarnings(files: Files): Steps<string[]> {
   return [...(yield* bootWarningsByFile(files)).values()].flat();
@@ -74,16 +77,16 @@ const MISSPELT = new Map([
 function* checkMetaData(bytes: Buffer): Iterable<string> {
   const read = readMetaData(bytes);
   if (read.type === 'problem') return;
-  const { members, repeated, oddSpace } = read.value;
+  const { fields, repeated, oddSpace } = read.value;
   if (oddSpace !== null) yield `the file ${oddSpace}`;
   for (const key of repeated) yield `${key}: occurs twice; only the last one counts`;
   for (const [wrong, right] of MISSPELT)
-    if (members.has(wrong) && !members.has(right)) yield `${wrong}: agents ignore this key; write ${right}`;
-  if (members.has('local-hostname') && !/^[\w.-]{1,253}$/.test(textOf(members.get('local-hostname')) ?? ''))
+    if (fields.has(wrong) && !fields.has(right)) yield `${wrong}: agents ignore this key; write ${right}`;
+  if (fields.has('local-hostname') && !/^[\w.-]{1,253}$/.test(textOf(fields.get('local-hostname')) ?? ''))
     yield 'local-hostname: expected a name such as web-1 or web-1.example.com';
-  yield* checkKeys(members);
-  yield* ec2Warnings(members);
-  yield* openStackWarnings(members);
+  yield* checkKeys(fields);
+  yield* ec2Warnings(fields);
+  yield* openStackWarnings(fields);
 }
 
 function* checkKeys(metaData: YamlMap): Iterable<string> {

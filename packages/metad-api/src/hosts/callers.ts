@@ -29,8 +29,8 @@ export interface Caller {
    */
   readonly via: 'connection' | 'forwarded' | 'proxy' | 'neutron';
   /**
-   * Set if a write can make the same request identify another client. `networks`: a change of the settings of networks
-   * can. `instance`: so can a change of a host's instance id.
+   * Set if a write can make the same request identify another client. `networks`: a write to the settings of a network
+   * can do that. `instance`: so can a write that changes a host's instance id.
    */
   readonly namedBy?: 'networks' | 'instance';
   /** Set with `namedBy`: the client was identified in the state of this version, or of a later one. */
@@ -58,7 +58,8 @@ interface CallerParts {
 
 /**
  * Identifies the client of each request to the metadata port. It knows the listeners of networks, the trusted proxies
- * and Neutron's signature. Profiles, tokens, budgets and waits see only the resulting client name.
+ * and Neutron's signature. Rules, mappings, session tokens, budgets and long polls see only the resulting client name.
+ * A network is a named address space: the same address in two networks is two clients.
  *
  * A request whose headers name a network or an instance is never served as another client. Nothing falls back from one
  * network to another.
@@ -67,7 +68,7 @@ export class Callers {
   readonly #parts: CallerParts;
   readonly #clientIp: ClientIp;
   readonly #isTrusted: (peerAddress: string) => boolean;
-  readonly #isFromClient: ReturnType<typeof createForwardCheck>;
+  readonly #forwardCheck: ReturnType<typeof createForwardCheck>;
   readonly #listeners = new Set<string>();
   #secrets: readonly string[] = [];
 
@@ -76,7 +77,7 @@ export class Callers {
     this.#parts = parts;
     this.#clientIp = createClientIp(parts.settings);
     this.#isTrusted = createProxyCheck(parts.settings);
-    this.#isFromClient = createForwardCheck(parts.settings);
+    this.#forwardCheck = createForwardCheck(parts.settings);
     this.setNeutronSecrets(parts.settings.neutronSecrets ?? []);
   }
 
@@ -98,29 +99,39 @@ export class Callers {
     return this.#listeners.has(network);
   }
 
-  /** Finds the client that sent a request. This is in the path of every read. */
+  /**
+   * Finds the client that sent a request. This is in the path of every read. The first case that applies decides:
+   * - Neutron's `X-Instance-ID` names a host.
+   * - At the listener of a network, the client is the peer.
+   * - `X-Metad-Network` names a network other than the default. The peer must be one of its proxies.
+   * - `X-Forwarded-For` names the client if the peer is a trusted proxy, or a proxy of the default network. A proxy of
+   *   only other networks must name its network.
+   * - Otherwise the client is the peer.
+   */
   identify(request: Sender): Caller {
     const { networks } = this.#parts;
     // Until Neutron is set up on this node, its proxy is treated like any other proxy.
     const expectsNeutron = this.#secrets.length > 0 || networks.neutron.size > 0;
-    if (expectsNeutron && request.header(INSTANCE_HEADER) !== undefined) return this.#instance(request);
+    if (expectsNeutron && request.header(INSTANCE_HEADER) !== undefined)
+      return this.#identifyInstance(request);
     const { peerAddress = '', network: listener } = request;
     // The addresses on a network's listener are the tenant's choice, so none of them is a proxy.
     if (listener !== undefined) return { client: this.peer(peerAddress, listener), via: 'connection' };
-    const named = request.header(NETWORK_HEADER) ?? DEFAULT_NETWORK;
+    const assertedNetwork = request.header(NETWORK_HEADER) ?? DEFAULT_NETWORK;
     const forwardedFor = request.header(FORWARDED_HEADER);
-    if (named !== DEFAULT_NETWORK) return this.#behindProxy(peerAddress, named, forwardedFor);
+    if (assertedNetwork !== DEFAULT_NETWORK)
+      return this.#identifyBehindProxy(peerAddress, assertedNetwork, forwardedFor);
     if (forwardedFor === undefined) return { client: this.peer(peerAddress), via: 'connection' };
     if (this.#isTrusted(peerAddress))
       return { client: this.#clientIp(peerAddress, forwardedFor), via: 'forwarded' };
     const namedAt = this.#parts.feed.version;
-    if (networks.hasProxy(peerAddress) || this.#isProxyOf(named, peerAddress))
-      return this.#behindProxy(peerAddress, named, forwardedFor);
+    if (networks.hasProxy(peerAddress) || this.#isProxyOf(assertedNetwork, peerAddress))
+      return this.#identifyBehindProxy(peerAddress, assertedNetwork, forwardedFor);
     return { client: this.peer(peerAddress), via: 'connection', namedBy: 'networks', namedAt };
   }
 
   /** Tells the log about a proxy that may be set up wrongly. Call it once for each request. */
-  report(request: Sender, { client, via, fault }: Caller): void {
+  logProxyProblems(request: Sender, { client, via, fault }: Caller): void {
     const { settings, onUnidentified, onUntrustedProxy } = this.#parts;
     if (fault !== undefined) onUnidentified?.(this.peer(request.peerAddress, request.network) ?? '', fault);
     if (!settings.xff || via !== 'connection' || client === null || request.network !== undefined) return;
@@ -139,12 +150,12 @@ export class Callers {
   }
 
   /**
-   * Whether the client itself made the request. False if it only forwards the request of somebody else, as an open
-   * proxy does.
+   * Whether the client itself made the request. False if the client only forwards the request of somebody else, as an
+   * open proxy does.
    */
-  isOwnRequest(request: Sender, { via }: Caller): boolean {
+  isFromClientItself(request: Sender, { via }: Caller): boolean {
     const forwardedFor = request.header(FORWARDED_HEADER);
-    if (via === 'forwarded') return this.#isFromClient(request.peerAddress, forwardedFor);
+    if (via === 'forwarded') return this.#forwardCheck(request.peerAddress, forwardedFor);
     return via === 'proxy' ? !forwardedFor?.includes(',') : forwardedFor === undefined;
   }
 
@@ -152,7 +163,7 @@ export class Callers {
     return isProxyOf(this.#parts.networks.get(network), peerAddress);
   }
 
-  #behindProxy(peerAddress: string, network: string, forwardedFor = ''): Caller {
+  #identifyBehindProxy(peerAddress: string, network: string, forwardedFor = ''): Caller {
     const namedAt = this.#parts.feed.version;
     const unidentified = (fault: string): Caller => ({
       client: null,
@@ -170,7 +181,7 @@ export class Callers {
     return { client: inNetwork(address, network), via: 'proxy', namedBy: 'networks', namedAt };
   }
 
-  #instance(request: Sender): Caller {
+  #identifyInstance(request: Sender): Caller {
     const source = { via: 'neutron', namedBy: 'instance', namedAt: this.#parts.feed.version } as const;
     const unidentified = (refusal: Problem, fault: string): Caller => ({
       client: null,

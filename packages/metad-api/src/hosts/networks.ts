@@ -19,7 +19,10 @@ const PROXY = z
   .refine(isAddressRange, { error: EXPECTED_PROXY, abort: true })
   .refine((text) => prefixLengthOf(text) > 0, 'this range would trust every address; list only the proxies');
 
-/** The settings of a network. The state has them as JSON. */
+/**
+ * The settings of a network: a named address space, so that tenants can use the same addresses. The state has them as
+ * JSON.
+ */
 export const NETWORK = z.strictObject({
   proxies: z
     .array(PROXY)
@@ -66,7 +69,7 @@ export function isProxyOf(network: Network | undefined, peerAddress: string): bo
   return isAmong(peerAddress, network?.proxies ?? []);
 }
 
-/** Refuses to require session tokens from clients that can't send them. */
+/** Refuses to require session tokens from clients that can't send them, because Neutron's proxy drops the header. */
 export function findSessionProblem(
   view: StateView,
   clients: readonly string[],
@@ -79,8 +82,8 @@ export function findSessionProblem(
 }
 
 /**
- * The conflict between Neutron's proxy and session tokens. `holder` names whoever has the mode `required`, or would get
- * it.
+ * The conflict between Neutron's proxy and session tokens. `holder` names the client, host or network that has the
+ * session mode `required`, or would get it.
  */
 export function tokensDropped(network: string, holder: string, advice = ''): Problem {
   return {
@@ -99,12 +102,12 @@ export class Networks {
   readonly #records = new Map<string, Network>();
   readonly #neutron = new Set<string>();
   readonly #proxies = new PrefixSet();
-  /** Used instead of `#records` while the state is ahead of the feed. */
-  readonly #ahead: RecordCache<Network | undefined>;
+  /** Used instead of `#records` while the state has changes that the feed has not published yet. */
+  readonly #whileAhead: RecordCache<Network | undefined>;
 
   constructor(feed: Feed) {
     this.#feed = feed;
-    this.#ahead = new RecordCache({
+    this.#whileAhead = new RecordCache({
       feed,
       maxEntries: MAX_NETWORKS,
       changedBy: ['network'],
@@ -125,7 +128,7 @@ export class Networks {
    */
   get(name: string): Network | undefined {
     const feed = this.#feed;
-    return feed.version === feed.publishedVersion ? this.#records.get(name) : this.#ahead.get(name);
+    return feed.version === feed.publishedVersion ? this.#records.get(name) : this.#whileAhead.get(name);
   }
 
   get size(): number {

@@ -20,8 +20,9 @@ export function isSigned(request: Sender, secrets: readonly string[]): boolean {
 }
 
 /**
- * Returns the client of the instance that a signed request names. The message of a problem is for the log, not for the
- * guest.
+ * Returns the client (`ADDRESS` or `ADDRESS@NETWORK`) of the instance that a signed request names: one of its host's
+ * addresses in a network with `neutron`, if possible the one in `X-Forwarded-For`. The message of a problem is for the
+ * log, not for the guest.
  */
 export function findInstance(view: StateView, request: Pick<Sender, 'header'>): Checked<string> {
   const registry = view.registry();

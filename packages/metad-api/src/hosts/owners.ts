@@ -2,15 +2,19 @@ import type { StateView } from '@metad/kv-store';
 import type { Binding, SessionMode } from '@metad/kv-store/internal';
 import { type Feed, RecordCache } from './record-cache.ts';
 
-/** The machine that has an address. Session tokens and open requests are tied to it. */
+/**
+ * The owner of an address: the host (the record of a VM) that has it, as far as session tokens and open requests are
+ * tied to that host.
+ */
 export interface Owner extends Pick<Binding, 'bindsTokens'> {
   /** The id of the address lease. It is new each time that a host gets the address, and never repeats. */
   readonly leaseId: string;
+  /** The host's own session mode, if it has one. */
   readonly session: SessionMode | undefined;
 }
 
 /** The owner of an address that has a mapping or rules, but no host. */
-const UNNAMED: Owner = { leaseId: '', bindsTokens: false, session: undefined };
+const WITHOUT_HOST: Owner = { leaseId: '', bindsTokens: false, session: undefined };
 
 /** A cache of the owner of each client's address. Null: the address is free. */
 export type Owners = RecordCache<Owner | null>;
@@ -22,7 +26,7 @@ export function createOwners(feed: Feed, maxEntries: number): Owners {
 export function readOwner(view: StateView, client: string): Owner | null {
   const registry = view.registry();
   const binding = registry.binding(client);
-  if (binding === undefined) return registry.row('unnamed', client) === undefined ? null : UNNAMED;
+  if (binding === undefined) return registry.row('unnamed', client) === undefined ? null : WITHOUT_HOST;
   return {
     leaseId: binding.tenure,
     bindsTokens: binding.bindsTokens,
@@ -31,12 +35,14 @@ export function readOwner(view: StateView, client: string): Owner | null {
 }
 
 /**
- * Whether the address still belongs to the machine `before`, so that its open requests may go on.
+ * Whether the address still belongs to the same machine (the same guest) as when its owner was `before`, so that its
+ * open requests may go on.
  *
- * In the original Metad API, adding or removing the mapping key `node` is an ordinary change, although it binds or
- * releases the address. So is the removal of a mapping without that key. These changes don't count as another machine.
+ * In the original Metad API, adding or removing the mapping key `node` is an ordinary change. Here it also binds the
+ * address to a host, with `bindsTokens` false, or releases it. Neither that binding nor its release counts as another
+ * machine, and nor does the removal of a mapping without that key.
  */
 export function isSameMachine(before: Owner, now: Owner | null): boolean {
-  if (before === UNNAMED) return !now?.bindsTokens;
-  return now === UNNAMED ? !before.bindsTokens : now?.leaseId === before.leaseId;
+  if (before === WITHOUT_HOST) return !now?.bindsTokens;
+  return now === WITHOUT_HOST ? !before.bindsTokens : now?.leaseId === before.leaseId;
 }

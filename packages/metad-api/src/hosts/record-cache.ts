@@ -1,7 +1,7 @@
 import type { Change, StateView, Version } from '@metad/kv-store';
 import { BoundedCache } from '../bounded-cache.ts';
 
-/** The members of `ChangeFeed` that this folder uses. They are declared again, because `wait/` imports this folder. */
+/** The parts of `ChangeFeed` that this folder uses. They are declared again, because `wait/` imports this folder. */
 export interface Feed {
   readonly version: Version;
   readonly publishedVersion: Version;
@@ -12,7 +12,10 @@ export interface Feed {
 interface CacheOptions<V> {
   readonly feed: Feed;
   readonly maxEntries: number;
-  /** The types of changes that invalidate entries. Their `hosts` must be names in this cache. */
+  /**
+   * The types of changes that invalidate entries. The names in their field `hosts` (clients or networks) must be the
+   * names by which this cache is asked.
+   */
   readonly changedBy: readonly Change['type'][];
   readonly load: (view: StateView, name: string) => V;
 }

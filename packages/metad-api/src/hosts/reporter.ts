@@ -2,7 +2,10 @@ import type { StateView } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { readNetwork } from './networks.ts';
 
-/** A host that may post reports, because it has an address in a network with `reports`. */
+/**
+ * A host (the record of a VM) whose guest may post reports, its SSH host keys or its password, because it has an
+ * address in a network with `reports`.
+ */
 export interface Reporter {
   readonly host: string;
   readonly address: string;

@@ -37,7 +37,7 @@ const UNKNOWN_CLIENTS_FRACTION = 1 / 4;
  * Limits the total use of a resource, such as connections or bytes, and shares it fairly. A client gets no more once it
  * uses more than is left. So a single client gets at most half, and some is always left for the next client.
  *
- * Connections, waits, queued requests and the bytes of large bodies each have a budget.
+ * Connections, long polls and streams, queued requests and the bytes of large bodies each have a budget.
  */
 export class Budget {
   readonly limit: number;
@@ -94,10 +94,10 @@ export class Budget {
   /** Returns the reason why this client can't take the amount, or null if it can. */
   findProblem({ claimant: account, used }: Share, amount = 1): Problem | null {
     const left = this.#leftFor(account);
-    const isShared = account.rank !== 'proxy' && this.#maxShare > 0;
-    if (isShared && used >= this.#maxShare) return this.#shareExceeded;
+    const hasShareLimit = account.rank !== 'proxy' && this.#maxShare > 0;
+    if (hasShareLimit && used >= this.#maxShare) return this.#shareExceeded;
     if (amount > left) return this.#exhausted;
-    return isShared && used > left ? this.#shareExceeded : null;
+    return hasShareLimit && used > left ? this.#shareExceeded : null;
   }
 
   #leftFor({ rank }: BudgetAccount): number {

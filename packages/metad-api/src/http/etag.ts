@@ -28,7 +28,7 @@ type EtagList =
 const MAX_HEADER_LENGTH = 8192;
 /** RFC 9110, section 8.8.3: visible ASCII characters except the quote, and bytes above 0x7f. */
 const TAG = /^(?:W\/)?"([\x21\x23-\x7e\x80-\xff]*)"$/;
-const OURS = /^(\d{1,16})(?:\.(text|json|yaml))?$/;
+const METAD_ETAG = /^(\d{1,16})(?:\.(text|json|yaml))?$/;
 const FORMATS: Readonly<Record<string, Format>> = { text: 'text', json: 'json', yaml: 'yaml' };
 
 /** Parses a list of ETags. A weak ETag counts like a strong one, because the version identifies the content. */
@@ -45,15 +45,15 @@ export function readEtags(header: string): EtagList {
     const opaque = TAG.exec(element)?.[1];
     if (opaque === undefined) return { type: 'malformed' };
     found += 1;
-    const ours = readOwn(opaque);
-    if (ours !== null) tags.push(ours);
+    const tag = readMetadEtag(opaque);
+    if (tag !== null) tags.push(tag);
   }
   const hasStrayQuote = (list.match(/"/g)?.length ?? 0) % 2 === 1;
   return found === 0 || hasStrayQuote ? { type: 'malformed' } : { type: 'tags', tags };
 }
 
-function readOwn(opaque: string): Etag | null {
-  const [, digits, format] = OURS.exec(opaque) ?? [];
+function readMetadEtag(opaque: string): Etag | null {
+  const [, digits, format] = METAD_ETAG.exec(opaque) ?? [];
   const number = Number(digits);
   if (digits === undefined || !Number.isSafeInteger(number)) return null;
   return { version: version(number), format: format === undefined ? null : (FORMATS[format] ?? null) };

@@ -36,9 +36,9 @@ const EXPOSED = [
 /** `allowed` lists origins such as `https://panel.example`. `*` allows every origin. */
 export function createCrossOrigin(allowed: readonly string[]): CrossOrigin {
   const origins = new Set(allowed);
-  const isOpen = origins.has('*');
+  const allowsEveryOrigin = origins.has('*');
   return (origin) => {
-    if (origin === undefined || !(isOpen || origins.has(origin))) return NONE;
+    if (origin === undefined || !(allowsEveryOrigin || origins.has(origin))) return NONE;
     return [
       ...['Access-Control-Allow-Origin', origin],
       ...['Access-Control-Expose-Headers', EXPOSED],

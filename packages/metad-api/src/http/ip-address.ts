@@ -69,8 +69,8 @@ export function createClientIp(settings: ProxySettings): ClientIp {
     if (!settings.xff || forwardedFor === undefined || !peer.isTrusted) return peer.address;
     const client = readIpv4Peer(forwardedFor, trusted);
     if (client !== null) return client.isTrusted ? null : client.address;
-    const named = remembered(headers, forwardedFor, (header) => rightMostUntrusted(header, trusted));
-    return named === '' ? peer.address : named;
+    const forwarded = remembered(headers, forwardedFor, (header) => rightMostUntrusted(header, trusted));
+    return forwarded === '' ? peer.address : forwarded;
   };
 }
 
@@ -199,8 +199,8 @@ function rightMostUntrusted(header: string, trusted: TrustedProxies): string | n
 export function readAddress(text: string): string | null {
   const bracketed = /^\[([^\]]*)\](?::\d{1,5})?$/.exec(text);
   const withPort = /^([\d.]+):\d{1,5}$/.exec(text);
-  const bare = bracketed?.[1] ?? withPort?.[1] ?? text;
-  return canonicalAddress(bare.replace(/%.*$/s, ''));
+  const address = bracketed?.[1] ?? withPort?.[1] ?? text;
+  return canonicalAddress(address.replace(/%.*$/s, ''));
 }
 
 /** Whether the text is an IP address, or a range written as ADDRESS/PREFIX. */

@@ -54,12 +54,12 @@ export function prefersEvents(accept: string | undefined): boolean {
   if (accept === undefined || accept.length < EVENT_STREAM.length || !/event-stream/i.test(accept))
     return false;
   const ranges = parseAccept(accept.slice(0, MAX_ACCEPT_LENGTH));
-  const named = ranges.filter((range) => matchPrecision(range, 'text', 'event-stream') === 3);
-  const wanted = Math.max(0, ...named.map(({ quality }) => quality));
+  const eventRanges = ranges.filter((range) => matchPrecision(range, 'text', 'event-stream') === 3);
+  const eventQuality = Math.max(0, ...eventRanges.map(({ quality }) => quality));
   const others = ranges.filter((range) =>
     OFFERED.some(([type, subtype]) => matchPrecision(range, type, subtype) === 3),
   );
-  return wanted > 0 && others.every(({ quality }) => quality < wanted);
+  return eventQuality > 0 && others.every(({ quality }) => quality < eventQuality);
 }
 
 function choose(ranges: readonly MediaRange[]): Format {

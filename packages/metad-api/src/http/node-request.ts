@@ -17,7 +17,8 @@ export function headerOf(incoming: IncomingMessage, name: string): string | unde
   let found: string | undefined;
   for (let i = 0; i < rawHeaders.length; i += 2) {
     const field = rawHeaders[i];
-    // Several of our names are as long as X-Forwarded-For. Their last letters differ.
+    // Compare the length and the last letter first, to avoid `toLowerCase`. The length alone is not enough: several of
+    // our names are as long as X-Forwarded-For.
     if (field?.length !== name.length || (field.charCodeAt(last) ^ name.charCodeAt(last)) & ~CASE_BIT)
       continue;
     if (field.toLowerCase() !== name) continue;
@@ -65,10 +66,10 @@ export function nodeBody(incoming: IncomingMessage): BodySource {
     awaitsContinue: pendingContinues.has(incoming),
     read(sink) {
       sendContinue(incoming);
-      let isOver = false;
+      let hasEnded = false;
       const end = (): void => {
-        if (isOver) return;
-        isOver = true;
+        if (hasEnded) return;
+        hasEnded = true;
         sink.end(incoming.readableEnded ? 'read' : 'brokenOff');
       };
       // A request without a body has already ended.
@@ -76,7 +77,7 @@ export function nodeBody(incoming: IncomingMessage): BodySource {
       const onData = (chunk: Uint8Array): void => {
         if (sink.take(chunk)) return;
         incoming.pause().off('data', onData);
-        isOver = true;
+        hasEnded = true;
         sink.end('read');
       };
       // Every request emits `close` last, even if its connection breaks.
@@ -121,7 +122,7 @@ const closeListeners = new WeakMap<Socket, CompactSet<() => void>>();
  * requests of a connection share one listener on the socket.
  *
  * Call it only for requests that are held for long. While there are listeners, a client that closes its sending half
- * counts as gone: most clients that leave show nothing else to the server.
+ * counts as gone: when a client disconnects, the server usually sees only this half-close.
  */
 export function onSocketClose(socket: Socket, listener: () => void): () => void {
   if (socket.readableEnded) socket.destroy();

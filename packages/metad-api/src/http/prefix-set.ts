@@ -5,7 +5,8 @@ const parsed = new BoundedCache<string>({ maxWeight: 8192 });
 
 /**
  * Encodes an address or a range as text: `4` or `6`, then one character for each bit of the prefix. So a range contains
- * an address exactly if the text of the address starts with the text of the range.
+ * an address exactly if the text of the address starts with the text of the range. Invalid input gives `?`, which no
+ * valid range contains.
  */
 function bitsOf(text: string): string {
   const known = parsed.get(text);
@@ -32,7 +33,9 @@ export function isAmong(address: string, ranges: readonly string[]): boolean {
  * often. The cost of a look-up depends on the number of different prefix lengths, not on the number of entries.
  */
 export class PrefixSet {
+  /** How often each entry was added, by its text from `bitsOf`. */
   readonly #counts = new Map<string, number>();
+  /** The number of entries with each length of that text. */
   readonly #lengths = new Map<number, number>();
 
   add(range: string): void {

@@ -1,4 +1,4 @@
-// The deprecated member `status` of a problem, for the exports that were released with it.
+// The deprecated field `status` of a problem, for the exports that were released with it.
 
 import { type Checked, type Problem, STATUS_OF } from './problem.ts';
 

@@ -49,7 +49,7 @@ export interface Problem {
   readonly headers?: Readonly<Record<string, string>>;
   /**
    * Machine-readable details. The manage port sends them if they have a `cause`. The cluster port defines its own
-   * members.
+   * fields.
    */
   readonly details?: Partial<ProblemDetails> & Readonly<Record<string, Detail>>;
 }

@@ -9,14 +9,14 @@ export function isPretty(query: URLSearchParams | null): boolean {
   return value !== '' && value !== 'false';
 }
 
-/** True for `wait=true`, in upper or lower case. Every other value means no wait. */
+/** True for `wait=true`, in upper or lower case. Every other value starts no long poll. */
 export function isWait(query: URLSearchParams): boolean {
   return query.get('wait')?.toLowerCase() === 'true';
 }
 
 /**
- * Returns the value of `wait` if it is neither `true` nor `false`, else null. Such a value starts no wait, although the
- * client probably wants one: Consul's clients send `wait=5m`.
+ * Returns the value of `wait` if it is neither `true` nor `false`, else null. Such a value starts no long poll,
+ * although the client probably wants one: Consul's clients send `wait=5m`.
  */
 export function findIgnoredWait(query: URLSearchParams): string | null {
   const value = query.get('wait');
@@ -39,7 +39,10 @@ export function asksForFreshness(query: URLSearchParams): boolean {
   return query.has('consistency') || query.has('max_lag');
 }
 
-/** The version that the client has seen. Anything but a positive integer is ignored. */
+/**
+ * The version of the state that the client has seen, from `prev_version` or its other spelling `pre_version`. Anything
+ * but a positive integer is ignored.
+ */
 export function readPreviousVersion(query: URLSearchParams): Version | null {
   return readVersion(query.get('prev_version') ?? query.get('pre_version'));
 }
@@ -69,7 +72,7 @@ export function readMinVersion(
   return ok(version(Math.max(asked, seen)));
 }
 
-/** Reads the `timeout` of a wait. A value above the maximum is reduced to the maximum, not refused. */
+/** Reads the `timeout` of a long poll. A value above the maximum is reduced to the maximum, not refused. */
 export function readTimeoutMs(
   query: URLSearchParams,
   settings: { readonly waitTimeoutSeconds: number; readonly maxWaitTimeoutSeconds: number },
@@ -79,12 +82,12 @@ export function readTimeoutMs(
   return ok(Math.min(seconds.value ?? settings.waitTimeoutSeconds, settings.maxWaitTimeoutSeconds) * 1000);
 }
 
-/** Maximum delay of the answer to a wait after a change. */
+/** Maximum delay of the answer to a long poll after a change. */
 const MAX_JITTER_SECONDS = 60;
 
 /**
- * Reads `jitter`. After a change, the answer to a wait is delayed by a random fraction of this time, so that clients do
- * not all return at once. A value above the maximum is reduced to the maximum.
+ * Reads `jitter`. After a change, the answer to a long poll is delayed by a random fraction of this time, so that
+ * clients do not all return at once. A value above the maximum is reduced to the maximum.
  */
 export function readJitterMs(
   query: URLSearchParams | null,

@@ -40,8 +40,8 @@ class BodyCollector implements BodySink {
   #text = new BodyText();
   #bytes = 0;
   /**
-   * The share that the first chunk was charged to. It is kept, as `request.claimant` changes when the connection
-   * closes.
+   * The share that the first chunk was charged to. It is kept, because the request's budget account (`claimant`)
+   * depends on the peer address, which a closed connection no longer has.
    */
   #share: Share | null = null;
   #charged = 0;
@@ -104,15 +104,15 @@ const utf8 = new TextDecoder('utf-8', STRICT);
  * decoded at once and not kept: a client may send single bytes, and each chunk takes about a hundred bytes of memory.
  */
 export class BodyText {
-  #only: Uint8Array | null = null;
+  #firstChunk: Uint8Array | null = null;
   #decoder: TextDecoder | null = null;
   #text = '';
   #isMalformed = false;
 
   add(chunk: Uint8Array): void {
     if (this.#isMalformed) return;
-    if (this.#decoder === null && this.#only === null) {
-      this.#only = chunk;
+    if (this.#decoder === null && this.#firstChunk === null) {
+      this.#firstChunk = chunk;
       return;
     }
     this.#decoder ??= this.#beginPieces();
@@ -122,14 +122,14 @@ export class BodyText {
   /** Returns the whole text, or a problem if it is not UTF-8. */
   end(): Checked<string> {
     if (this.#decoder !== null) this.#take(this.#decoder, undefined, { stream: false });
-    else if (this.#only !== null) this.#take(utf8, this.#only, { stream: false });
+    else if (this.#firstChunk !== null) this.#take(utf8, this.#firstChunk, { stream: false });
     return this.#isMalformed ? refuse(invalidJson('the body is not valid UTF-8')) : ok(this.#text);
   }
 
   #beginPieces(): TextDecoder {
     const decoder = new TextDecoder('utf-8', STRICT);
-    if (this.#only !== null) this.#take(decoder, this.#only, { stream: true });
-    this.#only = null;
+    if (this.#firstChunk !== null) this.#take(decoder, this.#firstChunk, { stream: true });
+    this.#firstChunk = null;
     return decoder;
   }
 

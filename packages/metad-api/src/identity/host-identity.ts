@@ -25,15 +25,16 @@ function findJwtClaimsFault(claims: unknown): string | null {
   if (typeof claims !== 'object' || claims === null || Array.isArray(claims)) return 'expected an object';
   const names = Object.keys(claims);
   if (names.length > MAX_JWT_CLAIMS) return `expected at most ${MAX_JWT_CLAIMS} claims`;
-  const own = names.find((name) => RESERVED_JWT_CLAIMS.includes(name));
-  if (own !== undefined) return `the cluster sets the claim "${own}"; choose another name`;
-  const wrong = names.find((name) => !/^[A-Za-z][\w.:/-]{0,127}$/.test(name));
-  return wrong === undefined ? null : `${JSON.stringify(wrong.slice(0, 130))}: ${EXPECTED_NAME}`;
+  const reservedName = names.find((name) => RESERVED_JWT_CLAIMS.includes(name));
+  if (reservedName !== undefined) return `the cluster sets the claim "${reservedName}"; choose another name`;
+  const invalidName = names.find((name) => !/^[A-Za-z][\w.:/-]{0,127}$/.test(name));
+  return invalidName === undefined ? null : `${JSON.stringify(invalidName.slice(0, 130))}: ${EXPECTED_NAME}`;
 }
 
 /**
- * The schema of a host's identity in a write: the audiences for which it may get tokens, and further JWT claims. The
- * lengths are checked first, because zod would describe each wrong item.
+ * The schema of a host's identity in a write: the audiences for which its guest may get identity tokens (JWTs), and
+ * further JWT claims. The lengths are checked first, because zod would make an error for each wrong item of a huge
+ * list.
  */
 export const HOST_IDENTITY = z.strictObject({
   audiences: z

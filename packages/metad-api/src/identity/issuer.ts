@@ -10,12 +10,14 @@ import {
 import { z } from 'zod';
 import type { Problem } from '../http/problem.ts';
 
-// The cluster as an OpenID Connect issuer of identity tokens: its settings, its signing keys and its discovery
-// documents.
+// The cluster as an OpenID Connect issuer of identity tokens, the JWTs with which a guest proves its host's name to a
+// verifier such as Vault. This file has the issuer's settings, its signing keys and its discovery documents.
 //
-// The manage port serves the documents. On the metadata port their paths would hide data, or data could replace the key
-// set. Each request for them passes a read barrier. So every node that answers has a key before that key signs, and
-// none shows a withdrawn key.
+// The manage port serves the documents. On the metadata port, any path may be a path of the data. There the documents
+// would hide data below `/.well-known`, or such data could pose as the key set.
+//
+// Each request for the documents passes a read barrier. So every node that answers lists a key before that key signs,
+// and no node lists a withdrawn key.
 
 export const CONFIGURATION_PATH = '/.well-known/openid-configuration';
 export const KEY_SET_PATH = '/.well-known/jwks.json';
@@ -91,6 +93,10 @@ const TOO_LOW: Problem = {
   message: `identity needs feature level ${HOSTS_LEVEL}: upgrade all nodes, and see metadctl status`,
 };
 
+/**
+ * Returns a problem until all members run a release that knows identity tokens. They came with the same feature level
+ * as host records, `HOSTS_LEVEL`.
+ */
 export function findIdentityLevelProblem(view: Pick<StateView, 'featureLevel'>): Problem | null {
   return view.featureLevel() < HOSTS_LEVEL ? TOO_LOW : null;
 }
@@ -100,7 +106,10 @@ export function publishedKeys({ keys }: KeySet, now: number): SigningKey[] {
   return keys.filter((key) => keyExpiry(key) > now);
 }
 
-/** Returns the keys of one node and algorithm that sign now or later, in the order in which they sign. */
+/**
+ * Returns the keys of one node and algorithm that sign now or later, in the order in which they sign. Each voter has
+ * keys of its own, and publishes the next one before the current one ends.
+ */
 export function keysInLine(
   keys: readonly SigningKey[],
   { node, algorithm }: Pick<SigningKey, 'node' | 'algorithm'>,

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /**
- * Minimum time between two read barriers. A barrier costs the cluster as much as a signature. So under load many
- * requests for tokens share one, and wait this long at most.
+ * Minimum time between two read barriers. A barrier costs the cluster as much as signing an identity token. So under
+ * load many requests for tokens share a barrier, and wait this long at most.
  */
 const SPACING_MS = 10;
 

@@ -4,10 +4,10 @@ import { type Issuer, networkNameOf, type SigningAlgorithm } from '@metad/kv-sto
 import { backdatingSeconds } from '../client/backdating.ts';
 import { type Checked, ok, type Problem, REASSIGNED, refuse } from '../http/problem.ts';
 
-/** `POST` makes a token here. `GET` reads data, like everywhere. */
+/** `POST` makes an identity token here: a JWT that names the guest's host. `GET` reads data, like everywhere. */
 export const IDENTITY_PATH = '/identity/token';
 
-/** A host's request for an identity token, as a node hands it to its signer or forwards it to a voter. */
+/** A guest's request for an identity token, as a node hands it to its signer or forwards it to a voter. */
 export interface SigningRequest {
   /** `ADDRESS` or `ADDRESS@NETWORK`. */
   readonly client: string;
@@ -22,7 +22,7 @@ export interface SigningRequest {
 /** Signs tokens, or lets a voter do that. `cluster-api` implements it. */
 export interface TokenSigner {
   /** Returns a JWT. The caller must have passed a read barrier since the request arrived. */
-  sign(order: SigningRequest): Promise<Checked<string>>;
+  sign(request: SigningRequest): Promise<Checked<string>>;
 }
 
 /** The JWT claims of an identity token. */

@@ -20,8 +20,9 @@ export interface BudgetAccounts {
 const UNIDENTIFIED: BudgetAccount = { name: '', rank: 'stranger' };
 
 /**
- * A client with access of its own has an account for its address. All other clients, including those of a range, count
- * by their IPv4 address or their IPv6 /64, in which one machine could use any address.
+ * A client that may see something by its own rules, mapping or boot files has an account for its address. All other
+ * clients, including those with the rules of an address range, count by their IPv4 address or their IPv6 /64, in which
+ * one guest could use any address. A client that may see nothing has the rank `stranger`.
  */
 export function createBudgetAccounts(parts: {
   readonly feed: ChangeFeed;
@@ -36,27 +37,29 @@ export function createBudgetAccounts(parts: {
     version: view.version(),
     changesKnownTo: feed.publishedVersion,
   });
-  const profileIn = (view: StateView, host: string): ClientProfile => profileAt(profiles, host, atOf(view));
-  // Most guests open a connection for each read, and a fleet has more of them than there are cached profiles.
-  const ownAccess = new RecordCache({
+  const profileIn = (view: StateView, client: string): ClientProfile =>
+    profileAt(profiles, client, atOf(view));
+  // Most guests open a connection for each read, and there may be more guests than cached profiles (compiled rules and
+  // mappings). So the result has a larger cache of its own.
+  const hasOwnAccess = new RecordCache({
     feed,
     maxEntries: parts.maxRecords,
     changedBy: ['owner', 'mapping', 'rules'],
-    load(view, host) {
-      const ofSelf = profiles.forSelf(view, host, atOf(view));
+    load(view, client) {
+      const ofSelf = profiles.forSelf(view, client, atOf(view));
       // The profile from `forSelf` may lack the boot files.
-      const profile = seesAnything(ofSelf) ? ofSelf : profileIn(view, host);
+      const profile = seesAnything(ofSelf) ? ofSelf : profileIn(view, client);
       return seesAnything(profile) && profile.range === undefined;
     },
   });
 
-  const accountOf = (host: string | null): BudgetAccount => {
-    if (host === null) return UNIDENTIFIED;
-    if (ownAccess.get(host)) return { name: host, rank: 'client' };
+  const accountOf = (client: string | null): BudgetAccount => {
+    if (client === null) return UNIDENTIFIED;
+    if (hasOwnAccess.get(client)) return { name: client, rank: 'client' };
     const at = { version: feed.version, changesKnownTo: feed.publishedVersion };
-    const profile = profiles.known(host, at) ?? feed.read((view) => profileIn(view, host));
+    const profile = profiles.known(client, at) ?? feed.read((view) => profileIn(view, client));
     const rank = seesAnything(profile) ? 'client' : 'stranger';
-    return { name: inNetwork(networkOf(addressOf(host)), networkNameOf(host)), rank };
+    return { name: inNetwork(networkOf(addressOf(client)), networkNameOf(client)), rank };
   };
   return {
     ofRequest: (request) => accountOf(callers.identify(request).client),

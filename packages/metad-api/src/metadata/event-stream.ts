@@ -21,7 +21,7 @@ interface StreamRequest extends WaitQuery {
   read(): Answer | Promise<Answer>;
   /** Reserves memory for an answer until the returned function is called; null when there is none. */
   admit(answer: Answer): (() => void) | null;
-  /** Ends the stream if its permit has ended, so that the client may get no more data. */
+  /** Ends the stream if its permit has ended: it lacks a valid session token, or its address has a new owner. */
   checkPermit(): void;
   /** Returns why this node must not serve the stream any longer; null if it may. */
   findProblem(): Problem | null | Promise<Problem | null>;
@@ -35,7 +35,7 @@ const MAX_UNREAD_HEARTBEATS = 4;
 
 /**
  * A stream of server-sent events. It sends a client the state that it sees, and every later one. After each event the
- * stream waits from the version that it sent, so the guarantees of waits apply: no change is missed. A slow client
+ * stream waits from the version that it sent, so the guarantees of long polls apply: no change is missed. A slow client
  * skips states. It gets the newest state when it is ready, never a backlog.
  */
 export class EventStream implements Timed {
@@ -52,27 +52,29 @@ export class EventStream implements Timed {
   /** True between the pieces of a large event. No heartbeat may be sent there. */
   #isWithinEvent = false;
   #unreadHeartbeats = 0;
+  /** The last event id that the client has got. Ids are versions of the state. */
   #lastId: Version | null;
   #lastDigest: string | null = null;
   #end: WaitEnd | null = null;
-  /** The version of the last state that was written to the sink. */
-  #written: number;
+  /** The version of the last state that was written to the sink; 0 for none. */
+  #writtenVersion: number;
   /** While the client is blocked: the version of the last state that has left this process. */
-  #flushed: number;
+  #flushedVersion: number;
 
   constructor(request: StreamRequest, streams: EventStreams) {
     this.fields = request.fields;
     this.#request = request;
     this.#streams = streams;
     this.#lastId = request.since;
-    this.#written = this.#flushed = request.since ?? 0;
+    this.#writtenVersion = this.#flushedVersion = request.since ?? 0;
   }
 
   /** For the request log: the client has been sent every change up to this version. See `OpenRequest`. */
   get sentVersion(): number {
-    return this.#isBlocked ? this.#flushed : this.#written;
+    return this.#isBlocked ? this.#flushedVersion : this.#writtenVersion;
   }
 
+  /** For the request log: whether the client has been sent all published changes that it sees. */
   get isCurrent(): boolean {
     return !this.#isBlocked && this.#waiter?.state === 'waiting';
   }
@@ -81,11 +83,11 @@ export class EventStream implements Timed {
   async run(sink: EventSink): Promise<void> {
     this.#sink = sink;
     this.#streams.add(this);
-    const leave = this.#request.onGone(() => this.#finish('gone'));
+    const stopWatchingClient = this.#request.onGone(() => this.#finish('gone'));
     try {
       await this.#follow(sink);
     } finally {
-      leave();
+      stopWatchingClient();
       this.#streams.delete(this);
       this.#request.onClosed();
     }
@@ -124,7 +126,7 @@ export class EventStream implements Timed {
       if (this.#unreadHeartbeats === MAX_UNREAD_HEARTBEATS) sink.destroy();
       return;
     }
-    if (!this.#isWithinEvent) this.#write(sink, heartbeat(this.#newId()));
+    if (!this.#isWithinEvent) this.#write(sink, heartbeat(this.#advanceEventId()));
     if ((await this.#request.findProblem()) !== null) this.stop();
   }
 
@@ -137,7 +139,7 @@ export class EventStream implements Timed {
       // The condition of this node may have changed during the wait.
       if (this.#end === null && (await this.#request.findProblem()) !== null) this.stop();
       if (this.#end === null) seen = await this.#sendState(sink);
-      if (this.#end === null) this.#written = seen ?? 0;
+      if (this.#end === null) this.#writtenVersion = seen ?? 0;
     }
   }
 
@@ -203,19 +205,19 @@ export class EventStream implements Timed {
    * Returns the id for a heartbeat: the version up to which the client has seen every change. Null if that version is
    * unknown, or the client already has this id.
    */
-  #newId(): Version | null {
+  #advanceEventId(): Version | null {
     // Once the wait has ended, there may be a change that is not sent yet.
     if (this.#waiter?.state !== 'waiting') return null;
     const version = this.#streams.settledVersion;
     if (version === null || (this.#lastId !== null && version <= this.#lastId)) return null;
-    this.#lastId = this.#written = version;
+    this.#lastId = this.#writtenVersion = version;
     return version;
   }
 
   #write(sink: EventSink, chunk: string | Buffer): void {
     if (sink.write(chunk) || this.#isBlocked) return;
     this.#isBlocked = true;
-    this.#flushed = this.#written;
+    this.#flushedVersion = this.#writtenVersion;
     sink.onceWritable(() => {
       this.#isBlocked = false;
       this.#unreadHeartbeats = 0;

@@ -87,7 +87,8 @@ interface ReportParts {
  * The owner of the address is noted when the request arrives. After the body and a read barrier, the caller is
  * identified again. So a stale node never files a report under the previous owner of the address.
  *
- * Reports have no version. So they are always read in a transaction of their own, never from a cache.
+ * Storing a report creates no new version of the state, so no cache would notice it. Reports are therefore always read
+ * in a transaction of their own.
  */
 export class GuestReports {
   readonly #parts: ReportParts;
@@ -122,8 +123,8 @@ export class GuestReports {
     }: { readonly caller: Caller; readonly reporter: Reporter; readonly part: ReportPart },
   ): Promise<Checked<string>> {
     const { callers, transfers } = this.#parts;
-    const isOwn = caller.via === 'neutron' || callers.isOwnRequest(request, caller);
-    if (!isOwn || request.header('origin') !== undefined) return refuse(RELAYED);
+    const isFromGuestItself = caller.via === 'neutron' || callers.isFromClientItself(request, caller);
+    if (!isFromGuestItself || request.header('origin') !== undefined) return refuse(RELAYED);
     if (!this.#rateLimiter.allows(reporter.host)) return refuse(TOO_OFTEN);
     const { maxBytes, read } = BODIES[part];
     const body = await readBody(request, { maxBytes, budget: transfers.received });
@@ -142,8 +143,8 @@ export class GuestReports {
     { part, value, instanceId: sentInstanceId }: SentReport & { readonly part: ReportPart },
   ): Promise<Problem | null> {
     const { freshness, replica } = this.#parts;
-    const stale = await freshness.passBarrier();
-    if (stale !== null) return stale;
+    const barrierProblem = await freshness.passBarrier();
+    if (barrierProblem !== null) return barrierProblem;
     let stored = this.#readStored(request, reporter, part);
     if (stored.type === 'problem') return stored.problem;
     const { address, instanceId } = reporter;
@@ -153,7 +154,8 @@ export class GuestReports {
         writeOf([{ type: 'addReport', address, tenure: reporter.leaseId, instanceId, part, value }]),
       );
       if (outcome.type === 'refused' && outcome.reason === 'forbidden') return NOT_PASSED_ON;
-      // The report may be stored whatever the outcome: a leader of release 0.4.0 refuses the repeat of a learner.
+      // The report may be stored whatever the outcome: a leader of release 0.4.0 refuses a write that a learner sends
+      // again, even if it has applied the first one.
       stored = this.#readStored(request, reporter, part);
       // The outcome's own message describes the cluster, which a guest must not learn about.
       if (outcome.type !== 'applied' && stored.type === 'ok' && stored.value === null)
@@ -164,16 +166,23 @@ export class GuestReports {
     return stored.value === value ? null : REPORTED;
   }
 
-  /** Reads the stored part of the report. Refuses if the sender is no longer the machine that it was at the start. */
-  #readStored(request: ApiRequest, first: Reporter, part: ReportPart): Checked<string | null> {
+  /**
+   * Reads the stored part of the report. Refuses if the sender's host, address lease or instance id has changed since
+   * the request arrived.
+   */
+  #readStored(request: ApiRequest, atArrival: Reporter, part: ReportPart): Checked<string | null> {
     const { callers, feed } = this.#parts;
     const { client } = callers.identify(request);
     return feed.read((view) => {
-      const now = client === first.address ? readReporter(view, client) : null;
+      const now = client === atArrival.address ? readReporter(view, client) : null;
       if (now === null) return refuse(NOT_FOUND);
-      const isSame =
-        now.host === first.host && now.leaseId === first.leaseId && now.instanceId === first.instanceId;
-      return isSame ? ok(view.registry().report(now.host)?.[part]?.value ?? null) : refuse(REASSIGNED);
+      const isSameReporter =
+        now.host === atArrival.host &&
+        now.leaseId === atArrival.leaseId &&
+        now.instanceId === atArrival.instanceId;
+      return isSameReporter
+        ? ok(view.registry().report(now.host)?.[part]?.value ?? null)
+        : refuse(REASSIGNED);
     });
   }
 }

@@ -57,9 +57,10 @@ interface TokenParts {
 }
 
 /**
- * Answers `POST /identity/token`, with which a host gets a JWT. It notes the lease of the address when the request
- * arrives, passes a read barrier, and identifies the caller again. Then the node's `TokenSigner` signs the token: this
- * package has no private key.
+ * Answers `POST /identity/token`, with which a guest gets a JWT that names its host (the record of the VM). It notes
+ * the address lease (`Binding.tenure`) when the request arrives, passes a read barrier, and identifies the caller
+ * again. A different lease means that the address has changed hands meanwhile. Then the node's `TokenSigner` signs the
+ * token: this package has no private key.
  */
 export class IdentityTokens {
   readonly #parts: TokenParts;
@@ -72,23 +73,23 @@ export class IdentityTokens {
     this.#passBarrier = spacedBarriers(() => parts.freshness.passBarrier());
   }
 
-  /** Returns a JWT for the machine that had the caller's address when the request arrived, if it still has it. */
+  /** Returns a JWT for the host that had the caller's address when the request arrived, if it still has it. */
   async issue(request: ApiRequest, caller: Caller): Promise<Checked<string>> {
     const { callers, feed, sessions, signer } = this.#parts;
-    const first = this.#bindingOf(caller);
+    const bindingAtArrival = this.#bindingOf(caller);
     const body = await this.#readRequest(request, caller);
     if (body.type === 'problem') return body;
-    const stale = await this.#passBarrier();
-    if (stale !== null) return refuse(stale);
+    const barrierProblem = await this.#passBarrier();
+    if (barrierProblem !== null) return refuse(barrierProblem);
     const stored = feed.read((view) => view.setting(ISSUER_SETTING));
     if (stored === undefined || signer === undefined)
       return refuse({ ...OFF, message: (feed.read(findIdentityLevelProblem) ?? OFF).message });
     // The barrier may have applied changes to proxies, instance ids, address owners and session modes.
-    const now = callers.identify(request);
-    const { client } = now;
-    const binding = this.#bindingOf(now);
-    if (client !== caller.client || binding?.tenure !== first?.tenure) return refuse(REASSIGNED);
-    if (sessions.admit(request, now) === null) return refuse(TOKEN_NEEDED);
+    const callerNow = callers.identify(request);
+    const { client } = callerNow;
+    const binding = this.#bindingOf(callerNow);
+    if (client !== caller.client || binding?.tenure !== bindingAtArrival?.tenure) return refuse(REASSIGNED);
+    if (sessions.admit(request, callerNow) === null) return refuse(TOKEN_NEEDED);
     if (client === null || binding === undefined) return refuse(NO_IDENTITY);
     const { algorithms }: Issuer = JSON.parse(stored);
     const { audience, algorithm = algorithms[0] } = body.value;
@@ -104,9 +105,9 @@ export class IdentityTokens {
 
   async #readRequest(request: ApiRequest, caller: Caller): Promise<Checked<z.output<typeof BODY>>> {
     const { callers, transfers } = this.#parts;
-    // Neutron's proxy drops all headers of the guest.
+    // These checks need the guest's headers, all of which Neutron's proxy drops.
     if (caller.via !== 'neutron') {
-      if (!callers.isOwnRequest(request, caller) || request.header('origin') !== undefined)
+      if (!callers.isFromClientItself(request, caller) || request.header('origin') !== undefined)
         return refuse(RELAYED);
       // A form in a browser can't send this content type.
       if (!/^application\/json\s*(?:;|$)/i.test(request.header('content-type') ?? ''))

@@ -58,8 +58,8 @@ import { errorAnswer, Reply, type ReplyContext } from './reply.ts';
 import type { StreamOpener } from './stream-opener.ts';
 
 /**
- * Duration of a wait with `prev_version=0`, which asks for the present state. It is not zero, so that a client that
- * repeats the request forever does no harm.
+ * Duration of a long poll with `prev_version=0`, which asks for the present state. It is not zero, so that a client
+ * that repeats the request forever does no harm.
  */
 const PRESENT_STATE_WAIT_MS = 1000;
 
@@ -71,7 +71,7 @@ interface MetadataParts {
   /** Waits until the feed has published all changes up to a version. */
   readonly feedCatchUp: CatchUp;
   readonly waiters: Waiters;
-  /** Limits the number of waits and streams. */
+  /** Limits the number of long polls and streams. */
   readonly waits: Budget;
   readonly streams: StreamOpener;
   readonly callers: Callers;
@@ -90,24 +90,24 @@ interface MetadataParts {
 interface Read extends Question, WaitQuery {
   readonly reply: Reply;
   readonly isEmbedded: boolean;
-  /** The state that the client already has, from `If-None-Match`. */
-  readonly has: ReturnType<typeof heldVersion>;
+  /** The version that the client already has, from `If-None-Match`. `any` for `*`; null for none. */
+  readonly etagVersion: ReturnType<typeof heldVersion>;
 }
 
-/** A read that waits for a change. This, its reply and its waiter are all that is kept until the wait ends. */
+/** A long poll. This, its reply and its waiter are all that is kept until it ends. */
 interface HeldRead extends Read {
-  /** The client's share of the budget of waits, which this wait is charged to. */
+  /** The client's share of the budget `waits`, which this long poll is charged to. */
   readonly share: Share;
-  /** The query, if it demands a freshness that must be checked again after the wait. */
+  /** The query, if it demands a freshness that must be checked again when the long poll ends. */
   readonly freshness: URLSearchParams | null;
-  /** Stops watching the client's connection. */
-  leave: (() => void) | null;
-  /** Stops watching whether this node is stale. */
-  unwatch: (() => void) | null;
+  /** Null until the read is held. */
+  stopWatchingClient: (() => void) | null;
+  /** Null unless the long poll ends when this node is stale. */
+  stopWatchingStaleness: (() => void) | null;
 }
 
 /**
- * The metadata API: answers reads, holds waits and opens streams.
+ * The metadata API: answers reads, holds long polls and opens streams.
  *
  * For each request it identifies the client (`Callers`), checks that this node is fresh enough (`Freshness`), checks
  * the session token (`Sessions`), and sends the answer (`Answers`) through a `Reply`.
@@ -152,8 +152,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const { request } = reply;
     const { callers } = this.#parts;
     const caller = callers.identify(request);
-    callers.report(request, caller);
-    // Proxies use this path for their health checks.
+    callers.logProxyProblems(request, caller);
+    // Proxies use the favicon for their health checks, so it needs no check of freshness.
     const check = request.target === FAVICON ? null : this.#freshness.admit(request, caller.client);
     if (check === null) return this.#answer(reply, caller);
     reply.addressTo(caller, PLAIN_TEXT);
@@ -170,7 +170,9 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return null;
   }
 
-  /** Routes a request and returns its answer. The promise gives null if a wait or a stream sends the reply later. */
+  /**
+   * Routes a request and returns its answer. The promise gives null if a long poll or a stream sends the reply later.
+   */
   #answer(reply: Reply, caller: Caller): Answer | Promise<Answer | null> {
     const { request } = reply;
     const accept = request.header('accept');
@@ -184,7 +186,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     reply.hasEnvelope = isEmbedded;
     reply.addressTo(caller, form);
     if (target.type === 'ok') reply.path = target.value.path;
-    if (caller.refusal && !(caller.refusal === NOT_FOUND && isFollowing(request, query)))
+    // An unknown instance (`NOT_FOUND`) may keep a long poll or a stream open until it is registered.
+    if (caller.refusal && !(caller.refusal === NOT_FOUND && isLongPollOrStream(request, query)))
       return this.#problem(this.#freshness.findProblem() ?? caller.refusal, form);
     const part = target.type === 'ok' ? reportPartAt(request.method, target.value.path) : null;
     const reported = part && this.#answerReport(reply, caller, part, form);
@@ -194,19 +197,22 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (envelope.type === 'problem') return this.#problem(envelope.problem, form);
     const { path } = target.value;
     if (path === FAVICON) return this.#problem(NOT_FOUND, form);
-    const { client: host, namedBy } = caller;
+    const { client, namedBy } = caller;
     reply.isLinearizable = query !== null && isLinearizable(query);
     reply.permit = this.#parts.sessions.admit(request, caller);
     if (reply.permit === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
     if (path === ROOT && query === null && this.#wantsEc2Versions(request)) return EC2_VERSIONS;
-    if (prefersEvents(accept)) return this.#openStream({ host, path, namedBy, form }, query, reply);
+    if (prefersEvents(accept)) return this.#openStream({ host: client, path, namedBy, form }, query, reply);
     if (query !== null || hasConditions(request)) {
-      const has = heldVersion(request, format);
-      return this.#answerWithOptions({ host, path, namedBy, form, isEmbedded, reply, has }, query);
+      const etagVersion = heldVersion(request, format);
+      return this.#answerWithOptions(
+        { host: client, path, namedBy, form, isEmbedded, reply, etagVersion },
+        query,
+      );
     }
     const problem = this.#freshness.findProblem();
     return problem === null
-      ? this.#answers.answer({ host, path, form, reply }, request)
+      ? this.#answers.answer({ host: client, path, form, reply }, request)
       : this.#problem(problem, form);
   }
 
@@ -215,7 +221,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
   }
 
   /**
-   * Answers a request at the path of a guest report. Returns null if it must be handled as an ordinary request instead.
+   * Answers a request at the path of a guest report: the SSH host keys or the password that a guest posts after its
+   * boot. Returns null if it must be handled as an ordinary request instead.
    */
   #answerReport(reply: Reply, caller: Caller, part: ReportPart, form: Form): Answer | Promise<Answer> | null {
     const { request } = reply;
@@ -271,6 +278,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
   }
 
   async #answerWithOptions(read: Read, query: URLSearchParams | null): Promise<Answer | null> {
+    // A claim is a guest's statement that it has applied a version, or has failed to. The request log keeps it.
     const claim = readClaim(query);
     if (claim.type === 'problem') return this.#problem(claim.problem, read.form);
     read.reply.claim = claim.value;
@@ -280,41 +288,47 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (query !== null && isWait(query)) return this.#wait(read, query);
     const ignored = query && findIgnoredWait(query);
     if (ignored !== null) this.#parts.onIgnoredWait?.(read.host, ignored);
-    const refusal = await this.#catchUp(read.has === 'any' ? null : read.has, read.reply.request);
+    const refusal = await this.#catchUp(
+      read.etagVersion === 'any' ? null : read.etagVersion,
+      read.reply.request,
+    );
     return refusal === null ? this.#answerIfNew(read) : this.#problem(refusal, read.form);
   }
 
   /** Answers with the present state, or with 304 when the client already has it. */
   #answerIfNew(read: Read): Answer | Promise<Answer> {
-    const { form, has } = read;
+    const { form, etagVersion } = read;
     const { request } = read.reply;
-    if (has === null) return this.#answers.answer(read, request);
+    if (etagVersion === null) return this.#answers.answer(read, request);
     const ifNew = (answer: Answer): Answer =>
-      conditionalAnswer(answer, form.format, has, (since) => this.#parts.waiters.mayHaveChanged(read, since));
+      conditionalAnswer(answer, form.format, etagVersion, (since) =>
+        this.#parts.waiters.mayHaveChanged(read, since),
+      );
     const answer = (): Answer | Promise<Answer> => {
       const made = this.#answers.answer(read, request);
       return made instanceof Promise ? made.then(ifNew) : ifNew(made);
     };
-    const isOld = typeof has === 'number' && has < this.#parts.feed.version;
-    return isOld ? this.#untilPublished(request).then(answer) : answer();
+    const isEtagOlder = typeof etagVersion === 'number' && etagVersion < this.#parts.feed.version;
+    return isEtagOlder ? this.#untilPublished(request).then(answer) : answer();
   }
 
   /** Holds the read until its answer may have changed. Returns an answer only when the read can't be held. */
   async #wait(read: Read, query: URLSearchParams): Promise<Answer | null> {
     const { settings, feed, waits } = this.#parts;
-    const { host, path, namedBy, form, isEmbedded, reply, has } = read;
+    const { host: client, path, namedBy, form, isEmbedded, reply, etagVersion } = read;
     const { request } = reply;
     const timeoutMs = readTimeoutMs(query, settings);
     if (timeoutMs.type === 'problem') return this.#problem(timeoutMs.problem, form);
     const jitterMs = readJitterMs(query, settings);
     if (jitterMs.type === 'problem') return this.#problem(jitterMs.problem, form);
-    const since = readPreviousVersion(query) ?? (has === 'any' ? null : has);
+    const since = readPreviousVersion(query) ?? (etagVersion === 'any' ? null : etagVersion);
     // A linearizable request has passed a read barrier, so this node already has every version that exists.
     if (!isLinearizable(query)) {
       const problem = await this.#catchUp(since, request, timeoutMs.value);
       if (problem !== null) return this.#problem(problem, form);
     }
-    // The check also advances `permit.validAt`, so the 404 of a later handover is not older than the client's version.
+    // The check also advances `permit.validAt`, so the 404 of a later handover (a new owner of the address) is not
+    // older than the client's version.
     reply.checkPermit();
     if (reply.hasBegun) return null;
     // The client has seen a version that this node can't reach: it gets what this node has.
@@ -326,17 +340,17 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const freshness = asksForFreshness(query) ? query : null;
     this.#hold(
       {
-        host,
+        host: client,
         path,
         namedBy,
         form,
         isEmbedded,
         reply,
-        has,
+        etagVersion,
         share: share.value,
         freshness,
-        leave: null,
-        unwatch: null,
+        stopWatchingClient: null,
+        stopWatchingStaleness: null,
       },
       options,
     );
@@ -351,29 +365,30 @@ export class MetadataApi implements WaitListener<HeldRead> {
       const drop = (): void => waiters.end(waiter, 'gone');
       read.reply.onWithdrawn = drop;
       read.reply.noteOpen('wait', new OpenWait(waiter, options.since));
-      read.leave = read.reply.request.onGone(drop);
-      // End the wait when this node is stale, but only for clients that then get 304 or 503. Other clients would take
-      // the body for a change.
-      if (read.has !== null || read.reply.request.header('x-metad-stale') === 'refuse')
-        read.unwatch = this.#freshness.watchStaleness(() => waiters.end(waiter, 'timedOut'));
+      read.stopWatchingClient = read.reply.request.onGone(drop);
+      // End the long poll when this node is stale, but only for clients that then get 304 or 503. Other clients would
+      // get 200 with the old data, and take that for a change.
+      if (read.etagVersion !== null || read.reply.request.header('x-metad-stale') === 'refuse')
+        read.stopWatchingStaleness = this.#freshness.watchStaleness(() => waiters.end(waiter, 'timedOut'));
     } catch (error) {
       waits.giveBack(read.share);
       throw error;
     }
-    // Cache the answer now. One change may end thousands of waits, and each then needs only the fragments that changed.
+    // Cache the answer now. One change may end thousands of long polls, and each then needs only the fragments that
+    // changed.
     this.#answers.prepare(read);
   }
 
-  /** Called by `Waiters` when the wait has ended. */
+  /** Called by `Waiters` when the long poll has ended. */
   onWaitEnd(read: HeldRead, end: WaitEnd): void {
-    read.leave?.();
-    read.unwatch?.();
+    read.stopWatchingClient?.();
+    read.stopWatchingStaleness?.();
     this.#parts.waits.giveBack(read.share);
-    const { freshness, reply, host } = read;
+    const { freshness, reply, host: client } = read;
     const answer = () =>
       freshness === null ? this.#answerAfter(end, read) : this.#answerFresh(end, read, freshness);
     reply.send(() => {
-      const check = end === 'gone' ? null : this.#freshness.admit(reply.request, host);
+      const check = end === 'gone' ? null : this.#freshness.admit(reply.request, client);
       return check === null ? answer() : this.#sendAfter(check, reply, answer);
     });
   }
@@ -385,8 +400,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
   }
 
   /**
-   * Returns the answer at the end of a wait. A stopping node answers as after a time-out; the client then asks the next
-   * node.
+   * Returns the answer at the end of a long poll. A stopping node answers as after a time-out; the client then asks the
+   * next node.
    */
   #answerAfter(end: WaitEnd, read: Read): Answer | Promise<Answer> {
     const problem = end === 'gone' ? CLIENT_GONE : this.#freshness.findProblem();
@@ -449,7 +464,7 @@ const PREFLIGHT = answerOf({
 });
 
 /** Whether the request is a long poll or asks for a stream. */
-function isFollowing(request: ApiRequest, query: URLSearchParams | null): boolean {
+function isLongPollOrStream(request: ApiRequest, query: URLSearchParams | null): boolean {
   if (request.method !== 'GET') return false;
   return prefersEvents(request.header('accept')) || (query !== null && isWait(query));
 }

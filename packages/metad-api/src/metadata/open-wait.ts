@@ -7,7 +7,10 @@ export class OpenWait implements OpenRequest {
   readonly sentVersion: number;
   readonly #waiter: Waiter;
 
-  /** `since` is the version that the client has named. Without one, it may have missed any change before this request. */
+  /**
+   * `since` is the version that the client has named as seen. Without one, the client may have missed any change before
+   * this request, so `sentVersion` is 0 (unknown).
+   */
   constructor(waiter: Waiter, since: Version | null) {
     this.#waiter = waiter;
     this.sentVersion = since ?? 0;

@@ -29,11 +29,11 @@ export class RecheckedAnswers {
   /** Returns a promise only for a large answer. */
   answer(question: Question, requester: Requester, readsLeft = MAX_READS): Answer | Promise<Answer> {
     const made = this.#parts.answers.answer(question, requester);
-    const { host } = question;
-    if (!(made instanceof Promise) || host === null) return made;
-    const profile = this.#profileOf(host);
+    const { host: client } = question;
+    if (!(made instanceof Promise) || client === null) return made;
+    const profile = this.#profileOf(client);
     return made.then((answer) => {
-      if (this.#isStillAllowed(answer, host, profile)) return answer;
+      if (this.#isStillAllowed(answer, client, profile)) return answer;
       if (readsLeft === 1) return errorAnswer(UNSETTLED, this.#parts.feed.version);
       return this.answer(question, requester, readsLeft - 1);
     });
@@ -44,17 +44,18 @@ export class RecheckedAnswers {
     this.#parts.answers.prepare(question);
   }
 
-  #isStillAllowed({ status, version }: Answer, host: string, before: ClientProfile): boolean {
+  #isStillAllowed({ status, version }: Answer, client: string, before: ClientProfile): boolean {
     const { feed } = this.#parts;
     if (status !== 200 || version === null || version === feed.version) return true;
-    // Comparing the profiles before and after is not enough: a queued read may have begun under a third profile.
-    if (feed.covers(version) && feed.latest.concernsClient(host, before, version)) return false;
-    return this.#profileOf(host) === before;
+    // Comparing the client's profiles (rules and mapping) before and after the read is not enough: a queued read may
+    // have begun under a third profile.
+    if (feed.covers(version) && feed.latest.concernsClient(client, before, version)) return false;
+    return this.#profileOf(client) === before;
   }
 
-  #profileOf(host: string): ClientProfile {
+  #profileOf(client: string): ClientProfile {
     const { feed, profiles } = this.#parts;
     const changesKnownTo = feed.publishedVersion;
-    return feed.read((view, version) => profileAt(profiles, host, { view, version, changesKnownTo }));
+    return feed.read((view, version) => profileAt(profiles, client, { view, version, changesKnownTo }));
   }
 }

@@ -43,33 +43,36 @@ export interface ReplyContext {
  * The response to one request of the metadata port. It sends one answer or one stream, and reports the result to the
  * observer and the request log.
  *
- * It checks the request's `Permit` after the data are read and before they are sent. If the permit has ended, the
- * request is withdrawn: it gets a refusal instead.
+ * It checks the request's `Permit` after the data are read and before they are sent. A permit ends when the request
+ * needs a new session token, or at a handover: when its address gets another owner. The request is then withdrawn: it
+ * gets a refusal instead.
  */
 export class Reply implements TrackedRequest {
   readonly request: ApiRequest;
   caller: Caller | null = null;
   path: string | null = null;
+  /** The guest's statement, in the query, that it has applied a version or has failed to. */
   claim: TrackedRequest['claim'] = null;
+  /** Set by the request log. The answer cache sets the next two fields: see `CacheNotes`. */
   entry: TrackedRequest['entry'];
   bookmark: TrackedRequest['bookmark'] = null;
   sameSince: TrackedRequest['sameSince'] = null;
   /** Set when a read is admitted. No data are sent after the permit has ended. */
   permit: Permit | null = null;
-  /** Ends the wait or the stream of this request, when its permit ends. */
+  /** Ends the long poll or the stream of this request, when its permit ends. */
   onWithdrawn: ((end: PermitEnd) => void) | null = null;
   /**
-   * A linearizable read calls `followOwner` only after its read barrier, because the owner may be out of date before
-   * it.
+   * A linearizable read calls `followOwner` only after its read barrier, because this node may know only an earlier
+   * owner of the address before the barrier.
    */
   isLinearizable = false;
   hasEnvelope = false;
   #form: Form = PLAIN_TEXT;
   #isForNeutron = false;
   #hasBegun = false;
-  #isWatched = false;
+  #isPermitWatched = false;
   #isWithdrawn = false;
-  #open: OpenRequest | null = null;
+  #openRequest: OpenRequest | null = null;
   readonly #writer: ResponseWriter;
   readonly #exchange: Exchange;
   #route: string;
@@ -97,20 +100,20 @@ export class Reply implements TrackedRequest {
   }
 
   get sentVersion(): number {
-    return this.#open?.sentVersion ?? 0;
+    return this.#openRequest?.sentVersion ?? 0;
   }
 
   /**
-   * Whether the client of an open request has missed no change. It also checks the permit: after a handover, the wait
-   * of the previous owner may stay open for a moment.
+   * Whether the client of an open request has missed no change. It also checks the permit: after a handover, the long
+   * poll of the previous owner may stay open for a moment.
    */
   get isCurrent(): boolean {
-    return this.#open?.isCurrent === true && this.#findEnd() === null;
+    return this.#openRequest?.isCurrent === true && this.#findEnd() === null;
   }
 
   /** Tells the request log that the request stays open. */
   noteOpen(kind: 'wait' | 'stream', open: OpenRequest): void {
-    this.#open = open;
+    this.#openRequest = open;
     if (!this.#hasBegun) this.#context.recorder.hold(this, kind);
   }
 
@@ -151,7 +154,10 @@ export class Reply implements TrackedRequest {
     this.onWithdrawn?.(end);
   }
 
-  /** Sends the answer that `make` returns. Null means that the reply comes later, from a wait or a stream. Never throws. */
+  /**
+   * Sends the answer that `make` returns. Null means that the reply comes later, from a long poll or a stream. Never
+   * throws.
+   */
   send(make: () => Answer | Promise<Answer | null>): void {
     try {
       const made = make();
@@ -171,7 +177,7 @@ export class Reply implements TrackedRequest {
     const sink = this.#writer.open(fields, this.#exchange.requestId);
     this.#hasBegun = true;
     this.onWithdrawn = (end) =>
-      stream.withdraw(end === 'tokenNeeded' ? STOPPING : handoverEvent(this.#lastOwnVersion));
+      stream.withdraw(end === 'tokenNeeded' ? STOPPING : handoverEvent(this.#versionBeforeHandover));
     stream
       .run(sink)
       .finally(() => {
@@ -190,31 +196,38 @@ export class Reply implements TrackedRequest {
 
   #watchPermit(): void {
     if (this.permit === null || this.#hasBegun) return;
-    this.#isWatched = true;
+    this.#isPermitWatched = true;
     if (!this.isLinearizable) this.followOwner();
     this.#context.permits.add(this.permit, this);
   }
 
   #releasePermit(): void {
-    if (this.#isWatched && this.permit !== null) this.#context.permits.delete(this.permit);
+    if (this.#isPermitWatched && this.permit !== null) this.#context.permits.delete(this.permit);
   }
 
   #findEnd(): PermitEnd | null {
     return this.permit && this.#context.sessions.findEnd(this.permit);
   }
 
+  /**
+   * Returns the answer to a withdrawn request: 401 if it needs a session token. After a handover, a long poll gets 404,
+   * and any other read 404 or 503.
+   */
   #refusal(end: PermitEnd): Answer {
     const { version } = this.#context.feed;
     if (end === 'tokenNeeded') return errorAnswer(PERMIT_ENDED, version);
-    if (isHeldRoute(this.#route)) return problemAnswer(MISSING, this.#form, this.#lastOwnVersion);
+    if (isHeldRoute(this.#route)) return problemAnswer(MISSING, this.#form, this.#versionBeforeHandover);
     // The response to any other read must be true at its version. So it is a 404 only if the sender certainly sees
     // nothing at that version. Otherwise the client must repeat the request.
     const emptyAt = this.#context.sessions.findVersionWithoutData(this.request);
     return emptyAt === null ? errorAnswer(REASSIGNED, version) : problemAnswer(MISSING, this.#form, emptyAt);
   }
 
-  /** The version of the 404 that ends a wait or a stream at a handover. It is older than the handover: see `mayFollowHandover`. */
-  get #lastOwnVersion(): Version {
+  /**
+   * The version of the 404 that ends a long poll or a stream at a handover. It is older than the handover: see
+   * `mayFollowHandover`.
+   */
+  get #versionBeforeHandover(): Version {
     assert(this.permit !== null, 'only a request with a permit is withdrawn');
     return this.permit.validAt;
   }
@@ -274,7 +287,7 @@ function isDenial({ status }: Answer): boolean {
 
 /**
  * Lowers the version of an error to the request's `prev_version`, because the error shows no state. With a newer
- * version, the client's next wait would skip changes. 404 and 413 depend on the state, and keep their version.
+ * version, the client's next long poll would skip changes. 404 and 413 depend on the state, and keep their version.
  */
 function forRetry(error: Answer, { target }: ApiRequest): Answer {
   const { status, version } = error;

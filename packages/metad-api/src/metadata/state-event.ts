@@ -17,9 +17,10 @@ export const OPENING = 'retry: 1000\n\n';
 export const STOPPING = 'event: stopping\ndata: null\n\n';
 
 /**
- * The last event for a machine that has lost its address. A client that connects again from that address is the next
- * owner, and has seen nothing. So the empty `id` clears its `Last-Event-ID`. Some clients ignore an empty `id`, so
- * `version` must be from before the handover.
+ * The last event for a guest that has lost its address (a handover). A client that connects again from that address is
+ * the next owner, and has seen nothing. So the empty `id` clears its `Last-Event-ID`. Some clients ignore an empty
+ * `id`, and send `version` when they reconnect. So it must be from before the handover: they then get the new owner's
+ * state as a change.
  */
 export function handoverEvent(version: number): string {
   return `event: missing\nid: ${version}\ndata: null\n\nid\n\n`;

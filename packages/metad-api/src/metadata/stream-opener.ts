@@ -48,7 +48,7 @@ export class StreamOpener {
 
   /** Starts a stream and returns null. A HEAD request gets an answer without events. */
   async open(
-    { host, path, namedBy }: WaitQuery,
+    { host: client, path, namedBy }: WaitQuery,
     query: URLSearchParams | null,
     reply: Reply,
   ): Promise<Checked<Answer | null>> {
@@ -73,7 +73,7 @@ export class StreamOpener {
     const { claimant } = share.value;
     const stream = new EventStream(
       {
-        host,
+        host: client,
         path,
         namedBy,
         since,
@@ -81,7 +81,7 @@ export class StreamOpener {
         fields,
         read: () => {
           reply.noteProgress();
-          return answers.answer({ host, path, form: EVENT_FORM, isEmbedded: true }, request);
+          return answers.answer({ host: client, path, form: EVENT_FORM, isEmbedded: true }, request);
         },
         admit: (answer) => {
           let release = (): void => undefined;
@@ -91,7 +91,7 @@ export class StreamOpener {
           return transfers.admit(answer, { claimant, onDone }) === null ? release : null;
         },
         checkPermit: () => reply.checkPermit(),
-        findProblem: freshness.streamCheck(host, maxLagMs.value),
+        findProblem: freshness.streamCheck(client, maxLagMs.value),
         onGone: (listener) => request.onGone(listener),
         onClosed: () => waits.giveBack(share.value),
       },

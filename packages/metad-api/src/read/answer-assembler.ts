@@ -20,8 +20,8 @@ interface Assembled {
 }
 
 /**
- * Turns cached fragments into an answer: joins their bodies, and adds the headers of the newest version. This is in the
- * path of every read.
+ * Turns cached fragments (pieces of rendered text that clients share) into an answer: joins their bodies, and adds the
+ * headers of the newest version. This is in the path of every read.
  */
 export class AnswerAssembler {
   readonly #tags: Partial<Record<Format, VersionHeaders>> = {};
@@ -29,8 +29,9 @@ export class AnswerAssembler {
    * Recent large answers, by the body of a large fragment in them. Clients that get the same answer object share its
    * charge in `Transfers`, and its event in a stream.
    */
-  #large = new WeakMap<object, Assembled>();
-  #last: Assembled | null = null;
+  #byLargeBody = new WeakMap<object, Assembled>();
+  /** The last answer that `whole` has made from a small body, which is a string and can't be the key of a WeakMap. */
+  #lastSmall: Assembled | null = null;
 
   /** Returns the answer that consists of one fragment. */
   whole(content: Content, { format }: Form, version: Version): Answer {
@@ -38,17 +39,17 @@ export class AnswerAssembler {
     if (status !== 200)
       return prepared({ status, contentType, body, length, version, headers: CACHE_HEADERS });
     const tag = this.#tagOf(version, format);
-    const known = typeof body === 'string' ? this.#last : this.#large.get(body);
+    const known = typeof body === 'string' ? this.#lastSmall : this.#byLargeBody.get(body);
     if (known?.tag === tag && known.bodies[0] === body && known.answer.contentType === contentType)
       return known.answer;
     const assembled = { bodies: [body], tag, answer: tagged(content, tag) };
-    if (typeof body === 'string') this.#last = assembled;
-    else this.#large.set(body, assembled);
+    if (typeof body === 'string') this.#lastSmall = assembled;
+    else this.#byLargeBody.set(body, assembled);
     return assembled.answer;
   }
 
-  /** Returns the answer whose document has these top-level members. */
-  joined(members: readonly Content[], form: Form, version: Version): Answer {
+  /** Returns the answer whose document has these rendered top-level fields. */
+  joined(contents: readonly Content[], form: Form, version: Version): Answer {
     const tag = this.#tagOf(version, form.format);
     const { start, between, end, empty } = frameOf(form);
     const contentType = CONTENT_TYPE[form.format];
@@ -56,7 +57,7 @@ export class AnswerAssembler {
     let large: Body | null = null;
     let text = '';
     let total = 0;
-    for (const { body, length } of members) {
+    for (const { body, length } of contents) {
       if (length === 0) continue;
       const before = total === 0 ? start : between;
       total += before.length + length;
@@ -69,11 +70,11 @@ export class AnswerAssembler {
     const rest = total === 0 ? empty : end;
     const length = total + rest.length;
     if (large === null) return tagged({ status: 200, contentType, body: text + rest, length }, tag);
-    const known = this.#large.get(large);
-    if (known?.tag === tag && isMadeOf(known, members)) return known.answer;
+    const known = this.#byLargeBody.get(large);
+    if (known?.tag === tag && isMadeOf(known, contents)) return known.answer;
     const body = [...pieces, Buffer.from(text + rest)].filter((piece) => piece.length > 0);
     const answer = tagged({ status: 200, contentType, body, length }, tag);
-    this.#large.set(large, { bodies: members.map((member) => member.body), tag, answer });
+    this.#byLargeBody.set(large, { bodies: contents.map((content) => content.body), tag, answer });
     return answer;
   }
 
@@ -84,13 +85,13 @@ export class AnswerAssembler {
     const tag = { version, headers, fields: fieldsOf({ version, headers }) };
     this.#tags[format] = tag;
     // Old answers would keep replaced fragments in memory.
-    if (known !== undefined) this.#large = new WeakMap();
+    if (known !== undefined) this.#byLargeBody = new WeakMap();
     return tag;
   }
 }
 
-function isMadeOf({ bodies }: Assembled, members: readonly Content[]): boolean {
-  return bodies.length === members.length && members.every(({ body }, i) => body === bodies[i]);
+function isMadeOf({ bodies }: Assembled, contents: readonly Content[]): boolean {
+  return bodies.length === contents.length && contents.every(({ body }, i) => body === bodies[i]);
 }
 
 function tagged(

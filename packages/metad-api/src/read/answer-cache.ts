@@ -10,7 +10,7 @@ import type { Bookmark } from './cache-notes.ts';
 import { type ChangeStamps, hashOf, type Slots, slotOf, slotsOfPaths } from './change-stamps.ts';
 import { type Cached, SecondChanceCache } from './second-chance-cache.ts';
 
-/** Rendered content: a whole answer without its version, or the text of one top-level member of a document. */
+/** Rendered content: a whole answer without its version, or the text of one top-level field of a document. */
 export type Content = Pick<Answer, 'status' | 'contentType' | 'body' | 'length'>;
 
 /** An entry of the cache. It is valid from version `readAt` until a change stamps one of its slots in `ChangeStamps`. */
@@ -21,7 +21,7 @@ interface Entry extends Cached {
 
 /**
  * Rendered text that clients share: a whole answer, or one name in the top level of `/self`. Its key describes its
- * targets and the rules below them, so all hosts that see the same data share one fragment.
+ * targets and the rules below them, so all clients that see the same data share one fragment.
  *
  * It is renewed in place. After a change, the first reader renews it for all cached answers that contain it.
  */
@@ -30,7 +30,7 @@ export class Fragment implements Entry, Content {
   weight = 0;
   readAt: Version;
   readonly slots: Slots;
-  /** From `answerKey` or `membersOf`. Empty once the fragment is evicted. */
+  /** From `answerKey` or `topLevelFieldsOf`. Empty once the fragment is evicted. */
   key: string;
   status = EVICTED;
   contentType = '';
@@ -47,42 +47,45 @@ export class Fragment implements Entry, Content {
 /** The status of a fragment that has no content. */
 const EVICTED = 0;
 
-/** One client's answer to one question, as a list of shared fragments. Its slots are those of the client's profile. */
+/**
+ * One client's answer to one question, as a list of shared fragments. Its own slots stand for the client's profile (its
+ * rules and mapping), and the slots of the fragments for the data.
+ */
 export class CachedAnswer implements Entry, Bookmark {
   isUsed = false;
   weight = 0;
   entry: Bookmark['entry'] = null;
   readonly readAt: Version;
   readonly slots: Slots;
-  /** One fragment for a whole answer, or one fragment for each top-level member of a document. */
+  /** One fragment for a whole answer, or one fragment for each top-level field of a document. */
   readonly fragments: Fragment | readonly Fragment[];
-  readonly #form: number;
-  /** The client and the path. */
-  readonly #text: string;
+  readonly #formCode: number;
+  /** One string, such as `10.0.0.5@red/self`. */
+  readonly #clientAndPath: string;
 
   constructor(
-    host: string,
+    client: string,
     resource: RequestedResource,
     entry: Pick<CachedAnswer, 'readAt' | 'slots' | 'fragments'>,
   ) {
     this.readAt = entry.readAt;
     this.slots = entry.slots;
     this.fragments = entry.fragments;
-    this.#form = formOf(resource);
+    this.#formCode = formCodeOf(resource);
     // `join` makes a copy. Both strings may be slices, which would keep a long header in memory.
-    this.#text = [host, resource.path].join('');
+    this.#clientAndPath = [client, resource.path].join('');
   }
 
   /**
-   * Whether this is the answer to that question. `#text` is unambiguous: a path starts with a slash, and a client has
-   * none.
+   * Whether this is the answer to that question. `#clientAndPath` is unambiguous: a path starts with a slash, and a
+   * client has none.
    */
-  isFor(host: string, resource: RequestedResource): boolean {
-    const text = this.#text;
+  isFor(client: string, resource: RequestedResource): boolean {
+    const text = this.#clientAndPath;
     return (
-      this.#form === formOf(resource) &&
-      text.length === host.length + resource.path.length &&
-      text.startsWith(host) &&
+      this.#formCode === formCodeOf(resource) &&
+      text.length === client.length + resource.path.length &&
+      text.startsWith(client) &&
       text.endsWith(resource.path)
     );
   }
@@ -90,27 +93,28 @@ export class CachedAnswer implements Entry, Bookmark {
 
 const FORMATS = { text: 0, json: 1, yaml: 2 } as const;
 
-function formOf({ form, isEmbedded }: RequestedResource): number {
+/** Packs the format and both flags into one number. */
+function formCodeOf({ form, isEmbedded }: RequestedResource): number {
   return FORMATS[form.format] + (form.pretty ? 4 : 0) + (isEmbedded ? 8 : 0);
 }
 
 /**
  * The seed of the hashes is random, so that no client can choose paths that evict the cached answers of another client.
  */
-const SEED = randomInt(2 ** 30);
+const HASH_SEED = randomInt(2 ** 30);
 
 /**
  * The key of a cached answer in the cache. It is a hash, because V8 interns each new string that is used as the key of
  * a Map. That takes up to 2 µs, a tenth of a read. Answers with equal hashes only evict each other: `isFor` tells them
  * apart.
  */
-export function cachedAnswerKey(host: string, resource: RequestedResource): number {
-  return hashOf(resource.path, hashOf(host, SEED + formOf(resource))) >>> 1;
+export function cachedAnswerKey(client: string, resource: RequestedResource): number {
+  return hashOf(resource.path, hashOf(client, HASH_SEED + formCodeOf(resource))) >>> 1;
 }
 
 /** The hash of a fragment's key. It is negative, so it never equals the key of a cached answer. */
 export function fragmentHash(key: string): number {
-  return ~(hashOf(key, SEED) >>> 1);
+  return ~(hashOf(key, HASH_SEED) >>> 1);
 }
 
 /** The memory of an entry besides its key and its body, measured on Node.js 26. */
@@ -153,13 +157,15 @@ export class AnswerCache {
 
   /** Returns the fragments of a cached answer, if all are valid at `version`. This is in the path of every read. */
   fragmentsOf(
-    host: string,
+    client: string,
     resource: RequestedResource,
     version: Version,
   ): CachedAnswer['fragments'] | undefined {
-    const cached = this.#entries.get(cachedAnswerKey(host, resource));
+    const cached = this.#entries.get(cachedAnswerKey(client, resource));
     const found =
-      cached instanceof CachedAnswer && cached.isFor(host, resource) && this.#useAnswer(cached, version)
+      cached instanceof CachedAnswer &&
+      cached.isFor(client, resource) &&
+      this.#markAndCheckAnswer(cached, version)
         ? cached
         : null;
     this.#noteInReply(resource, found, version);
@@ -185,18 +191,20 @@ export class AnswerCache {
     return last;
   }
 
-  #useAnswer(cached: CachedAnswer, version: Version): boolean {
-    if (!this.#use(cached, version)) return false;
+  #markAndCheckAnswer(cached: CachedAnswer, version: Version): boolean {
+    if (!this.#markAndCheck(cached, version)) return false;
     const { fragments } = cached;
-    if (fragments instanceof Fragment) return this.#useFragment(fragments, version);
-    for (const fragment of fragments) if (!this.#useFragment(fragment, version)) return false;
+    if (fragments instanceof Fragment) return this.#markAndCheckFragment(fragments, version);
+    for (const fragment of fragments) if (!this.#markAndCheckFragment(fragment, version)) return false;
     return true;
   }
 
   /** Returns the fragment if it is valid at `version`. Its content can change in the next turn of the event loop. */
   fragment(key: string, version: Version): Fragment | undefined {
     const fragment = this.#entries.get(this.#storageKeyOf(key));
-    return fragment instanceof Fragment && this.#useFragment(fragment, version) ? fragment : undefined;
+    return fragment instanceof Fragment && this.#markAndCheckFragment(fragment, version)
+      ? fragment
+      : undefined;
   }
 
   /** Stores or renews a fragment. `content` was read at `version`, and depends only on data at or below `interests`. */
@@ -223,20 +231,22 @@ export class AnswerCache {
   setAnswer(
     resource: RequestedResource,
     fragments: CachedAnswer['fragments'],
-    { host, profile, version }: { host: string; profile: ClientProfile; version: Version },
+    { host: client, profile, version }: { host: string; profile: ClientProfile; version: Version },
   ): void {
-    const own = slotOf('client', host);
-    const slots = followsRanges(profile) ? [own, slotOf('network', networkNameOf(host))] : own;
+    const clientSlot = slotOf('client', client);
+    const slots = followsRanges(profile)
+      ? [clientSlot, slotOf('network', networkNameOf(client))]
+      : clientSlot;
     const bytes =
-      OVERHEAD_BYTES + host.length + 2 * resource.path.length + bytesOf(fragments) + bytesOf(slots);
-    const cached = new CachedAnswer(host, resource, { readAt: version, slots, fragments });
-    this.#entries.set(cachedAnswerKey(host, resource), cached, bytes);
+      OVERHEAD_BYTES + client.length + 2 * resource.path.length + bytesOf(fragments) + bytesOf(slots);
+    const cached = new CachedAnswer(client, resource, { readAt: version, slots, fragments });
+    this.#entries.set(cachedAnswerKey(client, resource), cached, bytes);
     this.#noteInReply(resource, cached, version);
   }
 
   /**
    * Returns the key under which a fragment is stored: the hash of `key`, or `key` itself if another fragment has that
-   * hash. Evicting the other fragment could cost a whole fleet its cached answers.
+   * hash. The other fragment must not be evicted: the cached answers of all clients may contain it.
    */
   #storageKeyOf(key: string): string | number {
     const hash = fragmentHash(key);
@@ -244,15 +254,15 @@ export class AnswerCache {
     return holder instanceof Fragment && holder.key !== key ? key : hash;
   }
 
-  #useFragment(fragment: Fragment, version: Version): boolean {
-    return fragment.status !== EVICTED && this.#use(fragment, version);
+  #markAndCheckFragment(fragment: Fragment, version: Version): boolean {
+    return fragment.status !== EVICTED && this.#markAndCheck(fragment, version);
   }
 
   /**
    * Marks the entry as used, and returns whether it is valid at `version`. Only published changes prove that. While the
    * state is ahead of the change feed, older entries are misses, so a withdrawn rule takes effect at once.
    */
-  #use(entry: Entry, version: Version): boolean {
+  #markAndCheck(entry: Entry, version: Version): boolean {
     entry.isUsed = true;
     const { readAt } = entry;
     if (version <= readAt) return version === readAt;
@@ -269,6 +279,7 @@ function fill(fragment: Fragment, { status, contentType, body, length }: Content
   fragment.length = length;
 }
 
+/** Estimates the memory of an array. A single slot or fragment is stored without one. */
 function bytesOf(list: unknown): number {
   return Array.isArray(list) ? 48 + 8 * list.length : 0;
 }

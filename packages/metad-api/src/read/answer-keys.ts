@@ -11,22 +11,27 @@ import type { CacheNotes } from './cache-notes.ts';
 
 /** A read of the metadata API. */
 export interface Question {
-  /** The client's address; null for a client that can't be identified. */
+  /** The client, `ADDRESS` or `ADDRESS@NETWORK`; null for a client that can't be identified. */
   readonly host: string | null;
   readonly path: string;
   readonly form: Form;
-  /** Whether the answer goes into an event or an envelope. It is JSON then, even for a boot file. */
+  /**
+   * Whether the answer goes into an event of a stream, or into the wrapper of `envelope=true`. It is JSON then, even
+   * for a boot file.
+   */
   readonly isEmbedded?: boolean;
+  /** The cache writes its notes for the request log into this object. */
   readonly reply?: CacheNotes;
 }
 
 /** A question without its client: the path and the form of the answer. */
-export type RequestedResource = Omit<Question, 'host'>;
+export type RequestedResource = Pick<Question, 'path' | 'form' | 'isEmbedded' | 'reply'>;
 
 /**
- * Returns the cache key of the fragment that holds a whole answer. Two reads with equal keys have the same answer at
- * the same version, and depend on the same paths. So the thousands of machines of one cluster share the answer for
- * `/self/cluster`, whatever their other rules are.
+ * Returns the cache key of the fragment (the rendered text) that holds a whole answer. Two reads with equal keys have
+ * the same answer at the same version, and depend on the same paths. Where it can, the key describes only the data
+ * paths and the rules below them. So thousands of clients that map one branch at `/self/cluster` share its answer,
+ * whatever their other rules are.
  */
 export function answerKey(profile: ClientProfile, { path, form, isEmbedded }: RequestedResource): string {
   const source = onlySourceOf(profile, path);
@@ -39,37 +44,44 @@ export function answerKey(profile: ClientProfile, { path, form, isEmbedded }: Re
   ]);
 }
 
-/** One name in the top level of `/self`, or of a group in it. Each member is cached as a fragment of its own. */
-export interface Member {
-  /** The cache key of the member's fragment. It has the properties of an `answerKey`. */
+/**
+ * One top-level field of the answer for `/self`, or for a group of mapping keys in it. Each field is cached as a
+ * fragment of its own.
+ */
+export interface TopLevelField {
+  /** The cache key of the field's fragment. As with `answerKey`, equal keys mean equal content at one version. */
   readonly key: string;
-  /** The mapping keys that the member shows: a single key, or all keys of a group. */
+  /** The mapping keys that the field shows: a single key, or all keys of a group. */
   readonly keys: readonly MappedKey[];
 }
 
-export const MAX_MEMBERS = 64;
+export const MAX_TOP_LEVEL_FIELDS = 64;
 
-/** Splits an answer into its members, in their order. Returns null if the answer must be read and cached as a whole. */
-export function membersOf(
+/**
+ * Splits an answer into its top-level fields, in their order. Returns null if the answer must be read and cached as a
+ * whole.
+ */
+export function topLevelFieldsOf(
   { id, access, mapping }: ClientProfile,
   { path, form }: RequestedResource,
-): Member[] | null {
+): TopLevelField[] | null {
   const mapped = isAtOrBelow(path, SELF) ? findMapped(mapping, belowSelf(path)) : null;
   if (mapped?.type !== 'group' || access === null) return null;
   const byName = Map.groupBy(mapped.keys, ({ key }) => key.slice(0, `${key}/`.indexOf('/', 1)));
-  if (byName.size > MAX_MEMBERS) return null;
+  if (byName.size > MAX_TOP_LEVEL_FIELDS) return null;
   const names = [...byName.keys()].sort(compareUtf8);
   if (form.format === 'text' && names.some((name, i) => mayComeFirst(name, names[i - 1]))) return null;
   return names.map((name) => {
     const keys = byName.get(name) ?? [];
     const contents = keys.map(({ key, targets }) => [key, describe({ targets, below: ROOT }, access)]);
-    const isOwn = contents.some(([, content]) => content === null);
-    return { key: JSON.stringify([nameOf(form), isOwn ? [id, path, name] : contents]), keys };
+    // With too many rules to describe, the key names the profile, so that only clients with this profile share it.
+    const isUnshareable = contents.some(([, content]) => content === null);
+    return { key: JSON.stringify([nameOf(form), isUnshareable ? [id, path, name] : contents]), keys };
   });
 }
 
 /**
- * Whether lines of the member `name` may sort before lines of the previous member, so that the two can't be joined. The
+ * Whether lines of the field `name` may sort before lines of the previous field, so that the two can't be joined. The
  * text format sorts whole paths: `/a-b` comes after the value `/a`, but before `/a/x`.
  */
 function mayComeFirst(name: string, before: string | undefined): boolean {

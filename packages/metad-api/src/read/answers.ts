@@ -5,7 +5,7 @@ import type { Requester } from '../http/api-request.ts';
 import { CACHE_HEADERS, tagHeaders } from '../http/headers.ts';
 import { CONTENT_TYPE, type Form } from '../http/negotiate.ts';
 import { NOT_FOUND, type Problem, refuse, tooLarge } from '../http/problem.ts';
-import { renderDocument, renderMembers } from '../render/render.ts';
+import { renderDocument, renderFields } from '../render/render.ts';
 import type { MetadSettings } from '../settings.ts';
 import type { Steps } from '../steps.ts';
 import { fileDocument, readBootFile } from '../view/boot-files.ts';
@@ -18,7 +18,13 @@ import { scopeOf } from '../view/scope.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { AnswerAssembler } from './answer-assembler.ts';
 import { AnswerCache, type CachedAnswer, type Content, Fragment } from './answer-cache.ts';
-import { answerKey, MAX_MEMBERS, type Member, membersOf, type Question } from './answer-keys.ts';
+import {
+  answerKey,
+  MAX_TOP_LEVEL_FIELDS,
+  type Question,
+  type TopLevelField,
+  topLevelFieldsOf,
+} from './answer-keys.ts';
 import { ChangeStamps } from './change-stamps.ts';
 import type { TreeAnswers, TreeQuestion, TreeReadOutcome } from './tree-answers.ts';
 
@@ -33,12 +39,12 @@ const TOO_LARGE: Problem = {
 };
 
 /**
- * The limits of one member of an answer. Members are read and cached separately, so each gets an equal share of the
- * limits. Any combination of them is then within the limits of one answer.
+ * The limits of one `TopLevelField` of an answer. These fields are read and cached separately, so each gets an equal
+ * share of the limits. Any combination of them is then within the limits of one answer.
  */
-const MEMBER_LIMITS: ReadLimits = {
-  maxLeaves: Math.floor(METADATA_LIMITS.maxLeaves / MAX_MEMBERS),
-  maxBytes: METADATA_LIMITS.maxBytes / MAX_MEMBERS,
+const FIELD_LIMITS: ReadLimits = {
+  maxLeaves: Math.floor(METADATA_LIMITS.maxLeaves / MAX_TOP_LEVEL_FIELDS),
+  maxBytes: METADATA_LIMITS.maxBytes / MAX_TOP_LEVEL_FIELDS,
 };
 
 /**
@@ -58,7 +64,8 @@ export interface CacheUse {
 /**
  * Answers reads of the metadata API with the newest state of this node, from a cache where possible.
  *
- * It first looks for the client's answer in the `AnswerCache`. On a miss it takes the client's profile, and reads and
+ * It first looks for the client's answer in the `AnswerCache`. There an answer is a list of fragments: pieces of
+ * rendered text that many clients share. On a miss it takes the client's profile (its rules and mapping), and reads and
  * renders only the fragments that are missing.
  */
 export class Answers {
@@ -135,12 +142,12 @@ export class Answers {
   }
 
   #ask(question: Question, view: StateView, version: Version): TreeQuestion {
-    const { host, path } = question;
+    const { host: client, path } = question;
     const at = { view, version, changesKnownTo: this.#feed.publishedVersion };
     const profile =
-      host !== null && isAtOrBelow(path, SELF)
-        ? this.#profiles.forSelf(view, host, at)
-        : profileAt(this.#profiles, host, at);
+      client !== null && isAtOrBelow(path, SELF)
+        ? this.#profiles.forSelf(view, client, at)
+        : profileAt(this.#profiles, client, at);
     return new UncachedRead(question, {
       view,
       version,
@@ -169,6 +176,7 @@ class UncachedRead implements TreeQuestion {
    */
   readonly cache: AnswerCache;
   readonly #assembler: AnswerAssembler;
+  /** The answer, if it was joined from fields. `readFields` has already cached it. */
   #joined: Answer | null = null;
 
   constructor(
@@ -189,8 +197,8 @@ class UncachedRead implements TreeQuestion {
   }
 
   *read(): Steps<TreeReadOutcome> {
-    const members = membersOf(this.profile, this.question);
-    const contents = members && (yield* readMembers(this, members));
+    const fields = topLevelFieldsOf(this.profile, this.question);
+    const contents = fields && (yield* readFields(this, fields));
     if (contents === null) return yield* readWhole(this);
     this.#joined = this.#assembler.joined(contents, this.form, this.version);
     return { type: 'made', answer: this.#joined };
@@ -212,17 +220,17 @@ function cacheAnswer(
   { question, profile, version, cache }: UncachedRead,
   fragments: CachedAnswer['fragments'],
 ): void {
-  const { host } = question;
-  if (host !== null) cache.setAnswer(question, fragments, { host, profile, version });
+  const { host: client } = question;
+  if (client !== null) cache.setAnswer(question, fragments, { host: client, profile, version });
 }
 
-/** Returns the content of each member, and reads only those that are not cached. Null if a member is too large. */
-function* readMembers(read: UncachedRead, members: readonly Member[]): Steps<Content[] | null> {
+/** Returns the content of each field, and reads only the fields that are not cached. Null if a field is too large. */
+function* readFields(read: UncachedRead, fields: readonly TopLevelField[]): Steps<Content[] | null> {
   const { question, view, version, profile, cache } = read;
-  const fragments = new Array<Fragment>(members.length);
+  const fragments = new Array<Fragment>(fields.length);
   const contents: Content[] = [];
   let steps = 0;
-  for (const [i, { key, keys }] of members.entries()) {
+  for (const [i, { key, keys }] of fields.entries()) {
     const known = cache.fragment(key, version);
     if (known !== undefined) {
       fragments[i] = known;
@@ -234,16 +242,16 @@ function* readMembers(read: UncachedRead, members: readonly Member[]): Steps<Con
       });
       continue;
     }
-    const reader = new LeafReader(view, MEMBER_LIMITS);
+    const reader = new LeafReader(view, FIELD_LIMITS);
     const tree = yield* readGroup(reader, profile, { keys, as: '' });
     if (reader.isOver) return null;
-    const content = yield* contentOf(renderMembers(tree, question.form), question.form);
+    const content = yield* contentOf(renderFields(tree, question.form), question.form);
     const interests: string[] = [];
     for (const { targets } of keys)
       for (const target of targets) interests.push(...(profile.access?.searchPaths(target) ?? []));
     fragments[i] = cache.setFragment(key, content, version, interests);
     contents.push(content);
-    // Each reader measures only its own member, so add up the fractions of steps.
+    // Each reader measures only its own field. Add up their fractions of steps, so that many small fields also yield.
     steps += reader.steps % 1;
     if (steps < 1) continue;
     steps = 0;
@@ -267,7 +275,7 @@ function* readWhole({ question, view, version, profile, cache }: UncachedRead): 
   const { path } = question;
   const boot = bootAt(profile, path);
   if (boot !== null)
-    return fileReading(readBootFile(view.registry(), boot, path, cache.seeds), question, version);
+    return bootFileOutcome(readBootFile(view.registry(), boot, path, cache.seeds), question, version);
   const reader = new LeafReader(view, METADATA_LIMITS);
   const found = yield* readMetadata(reader, profile, path);
   if (reader.isOver) return refuse(TOO_LARGE);
@@ -275,7 +283,7 @@ function* readWhole({ question, view, version, profile, cache }: UncachedRead): 
 }
 
 /** A boot file is sent as it is, whatever format the client accepts. */
-function fileReading(
+function bootFileOutcome(
   bytes: Buffer | null,
   { form, isEmbedded }: Question,
   version: Version,

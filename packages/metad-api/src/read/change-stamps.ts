@@ -12,8 +12,8 @@ const START = { path: 0x811c_9dc5 | 0, client: 0x1b87_3593, network: 0x2545_f491
 export type Slots = number | readonly number[];
 
 /**
- * Tells the answer cache whether an entry is still valid. It has the version of the last published change at or below
- * each path, and of each client and network.
+ * Tells the answer cache whether an entry is still valid. It has the version of the last change that the `ChangeFeed`
+ * has published at or below each path, and of each client and network.
  *
  * Names are hashed into the slots of a fixed table. So nothing is stored for a reader, and a write costs the same
  * however much is cached. Names that share a slot only cause an unnecessary read.
@@ -52,6 +52,7 @@ export class ChangeStamps {
     let hash: number = START.path;
     for (let i = 0; i < path.length; i += 1) {
       const unit = path.charCodeAt(i);
+      // At index 1, the hash is that of the root, `/`. At each later slash, it is that of an ancestor.
       if (i === 1 || (unit === SLASH && i > 0)) this.#versions[slotAt(hash)] = version;
       hash = Math.imul(hash ^ unit, FNV_PRIME);
     }

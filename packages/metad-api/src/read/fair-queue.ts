@@ -23,11 +23,11 @@ export class FairQueue {
     return new Promise((resolve) => {
       const admit = (): void => {
         this.#remove(share, admit);
-        leave();
+        stopWatchingClient();
         resolve(ok(null));
       };
       this.#byClient.set(share, (this.#byClient.get(share) ?? new Set()).add(admit));
-      const leave = requester.onGone(() => {
+      const stopWatchingClient = requester.onGone(() => {
         this.#remove(share, admit);
         resolve(refuse(CLIENT_GONE));
       });

@@ -26,8 +26,8 @@ const STALE = unavailable('this node is stale: ask another one');
 const STALE_STREAM_MS = 30_000;
 
 /**
- * A long poll that began on a stale node ends after this time. It is shorter than for a stream, because its client can
- * ask other nodes without giving up this one.
+ * A long poll that began on a stale node ends after this time. It is shorter than for a stream, because the client of a
+ * long poll can ask other nodes without giving up this node.
  */
 const STALE_WAIT_MS = 5000;
 
@@ -146,8 +146,9 @@ export class Freshness {
   }
 
   /**
-   * Repeats the checks of `ensure` at the end of a wait. A change that ends a wait is newer than the request, so the answer
-   * is linearizable. After a time-out a read barrier is needed: perhaps nothing arrived because this node is cut off.
+   * Repeats the checks of `ensure` at the end of a long poll. A change that ends it is newer than the request, so the
+   * answer is linearizable. After a time-out a read barrier is needed: perhaps nothing arrived because this node is cut
+   * off.
    */
   ensureAfterWait(query: URLSearchParams, end: Extract<WaitEnd, 'changed' | 'timedOut'>): FreshnessResult {
     const consistency = readConsistency(query, 'local');
@@ -175,8 +176,8 @@ export class Freshness {
   }
 
   /**
-   * Returns the check that a stream makes before each event and heartbeat. Its headers can't change, so a stream that opened
-   * without the stale mark ends when this node becomes stale.
+   * Returns the check that a stream makes before each event and heartbeat. A stream's headers can't change, so a stream
+   * that opened without `X-Metad-Stale` ends when this node becomes stale.
    */
   streamCheck(client: string | null, maxLagMs: number | null): () => FreshnessResult {
     const staleUntil = this.#clock.now() + (this.isStale ? STALE_STREAM_MS : 0);
@@ -198,9 +199,9 @@ export class Freshness {
   }
 
   /** Returns the lower of the request's `max_lag` and the `maxLag` of the client's network; null if neither is set. */
-  #lagLimitMs(client: string | null, ownMs: number | null): number | null {
+  #lagLimitMs(client: string | null, requestedMs: number | null): number | null {
     const seconds = client === null ? null : (this.#networks.get(networkNameOf(client))?.maxLag ?? null);
-    return seconds === null ? ownMs : Math.min(seconds * 1000, ownMs ?? Number.POSITIVE_INFINITY);
+    return seconds === null ? requestedMs : Math.min(seconds * 1000, requestedMs ?? Number.POSITIVE_INFINITY);
   }
 
   /** Waits until this node shows everything that was committed before the call. Returns a problem, or null on success. */

@@ -76,7 +76,7 @@ interface LongWork {
   /** Requests with equal keys at one version have the same answer. */
   readonly key: string;
   readonly steps: Steps<Answer>;
-  /** Runs one step. */
+  /** Runs one step inside the read transaction. */
   run<T>(step: () => T): T;
   /** Called after the last step, maybe more than once. */
   close(): void;

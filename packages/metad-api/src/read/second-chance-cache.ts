@@ -10,7 +10,8 @@ const MAX_CHANCES = 1000;
 
 /**
  * A cache with a maximum weight and second-chance (CLOCK) eviction. Unlike in an LRU list, marking an entry as used is
- * one assignment and needs no look-up. So entries can refer to each other directly.
+ * one assignment and needs no look-up. So an entry can also be marked when it is reached through a reference in another
+ * entry, without its key.
  */
 export class SecondChanceCache<K, V extends Cached> {
   readonly #maxWeight: number;

@@ -14,12 +14,13 @@ const PROBES_PER_ELECTION = 3;
 const MAX_OPEN_PROBES = 32;
 
 /**
- * Knows how old the state of this node may be. It passes a read barrier at regular intervals (a probe), and each
- * barrier that succeeds is a proof of freshness. A plain read only compares two times.
+ * Knows how old the state of this node may be. It passes a read barrier (Raft's ReadIndex) at regular intervals, which
+ * is called a probe, and each barrier that succeeds is a proof of freshness. A plain read only compares two times.
  *
- * A barrier needs a leader with a quorum, a link to it, and all committed entries applied here. So no cause of lag
- * needs a check of its own. Heartbeats would prove less: they also reach a node that applies nothing, and a deposed
- * leader still sends them. The probes run in the HTTP thread, so they also notice a stuck consensus thread.
+ * A barrier needs a leader with a quorum, a link to it, and all committed entries applied here. So any cause of lag
+ * makes the barrier fail, and none needs a check of its own. Heartbeats would prove less: they also reach a node that
+ * applies nothing, and a deposed leader still sends them. The probes run in the HTTP thread, so they also notice a
+ * stuck consensus thread.
  */
 export class Staleness {
   readonly #replica: Replica;

@@ -53,7 +53,7 @@ const MAX_QUEUED = 4096;
 export class TreeAnswers {
   readonly #state: StateSource;
   readonly #feed: ChangeFeed;
-  readonly #long: LongAnswers;
+  readonly #longAnswers: LongAnswers;
   /** Limits the queue for large answers. */
   readonly budget = new Budget({ things: 'large answers to wait for', limit: MAX_QUEUED });
   readonly #queue = new FairQueue(this.budget);
@@ -61,9 +61,9 @@ export class TreeAnswers {
   constructor(parts: { readonly state: StateSource; readonly feed: ChangeFeed; readonly clock: Clock }) {
     this.#state = parts.state;
     this.#feed = parts.feed;
-    this.#long = new LongAnswers(parts.clock, () => this.#queue.next());
+    this.#longAnswers = new LongAnswers(parts.clock, () => this.#queue.next());
     parts.feed.listen((changes) => {
-      if (changes.some((change) => change.type === 'reset')) this.#long.forget();
+      if (changes.some((change) => change.type === 'reset')) this.#longAnswers.forget();
     });
   }
 
@@ -71,7 +71,7 @@ export class TreeAnswers {
   answer(ask: Ask, form: Form, requester: Requester): Answer | Promise<Answer> {
     const first = this.#feed.read((view, version) => this.#answerAtOnce(view, version, ask));
     if (first !== null && !(first instanceof LongAnswer)) return first;
-    if (first === null && this.#long.isFull) return this.#answerQueued(ask, form, requester);
+    if (first === null && this.#longAnswers.isFull) return this.#answerQueued(ask, form, requester);
     return this.#outcomeOf(first ?? this.#begin(ask), form, requester);
   }
 
@@ -88,7 +88,7 @@ export class TreeAnswers {
     if (turn.type !== 'ok') return problemAnswer(turn.problem, form, this.#feed.version);
     // By now another request may have made the same answer, or may be making it.
     const answer = this.answer(ask, form, requester);
-    if (!this.#long.isFull) this.#queue.next();
+    if (!this.#longAnswers.isFull) this.#queue.next();
     return answer;
   }
 
@@ -99,7 +99,7 @@ export class TreeAnswers {
   #answerAtOnce(view: StateView, version: Version, ask: Ask): Answer | LongAnswer | null {
     const question = ask(view, version);
     if (question.known !== undefined) return question.known;
-    const running = this.#long.find(version, question.key);
+    const running = this.#longAnswers.find(version, question.key);
     const result = running === null ? finishWithin(question.read(), MAX_STEPS_AT_ONCE) : null;
     if (result === null) return question.unchanged?.() ?? running;
     if (result.type === 'made' || result.type === 'problem')
@@ -120,7 +120,7 @@ export class TreeAnswers {
         const close = (): void => cursor.close();
         const steps = longAnswer(question, close);
         const { key } = question;
-        return this.#long.begin({ version, key, steps, run: (step) => cursor.read(step), close });
+        return this.#longAnswers.begin({ version, key, steps, run: (step) => cursor.read(step), close });
       });
     } catch (error) {
       cursor.close();

@@ -16,18 +16,16 @@ function isObject(
   return document instanceof Map;
 }
 
-/** Makes an object with these members in this order. */
-export function record(members: Readonly<Record<string, Document>>): Document {
-  return new Map(Object.entries(members));
+/** Makes an object with these fields in this order. */
+export function record(fields: Readonly<Record<string, Document>>): Document {
+  return new Map(Object.entries(fields));
 }
 
-/** Converts a plain JSON value to a document. No member may be undefined. */
+/** Converts a plain JSON value to a document. No field may be undefined. */
 export function documentOf(value: unknown): Document {
   if (Array.isArray(value)) return value.map(documentOf);
   if (typeof value !== 'object' || value === null) return value as Document;
-  return record(
-    Object.fromEntries(Object.entries(value).map(([name, member]) => [name, documentOf(member)])),
-  );
+  return record(Object.fromEntries(Object.entries(value).map(([name, child]) => [name, documentOf(child)])));
 }
 
 /**
@@ -58,9 +56,9 @@ export function writePart(document: Document, writer: DocumentWriter): void {
     writer.scalar(document);
   } else if (isObject(document)) {
     writer.beginObject();
-    for (const [name, member] of document) {
+    for (const [name, child] of document) {
       writer.name(name);
-      writePart(member, writer);
+      writePart(child, writer);
     }
     writer.endObject();
   } else {

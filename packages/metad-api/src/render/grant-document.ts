@@ -12,16 +12,16 @@ export function grantDocument({ mapping, rules }: Grant): { mapping: Document; r
 }
 
 /**
- * Returns the member `next` of a host's document: the grants for its next addresses, by network. It is left out if they
- * all equal `everywhere`, the grant that the host has at all its addresses.
+ * Returns the field `next` of a host's document: the grants that the host will give to the next address that it gets in
+ * each network. It is left out if they all equal `everywhere`, the grant that the host has at all its addresses.
  */
 export function nextDocument({ next = [] }: HostRecord, everywhere: Grant | null): { next?: Document } {
   if (next.every(([, grant]) => everywhere !== null && isSameGrant(grant, everywhere))) return {};
   return { next: new Map(next.map(([network, grant]) => [network, record(grantDocument(grant))])) };
 }
 
-/** Shows each mapping value with several layers as a list of targets. */
+/** Shows each mapping value that merges several targets (layers) as a list of them. */
 function withLists(node: Document): Document {
-  if (node instanceof Map) return new Map([...node].map(([key, member]) => [key, withLists(member)]));
+  if (node instanceof Map) return new Map([...node].map(([key, child]) => [key, withLists(child)]));
   return typeof node === 'string' && hasLayers(node) ? targetsOf(node) : node;
 }

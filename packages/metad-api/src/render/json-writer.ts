@@ -13,8 +13,9 @@ export function writeJson(document: Document, layout: JsonLayout): string {
 export class JsonWriter implements DocumentWriter {
   readonly #colon: string;
   readonly #indent: string;
-  /** The line break and indentation before a member of the innermost open value. Empty for compact JSON. */
+  /** The line break and indentation before a field or an item of the innermost open value. Empty for compact JSON. */
   #newline: string;
+  /** Whether the innermost open value has no field or item yet. */
   #isEmpty = true;
   #text = '';
 

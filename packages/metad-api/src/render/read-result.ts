@@ -41,7 +41,7 @@ function samePaths(a: readonly string[], b: readonly string[]): boolean {
 
 type Branch = Map<string, Document>;
 
-/** Converts a tree to a document, as a part of a larger one. Members have the order of `tree.leaves`. */
+/** Converts a tree to a document, as a part of a larger one. Fields have the order of `tree.leaves`. */
 export function documentOf(tree: Tree): Document {
   const root: Branch = new Map();
   const branches = new Map<string, Branch>([[ROOT, root]]);

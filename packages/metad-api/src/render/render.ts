@@ -16,7 +16,7 @@ export function nameOf({ format, pretty }: Form): string {
 }
 
 /** Clients and their rules, sorted by address. */
-export type RuleSets = readonly (readonly [host: string, rules: readonly AccessRule[]])[];
+export type RuleSets = readonly (readonly [client: string, rules: readonly AccessRule[]])[];
 
 const CONFIRMATION = { code: 200, type: 'OK' };
 
@@ -31,15 +31,16 @@ export function* renderResult(
 }
 
 /**
- * Renders only the members of a tree, without the braces of JSON, so that they can be cached and joined. See `frameOf`.
+ * Renders only the top-level fields of a tree, without the braces of JSON, so that they can be cached and joined. See
+ * `frameOf`.
  */
-export function renderMembers(tree: Tree, form: Form): Generator<string> {
+export function renderFields(tree: Tree, form: Form): Generator<string> {
   return form.format === 'text'
     ? textLines(tree.leaves)
     : writeTree(tree, writerOf(form), { hasFrame: false });
 }
 
-/** The ASCII texts that join rendered members into a document. `empty` is the document without members. */
+/** The ASCII texts that join rendered fields into a document. `empty` is the document without fields. */
 type Frame = Readonly<Record<'start' | 'between' | 'end' | 'empty', string>>;
 
 const FRAMES = {
@@ -83,18 +84,18 @@ export function* renderRuleSets(ruleSets: RuleSets, form: Form): Generator<strin
   const take = (): string => (isText ? lines.splice(0).join('') : writer.take());
   const meter = new StepMeter();
   if (!isText) writer.beginObject();
-  for (const [host, rules] of ruleSets) {
-    if (isText) lines.push(...textLines(ruleLeaves(host, rules)));
-    else writeRules(host, rules, writer);
-    const characters = rules.reduce((sum, { path }) => sum + path.length, host.length);
+  for (const [client, rules] of ruleSets) {
+    if (isText) lines.push(...textLines(ruleLeaves(client, rules)));
+    else writeRules(client, rules, writer);
+    const characters = rules.reduce((sum, { path }) => sum + path.length, client.length);
     if (meter.shouldYieldAfter(1 + rules.length, characters)) yield take();
   }
   if (!isText) writer.endObject();
   yield take();
 }
 
-function writeRules(host: string, rules: readonly AccessRule[], writer: DocumentWriter): void {
-  writer.name(host);
+function writeRules(client: string, rules: readonly AccessRule[], writer: DocumentWriter): void {
+  writer.name(client);
   const list = rules.map(({ path, mode }) => record({ path, mode }));
   writePart(list, writer);
 }
@@ -105,13 +106,13 @@ export function renderDocument(document: Document, form: Form): string {
 }
 
 /**
- * Returns the rules of one client as leaves, sorted by path. The lines of all clients together are sorted, too, because no
- * address is the start of another one that continues with a dot.
+ * Returns the rules of one client as leaves, sorted by path. Clients that are sorted by address then give sorted lines,
+ * too. Only a dot sorts before the slash after an address, and no address continues another one with a dot.
  */
-function ruleLeaves(host: string, rules: readonly AccessRule[]): Leaf[] {
+function ruleLeaves(client: string, rules: readonly AccessRule[]): Leaf[] {
   const leaves = rules.flatMap(({ path, mode }, i): Leaf[] => [
-    [`/${host}/${i}/mode`, String(mode)],
-    [`/${host}/${i}/path`, path],
+    [`/${client}/${i}/mode`, String(mode)],
+    [`/${client}/${i}/path`, path],
   ]);
   return leaves.sort(([a], [b]) => compareUtf8(a, b));
 }

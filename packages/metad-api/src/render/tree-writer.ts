@@ -18,8 +18,9 @@ export function* textLines(leaves: readonly Leaf[]): Generator<string> {
 }
 
 /**
- * Renders a tree as a document, in pieces. The members of each object are sorted by the UTF-8 bytes of their names. No
- * document is built in memory: the path of each leaf shows which objects end and begin before it.
+ * Renders a tree as a document, in pieces. The fields of each object are sorted by the UTF-8 bytes of their names. No
+ * document is built in memory: the path of each leaf shows which objects end and begin before it. Without `hasFrame`,
+ * the start and the end of the outermost object are left out.
  */
 export function* writeTree(tree: Tree, writer: DocumentWriter, { hasFrame = true } = {}): Generator<string> {
   const ordering = inNameOrder(entriesOf(tree));

@@ -18,11 +18,13 @@ export function writeYaml(document: Document): string {
  */
 export class YamlWriter implements DocumentWriter {
   #depth = 0;
-  /** The indentation of members of the innermost open value. */
+  /** The indentation of the fields or items of the innermost open value. */
   #indent = '';
   /** What was written last: a complete line, a key, or the dash of an array item. */
   #at: 'line' | 'key' | 'dash' = 'line';
-  /** Whether the innermost open value has no members yet. An empty object or array is written on the same line. */
+  /**
+   * Whether the innermost open value has no field or item yet. An empty object or array is written on the same line.
+   */
   #isEmpty = false;
   #text = '';
 
@@ -78,9 +80,9 @@ export class YamlWriter implements DocumentWriter {
     this.#indent = this.#indent.slice(2);
   }
 
-  /** Moves to the start of the next member. */
+  /** Moves to the start of the next field or item. */
   #startLine(): void {
-    // The first member of an array item follows the dash on the same line.
+    // The first field or item within an array item follows the dash on the same line.
     if (this.#at === 'dash') this.#text += ' ';
     else this.#text += this.#at === 'key' ? `\n${this.#indent}` : this.#indent;
     this.#isEmpty = false;

@@ -19,8 +19,9 @@ interface PermitParts {
 }
 
 /**
- * The permits of all open requests and streams. It ends a request promptly when its token expires, the session policy
- * changes, or its address gets another owner. After a change it checks only the clients that the change concerns.
+ * The permits (the rights to an answer) of all open requests and streams. It ends a request promptly when its session
+ * token expires, the session policy changes, or its address gets another owner. After a change it checks only the
+ * clients that the change concerns.
  *
  * Safety does not depend on this class: each holder checks its permit before it sends anything.
  */
@@ -76,6 +77,10 @@ export class OpenPermits {
     this.#forgetExpiry();
   }
 
+  /**
+   * Marks the permits that the changes may have ended, and checks them. A new policy or a reset concerns all permits, a
+   * change of a network its clients and the unidentified ones, and any other change the clients that it names.
+   */
   #onChanges(changes: readonly Change[]): void {
     // The store reports a write of settings as a change of data without paths.
     if (changes.every((change) => change.type === 'data' && change.paths.length > 0)) return;

@@ -12,8 +12,8 @@ import { z } from 'zod';
 import { keyOf, newKey } from './token.ts';
 
 /**
- * How the metadata port treats a read without a valid token. `off`: like any other. `reported`: it is answered and counted.
- * `required`: it is refused.
+ * How the metadata port treats a read without a valid session token. `off`: like any other. `reported`: it is answered
+ * and counted. `required`: it is refused.
  */
 export const MODE = z.enum(SESSION_MODES);
 export type Mode = z.output<typeof MODE>;
@@ -51,28 +51,31 @@ export function findMode<Guest>(
   );
 }
 
-const ALL = SESSION_SETTINGS;
-const KEY = `${ALL}key`;
-const STANDARD = `${ALL}default`;
+/** The start of the names of all session settings in the replicated state. */
+const PREFIX = SESSION_SETTINGS;
+const KEY_SETTING = `${PREFIX}key`;
+const DEFAULT_MODE_SETTING = `${PREFIX}default`;
 /** Each client has a setting of its own, so that two operators can change different clients at the same time. */
-const CLIENT = CLIENT_MODE_SETTING;
+const CLIENT_PREFIX = CLIENT_MODE_SETTING;
 
-/** Returns a text that differs whenever the policy does. */
+/** Returns a text that differs whenever the policy does: each change stores a new random stamp. */
 export function stampOf(view: Pick<StateView, 'setting'>): string {
   return view.setting(SESSION_STAMP_SETTING) ?? '';
 }
 
 export function readStandardMode(view: Pick<StateView, 'setting'>): Mode {
-  return MODE.parse(view.setting(STANDARD) ?? 'off');
+  return MODE.parse(view.setting(DEFAULT_MODE_SETTING) ?? 'off');
 }
 
 export function readPolicy(view: Pick<StateView, 'setting' | 'settings'>): SessionPolicy {
-  const key = view.setting(KEY);
+  const key = view.setting(KEY_SETTING);
   return {
     key: key === undefined ? null : keyOf(key),
     standard: readStandardMode(view),
     clients: new Map(
-      view.settings(CLIENT).map(([name, mode]) => [name.slice(CLIENT.length), MODE.parse(mode)]),
+      view
+        .settings(CLIENT_PREFIX)
+        .map(([name, mode]) => [name.slice(CLIENT_PREFIX.length), MODE.parse(mode)]),
     ),
   };
 }
@@ -86,13 +89,13 @@ export interface PolicyChange {
   readonly hasNewKey: boolean;
 }
 
-/** The settings to write for a change. */
+/** The settings to write for a change. An empty value removes the mode of a client. */
 export function settingsFor({ standard, clients, hasNewKey }: PolicyChange): Setting[] {
   return [
     [SESSION_STAMP_SETTING, randomUUID()],
-    ...(hasNewKey ? [[KEY, newKey()] as const] : []),
-    ...(standard === undefined ? [] : [[STANDARD, standard] as const]),
-    ...clients.map(([client, mode]) => [`${CLIENT}${client}`, mode ?? ''] as const),
+    ...(hasNewKey ? [[KEY_SETTING, newKey()] as const] : []),
+    ...(standard === undefined ? [] : [[DEFAULT_MODE_SETTING, standard] as const]),
+    ...clients.map(([client, mode]) => [`${CLIENT_PREFIX}${client}`, mode ?? ''] as const),
   ];
 }
 
@@ -109,7 +112,7 @@ export function keyCommands({ key }: SessionPolicy): ContentCommand[] {
 
 /** The settings of a restored cluster: the modes of the backup, and a new key, which makes all old tokens invalid. */
 export function restoredSessionSettings(before: readonly Setting[]): Setting[] {
-  if (!before.some(([name]) => name.startsWith(ALL))) return [];
-  const modes = before.filter(([name]) => name === STANDARD || name.startsWith(CLIENT));
+  if (!before.some(([name]) => name.startsWith(PREFIX))) return [];
+  const modes = before.filter(([name]) => name === DEFAULT_MODE_SETTING || name.startsWith(CLIENT_PREFIX));
   return [...modes, ...settingsFor({ standard: undefined, clients: [], hasNewKey: true })];
 }

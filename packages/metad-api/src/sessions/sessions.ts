@@ -19,7 +19,7 @@ import {
 } from './policy.ts';
 import { expiryOf, isValidToken, keyOf, makeToken, newKey } from './token.ts';
 
-/** `PUT` makes a token here. `GET` reads data, like everywhere. */
+/** `PUT` makes a session token here. `GET` reads data, like everywhere. */
 export const TOKEN_PATH = '/latest/api/token';
 
 /** Each header also has the name that clients of Amazon EC2 send. */
@@ -30,8 +30,8 @@ const EC2_TTL_HEADER = 'X-aws-ec2-metadata-token-ttl-seconds';
 const TTL_HEADERS = ['X-Metad-Token-TTL-Seconds', EC2_TTL_HEADER] as const;
 const MAX_TTL_SECONDS = 6 * 60 * 60;
 /**
- * A token with more time left is refused: it was made while the time was ahead. The margin is for nodes of older
- * releases, which use their own clocks.
+ * A token with more time left is refused: it was made while the cluster's time was ahead. The margin is for nodes of
+ * older releases, which use their own clocks.
  */
 const MAX_LEFT_MS = (MAX_TTL_SECONDS + 600) * 1000;
 
@@ -62,15 +62,16 @@ const FORWARDED: Problem = {
     'a forwarded request gets no session token; ask without a proxy, or start the nodes with --xff and name the proxy in --trusted_proxies',
 };
 
-/** Why a permit has ended. `handover`: the machine has lost the address, or the request now identifies another client. */
+/** Why a permit has ended. `handover`: the guest has lost the address, or the request now identifies another client. */
 export type PermitEnd = 'tokenNeeded' | 'handover';
 
 /**
  * The right of an admitted request to its answer. It is checked before each response or event. It ends when a new
- * request like it would be refused, or would be from another machine.
+ * request like it would be refused, or would be from another guest.
  *
- * An open request keeps the first address lease that it meets, and ends with that lease. Lease ids never repeat, so an
- * equal id after the read proves that the data are those of the same owner.
+ * An open request keeps the first address lease that it meets, and ends with that lease. A lease lasts while one host
+ * has the address. Lease ids never repeat, so an equal id after the read proves that the data are those of the same
+ * owner.
  */
 export interface Permit {
   readonly request: Sender;
@@ -78,7 +79,7 @@ export interface Permit {
   /** The first owner of the address that the request has met. Null: none yet. Undefined: the request does not follow owners. */
   owner: Owner | null | undefined;
   /**
-   * The text for which the token must be signed: see `subjectOf`. It is set only once, so a wait with a token from
+   * The text for which the token must be signed: see `subjectOf`. It is set only once, so a long poll with a token from
    * before the registration of a host goes on.
    */
   subject: string | null;
@@ -115,11 +116,12 @@ const NEVER = Number.POSITIVE_INFINITY;
 export type ReadsWithoutToken = Readonly<Record<Exclude<Mode, 'off'>, number>>;
 
 /**
- * Session tokens of the metadata port. A web application that can be tricked into sending a GET can't get a token, because
- * that takes a PUT with a header. Nothing is stored for a token: any node checks it with the key in the replicated state.
+ * Session tokens of the metadata port, like those of EC2's IMDSv2. A web application that can be tricked into sending a
+ * GET can't get a token, because that takes a PUT with a header. Nothing is stored for a token: any node checks it with
+ * the key in the replicated state.
  *
- * `admit` checks each read and gives it a `Permit`. The modes are read from the state once per version. Without session
- * tokens, that is all the work.
+ * `admit` checks each read and gives it a `Permit`. A client's `Mode` says whether it needs a token. The modes are read
+ * from the state once per version, and a client with the mode `off` costs nothing more.
  */
 export class Sessions {
   readonly clientsWithoutToken = new RecentClients();
@@ -173,7 +175,7 @@ export class Sessions {
   admit(request: Sender, caller: Caller): Permit | null {
     this.#refresh();
     const { client, owner, namedAt: validAt = this.#readAt } = caller;
-    // If the caller was identified in an older state, the permit starts as unchecked.
+    // If the caller was identified in an older state, the permit starts as unchecked: every epoch is above 0.
     const checkedEpoch = validAt === this.#readAt ? this.#epoch : 0;
     const permit: Permit = {
       request,
@@ -197,6 +199,7 @@ export class Sessions {
       this.#counts[mode] += 1;
       if (client !== null) this.clientsWithoutToken.add(client);
     }
+    // 0 means no valid token. Only the mode `required` stores that in the permit, so `reported` lets the read pass.
     return permit.expiresAt === 0 ? null : permit;
   }
 
@@ -232,7 +235,10 @@ export class Sessions {
     this.#epoch += 1;
   }
 
-  /** Answers a request for a token. Null: sessions were never set up, and the client can do without one. */
+  /**
+   * Answers a request for a token. Null if the request must be refused like any other PUT: it came through Neutron's
+   * proxy, or sessions were never set up and it is not in EC2's form.
+   */
   issue(request: Sender, caller: Caller): Checked<Answer> | null {
     // Neutron's proxy would drop the token.
     if (caller.via === 'neutron') return null;
@@ -244,13 +250,16 @@ export class Sessions {
     const seconds = /^\d{1,5}$/.test(ttl) ? Number(ttl) : 0;
     if (name === undefined || seconds < 1 || seconds > MAX_TTL_SECONDS) return refuse(INVALID_TTL);
     const { client } = caller;
-    if (client === null || !this.#parts.callers.isOwnRequest(request, caller)) return refuse(FORWARDED);
+    if (client === null || !this.#parts.callers.isFromClientItself(request, caller)) return refuse(FORWARDED);
     const subject = subjectOf(client, this.#parts.owners.get(client));
     const body = makeToken(key, { client: subject, expiresAt: this.now() + seconds * 1000 });
     const headers = { [name]: String(seconds), 'Cache-Control': 'no-store' };
     return ok(answerOf({ form: { format: 'text', pretty: false }, body, version: null, headers }));
   }
 
+  /**
+   * Checks a permit against a new state: first the owner of its address, then its token if the mode or the key is new.
+   */
   #recheck(permit: Permit): void {
     permit.checkedEpoch = this.#epoch;
     permit.end = this.#findNewOwner(permit);
@@ -326,8 +335,9 @@ export function hasToken(request: Sender): boolean {
 
 /**
  * Returns the text for which a client's tokens are signed: the client and the id of its address lease. So a token is
- * useless to the next owner of the address. If the lease does not bind tokens, the text is the client alone, as in
- * release 0.2.0. So the tokens of that release stay valid during an upgrade.
+ * useless to the next owner of the address. If the address has no host, or was bound by a mapping (`bindsTokens` is
+ * false), the text is the client alone, as in release 0.2.0. So the tokens of that release stay valid during an
+ * upgrade.
  */
 function subjectOf(client: string, owner: Owner | null): string {
   return owner?.bindsTokens ? `${client} ${owner.leaseId}` : client;

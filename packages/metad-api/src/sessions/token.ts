@@ -1,7 +1,7 @@
 import { createHmac, createSecretKey, type KeyObject, randomBytes, timingSafeEqual } from 'node:crypto';
 
 const KEY_BYTES = 32;
-/** The time when a token expires, in ms since 1970. */
+/** The size of a token's first part: the time when it expires, in ms since 1970. */
 const EXPIRY_BYTES = 6;
 const SIGNATURE_BYTES = 32;
 /** A token is written in base64url without padding. */

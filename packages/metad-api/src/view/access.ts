@@ -26,9 +26,10 @@ interface RuleNode {
 }
 
 const NO_NODES: readonly RuleNode[] = [];
-const MAX_LISTED = 8;
+/** With more exact children than this, a `RuleNode` keeps them in a Map. */
+const MAX_LISTED_CHILDREN = 8;
 
-/** With more search paths than this, the requested path itself is searched. */
+/** If `searchPaths` finds more paths than this, it returns the requested path instead. */
 const MAX_SEARCH_PATHS = 32;
 /** Wildcards at several levels have more combinations than there are rules. The search gives up after this many. */
 const MAX_VISITED = 1000;
@@ -105,7 +106,7 @@ export class Access {
     if (match.rule?.allows) return [path];
     const search = new PathSearch();
     search.collect(match, path);
-    return search.isOver ? [path] : search.found;
+    return search.hasGivenUp ? [path] : search.found;
   }
 
   /** The highest path, at or above `path`, below which everything is forbidden; null if there is none. */
@@ -141,8 +142,9 @@ export class Access {
 
 /**
  * Finds where an allowing rule overrules a forbidding rule, because it has an exact name where the other has `*`.
- * Returns the paths that both rules match, in the form of a rule. Returns null if there are none, or if the allowing
- * rule is an ordinary exception: everything that it matches is within what the other rule forbids.
+ * Returns the paths that both rules match, in the form of a rule: `/a/b/secret` if `/a/b` is allowed, and `secret` is
+ * forbidden below every child of `/a`. Returns null if there are none, or if the allowing rule is an ordinary
+ * exception: everything that it matches is within what the other rule forbids.
  */
 export function overruledPart(rules: {
   readonly forbidden: string;
@@ -187,7 +189,7 @@ function addChild(node: RuleNode, name: string): RuleNode {
   const { exact } = node;
   if (exact instanceof Map) exact.set(name, child);
   // Unlike `push`, this leaves no spare capacity in the list.
-  else if (exact.length < MAX_LISTED) node.exact = exact.toSpliced(exact.length, 0, child);
+  else if (exact.length < MAX_LISTED_CHILDREN) node.exact = exact.toSpliced(exact.length, 0, child);
   else node.exact = new Map([...exact, child].map((one) => [one.name, one]));
   return child;
 }
@@ -219,13 +221,17 @@ class PathSearch {
   readonly found: string[] = [];
   #visited = 0;
 
-  /** Whether the search was given up. */
-  get isOver(): boolean {
+  /** Whether the search has exceeded one of its limits. */
+  get hasGivenUp(): boolean {
     return this.found.length > MAX_SEARCH_PATHS || this.#visited > MAX_VISITED;
   }
 
+  /**
+   * Adds `path` if it is allowed, or if a wildcard may allow something below any of its children. Otherwise searches
+   * the children that rules name.
+   */
   collect(match: Match, path: string): void {
-    if (this.isOver) return;
+    if (this.hasGivenUp) return;
     if (match.rule?.allows || this.#allowsSomething(matchBelow(match, null))) {
       this.found.push(path);
       return;
@@ -235,7 +241,7 @@ class PathSearch {
 
   #allowsSomething(match: Match): boolean {
     this.#visited += 1;
-    if (match.rule?.allows || this.isOver) return true;
+    if (match.rule?.allows || this.hasGivenUp) return true;
     if (match.nodes.length === 0) return false;
     if (this.#allowsSomething(matchBelow(match, null))) return true;
     for (const name of namesBelow(match)) {

@@ -8,8 +8,9 @@ import { addressOf } from '../http/client-name.ts';
 import { type Document, record } from '../render/document.ts';
 
 /**
- * Everything that decides which documents a guest agent, such as cloud-init, gets: the versions of the host's boot
- * files, and facts from its record. It is part of the client's profile, so no two hosts share these answers.
+ * Everything that decides which documents a guest agent, such as cloud-init, gets: the versions of its boot files
+ * (`user-data` and the like), and facts from its host, the record of the VM. A `Boot` is part of the `ClientProfile`,
+ * and so of cache keys: no two hosts share these answers.
  */
 export interface Boot extends HostFacts {
   readonly files: ReturnType<RegistryView['files']>;
@@ -30,8 +31,8 @@ export function bootOf(
 
 /** Chooses the IPv4 and the IPv6 address that the guest is shown: the client's own, else one in its network, else any. */
 function addressesOf({ addresses }: HostRecord, client: string): Pick<HostFacts, 'ipv4' | 'ipv6'> {
-  const near = addresses.filter((one) => networkNameOf(one) === networkNameOf(client));
-  const all = [client, ...near, ...addresses].map(addressOf);
+  const sameNetwork = addresses.filter((one) => networkNameOf(one) === networkNameOf(client));
+  const all = [client, ...sameNetwork, ...addresses].map(addressOf);
   return {
     ipv4: all.find((one) => !one.includes(':')) ?? '',
     ipv6: all.find((one) => one.includes(':')) ?? '',
@@ -43,8 +44,7 @@ type ParsedSeed = Required<Pick<Seed, 'metaData' | 'cache'>>;
 
 const MAX_RECENT = 128;
 /**
- * Limits of a cached `meta-data`; the weight is that of 100 values. For a larger file, each request makes its view
- * anew.
+ * A `meta-data` is cached only up to this size and 100 values. For a larger file, each request makes the EC2 view anew.
  */
 const [MAX_RECENT_BYTES, MAX_RECENT_WEIGHT] = [4096, 100 * VALUE_WEIGHT];
 
@@ -59,7 +59,7 @@ export class RecentSeeds {
     const known = this.#byBoot.get(boot);
     if (known !== undefined) return known;
     const bytes = read();
-    const parsed = { metaData: membersIn(bytes), cache: {} };
+    const parsed = { metaData: parseMetaData(bytes), cache: {} };
     if (this.#byBoot.size === MAX_RECENT) this.#byBoot.clear();
     if ((bytes?.length ?? 0) <= MAX_RECENT_BYTES && weigh(parsed.metaData) <= MAX_RECENT_WEIGHT)
       this.#byBoot.set(boot, parsed);
@@ -81,13 +81,13 @@ export function readBootFile(
   return typeof found === 'string' ? Buffer.from(found) : found;
 }
 
-function membersIn(metaData: Buffer | undefined): YamlMap {
+function parseMetaData(metaData: Buffer | undefined): YamlMap {
   if (metaData === undefined) return EMPTY_MAP;
   const read = readMetaData(metaData);
-  // This can't happen, as writes are checked. Fail anyway: with the defaults, the machine would boot without its SSH
+  // This can't happen, as writes are checked. Fail anyway: with the defaults, the guest would boot without its SSH
   // keys.
   if (read.type === 'problem') throw new Error(`the stored ${read.problem.message}`);
-  return read.value.members;
+  return read.value.fields;
 }
 
 /**
@@ -97,7 +97,7 @@ export function fileDocument(bytes: Buffer): Document {
   return isUtf8(bytes) ? bytes.toString() : record({ base64: bytes.toString('base64') });
 }
 
-/** For scopes, a host's boot files and its instance id count as data at this path. */
+/** For the scopes of credentials, a host's boot files and its instance id count as data at this path. */
 export function bootPathOf(host: string): string {
   return `${dataPathOf(host)}/cloud-init`;
 }

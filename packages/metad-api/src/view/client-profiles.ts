@@ -7,7 +7,10 @@ import { type Mapping, readMapping } from './mapping.ts';
 import { ProfileHistory } from './profile-history.ts';
 import { findRange, type StoredRange } from './ranges.ts';
 
-/** Everything that decides what a client sees. Immutable. Clients with equal rules and mapping and no boot files share one. */
+/**
+ * Everything that decides what a client (an address in a network) sees: its access rules, its mapping and its host's
+ * boot files. Immutable. Clients with equal rules and mapping and no boot files share one profile.
+ */
 export interface ClientProfile {
   /** Identifies the profile in cache keys. No two profiles have the same id. */
   readonly id: number;
@@ -16,7 +19,7 @@ export interface ClientProfile {
   readonly mapping: Mapping | null;
   /** False: the client has no rules, so it may read the targets of its mapping. */
   readonly hasRules: boolean;
-  /** The range that gave the rules and the mapping. */
+  /** The address range, such as `10.0.8.0/24`, that gave the rules and the mapping. */
   readonly range?: string;
   /** Set if the client's host has boot files. */
   readonly boot?: Boot;
@@ -33,7 +36,7 @@ export const NO_PROFILE: ClientProfile = { id: 0, access: null, mapping: null, h
 interface CachedProfile {
   readonly profile: ClientProfile;
   readonly readAt: Version;
-  /** Null for a client to which no range can apply. */
+  /** The period of its network in which the profile was read. Null for a client to which no range can apply. */
   readonly ranges: RangePeriod | null;
 }
 
@@ -56,12 +59,18 @@ interface VersionBounds {
 const SIZE_PER_CLIENT = 6;
 /** Heavier profiles are always cached, because they cost too much to compile for one read. */
 const MAX_UNSHARED_WEIGHT = 4;
-/** The number of short-lived profiles. It is enough for the reads that follow a new connection, or each other. */
+/**
+ * The number of short-lived profiles. It is enough to keep a profile from a new connection to its first read, or
+ * between two reads in a row.
+ */
 const MAX_SHORT_LIVED = 256;
-/** Connections and reads below `/self` may fill this fraction of the cache. The rest is for waits and other paths. */
-const SHARE_OF_READERS = 1 / 8;
+/**
+ * Connections and reads below `/self` may fill this fraction of the cache. The rest is for long polls, streams and
+ * other paths.
+ */
+const SELF_READS_FRACTION = 1 / 8;
 /** From this fill on, the cache counts as full: new entries would soon evict others. */
-const FULL = 0.95;
+const FULL_FRACTION = 0.95;
 
 /** Limits `#periods`, as a request may name any network. Beyond this number, the cache is cleared. */
 const MAX_NETWORKS = 100_000;
@@ -75,7 +84,7 @@ const MAX_NETWORKS = 100_000;
  * invalidates nothing of other clients.
  */
 export class ClientProfiles {
-  readonly #byHost: BoundedCache<CachedProfile>;
+  readonly #byClient: BoundedCache<CachedProfile>;
   /** Equal profiles are one object. The key is their content. */
   readonly #byContent: BoundedCache<ClientProfile>;
   /** Equal rule lists are one `Access`, even for clients with different mappings. `scopeKey` relies on this. */
@@ -89,7 +98,7 @@ export class ClientProfiles {
   #lastId = NO_PROFILE.id;
 
   constructor(options: { readonly maxCachedClients: number }) {
-    this.#byHost = new BoundedCache({ maxWeight: options.maxCachedClients });
+    this.#byClient = new BoundedCache({ maxWeight: options.maxCachedClients });
     this.#byContent = new BoundedCache({ maxWeight: options.maxCachedClients });
     this.#byRules = new BoundedCache({ maxWeight: options.maxCachedClients });
     this.#history = new ProfileHistory(options);
@@ -97,13 +106,13 @@ export class ClientProfiles {
   }
 
   /** The cached profile; null when it is missing or may be out of date. */
-  known(host: string, at: VersionBounds): ClientProfile | null {
-    return validProfile(this.#byHost.get(host), at);
+  known(client: string, at: VersionBounds): ClientProfile | null {
+    return validProfile(this.#byClient.get(client), at);
   }
 
   /** The profile at an earlier version; null when it is unknown. */
-  earlier(host: string, version: Version): ClientProfile | null {
-    return this.#history.at(host, version);
+  earlier(client: string, version: Version): ClientProfile | null {
+    return this.#history.at(client, version);
   }
 
   /**
@@ -111,38 +120,44 @@ export class ClientProfiles {
    * caching each such profile would cost a third of that read, and evict the profiles of waiting clients. So once the
    * cache is well filled, the result is a short-lived profile, which is not shared and lacks `boot`.
    */
-  forSelf(view: StateView, host: string, at: VersionBounds): ClientProfile {
-    const known = this.knownForSelf(host, at);
+  forSelf(view: StateView, client: string, at: VersionBounds): ClientProfile {
+    const known = this.knownForSelf(client, at);
     if (known !== null) return known;
-    if (this.#byHost.fill < FULL && this.#byContent.fill < SHARE_OF_READERS) return this.load(view, host, at);
-    const { rules, mapping } = readOwn(view, host);
+    if (this.#byClient.fill < FULL_FRACTION && this.#byContent.fill < SELF_READS_FRACTION)
+      return this.load(view, client, at);
+    const { rules, mapping } = readOwnGrant(view, client);
     if (mapping === null || this.#weightOf(rules, mapping) > MAX_UNSHARED_WEIGHT)
-      return this.load(view, host, at);
+      return this.load(view, client, at);
     this.#lastId += 1;
     const profile = compileProfile(this.#lastId, rules ?? null, mapping);
-    this.#shortLived.set(host, { profile, readAt: at.version, ranges: null });
+    this.#shortLived.set(client, { profile, readAt: at.version, ranges: null });
     return profile;
   }
 
   /** Like `known`, but also finds what `forSelf` has recently returned. */
-  knownForSelf(host: string, at: VersionBounds): ClientProfile | null {
-    return validProfile(this.#shortLived.get(host), at) ?? this.known(host, at);
+  knownForSelf(client: string, at: VersionBounds): ClientProfile | null {
+    return validProfile(this.#shortLived.get(client), at) ?? this.known(client, at);
   }
 
   /** Reads the profile from the view and caches it. */
-  load(view: StateView, host: string, at: VersionBounds): ClientProfile {
-    this.#remember(host, at.changesKnownTo);
-    this.#shortLived.delete(host);
-    const { rules, mapping } = readOwn(view, host);
+  load(view: StateView, client: string, at: VersionBounds): ClientProfile {
+    this.#addToHistory(client, at.changesKnownTo);
+    this.#shortLived.delete(client);
+    const { rules, mapping } = readOwnGrant(view, client);
     const registry = view.registry();
-    const owner = registry.binding(host)?.host;
+    const owner = registry.binding(client)?.host;
     const isUnregistered = rules === undefined && mapping === null && owner === undefined;
+    // Only a client without rules, mapping and host gets the grant (the mapping and the rules) of a range.
     const profile = isUnregistered
-      ? this.#ofRange(findRange(registry, host))
-      : this.#shared(rules ?? null, mapping, owner === undefined ? null : bootOf(registry, owner, host));
-    const ranges = isUnregistered ? this.#periodOf(networkNameOf(host)) : null;
-    this.#byHost.set(
-      host,
+      ? this.#ofRange(findRange(registry, client))
+      : this.#sharedProfile(
+          rules ?? null,
+          mapping,
+          owner === undefined ? null : bootOf(registry, owner, client),
+        );
+    const ranges = isUnregistered ? this.#periodOf(networkNameOf(client)) : null;
+    this.#byClient.set(
+      client,
       { profile, readAt: at.version, ranges },
       ranges ? 1 : this.#weightOf(rules, mapping),
     );
@@ -154,7 +169,7 @@ export class ClientProfiles {
     if (change.type === 'reset') this.#clear();
     else if (change.type === 'network')
       for (const name of change.hosts) this.#endPeriod(name, change.version);
-    else if (change.type !== 'data') for (const host of change.hosts) this.#forget(host, change.version);
+    else if (change.type !== 'data') for (const client of change.hosts) this.#forget(client, change.version);
   }
 
   /**
@@ -179,31 +194,31 @@ export class ClientProfiles {
     this.#periods.delete(network);
   }
 
-  #forget(host: string, changed: Version): void {
-    this.#shortLived.delete(host);
-    const cached = this.#byHost.get(host);
+  #forget(client: string, changed: Version): void {
+    this.#shortLived.delete(client);
+    const cached = this.#byClient.get(client);
     // A profile that was read at this version or later already includes the change.
     if (cached === undefined || cached.readAt >= changed) return;
-    this.#remember(host, version(changed - 1));
-    this.#byHost.delete(host);
+    this.#addToHistory(client, version(changed - 1));
+    this.#byClient.delete(client);
   }
 
   #clear(): void {
     this.#periods.clear();
-    this.#byHost.clear();
+    this.#byClient.clear();
     this.#shortLived.clear();
     this.#history.clear();
   }
 
-  /** Adds the cached profile to the history before it is replaced. It was valid up to `until` at least. */
-  #remember(host: string, until: Version): void {
-    const cached = this.#byHost.get(host);
+  /** Keeps the cached profile of a client before it is replaced. The client has not changed up to `until`. */
+  #addToHistory(client: string, until: Version): void {
+    const cached = this.#byClient.get(client);
     if (cached === undefined) return;
     const { profile, readAt: from } = cached;
-    this.#history.add(host, { profile, from, until: version(validTo(cached, until)) });
+    this.#history.add(client, { profile, from, until: version(validTo(cached, until)) });
   }
 
-  #shared(rules: Grant['rules'], mapping: Mapping | null, boot: Boot | null): ClientProfile {
+  #sharedProfile(rules: Grant['rules'], mapping: Mapping | null, boot: Boot | null): ClientProfile {
     if (rules === null && mapping === null && boot === null) return NO_PROFILE;
     const content = JSON.stringify([rules, mapping, boot]);
     return this.#byContent.get(content) ?? this.#create(content, rules, { mapping, ...(boot && { boot }) });
@@ -239,12 +254,12 @@ export class ClientProfiles {
   }
 }
 
-function readOwn(
+function readOwnGrant(
   view: StateView,
-  host: string,
+  client: string,
 ): { rules: readonly AccessRule[] | undefined; mapping: Mapping | null } {
-  const hostPath = `/${host}`;
-  return { rules: view.rules(host), mapping: readMapping(hostPath, view.leaves('mapping', hostPath)) };
+  const clientPath = `/${client}`;
+  return { rules: view.rules(client), mapping: readMapping(clientPath, view.leaves('mapping', clientPath)) };
 }
 
 /** Compiles a profile without any cache, so that it shares nothing with other profiles. */
@@ -269,9 +284,9 @@ function validTo({ readAt, ranges }: CachedProfile, unchangedTo: Version): numbe
 /** The profile of `host` at the version of the view, from the cache if possible. */
 export function profileAt(
   profiles: ClientProfiles,
-  host: string | null,
+  client: string | null,
   at: VersionBounds & { readonly view: StateView },
 ): ClientProfile {
-  if (host === null) return NO_PROFILE;
-  return profiles.known(host, at) ?? profiles.load(at.view, host, at);
+  if (client === null) return NO_PROFILE;
+  return profiles.known(client, at) ?? profiles.load(at.view, client, at);
 }

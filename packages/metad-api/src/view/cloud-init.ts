@@ -12,7 +12,7 @@ import { belowSelf, findMapped, SELF } from './mapping.ts';
 /** A client with a seed at this path gets the documents of cloud-init. The others read ordinary data at source paths. */
 const SEED = `${SELF}/cloud-init`;
 
-/** A branch without this path is no seed: cloud-init would take every host for the same one. */
+/** A branch without this path is no seed: without instance ids, cloud-init could not tell one instance from another. */
 export const INSTANCE_ID = `${SEED}/meta-data/instance-id`;
 
 const SOURCES = /^\/(?:latest|\d{4}-\d\d-\d\d|openstack|nocloud)(?:\/|$)/;

@@ -27,6 +27,7 @@ export function withEarlierValues(
     leavesPage(tree, path, page) {
       const { after, limit } = page;
       const from = Math.max(indexAfter(inOrder, path.replace(/\/?$/, '/')), indexAfter(inOrder, after ?? ''));
+      // `restored`: the replaced leaves that belong on this page. The first page may also have a leaf at `path` itself.
       const restored = inOrder.slice(from, from + limit).filter((leaf) => isAtOrBelow(leaf, path));
       if (after === null && inOrder[indexAfter(inOrder, path) - 1] === path) restored.push(path);
       const leaves = new Map(view.leavesPage(tree, path, page));

@@ -10,7 +10,7 @@ type Shape = 'missing' | 'value' | 'list' | 'branch';
 
 /** How the layers combine at one path. Both numbers are indexes of layers. */
 export interface Overlay {
-  /** Earlier layers are shadowed at and below the path. */
+  /** The first layer that counts. Earlier layers are shadowed at and below the path. */
   readonly first: number;
   /** The last layer with something at the path; -1 for none. */
   readonly winner: number;
@@ -22,16 +22,17 @@ export interface Overlay {
  */
 function overlayOf(shapes: readonly Shape[]): Overlay {
   const winner = shapes.findLastIndex((shape) => shape !== 'missing');
-  const whole = shapes.findLastIndex((shape) => shape === 'value' || shape === 'list');
-  return { first: Math.min(whole + 1, Math.max(winner, 0)), winner };
+  const lastReplacing = shapes.findLastIndex((shape) => shape === 'value' || shape === 'list');
+  return { first: Math.min(lastReplacing + 1, Math.max(winner, 0)), winner };
 }
 
 /**
- * Merges the layers of one mapping key, as one client sees them in one state. The layers are the key's targets, and
- * later ones win. Paths are relative to the key.
+ * Merges the layers of one mapping key, as one client sees them in one state. A key of `/self` may have several
+ * targets, such as `/defaults` and `/roles/web`. These are its layers, and later ones win. Paths are relative to the
+ * key.
  *
- * A read below the key first finds what each layer has above the requested path: a value, a list or a branch. That
- * tells which layers count, without reading them whole.
+ * A read below the key first finds what each layer has above the requested path: a value, a list or a branch. These
+ * shapes tell which layers count, so no layer must be read whole.
  */
 export class Layers {
   readonly #reader: LeafReader;
@@ -80,6 +81,9 @@ export class Layers {
     return overlays;
   }
 
+  /**
+   * Combines the layers at `path`. Those that are shadowed or missing in `above`, its parent's overlay, are not read.
+   */
   *#overlayAt(path: string, above: Overlay | undefined): Steps<Overlay> {
     const { first: from = 0, winner: to = this.#targets.length } = above ?? {};
     const shapes: Shape[] = [];
@@ -90,7 +94,7 @@ export class Layers {
     return { first: Math.max(first, from), winner };
   }
 
-  /** Finds the shape of the data at a path. For most branches, the first leaf already shows that they are not a list. */
+  /** Finds the shape of the data at a path. The first leaf usually shows that a branch is not a list. */
   *#shapeAt(path: string): Steps<Shape> {
     const first = yield* this.#findName(path, () => true);
     if (first === null) return 'missing';

@@ -50,7 +50,7 @@ export class LeafReader {
   readonly #meter = new StepMeter();
   #leaves = 0;
   #bytes = 0;
-  #isOver = false;
+  #isOverLimit = false;
 
   /** Leaves in `without` are ignored, as if they did not exist. */
   constructor(view: LeafPages, limits: ReadLimits, without: ReadonlySet<string> | null = null) {
@@ -61,7 +61,7 @@ export class LeafReader {
 
   /** Whether a limit was exceeded. The result then contains only the leaves within the limits. */
   get isOver(): boolean {
-    return this.#isOver;
+    return this.#isOverLimit;
   }
 
   /** The cost so far, in steps, with the current step as a fraction. */
@@ -76,7 +76,7 @@ export class LeafReader {
     let after = first;
     let limit = until === undefined ? FIRST_PAGE_LEAVES : 1;
     let isFound = false;
-    while (!this.#isOver) {
+    while (!this.#isOverLimit) {
       const page: Leaf[] = this.#view.leavesPage(tree, path, { after, limit });
       let characters = 0;
       for (const [leaf, value] of page) {
@@ -92,9 +92,10 @@ export class LeafReader {
       if (this.#meter.shouldYieldAfter(QUERY_COST_LEAVES + page.length, characters)) yield;
       if (isFound || page.length < limit) return taken;
       const last = page.at(-1)?.[0] ?? path;
-      const closed = takes === null || takes(last) ? null : closedBranch?.(last);
+      const skippedBranch = takes === null || takes(last) ? null : closedBranch?.(last);
       // Continue after everything below `closed`. If `closed` is a leaf, nothing is below it, but `a-b` still follows `a`.
-      after = closed == null || closed === last ? last : `${closed}/${LAST_CHARACTER}`;
+      after = skippedBranch == null || skippedBranch === last ? last : `${skippedBranch}/${LAST_CHARACTER}`;
+      // The next query should fill about one step.
       limit = pageLimit(characters / page.length);
     }
     return taken;
@@ -102,10 +103,10 @@ export class LeafReader {
 
   /** Counts a value against the limits. Returns false if they are exhausted. */
   #countValue(value: string): boolean {
-    this.#isOver ||= this.#leaves >= this.#limits.maxLeaves || this.#bytes >= this.#limits.maxBytes;
+    this.#isOverLimit ||= this.#leaves >= this.#limits.maxLeaves || this.#bytes >= this.#limits.maxBytes;
     this.#leaves += 1;
     this.#bytes += value.length;
-    return !this.#isOver;
+    return !this.#isOverLimit;
   }
 }
 

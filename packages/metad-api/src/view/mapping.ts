@@ -11,20 +11,22 @@ export const FAVICON = '/favicon.ico';
 export interface MappedKey {
   /** Relative to `/self`: `/node`, or `/peers/first` for a key in a group. */
   readonly key: string;
-  /** Canonical paths of the data tree. Several are layers, and later ones win. */
+  /**
+   * The canonical paths of the data tree that the key shows. Several targets (layers) are merged, and later ones win.
+   */
   readonly targets: readonly string[];
 }
 
 /** The mapping of one client. It has at least one key. */
 export type Mapping = readonly MappedKey[];
 
-/** Reads a mapping from the leaves of its host; null when there are none. */
-export function readMapping(hostPath: string, leaves: readonly Leaf[]): Mapping | null {
+/** Reads a mapping from the leaves below `clientPath` in the tree of mappings; null when there are none. */
+export function readMapping(clientPath: string, leaves: readonly Leaf[]): Mapping | null {
   const keys = leaves
-    // Writes are checked, so the host itself is never a leaf. If it were, its value would belong to no key.
-    .filter(([path]) => path !== hostPath)
+    // Writes are checked, so `clientPath` itself is never a leaf. If it were, its value would belong to no key.
+    .filter(([path]) => path !== clientPath)
     .map(([path, value]) => ({
-      key: path.slice(hostPath.length),
+      key: path.slice(clientPath.length),
       targets: targetsOf(value).map(canonicalPath),
     }));
   return keys.length > 0 ? keys : null;

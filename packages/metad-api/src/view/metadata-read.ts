@@ -16,7 +16,7 @@ import { concatenated, type DataSource, readableLeaves } from './readable-leaves
  * Missing, forbidden and unmapped paths all give `missing`, and a forbidden path reads no data. So neither the answer
  * nor its time shows what exists.
  *
- * `scope.ts` decides for waits which changes alter this result. The two files must agree.
+ * `scope.ts` decides for long polls and streams which changes alter this result. The two files must agree.
  */
 export function readMetadata(reader: LeafReader, profile: ClientProfile, path: string): Steps<ReadResult> {
   if (path === ROOT) return readRoot(reader, profile);
@@ -26,6 +26,10 @@ export function readMetadata(reader: LeafReader, profile: ClientProfile, path: s
   return readSelf(reader, profile, { below: belowSelf(path), as: '' });
 }
 
+/**
+ * Reads a path that cloud-init requests, such as `/latest/meta-data/`. The answer is made from the branch at `seed` if
+ * that has an instance id. Otherwise the path shows ordinary data.
+ */
 function* readSourceFile(
   reader: LeafReader,
   profile: ClientProfile,
@@ -106,14 +110,14 @@ export function* readGroup(
 ): Steps<Tree> {
   const parts: (readonly Leaf[])[] = [];
   const groups = new Set<string>();
-  const filled = new Set<string>();
+  const filledGroups = new Set<string>();
   for (const { key, targets } of keys) {
     const part = yield* readMapped(reader, access, { targets, below: ROOT }, as + key);
     parts.push(part);
-    for (const group of groupsAbove(key)) (part.length > 0 ? filled : groups).add(group);
+    for (const group of groupsAbove(key)) (part.length > 0 ? filledGroups : groups).add(group);
   }
-  const empty = [...groups].filter((group) => !filled.has(group)).sort(compareUtf8);
-  return { type: 'tree', leaves: concatenated(parts), emptyTrees: empty.map((group) => as + group) };
+  const emptyGroups = [...groups].filter((group) => !filledGroups.has(group)).sort(compareUtf8);
+  return { type: 'tree', leaves: concatenated(parts), emptyTrees: emptyGroups.map((group) => as + group) };
 }
 
 function readMapped(

@@ -11,28 +11,28 @@ interface Period<Profile> {
 const MAX_PERIODS_PER_CLIENT = 8;
 
 /**
- * Recent profiles that are no longer valid. With them, a client that comes back with an old version is not told of a rule
- * change that makes no difference to it.
+ * The recent profiles (rules, mapping and boot files) of each client that are no longer valid. With them, a client that
+ * comes back with an old version is not told of a rule change that makes no difference to it.
  */
 export class ProfileHistory<Profile> {
-  readonly #byHost: BoundedCache<readonly Period<Profile>[]>;
+  readonly #byClient: BoundedCache<readonly Period<Profile>[]>;
 
   constructor(options: { readonly maxCachedClients: number }) {
-    this.#byHost = new BoundedCache({ maxWeight: options.maxCachedClients });
+    this.#byClient = new BoundedCache({ maxWeight: options.maxCachedClients });
   }
 
   /** Periods of one client must be added in the order of their versions. */
-  add(host: string, period: Period<Profile>): void {
-    const earlier = this.#byHost.get(host) ?? [];
-    this.#byHost.set(host, [...earlier, period].slice(-MAX_PERIODS_PER_CLIENT));
+  add(client: string, period: Period<Profile>): void {
+    const earlier = this.#byClient.get(client) ?? [];
+    this.#byClient.set(client, [...earlier, period].slice(-MAX_PERIODS_PER_CLIENT));
   }
 
-  at(host: string, version: Version): Profile | null {
-    const periods = this.#byHost.get(host) ?? [];
+  at(client: string, version: Version): Profile | null {
+    const periods = this.#byClient.get(client) ?? [];
     return periods.find(({ from, until }) => from <= version && version <= until)?.profile ?? null;
   }
 
   clear(): void {
-    this.#byHost.clear();
+    this.#byClient.clear();
   }
 }

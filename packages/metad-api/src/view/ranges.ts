@@ -2,9 +2,11 @@ import { networkNameOf, type RegistryView } from '@metad/kv-store/internal';
 import ipaddr from 'ipaddr.js';
 import { addressOf, inNetwork } from '../http/client-name.ts';
 
+/** An address range whose unregistered clients share one mapping and its rules. */
 export interface StoredRange {
+  /** Such as `10.0.8.0/24`, or `10.0.8.0/24@red` in the network `red`. */
   readonly name: string;
-  /** Its Grant, as JSON. */
+  /** The mapping and the rules: a `Grant`, as JSON. */
   readonly grant: string;
 }
 
@@ -45,7 +47,7 @@ const IPV4: Family = {
 const IPV6: Family = {
   bitsPerPart: 16,
   textOf: (parts) => new ipaddr.IPv6(parts).toString(),
-  // From the first zero on, the text depends on where `::` is.
+  // The prefix ends before the first zero group: from that group on, the text depends on where `::` is.
   prefixOf: (parts) =>
     parts
       .slice(0, [...parts, 0].indexOf(0))

@@ -11,7 +11,7 @@ export interface DataSource {
   readonly as: string;
   /** Everything at or below this path is left out. */
   readonly except?: string;
-  /** Searches instead of reading. See `LeafReader`. */
+  /** Makes the read a search, which returns no leaves. It ends at the first readable leaf for which this is true. */
   readonly until?: (path: string) => boolean;
 }
 
@@ -24,12 +24,12 @@ export function* readableLeaves(
   if (access === null) return [];
   const parts: Leaf[][] = [];
   for (const searched of access.searchPaths(path)) {
-    const isOpen = access.allowsAllBelow(searched) === true;
+    const allowsAll = access.allowsAllBelow(searched) === true;
     const takes =
-      isOpen && except === undefined
+      allowsAll && except === undefined
         ? null
         : (leaf: string) =>
-            (isOpen || access.allows(leaf)) && (except === undefined || !isAtOrBelow(leaf, except));
+            (allowsAll || access.allows(leaf)) && (except === undefined || !isAtOrBelow(leaf, except));
     const closedBranch = (leaf: string): string | null =>
       except !== undefined && isAtOrBelow(leaf, except) ? except : access.closedBranch(leaf);
     const below = searched === path ? '' : searched.slice(path === ROOT ? 0 : path.length);
@@ -43,6 +43,6 @@ export function* readableLeaves(
 /** Merges sorted lists. Each has a branch of its own, so no leaf of one list sorts between two leaves of another. */
 export function concatenated(parts: readonly (readonly Leaf[])[]): readonly Leaf[] {
   if (parts.length < 2) return parts[0] ?? [];
-  const filled = parts.filter((part) => part.length > 0);
-  return filled.sort(([a], [b]) => compareUtf8(a?.[0] ?? '', b?.[0] ?? '')).flat();
+  const nonEmptyParts = parts.filter((part) => part.length > 0);
+  return nonEmptyParts.sort(([a], [b]) => compareUtf8(a?.[0] ?? '', b?.[0] ?? '')).flat();
 }

@@ -5,13 +5,15 @@ import { bootAt, isSourcePath, seedPath } from './cloud-init.ts';
 import { belowSelf, findMapped, type MappedSource, SELF } from './mapping.ts';
 
 /**
- * Decides which changes of the data can change what one client sees at one path. Waits and the answer cache use it. It
- * must agree with `metadata-read.ts`, which does the read.
+ * Decides which changes of the data can change what one client sees at one path. Long polls, streams and the answer
+ * cache use it. It must agree with `metadata-read.ts`, which does the read.
  */
 export interface QueryScope {
   /** Only changes at or below these paths matter. */
   readonly interests: readonly string[];
-  /** The parts of the answer that are merged from layers. */
+  /**
+   * The parts of the answer that are merged from layers: several targets of one mapping key, of which later ones win.
+   */
   readonly layered: readonly MappedSource[];
   /** Whether the answer would show a leaf at `path`, apart from the parts that are merged from layers. */
   shows(path: string): boolean;
@@ -21,7 +23,10 @@ export interface QueryScope {
 
 const NOTHING: QueryScope = { interests: [], layered: [], shows: () => false, merges: () => false };
 
-/** Returns the scope of a client's request. `path` is the canonical path that the client requests. */
+/**
+ * Returns the scope of a client's request. `profile` has its rules and its mapping, and `path` is the canonical path
+ * that it requests.
+ */
 export function scopeOf(profile: ClientProfile, path: string): QueryScope {
   const { access } = profile;
   if (access === null || bootAt(profile, path) !== null) return NOTHING;
@@ -41,8 +46,8 @@ class DataScope implements QueryScope {
     this.#isMappedRoot = path === ROOT && profile.mapping !== null;
     this.#sources = sourcesOf(profile, this.#isMappedRoot ? SELF : path);
     // Watch the whole layers: a leaf beside the requested path can turn a branch above that path into a list.
-    const read = this.#isMappedRoot ? [ROOT] : this.#sources.flatMap(({ targets }) => targets);
-    this.interests = [...new Set(read.flatMap((source) => access.searchPaths(source)))];
+    const readPaths = this.#isMappedRoot ? [ROOT] : this.#sources.flatMap(({ targets }) => targets);
+    this.interests = [...new Set(readPaths.flatMap((source) => access.searchPaths(source)))];
   }
 
   get layered(): readonly MappedSource[] {
@@ -71,7 +76,11 @@ function isIn(leaf: string, { targets }: MappedSource): boolean {
   return targets.some((target) => isAtOrBelow(leaf, target));
 }
 
-/** Equal keys mean equal scopes at one path, so that clients with different profiles can share a scope. */
+/**
+ * Returns a key that is equal only for equal scopes at one path, so that clients with different profiles can share a
+ * scope. The key is the least that decides the scope: a data path that the client sees completely, else its rules, or
+ * its whole profile if the mapping matters too.
+ */
 export function scopeKey(profile: ClientProfile, path: string): object | string {
   const shared = sharedPath(profile, path);
   if (shared !== null) return shared;
@@ -82,11 +91,12 @@ export function scopeKey(profile: ClientProfile, path: string): object | string 
 
 /** The parts of the data tree from which the answer is made. */
 export function sourcesOf(profile: ClientProfile, path: string): readonly MappedSource[] {
-  const direct = { targets: [path], below: ROOT };
+  const directSource = { targets: [path], below: ROOT };
   const seed = seedPath(profile, path);
-  // Only the data tell whether there is a seed, and any write can change that.
-  if (seed !== path) return [direct, ...sourcesOf(profile, seed)];
-  if (!isAtOrBelow(path, SELF)) return [direct];
+  // A path of cloud-init shows either ordinary data or a file made from `/self/cloud-init` (the seed). Any write can
+  // create or remove the seed, so both are sources.
+  if (seed !== path) return [directSource, ...sourcesOf(profile, seed)];
+  if (!isAtOrBelow(path, SELF)) return [directSource];
   const mapped = findMapped(profile.mapping, belowSelf(path));
   switch (mapped.type) {
     case 'key':
@@ -107,6 +117,7 @@ export function dependsOn(
   if (change === 'rules' || followsRanges(profile)) return true;
   if (change === 'network') return false;
   if (isSourcePath(path)) return true;
+  // A client without rules may read the targets of its mapping, so its mapping matters at every path.
   return change === 'mapping' && (!profile.hasRules || path === ROOT || isAtOrBelow(path, SELF));
 }
 

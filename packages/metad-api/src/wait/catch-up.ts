@@ -12,16 +12,19 @@ interface Pending extends Timed {
 /** `behind`: the version was not reached in time, too many requests wait already, or the client is gone. */
 type CatchUpOutcome = 'reached' | 'behind' | 'stopped';
 
-/** Lets requests wait, for a limited time, until this node reaches a version. */
+/**
+ * Lets requests wait, for a limited time, until this node reaches a version of the state that their client has seen
+ * elsewhere, or that the feed has yet to publish.
+ */
 export class CatchUp {
   readonly #feed: ChangeFeed;
-  readonly #present: () => Version;
+  readonly #reachedVersion: () => Version;
   readonly #timeoutMs: number;
   readonly #budget: Budget;
   readonly #pending = new Set<Pending>();
   readonly #deadlines: Deadlines<Pending>;
   /** A lower bound of all pending versions. Most batches are below it, so they need no search. */
-  #oldest = Number.POSITIVE_INFINITY;
+  #lowestPending = Number.POSITIVE_INFINITY;
 
   constructor(options: {
     readonly feed: ChangeFeed;
@@ -32,7 +35,7 @@ export class CatchUp {
     readonly clock: Clock;
   }) {
     this.#feed = options.feed;
-    this.#present = options.present;
+    this.#reachedVersion = options.present;
     this.#timeoutMs = options.catchUpTimeoutMs;
     this.#budget = options.budget;
     this.#deadlines = new Deadlines(options.clock, (pending) => this.#settle(pending, 'behind'));
@@ -50,38 +53,38 @@ export class CatchUp {
     requester: Requester,
     atMostMs = Number.POSITIVE_INFINITY,
   ): CatchUpOutcome | Promise<CatchUpOutcome> {
-    if (version <= this.#present()) return 'reached';
+    if (version <= this.#reachedVersion()) return 'reached';
     if (!this.#feed.isLive) return 'stopped';
     const share = this.#budget.take(requester.claimant);
     if (share.type === 'problem') return 'behind';
     return this.#wait(version, requester, atMostMs).finally(() => this.#budget.giveBack(share.value));
   }
 
-  /** Ends all waits with `stopped`. */
+  /** Ends all waiting requests with `stopped`. */
   stop(): void {
     for (const pending of [...this.#pending]) this.#settle(pending, 'stopped');
   }
 
   async #wait(version: Version, requester: Requester, atMostMs: number): Promise<CatchUpOutcome> {
-    let leave = (): void => undefined;
+    let stopWatchingClient = (): void => undefined;
     const outcome = await new Promise<CatchUpOutcome>((settle) => {
       const pending: Pending = { version, settle, deadlineSlot: null };
       this.#pending.add(pending);
-      this.#oldest = Math.min(this.#oldest, version);
+      this.#lowestPending = Math.min(this.#lowestPending, version);
       this.#deadlines.add(pending, Math.min(this.#timeoutMs, atMostMs));
-      leave = requester.onGone(() => this.#settle(pending, 'behind'));
+      stopWatchingClient = requester.onGone(() => this.#settle(pending, 'behind'));
     });
-    leave();
+    stopWatchingClient();
     return outcome;
   }
 
   #release(): void {
-    const version = this.#present();
-    if (version < this.#oldest) return;
-    this.#oldest = Number.POSITIVE_INFINITY;
+    const version = this.#reachedVersion();
+    if (version < this.#lowestPending) return;
+    this.#lowestPending = Number.POSITIVE_INFINITY;
     for (const pending of this.#pending) {
       if (pending.version <= version) this.#settle(pending, 'reached');
-      else this.#oldest = Math.min(this.#oldest, pending.version);
+      else this.#lowestPending = Math.min(this.#lowestPending, pending.version);
     }
   }
 

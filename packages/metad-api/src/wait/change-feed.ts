@@ -3,8 +3,8 @@ import type { Replica } from '../replica.ts';
 import { ChangeWindow, type LatestChanges, type NamedChange, type WindowLimits } from './change-window.ts';
 
 /**
- * Publishes the changes that this node has applied to the caches and waits of this package. It is their only
- * subscription to the replica, and keeps the most recent changes in a `ChangeWindow`.
+ * Publishes the changes that this node has applied to the caches, long polls and streams of this package. It is their
+ * only subscription to the replica, and keeps the most recent changes in a `ChangeWindow`.
  *
  * Another thread applies the changes, so a read can see a state that is ahead of the published changes. `version` is
  * the newest version seen by any read, write or batch. `publishedVersion` is the newest version up to which all changes
@@ -42,8 +42,9 @@ export class ChangeFeed {
   }
 
   /**
-   * The version of the state, or null until all its changes are published. Until then, a wait may have checked earlier
-   * changes against newer rules. It ends only when the change of those rules is published.
+   * The version of the state, or null while some of its changes are unpublished. Only at this version does a waiter
+   * that is still waiting prove that its client has missed nothing. Before, it may have checked published changes
+   * against newer rules, and ends only when the change of those rules is published.
    */
   get settledVersion(): Version | null {
     const { version } = this;

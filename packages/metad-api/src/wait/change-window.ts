@@ -7,7 +7,10 @@ export interface WindowLimits {
   readonly maxWindowBytes: number;
 }
 
-/** A change that names its paths or hosts. A reset names nothing: everything may have changed. */
+/**
+ * A change that names its paths, clients or networks. The last two are both in its field `hosts`. A reset names
+ * nothing: everything may have changed.
+ */
 export type NamedChange = Exclude<Change, { type: 'reset' }>;
 
 /** Estimated memory of one change, without its names. */
@@ -108,13 +111,14 @@ function sizeOf(change: NamedChange): number {
 }
 
 /**
- * The newest version in which something changed at or below each path, and for each client. When a node is lost, thousands
- * of clients come back at once. For nearly all of them one lookup here shows that they missed nothing.
+ * The newest version in which something changed at or below each path, and for each client. When another node fails,
+ * thousands of its clients come to this node at once. For nearly all of them one lookup here shows that they missed
+ * nothing.
  */
 export class LatestChanges {
   /** By path. The version of a parent is never older than that of a path below it. */
   readonly #below = new Map<string, Version>();
-  readonly #ofHost = new Map<string, Version>();
+  readonly #ofClient = new Map<string, Version>();
   readonly #ofNetwork = new Map<string, Version>();
   readonly #ofType = new Map<NamedChange['type'], Version>();
 
@@ -151,7 +155,7 @@ export class LatestChanges {
 
   clear(): void {
     this.#below.clear();
-    this.#ofHost.clear();
+    this.#ofClient.clear();
     this.#ofNetwork.clear();
     this.#ofType.clear();
   }
@@ -161,15 +165,18 @@ export class LatestChanges {
     return paths.some((path) => (this.#below.get(path) ?? 0) > since);
   }
 
-  /** Whether the rules, the mapping or the owner of `host` changed after `since`. */
-  concernsHost(host: string, since: Version): boolean {
-    return (this.#ofHost.get(host) ?? 0) > since;
+  /** Whether the rules, the mapping or the host of `client` changed after `since`. */
+  concernsAddress(client: string, since: Version): boolean {
+    return (this.#ofClient.get(client) ?? 0) > since;
   }
 
-  /** Like `concernsHost`, and includes the ranges of its network if they matter to this profile. */
-  concernsClient(host: string, profile: ClientProfile, since: Version): boolean {
-    if (this.concernsHost(host, since)) return true;
-    return followsRanges(profile) && (this.#ofNetwork.get(networkNameOf(host)) ?? 0) > since;
+  /**
+   * Like `concernsAddress`, and includes the address ranges of the client's network if its rules and mapping may come from
+   * one.
+   */
+  concernsClient(client: string, profile: ClientProfile, since: Version): boolean {
+    if (this.concernsAddress(client, since)) return true;
+    return followsRanges(profile) && (this.#ofNetwork.get(networkNameOf(client)) ?? 0) > since;
   }
 
   /**
@@ -181,6 +188,6 @@ export class LatestChanges {
   }
 
   #versionsOf({ type }: NamedChange): Map<string, Version> {
-    return type === 'network' ? this.#ofNetwork : this.#ofHost;
+    return type === 'network' ? this.#ofNetwork : this.#ofClient;
   }
 }

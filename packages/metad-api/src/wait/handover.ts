@@ -7,15 +7,17 @@ import type { WaitQuery } from './waiter.ts';
  * identifies another client. The feed must cover `since`.
  *
  * A handover ends open requests with a 404 that no read would give. This is the only response that does not show the
- * state at its version: it has the last version before the handover at which the request's permit was valid. With the
- * handover's own version, the next request could not tell whether its client has the 404 or the data of that version.
+ * state at its version: it has the last version before the handover at which the request was still allowed. Suppose it
+ * had the handover's version, and the client sent that back. The node could then not tell whether the client has the
+ * 404, or the new owner's data of that version.
  *
  * So a handover must count as a change, even if the content is the same before and after it: the client may believe the
- * 404. Waits, streams and `If-None-Match` all check this through `Waiters`. It needs no memory of the 404, so it works
- * on any node. The tests' `followers.ts` has a client of each kind, which the model tests compare with plain reads.
+ * 404. Long polls, streams and `If-None-Match` all check this through `Waiters`. It needs no memory of the 404, so it
+ * works on any node. The tests' `followers.ts` has a client of each kind, which the model tests compare with plain
+ * reads.
  */
 export function mayFollowHandover(
-  { host, namedBy }: WaitQuery,
+  { host: client, namedBy }: WaitQuery,
   since: Version,
   { view, feed }: { readonly view: StateView; readonly feed: ChangeFeed },
 ): boolean {
@@ -23,8 +25,9 @@ export function mayFollowHandover(
   // The client name that the sender had at `since` is unknown. So any change that can rename a sender counts.
   if (namedBy !== undefined && latest.hasAny('network', since)) return true;
   if (namedBy === 'instance' && latest.hasAny('owner', since)) return true;
-  if (host === null || !latest.concernsHost(host, since)) return false;
-  const binding = view.registry().row('address', host);
+  if (client === null || !latest.concernsAddress(client, since)) return false;
+  // The row of a bound address has a version. For an address without a host, only the feed can show that it lost one.
+  const binding = view.registry().row('address', client);
   if (binding !== undefined) return binding.version > since;
-  return feed.someChangeAfter(since, (change) => change.type === 'owner' && change.hosts.includes(host));
+  return feed.someChangeAfter(since, (change) => change.type === 'owner' && change.hosts.includes(client));
 }

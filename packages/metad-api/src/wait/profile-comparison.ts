@@ -59,7 +59,9 @@ export function publishedChanges(feed: ChangeFeed, version: Version): DataChange
 
 /**
  * Decides whether a change of rules, mapping or layers makes a difference to a client. It compares what the client saw
- * with what it sees now, in one read transaction, and measures the cost. Waits and rollouts both use it.
+ * with what it sees now, in one read transaction, and measures the cost. Long polls, streams and rollouts use it. A
+ * profile is a client's rules, mapping and boot files. Layers are several targets of one mapping key, of which later
+ * ones win.
  *
  * Changes carry no values, but they say which leaves are new. So the old data are the present data without the new
  * leaves, and with an unknown value at each other changed path.
@@ -68,7 +70,7 @@ export class ProfileComparison {
   readonly #view: LeafPages;
   readonly #changes: DataChanges;
   /** Results by profiles, version and path. Many clients may wait for one path and get the same new rules. */
-  readonly #known = new Map<string, ComparisonResult>();
+  readonly #results = new Map<string, ComparisonResult>();
   #steps = 0;
 
   /** The view must not be ahead of the changes, unless both profiles of each comparison are the same. */
@@ -90,11 +92,15 @@ export class ProfileComparison {
   /** Compares the two views. Returns `same` only when the client certainly sees what it saw. */
   compare(views: ViewPair): ComparisonResult {
     const key = `${views.before.id} ${views.after.id} ${views.since} ${views.path}`;
-    const result = this.#known.get(key) ?? this.#compareViews(views);
-    this.#known.set(key, result);
+    const result = this.#results.get(key) ?? this.#compareViews(views);
+    this.#results.set(key, result);
     return result;
   }
 
+  /**
+   * Tries the cheap checks first: the boot files, then the paths of the changed leaves. It reads both answers only if
+   * the profiles differ, or if the paths can't tell whether a change in a layer shows.
+   */
   #compareViews(views: ViewPair): ComparisonResult {
     const { path, before, after } = views;
     const [bootBefore, bootAfter] = [bootAt(before, path), bootAt(after, path)];
@@ -147,10 +153,12 @@ export class ProfileComparison {
 
   #compareAnswers({ path, before, after }: ViewPair, existed: ChangedLeaves): ComparisonResult {
     if (mappingPart(before, path) !== mappingPart(after, path)) return 'changed';
-    const seen = this.#read(this.#readerBefore(existed), before, path);
-    const sees = seen && this.#read(new LeafReader(this.#view, METADATA_LIMITS), after, path);
+    const oldResult = this.#read(this.#readerBefore(existed), before, path);
+    const newResult = oldResult && this.#read(new LeafReader(this.#view, METADATA_LIMITS), after, path);
     // A result too large for one turn counts as different. An unnecessary answer is harmless.
-    return seen !== null && sees !== null && isSameResult(seen, sees) ? 'same' : 'changed';
+    return oldResult !== null && newResult !== null && isSameResult(oldResult, newResult)
+      ? 'same'
+      : 'changed';
   }
 
   #readerBefore(existed: ChangedLeaves): LeafReader {

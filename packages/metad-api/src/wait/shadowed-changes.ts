@@ -21,8 +21,9 @@ const PATH_CHECKS_PER_LEAF = 32;
 type Effect = 'shadowed' | 'seen' | 'unclear';
 
 /**
- * Classifies changes in the layers of a mapping key: `seen` if the client sees one of them, `shadowed` if later layers
- * hide them all. It looks only at the paths that lead to the changed leaves, so the size of the answer does not matter.
+ * Classifies changes in the layers of a mapping key, which are several targets of which later ones win: `seen` if the
+ * client sees one of them, `shadowed` if later layers hide them all. It looks only at the paths that lead to the
+ * changed leaves, so the size of the answer does not matter.
  */
 export function* classifyLayerChanges(
   sources: readonly MappedSource[],
@@ -31,15 +32,20 @@ export function* classifyLayerChanges(
   const meter = new StepMeter();
   for (const { targets, below } of sources) {
     if (meter.shouldYieldAfter((targets.length * existed.size) / PATH_CHECKS_PER_LEAF)) yield;
-    const [was, is] = [new Layers(earlier, access, targets), new Layers(present, access, targets)];
+    const [layersBefore, layersNow] = [
+      new Layers(earlier, access, targets),
+      new Layers(present, access, targets),
+    ];
     for (const { leaf, layer, path } of layerPositionsOf([...existed.keys()], targets)) {
       // A leaf beside the requested path matters only if it changes how the layers combine above that path.
-      const isInside = isAtOrBelow(path, below);
-      const before = yield* was.overlaysTo(isInside ? path : below);
-      if (isInside && before.every(({ first }) => first <= layer) && existed.get(leaf))
+      const isInAnswer = isAtOrBelow(path, below);
+      const before = yield* layersBefore.overlaysTo(isInAnswer ? path : below);
+      // `first <= layer` all along the path: no later layer shadows the leaf. So the client saw its old value.
+      if (isInAnswer && before.every(({ first }) => first <= layer) && existed.get(leaf))
         return { effect: 'seen' };
-      const after = yield* is.overlaysTo(isInside ? path : below);
-      const isShown = isInside && after.every(({ first }) => first <= layer);
+      const after = yield* layersNow.overlaysTo(isInAnswer ? path : below);
+      const isShown = isInAnswer && after.every(({ first }) => first <= layer);
+      // The leaf is not shadowed now, or the layers combine in another way. The answer may still be the same.
       if (isShown || after.some(({ first }, i) => first !== before[i]?.first)) return { effect: 'unclear' };
     }
   }

@@ -4,9 +4,9 @@ import { type CompactSet, Groups, itemsOf, withItem, withoutItem } from '../comp
 import { type ClientProfile, followsRanges } from '../view/client-profiles.ts';
 import { type QueryScope, scopeKey, scopeOf } from '../view/scope.ts';
 
-/** The members of a waiter that the index needs. */
+/** The fields of a waiter (a long poll or a stream that waits for a change) that the index needs. */
 export interface Indexed<W extends object> {
-  /** Null for a client that can't be identified. */
+  /** The client, `ADDRESS` or `ADDRESS@NETWORK`. Null for a client that can't be identified. */
   readonly host: string | null;
   readonly path: string;
   readonly profile: ClientProfile;
@@ -30,36 +30,38 @@ export interface WaiterGroup<W extends object> {
 export class WaiterIndex<W extends Indexed<W>> {
   /** By path, then by scope key. */
   readonly #groups = new Map<string, Map<object | string, WaiterGroup<W>>>();
+  /** By each of the data paths at or below which a change may concern the group: see `QueryScope.interests`. */
   readonly #byInterest = new Groups<string, WaiterGroup<W>>();
-  readonly #byHost = new Groups<string, W>();
-  /** Only the waiters to which a range may apply. */
+  readonly #byClient = new Groups<string, W>();
+  /** Only the waiters whose rules and mapping may come from an address range. */
   readonly #byNetwork = new Groups<string, W>();
 
   add(waiter: W): void {
-    const { host, path, profile } = waiter;
+    const { host: client, path, profile } = waiter;
     const key = scopeKey(profile, path);
     const group = this.#groups.get(path)?.get(key) ?? this.#createGroup(key, waiter);
     group.waiters = withItem(group.waiters, waiter);
     waiter.group = group;
-    if (host === null) return;
-    this.#byHost.add(host, waiter);
-    if (followsRanges(profile)) this.#byNetwork.add(networkNameOf(host), waiter);
+    if (client === null) return;
+    this.#byClient.add(client, waiter);
+    if (followsRanges(profile)) this.#byNetwork.add(networkNameOf(client), waiter);
   }
 
   delete(waiter: W): void {
-    const { host, group } = waiter;
+    const { host: client, group } = waiter;
     if (group === null) return;
     waiter.group = null;
     group.waiters = withoutItem(group.waiters, waiter);
     if (group.waiters === null) this.#deleteGroup(group);
-    if (host === null) return;
-    this.#byHost.delete(host, waiter);
-    if (followsRanges(waiter.profile)) this.#byNetwork.delete(networkNameOf(host), waiter);
+    if (client === null) return;
+    this.#byClient.delete(client, waiter);
+    if (followsRanges(waiter.profile)) this.#byNetwork.delete(networkNameOf(client), waiter);
   }
 
   /**
-   * Calls `visit` for each waiter whose answer would show a leaf at `path`, or has that leaf in one of its layers. In a
-   * layer, the leaf may be shadowed by a later layer. `visit` may delete the waiter.
+   * Calls `visit` for each waiter whose answer would show a leaf at `path`, or has that leaf in one of its layers (the
+   * merged targets of a mapping key). In a layer, the leaf may be shadowed by a later layer. `visit` may delete the
+   * waiter.
    */
   eachShown(path: string, visit: (waiter: W, mayBeShadowed: boolean) => void): void {
     if (this.#byInterest.isEmpty) return;
@@ -79,8 +81,8 @@ export class WaiterIndex<W extends Indexed<W>> {
   }
 
   /** Returns the waiters of one client, as a copy. */
-  ofHost(host: string): readonly W[] {
-    return [...this.#byHost.get(host)];
+  ofClient(client: string): readonly W[] {
+    return [...this.#byClient.get(client)];
   }
 
   /** The waiters that a change of the network's ranges may concern. Returns a copy. */

@@ -4,12 +4,17 @@ import type { ClientProfile } from '../view/client-profiles.ts';
 import type { Timed } from './deadlines.ts';
 import type { Indexed, WaiterGroup } from './waiter-index.ts';
 
-/** How a wait ended. After `changed` and `timedOut` the state is read again. */
+/**
+ * How a wait ended. `stopped`: this node stops serving it. `gone`: the client has disconnected, or may get no more
+ * data. After `changed` and `timedOut` the state is read again.
+ */
 export type WaitEnd = 'changed' | 'timedOut' | 'stopped' | 'gone';
 
 /** What a client reads. */
 export interface WaitQuery {
-  /** The client's address; null for a client that can't be identified, which never sees anything. */
+  /**
+   * The client, `ADDRESS` or `ADDRESS@NETWORK`; null for a client that can't be identified, which never sees anything.
+   */
   readonly host: string | null;
   readonly path: string;
   /** Set if a write can make the same request identify another client. See `Caller.namedBy`. */
@@ -33,7 +38,7 @@ export interface WaitListener<Q extends WaitQuery> {
   onWaitEnd(query: Q, end: WaitEnd): void;
 }
 
-/** One request that is held open. */
+/** One wait in `Waiters`: a long poll, or a stream until its next event. */
 export class Waiter implements Indexed<Waiter>, Timed {
   readonly #query: WaitQuery;
   readonly #listener: WaitListener<WaitQuery>;
@@ -41,16 +46,16 @@ export class Waiter implements Indexed<Waiter>, Timed {
   /** The client has seen every change up to this version. */
   readonly since: Version;
   /**
-   * The profile was first read at this version, so it already includes changes of rules or mapping between `since` and
-   * this version. There is no older profile to compare it with.
+   * The client's profile (its rules and mapping) was first read at this version, so it already includes their changes
+   * between `since` and this version. There is no older profile to compare it with.
    */
   readonly profileFirstReadAt: Version;
   /** When the wait times out, in milliseconds of the clock. */
   readonly expiresAt: number;
   /**
-   * `waiting`: in the index, and notified of changes.
-   * `undecided`: the client's profile or one of its layers changed, and its old and new views are yet to be compared.
-   * `delayed`: something changed, and the answer follows after a random delay.
+   * - `waiting`: in the index, and notified of changes.
+   * - `undecided`: the client's profile or one of its layers changed, and its old and new views are yet to be compared.
+   * - `delayed`: something changed, and the answer follows after a random delay.
    */
   state: 'waiting' | 'undecided' | 'delayed' | 'ended' = 'waiting';
   /** Must not change while the waiter is in the index. */

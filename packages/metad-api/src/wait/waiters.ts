@@ -41,14 +41,15 @@ const MAX_UNDECIDED_MS = 1000;
 const MAX_NOTIFIED_PER_TURN = 64;
 
 /**
- * Holds long polls and streams until their answer may have changed.
+ * Holds long polls and streams until their answer may have changed. A "wait" is one long poll, or the time between two
+ * events of a stream. A client's "profile" is its rules, its mapping and its boot files.
  *
  * No change is missed: in one synchronous turn, `hold` compares a request with all published changes and registers it
  * for the later ones. Never put an `await` between the two.
  *
  * A change of data finds its waiters by path, and ends a wait only if the client sees the changed leaf. A change of
- * rules, of a mapping or in a layer makes its waiters `undecided`, until a `ProfileComparison` tells whether they see a
- * difference.
+ * rules, of a mapping or in a layer (one of several merged targets of a mapping key) makes its waiters `undecided`,
+ * until a `ProfileComparison` tells whether they see a difference.
  *
  * When it is unknown what changed, the wait ends. An unnecessary answer is harmless; a missing one is not.
  * `waiters.model.test.ts` checks both directions with random commands, against `naive-view.ts`.
@@ -139,23 +140,23 @@ export class Waiters {
    * The fast path, without a read transaction: most waiting clients have seen the newest version. Null if it does not
    * apply.
    */
-  #checkAtNewest({ host }: WaitQuery, since: Version | null): InitialCheck | null {
+  #checkAtNewest({ host: client }: WaitQuery, since: Version | null): InitialCheck | null {
     const { version, publishedVersion: changesKnownTo } = this.#feed;
     if (version !== changesKnownTo || (since !== null && since !== version)) return null;
-    const profile = host === null ? NO_PROFILE : this.#profiles.known(host, { version, changesKnownTo });
+    const profile = client === null ? NO_PROFILE : this.#profiles.known(client, { version, changesKnownTo });
     return profile && { profile, version, since: version, result: 'same' };
   }
 
   #checkInView(
-    { host, path, namedBy }: WaitQuery,
+    { host: client, path, namedBy }: WaitQuery,
     since: Version,
     at: { readonly view: StateView; readonly version: Version },
   ): InitialCheck {
     const { version } = at;
     const changesKnownTo = this.#feed.publishedVersion;
-    const profile = profileAt(this.#profiles, host, { ...at, changesKnownTo });
+    const profile = profileAt(this.#profiles, client, { ...at, changesKnownTo });
     const result = this.#feed.covers(since)
-      ? this.#compareSince({ ...at, since, host, path, namedBy, profile })
+      ? this.#compareSince({ ...at, since, host: client, path, namedBy, profile })
       : 'changed';
     return { profile, version, since, result };
   }
@@ -164,37 +165,37 @@ export class Waiters {
   #compareSince(query: QueryInView): ComparisonResult {
     const { since, path, profile, view, version } = query;
     if (mayFollowHandover(query, since, { view, feed: this.#feed })) return 'changed';
-    const before = this.#hasOwnChange(query, since) ? this.#profileBefore(query) : profile;
+    const before = this.#mayHaveNewProfile(query, since) ? this.#profileBefore(query) : profile;
     if (before === null) return 'changed';
     const comparison = new ProfileComparison(view, publishedChanges(this.#feed, version));
     const result = comparison.compare({ path, since, before, after: profile });
     // An unpublished change may have given the sender another client name. That change need not list the new name, so
-    // it would not find the waiter when it is published.
+    // `#onChanges` would not find the waiter. An undecided waiter is checked again after the change is published.
     const mayBeRenamed =
       query.namedBy !== undefined && version > Math.max(since, this.#feed.publishedVersion);
     return result === 'same' && mayBeRenamed ? 'undecided' : result;
   }
 
   /** Whether a change published after `since` may have given the client another profile, as far as its path is concerned. */
-  #hasOwnChange(
-    { host, path, profile }: WaitQuery & { readonly profile: ClientProfile },
+  #mayHaveNewProfile(
+    { host: client, path, profile }: WaitQuery & { readonly profile: ClientProfile },
     since: Version,
   ): boolean {
-    if (host === null || !this.#feed.latest.concernsClient(host, profile, since)) return false;
+    if (client === null || !this.#feed.latest.concernsClient(client, profile, since)) return false;
     return this.#feed.someChangeAfter(
       since,
       (change) =>
         change.type !== 'data' &&
-        change.hosts.includes(change.type === 'network' ? networkNameOf(host) : host) &&
+        change.hosts.includes(change.type === 'network' ? networkNameOf(client) : client) &&
         dependsOn(change.type, profile, path),
     );
   }
 
   /** The client's profile at `since`; null when it is unknown or can't be compared with the present one. */
-  #profileBefore({ since, host, version }: QueryInView): ClientProfile | null {
+  #profileBefore({ since, host: client, version }: QueryInView): ClientProfile | null {
     // The view may show data whose changes are not published yet. The old profile would be compared with the wrong data.
-    if (host === null || version > this.#feed.publishedVersion) return null;
-    return this.#profiles.earlier(host, since);
+    if (client === null || version > this.#feed.publishedVersion) return null;
+    return this.#profiles.earlier(client, since);
   }
 
   #onChanges(changes: readonly Change[]): void {
@@ -206,7 +207,7 @@ export class Waiters {
         case 'mapping':
         case 'rules':
         case 'owner':
-          for (const host of change.hosts) this.#onClientChange(this.#index.ofHost(host), change);
+          for (const client of change.hosts) this.#onClientChange(this.#index.ofClient(client), change);
           break;
         case 'network':
           for (const name of change.hosts) this.#onClientChange(this.#index.ofNetwork(name), change);
@@ -235,8 +236,8 @@ export class Waiters {
         if (matters) this.#markUndecided(waiter, version(change.version - 1));
         continue;
       }
-      // The change was applied before the request began. It may be the handover that ended the client's previous
-      // request.
+      // The change was applied before the request began. There is no older profile to compare with, and the change may
+      // be the handover (a new owner of the address) that ended the client's previous request.
       if (matters || change.type === 'owner') this.#endAsChanged(waiter);
     }
   }
@@ -271,11 +272,13 @@ export class Waiters {
         const profile = profileAt(this.#profiles, waiter.host, { view, version, changesKnownTo: version });
         const { path, profile: before } = waiter;
         const views = { path, since, before, after: profile };
-        // A profile that was read after `since` may already include a change that the client has not seen.
-        const isTooNew =
+        // The waiter's old profile may have been read after `since`, and so include a change that the client has not
+        // seen. Comparing with that profile would miss the change.
+        const isProfileTooNew =
           since < waiter.profileFirstReadAt &&
-          (this.#hasOwnChange(waiter, since) || mayFollowHandover(waiter, since, { view, feed: this.#feed }));
-        if (!this.#feed.covers(since) || isTooNew || comparison.compare(views) !== 'same')
+          (this.#mayHaveNewProfile(waiter, since) ||
+            mayFollowHandover(waiter, since, { view, feed: this.#feed }));
+        if (!this.#feed.covers(since) || isProfileTooNew || comparison.compare(views) !== 'same')
           this.#endAsChanged(waiter);
         else this.#keepWaiting(waiter, profile);
         comparison.count(LEAVES_PER_COMPARISON);

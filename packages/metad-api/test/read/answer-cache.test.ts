@@ -30,8 +30,8 @@ const PAIR = ['10.1.0.1', '10.1.0.2'];
 const leaf = pick('/a /a/x /a/x/y /a/z /b /b/é /c/x /c/y');
 
 /** Names whose order depends on the format and the data, values that are cached as bytes, and rules that clients share. */
-const MEMBERS: World = {
-  name: 'members of /self',
+const FIELDS: World = {
+  name: 'fields of /self',
   clients: PAIR,
   queries: ['/self', '/self/g', '/self/k', '/a'],
   start: fc.constant([
@@ -77,7 +77,7 @@ function uncached(replica: InProcessReplica, host: string, path: string, form: F
   });
 }
 
-test.for([...WORLDS, MEMBERS])('$name: a cached response equals a new read of its version', async (world) => {
+test.for([...WORLDS, FIELDS])('$name: a cached response equals a new read of its version', async (world) => {
   const step = fc.record({
     commands: fc.array(world.command, { minLength: 1, maxLength: 2 }),
     publication: fc.constantFrom('now', 'now', 'late', 'reset'),

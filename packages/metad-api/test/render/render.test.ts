@@ -12,8 +12,8 @@ const JSON_FORM: Form = { format: 'json', pretty: false };
 const PRETTY: Form = { format: 'json', pretty: true };
 const YAML: Form = { format: 'yaml', pretty: false };
 
-function tree(members: Record<string, string>, emptyTrees: string[] = []): Parameters<typeof renderWhole>[0] {
-  const leaves = Object.entries(members).sort(([a], [b]) => compareUtf8(a, b));
+function tree(fields: Record<string, string>, emptyTrees: string[] = []): Parameters<typeof renderWhole>[0] {
+  const leaves = Object.entries(fields).sort(([a], [b]) => compareUtf8(a, b));
   return { type: 'tree', leaves, emptyTrees };
 }
 

@@ -73,16 +73,16 @@ function modelOf({ leaves, emptyTrees }: Tree): Model {
 function write(model: Model | string, space: string): string {
   if (typeof model === 'string') return JSON.stringify(model);
   const [line, colon] = space === '' ? ['', ':'] : [space, ': '];
-  const members = [...model]
+  const fields = [...model]
     .sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b)))
     .map(
-      ([key, member]) =>
-        `${line}${line === '' ? '' : '  '}${JSON.stringify(key)}${colon}${write(member, space === '' ? '' : `${space}  `)}`,
+      ([key, child]) =>
+        `${line}${line === '' ? '' : '  '}${JSON.stringify(key)}${colon}${write(child, space === '' ? '' : `${space}  `)}`,
     );
-  return members.length === 0 ? '{}' : `{${members.join(',')}${line}}`;
+  return fields.length === 0 ? '{}' : `{${fields.join(',')}${line}}`;
 }
 
-test('json: the members of each object are sorted by name', () => {
+test('json: the fields of each object are sorted by name', () => {
   fc.assert(
     fc.property(tree, (found) => {
       expect(renderWhole(found, COMPACT)).toBe(write(modelOf(found), ''));
@@ -102,11 +102,11 @@ test('yaml: the same document in the same order', () => {
   );
 });
 
-/** Converts Maps to lists of their members. */
+/** Converts Maps to lists of their fields. */
 function plain(model: unknown, sorted = false): unknown {
   if (!(model instanceof Map)) return model;
-  const members = [...model].map(([key, member]) => [key, plain(member, sorted)] as const);
-  return sorted ? members.sort(([a], [b]) => compareUtf8(a, b)) : members;
+  const fields = [...model].map(([key, child]) => [key, plain(child, sorted)] as const);
+  return sorted ? fields.sort(([a], [b]) => compareUtf8(a, b)) : fields;
 }
 
 test('a large tree is rendered in pieces of about one step', () => {

@@ -107,7 +107,7 @@ test('the index of latest changes agrees with the changes in the window', () => 
           }
           for (const host of HOSTS) {
             const expected = some((c) => c.type !== 'data' && c.hosts.includes(host));
-            expect(window.latest.concernsHost(host, version(since))).toBe(expected);
+            expect(window.latest.concernsAddress(host, version(since))).toBe(expected);
           }
         }
       }

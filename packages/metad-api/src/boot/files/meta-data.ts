@@ -3,47 +3,54 @@ import { cachedByContent } from './cached-by-content.ts';
 import { isList, isYamlMap, textOf, type Value, type YamlMap } from './value.ts';
 import { readYaml } from './yaml-file.ts';
 
-/** Stored files are parsed again when they are served, so this limit must never shrink. */
-const MAX_TOKENS = 4000;
+/**
+ * Limits the time of parsing, in tokens of the YAML lexer. It must never shrink: stored files are parsed again when
+ * they are served, and a file that was accepted would then fail.
+ */
+const MAX_YAML_TOKENS = 4000;
 
-/** The boot file `meta-data`. */
+/** The parsed `meta-data` of a host, one of its files for cloud-init. */
 export interface MetaData {
   readonly instanceId: string | null;
-  readonly members: YamlMap;
+  readonly fields: YamlMap;
   /** Keys that occur twice in a map. */
   readonly repeated: readonly string[];
-  /** Whether the file has forms that only PyYAML allows. Releases up to 0.3.0 can't read it. */
+  /**
+   * Whether the file has forms that YAML 1.2 forbids, but cloud-init's parser PyYAML allows. Releases of metad up to
+   * 0.3.0 can't read such a file.
+   */
   readonly isLoose: boolean;
   /** A message about a no-break space or the like, where YAML needs an ordinary space. Null if there is none. */
   readonly oddSpace: string | null;
 }
 
-/** Parses YAML or JSON. A file without content has no members. */
+/** Parses YAML or JSON. A file without content has no fields. */
 export const readMetaData = cachedByContent(parse, (read) =>
-  read.type === 'ok' ? weigh(read.value.members) : 0,
+  read.type === 'ok' ? weigh(read.value.fields) : 0,
 );
 
 function parse(bytes: Buffer): Checked<MetaData> {
-  const file = readYaml(bytes, MAX_TOKENS);
+  const file = readYaml(bytes, MAX_YAML_TOKENS);
   if (file.type !== 'read') return invalid(file.reason);
-  const { value: members, repeated, isLoose, oddSpace } = file;
-  if (!isYamlMap(members))
+  const { value: fields, repeated, oddSpace } = file;
+  if (!isYamlMap(fields))
     return invalid(oddSpace ?? 'must be YAML with lines such as "local-hostname: web-1"');
-  const instanceId = textOf(members.get('instance-id')) ?? null;
-  if (instanceId === null && members.has('instance-id'))
+  const instanceId = textOf(fields.get('instance-id')) ?? null;
+  if (instanceId === null && fields.has('instance-id'))
     return invalid('has an instance-id that is empty or not text; write one such as i-1, or remove the line');
-  return ok({ instanceId, members, repeated, isLoose, oddSpace });
+  return ok<MetaData>({ instanceId, fields, repeated, isLoose: file.isLoose, oddSpace });
 }
 
 function invalid(reason: string): Refused {
   return refuse(badRequest(`meta-data ${reason}`));
 }
 
+/** The estimated memory of one scalar, list or map, without its text. */
 export const VALUE_WEIGHT = 128;
 
 /**
- * Estimates the memory of a parsed value, in characters. Strings don't count: an alias shares its string, and all other
- * strings are counted with the file.
+ * Estimates the memory of a parsed value, in characters. The text of strings is left out, because the caller counts the
+ * length of the file, which contains each of them. A YAML alias repeats a value, but shares its strings.
  */
 export function weigh(value: Value): number {
   const parts = isYamlMap(value) ? [...value.values()] : isList(value) ? value : [];
@@ -52,7 +59,8 @@ export function weigh(value: Value): number {
 
 /**
  * Returns the SSH keys in `public-keys`, by name. cloud-init takes a text with a key in each line, a list, or a map of
- * texts or lists. Names are unique, and have no `=` and no space: agents split EC2's listing there.
+ * texts or lists. Names are unique, and have no `=` and no space. EC2 lists each key as `0=NAME`, and guest agents
+ * split that listing at these characters.
  */
 export function publicKeysIn(metaData: YamlMap): ReadonlyMap<string, string> {
   const given = metaData.get('public-keys') ?? [];

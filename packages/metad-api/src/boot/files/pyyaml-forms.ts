@@ -11,7 +11,7 @@ const CONTROL_TOKENS: readonly string[] = [CST.DOCUMENT, CST.SCALAR, CST.FLOW_EN
 
 interface StrictForm {
   readonly text: string;
-  /** The offset of a bracket without its partner. */
+  /** The offset in `text` of a bracket that is not closed; null for none. */
   readonly unclosed: number | null;
 }
 
@@ -70,6 +70,7 @@ function readEnclosed(text: string, start: number, budget: { tokens: number }) {
   return null;
 }
 
+/** Yields the lexer's tokens from `start` on, without its control tokens, until the budget is used up. */
 function* tokensOf(text: string, start: number, budget: { tokens: number }): Generator<Token> {
   let [offset, isText] = [start, false];
   for (const source of new Lexer().lex(text.slice(start))) {

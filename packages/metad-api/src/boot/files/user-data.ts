@@ -50,6 +50,7 @@ export function findUserDataFault(bytes: Buffer): string | null {
   if (/^\s*\{.*"ignition"/s.test(head)) return findIgnitionFault(content);
   if (OTHER_AGENTS.test(head)) return null;
   if (!isUtf8(content)) return 'is not UTF-8 text, so cloud-init ignores it';
+  // The base64 of `#cloud-config`, of `#!/` and of the start of a gzip file.
   if (/^(?:I2Nsb3VkLWNvbmZpZ|IyEv|H4sI)/.test(head))
     return 'is base64, which NoCloud and OpenStack do not decode; store the decoded file';
   if (!CLOUD_INIT.test(head))

@@ -24,9 +24,9 @@ export function isList(value: Value | undefined): value is readonly Value[] {
   return Array.isArray(value);
 }
 
-/** Makes a map from an object, and leaves out undefined members. */
-export function yamlMapOf(members: Readonly<Record<string, Value | undefined>>): YamlMap {
-  return new Map(Object.entries(members).filter((entry): entry is [string, Value] => entry[1] !== undefined));
+/** Makes a map from an object, and leaves out undefined fields. */
+export function yamlMapOf(fields: Readonly<Record<string, Value | undefined>>): YamlMap {
+  return new Map(Object.entries(fields).filter((entry): entry is [string, Value] => entry[1] !== undefined));
 }
 
 /** The text of a scalar. Undefined for an empty one, and for a collection. */
@@ -79,7 +79,7 @@ export function quoted(text: string): string {
   return jsonOf(isLong ? `${text.slice(0, MAX_QUOTED_CHARACTERS).toWellFormed()}...` : text);
 }
 
-/** Names a member in a message, such as `ethernets.lan.routes[0]`. */
+/** Names a field or a list item in a message, such as `ethernets.lan.routes[0]`. */
 export function keyOf(parent: string, name: string | number): string {
   if (typeof name === 'number') return `${parent}[${name}]`;
   const shown = /^[\w.-]{1,60}$/.test(name) ? name : quoted(name);

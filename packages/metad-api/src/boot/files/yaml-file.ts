@@ -16,7 +16,8 @@ import { findPyYamlFault, lineOf } from './pyyaml-faults.ts';
 import { inStrictForm } from './pyyaml-forms.ts';
 import { EMPTY_MAP, isList, isYamlMap, keyOf, plainValue, quoted, textOf, type Value } from './value.ts';
 
-// Stored files are parsed again when they are served, so these limits must never shrink.
+// Stored files are parsed again when they are served, so these limits must never shrink: a file that was accepted would
+// then fail.
 const MAX_BYTES = 64 * 1024;
 const MAX_DEPTH = 32;
 /** Maximum number of characters, with all aliases expanded. */
@@ -29,7 +30,10 @@ export type YamlFile =
       readonly value: Value;
       /** Keys that occur twice in a map. The last one counts. */
       readonly repeated: readonly string[];
-      /** Whether it has forms that only PyYAML allows. Releases up to 0.3.0 can't read it. */
+      /**
+       * Whether the file has forms that YAML 1.2 forbids, but cloud-init's parser PyYAML allows. Releases of metad up
+       * to 0.3.0 can't read such a file.
+       */
       readonly isLoose: boolean;
       /** A message about a no-break space or the like, which YAML takes for a letter. Null if there is none. */
       readonly oddSpace: string | null;
@@ -46,27 +50,28 @@ interface ReadFailure {
 
 /**
  * Parses YAML or JSON in one turn of the event loop. The parser can't yield, so `maxTokens` limits its time: a line
- * `key: value` has seven tokens. With aliases expanded, the file may have `maxTokens / 2` values.
+ * `key: value` has seven lexer tokens. With aliases expanded, the file may have `maxTokens / 2` values.
  */
 export function readYaml(bytes: Buffer, maxTokens: number): YamlFile {
   if (bytes.length > MAX_BYTES) return tooLarge(`is larger than ${MAX_BYTES} bytes`);
   const text = decode(bytes)?.replace(/\r\n?/g, '\n');
   if (text === undefined) return invalid('is not UTF-8 text');
-  const strict = parse(text, maxTokens);
-  if ('reason' in strict) return strict;
-  // Stored files must keep their meaning, so only a file with errors is rewritten.
-  const loose = strict.document.errors.length > 0 ? inStrictForm(text, maxTokens) : null;
-  if (loose !== null && loose.text.length > MAX_CHARACTERS)
+  const original = parse(text, maxTokens);
+  if ('reason' in original) return original;
+  // A file with errors may have forms that only PyYAML allows: rewrite it, and parse it again. A valid file is never
+  // rewritten, because stored files must keep their meaning.
+  const rewritten = original.document.errors.length > 0 ? inStrictForm(text, maxTokens) : null;
+  if (rewritten !== null && rewritten.text.length > MAX_CHARACTERS)
     return tooLarge('has too many lines without indentation');
-  const parsed = loose === null ? strict : parse(loose.text, maxTokens);
+  const parsed = rewritten === null ? original : parse(rewritten.text, maxTokens);
   if ('reason' in parsed) return parsed;
   const { document } = parsed;
   const [error] = document.errors;
   if (error?.code === 'RESOURCE_EXHAUSTION') return TOO_DEEP;
   if (error?.code === 'MULTIPLE_DOCS') return invalid('has several YAML documents; keep one');
   if (error !== undefined) {
-    const at = Math.min(error.pos[0], loose?.unclosed ?? Number.POSITIVE_INFINITY);
-    const cause = at === loose?.unclosed ? 'a bracket is not closed' : quoted(error.message);
+    const at = Math.min(error.pos[0], rewritten?.unclosed ?? Number.POSITIVE_INFINITY);
+    const cause = at === rewritten?.unclosed ? 'a bracket is not closed' : quoted(error.message);
     return invalid(parsed.oddSpace ?? `is neither JSON nor YAML: line ${lineOf(parsed.text, at)}: ${cause}`);
   }
   const values = new ValueCollector(document, maxTokens / 2);
@@ -80,7 +85,7 @@ export function readYaml(bytes: Buffer, maxTokens: number): YamlFile {
     type: 'read',
     value: isEmpty ? EMPTY_MAP : value,
     repeated: values.repeated,
-    isLoose: loose !== null,
+    isLoose: rewritten !== null,
     oddSpace,
     findCloudInitFault,
   };
@@ -89,18 +94,19 @@ export function readYaml(bytes: Buffer, maxTokens: number): YamlFile {
 /** Matches a Unicode space where YAML needs an ordinary one, such as a no-break space in text from a web page. */
 const ODD_SPACE = /(?:^-?|:|\n *-?)[\u00a0\u2000-\u200b\u202f\u3000]/;
 
+/** Counts the lexer's tokens before it parses. The same pass looks for an `ODD_SPACE` in unquoted scalars. */
 function parse(text: string, maxTokens: number) {
-  let [tokens, isPlain, isBlock] = [0, false, false];
-  let odd: string | undefined;
+  let [tokens, isPlainScalar, isBlockScalar] = [0, false, false];
+  let oddToken: string | undefined;
   for (const token of new Lexer().lex(text)) {
     tokens += 1;
     if (tokens > maxTokens)
       return tooLarge(`has more than ${maxTokens} YAML tokens (about ${maxTokens / 8} lines)`);
-    if (isPlain && ODD_SPACE.test(token)) odd ??= token;
-    isPlain = token === CST.SCALAR && !isBlock;
-    isBlock = token !== CST.SCALAR && (isBlock || /^[|>][-+\d]*$/.test(token));
+    if (isPlainScalar && ODD_SPACE.test(token)) oddToken ??= token;
+    isPlainScalar = token === CST.SCALAR && !isBlockScalar;
+    isBlockScalar = token !== CST.SCALAR && (isBlockScalar || /^[|>][-+\d]*$/.test(token));
   }
-  const line = odd && lineOf(text, text.indexOf(odd) + odd.search(ODD_SPACE) + 1);
+  const line = oddToken && lineOf(text, text.indexOf(oddToken) + oddToken.search(ODD_SPACE) + 1);
   return {
     text,
     document: parseDocument(text, { prettyErrors: false, schema: 'failsafe', uniqueKeys: false }),
@@ -151,12 +157,13 @@ class ValueCollector {
       );
     if (this.failure !== null) return '';
     if (isSeq(node)) return node.items.map((item, i) => this.read(item, keyOf(key, i), depth + 1));
-    if (isMap(node)) return this.#members(node, key, depth + 1);
+    if (isMap(node)) return this.#readMap(node, key, depth + 1);
     return isScalar(node) ? scalarOf(node) : plainValue('');
   }
 
-  #members(map: YAMLMap, parent: string, depth: number): Value {
-    const [own, merged] = [new Map<string, Value>(), new Map<string, Value>()];
+  /** Reads a map. The merge key `<<` adds the fields of other maps: the map's own fields win, then earlier maps. */
+  #readMap(map: YAMLMap, parent: string, depth: number): Value {
+    const [ownFields, mergedFields] = [new Map<string, Value>(), new Map<string, Value>()];
     for (const pair of map.items) {
       const key = this.#resolved(pair.key);
       if (!isScalar(key)) {
@@ -166,15 +173,15 @@ class ValueCollector {
       const name = (key.source ?? '').toWellFormed();
       this.#characters += name.length;
       const value = this.read(pair.value, keyOf(parent, name), depth);
-      const layers = isList(value) ? value : [value];
-      if (name === '<<' && key.type === 'PLAIN' && layers.every(isYamlMap)) {
-        for (const layer of layers.toReversed()) for (const member of layer) merged.set(...member);
+      const mergedMaps = isList(value) ? value : [value];
+      if (name === '<<' && key.type === 'PLAIN' && mergedMaps.every(isYamlMap)) {
+        for (const source of mergedMaps.toReversed()) for (const field of source) mergedFields.set(...field);
         continue;
       }
-      if (own.has(name)) this.repeated.push(keyOf(parent, name));
-      own.set(name, value);
+      if (ownFields.has(name)) this.repeated.push(keyOf(parent, name));
+      ownFields.set(name, value);
     }
-    return merged.size === 0 ? own : new Map([...merged, ...own]);
+    return mergedFields.size === 0 ? ownFields : new Map([...mergedFields, ...ownFields]);
   }
 
   #resolved(node: unknown): unknown {

@@ -14,6 +14,7 @@ export type Link = LinkBase &
     | { readonly type: 'physical' }
     | {
         readonly type: 'bond';
+        /** The ids of the NICs in the bond. */
         readonly members: readonly string[];
         /** By the names of the Linux bonding driver, with underscores. */
         readonly options: BondOptions;
@@ -31,6 +32,7 @@ export interface LinkBase extends Addressing {
   readonly name: string | undefined;
   readonly mac: string | undefined;
   readonly mtu: number | undefined;
+  /** Whether it accepts IPv6 router advertisements. Undefined: the file does not say. */
   readonly acceptsRa: boolean | undefined;
 }
 

@@ -15,7 +15,7 @@ export interface NovaLink {
 /** Translates the links that Nova's format can express: NICs, bonds of NICs, and VLANs on both. */
 export function novaLinks(links: readonly Link[], findings: Findings): NovaLink[] {
   const translated = new Map<string, NovaLink>();
-  const below = (id: string, type: Link['type']): Link | undefined => {
+  const translatedLink = (id: string, type: Link['type']): Link | undefined => {
     const link = translated.get(id)?.link;
     return link?.type === type ? link : undefined;
   };
@@ -26,8 +26,12 @@ export function novaLinks(links: readonly Link[], findings: Findings): NovaLink[
       if (translated.has(link.id)) findings.fault(link.key, `another link is called ${quoted(link.id)}, too`);
       else if (link.type === 'physical') next = nic(link, findings);
       else if (link.type === 'vlan')
-        next = vlan(link, below(link.parent, 'physical') ?? below(link.parent, 'bond'), findings);
-      else next = bond(link, { number: bonds, nicOf: (id) => below(id, 'physical') }, findings);
+        next = vlan(
+          link,
+          translatedLink(link.parent, 'physical') ?? translatedLink(link.parent, 'bond'),
+          findings,
+        );
+      else next = bond(link, { number: bonds, nicOf: (id) => translatedLink(id, 'physical') }, findings);
       if (next === undefined) continue;
       translated.set(link.id, next);
       if (link.type === 'bond') bonds += 1;
@@ -103,7 +107,7 @@ function vlan(
     );
   else if (parent.name === undefined || name !== link.name)
     findings.gap(key, `under OpenStack, cloud-init names it after its link: ${quoted(name)}`);
-  // cloud-init fails without this member, but takes null.
+  // cloud-init fails without the field `vlan_mac_address`, but takes null.
   const mac = link.mac ?? parent.mac ?? null;
   return {
     link,

@@ -55,6 +55,10 @@ function checkedNetmask(prefix: Prefix, key: string, findings: Findings): string
   return netmask;
 }
 
+/**
+ * Adds a route to one address of the link, because Nova's format has routes only within networks. It prefers the
+ * address whose subnet has the gateway, and otherwise takes the first one of the route's family.
+ */
 function addRoute(
   { key, to, via, metric, isOnLink }: Route,
   linkAddresses: readonly LinkAddress[],
@@ -63,8 +67,8 @@ function addRoute(
   const family = to.address.kind();
   if (via !== undefined && via.kind() !== family)
     return findings.gap(key, 'OpenStack leaves out a route whose gateway is in another address family');
-  const near = linkAddresses.find(({ prefix }) => prefix && via && contains(prefix, via));
-  const chosen = near ?? linkAddresses.find(({ network }) => network.type.startsWith(family));
+  const inGatewaySubnet = linkAddresses.find(({ prefix }) => prefix && via && contains(prefix, via));
+  const chosen = inGatewaySubnet ?? linkAddresses.find(({ network }) => network.type.startsWith(family));
   if (chosen === undefined)
     return findings.gap(
       key,
@@ -72,7 +76,7 @@ function addRoute(
     );
   const { prefix, network } = chosen;
   if (prefix === undefined) findings.gap(key, NEEDS_STATIC);
-  else if (isOnLink && via !== undefined && near === undefined && !isLinkLocal(via)) {
+  else if (isOnLink && via !== undefined && inGatewaySubnet === undefined && !isLinkLocal(via)) {
     // cloud-init treats a network's `gateway` as on-link, but never the gateway of a route.
     if (to.length === 0 && metric === undefined && network.gateway === undefined) {
       network.gateway = String(via);
@@ -110,17 +114,21 @@ export function servicesOf({ servers }: Dns): object[] {
   return servers.map((server) => ({ type: 'dns', address: String(server) }));
 }
 
+/**
+ * Warns if the translation changes whether the link accepts router advertisements. Nova's format has no such setting:
+ * cloud-init turns them off if the last IPv6 network is static, and on if it uses DHCP.
+ */
 function checkAdvertisements(
   { key, acceptsRa }: Link,
   linkAddresses: readonly LinkAddress[],
   findings: Findings,
 ): void {
   const last = linkAddresses.findLast(({ network }) => ['ipv6', 'ipv6_dhcp'].includes(network.type));
-  const result = last && last.prefix === undefined;
-  if (result === false && acceptsRa !== false)
+  const acceptsUnderOpenStack = last && last.prefix === undefined;
+  if (acceptsUnderOpenStack === false && acceptsRa !== false)
     findings.gap(
       key,
       'under OpenStack, its static IPv6 address turns router advertisements off; add "accept-ra: false" if you want that',
     );
-  else if (acceptsRa !== undefined && result !== acceptsRa) findings.gap(`${key}.accept-ra`);
+  else if (acceptsRa !== undefined && acceptsUnderOpenStack !== acceptsRa) findings.gap(`${key}.accept-ra`);
 }

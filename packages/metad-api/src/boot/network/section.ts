@@ -22,7 +22,7 @@ const MAX_TEXT_CHARACTERS = 255;
  */
 const MAX_ITEMS = 1000;
 
-/** The warnings about one file. Each starts with a key. */
+/** The warnings about one file and its translation into OpenStack's `network_data.json`. Each starts with a key. */
 export class Findings {
   /** Mistakes in the file itself, which NoCloud serves unchanged. */
   readonly faults: string[] = [];
@@ -34,14 +34,14 @@ export class Findings {
 
   /** Counts the items of a list. Returns false, with a warning, if the file has too many. */
   admits(key: string, items: number): boolean {
-    const isWithin = this.#items + items <= MAX_ITEMS;
-    if (isWithin) this.#items += items;
+    const isWithinLimit = this.#items + items <= MAX_ITEMS;
+    if (isWithinLimit) this.#items += items;
     else
       this.drop(
         key,
         `OpenStack leaves it out, because the lists of the file have more than ${MAX_ITEMS} items`,
       );
-    return isWithin;
+    return isWithinLimit;
   }
 
   fault(key: string, text: string): undefined {
@@ -154,30 +154,30 @@ export class Field {
 export class Section {
   readonly key: string;
   readonly findings: Findings;
-  readonly #members: YamlMap;
+  readonly #map: YamlMap;
   readonly #unread: Set<string>;
 
-  constructor(key: string, members: YamlMap, findings: Findings) {
+  constructor(key: string, map: YamlMap, findings: Findings) {
     this.key = key;
     this.findings = findings;
-    this.#members = members;
-    this.#unread = new Set(members.keys());
+    this.#map = map;
+    this.#unread = new Set(map.keys());
   }
 
   has(name: string): boolean {
-    return this.#members.has(name);
+    return this.#map.has(name);
   }
 
   get(name: string): Field {
     this.#unread.delete(name);
-    return new Field(keyOf(this.key, name), this.#members.get(name), this.findings);
+    return new Field(keyOf(this.key, name), this.#map.get(name), this.findings);
   }
 
   unread(): string[] {
     return [...this.#unread];
   }
 
-  /** Reads all members that were not read yet. */
+  /** Reads all fields that were not read yet. */
   rest(): (readonly [name: string, field: Field])[] {
     return this.unread().map((name) => [name, this.get(name)]);
   }

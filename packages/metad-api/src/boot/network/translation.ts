@@ -8,8 +8,11 @@ import { Findings, Section } from './section.ts';
 import { readVersion1 } from './version-1.ts';
 import { readVersion2 } from './version-2.ts';
 
-/** Stored files are translated when they are served, so this limit must never shrink. */
-const MAX_TOKENS = 8000;
+/**
+ * Limits the time of parsing, in tokens of the YAML lexer. It must never shrink: stored files are translated when they
+ * are served, and a file that was accepted would then fail.
+ */
+const MAX_YAML_TOKENS = 8000;
 
 export const NO_NETWORK = '{"links":[],"networks":[],"services":[]}';
 
@@ -27,14 +30,14 @@ export interface Translation {
  * whatever can't be translated gives a warning. Both versions of the file are read into `Link`s, from which Nova's
  * format is written.
  */
-export const translateNetwork = cachedByContent(translate, (made) => JSON.stringify(made).length);
+export const translateNetwork = cachedByContent(translate, (translated) => JSON.stringify(translated).length);
 
 const USES_DHCP = 'under OpenStack, the guest gets no network_data.json and uses DHCP';
 
 function translate(bytes: Buffer): Translation {
   const findings = new Findings();
   const { faults, gaps } = findings;
-  const file = readYaml(bytes, MAX_TOKENS);
+  const file = readYaml(bytes, MAX_YAML_TOKENS);
   let networkData: string | undefined;
   if (file.type === 'tooLarge') gaps.push(`the file ${file.reason}; ${USES_DHCP}`);
   else if (file.type !== 'read') faults.push(`the file ${file.reason}`);
@@ -49,17 +52,17 @@ function translate(bytes: Buffer): Translation {
   return { networkData, faults, gaps };
 }
 
-function translateRoot(members: YamlMap, findings: Findings): string | undefined {
-  const outer = new Section('', members, findings);
+function translateRoot(top: YamlMap, findings: Findings): string | undefined {
+  const outer = new Section('', top, findings);
   const root = outer.has('network') ? outer.get('network').section() : outer;
   if (root !== outer)
     for (const [, { key }] of outer.rest()) findings.fault(key, 'is ignored outside of "network"');
-  if (valueAt(members.get('network') ?? members, 'config') === 'disabled') return NO_NETWORK;
+  if (valueAt(top.get('network') ?? top, 'config') === 'disabled') return NO_NETWORK;
   const field = root.get('version');
-  const likely = root.has('config') ? 1 : 2;
+  const likelyVersion = root.has('config') ? 1 : 2;
   if (field.value === undefined)
-    findings.fault(field.key, `is missing, so NoCloud fails; add "version: ${likely}"`);
-  const version = field.value === undefined ? likely : field.number(1, 2);
+    findings.fault(field.key, `is missing, so NoCloud fails; add "version: ${likelyVersion}"`);
+  const version = field.value === undefined ? likelyVersion : field.number(1, 2);
   if (version === undefined) {
     findings.gaps.push(USES_DHCP);
     return undefined;
@@ -68,20 +71,21 @@ function translateRoot(members: YamlMap, findings: Findings): string | undefined
 }
 
 function networkDataOf(network: Network, findings: Findings): string | undefined {
-  const made = novaLinks(network.links, findings);
-  const links = made.map(({ link }) => link);
+  const translated = novaLinks(network.links, findings);
+  const links = translated.map(({ link }) => link);
   const networks = links.flatMap((link) => novaNetworks(link, findings));
   if (networks.length === 0 && findings.isIncomplete) {
     findings.gaps.unshift(`no address is left, so ${USES_DHCP}`);
     return undefined;
   }
   const services = sharedServices({ links, dns: network.dns }, findings);
-  return JSON.stringify({ links: made.map(({ item }) => item), networks, services });
+  return JSON.stringify({ links: translated.map(({ item }) => item), networks, services });
 }
 
 /**
- * Returns the top-level `services` of `network_data.json`: the shared name servers. Talos reads only these. cloud-init
- * gives them to each link that has a static address and no name servers.
+ * Returns the top-level `services` of `network_data.json`: the shared name servers. Talos reads only these, so without
+ * shared ones it gets those of all links. But cloud-init gives them to each link that has a static address and no name
+ * servers. If there is such a link, the list stays empty.
  */
 function sharedServices({ links, dns }: Network, findings: Findings): object[] {
   if (!hasDns(dns)) {

@@ -28,7 +28,11 @@ const ENTRIES = ['physical', 'bond', 'vlan', 'nameserver', 'route', 'bridge', 'i
 
 const IGNORED = 'under NoCloud, cloud-init with netplan ignores this entry';
 
-/** Reads version 1 of `network-config`: cloud-init's own format, a list of entries. */
+/**
+ * Reads version 1 of `network-config`: cloud-init's own format, a list of entries. Entries of the types `route` and
+ * `nameserver` stand outside of the links, so they are collected first. A route then goes to the link whose subnet has
+ * its gateway. A name server goes to the link that it names, or to the whole network.
+ */
 export function readVersion1(root: Section): Network {
   const { findings } = root;
   const links: Link[] = [];

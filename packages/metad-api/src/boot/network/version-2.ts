@@ -18,6 +18,7 @@ const READERS = new Map([
   ['vlans', readVlan],
 ]);
 
+/** Keys without a translation, and the values at which leaving them out changes nothing. */
 const DEFAULTS = { renderer: 'networkd', optional: 'false', wakeonlan: 'false', critical: 'false' };
 
 /** The top-level keys that netplan knows, but that have no translation. */

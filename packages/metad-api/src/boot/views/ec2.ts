@@ -50,7 +50,7 @@ function withDefaults(seed: Seed): YamlMap {
     ipv6: host.ipv6 || undefined,
     'local-ipv4': host.ipv4 || undefined,
   });
-  const decided = yamlMapOf({
+  const overrides = yamlMapOf({
     'instance-id': instanceId,
     'local-hostname': hostname,
     placement: new Map([
@@ -58,7 +58,7 @@ function withDefaults(seed: Seed): YamlMap {
       ...yamlMapOf({ 'availability-zone': zone, region }),
     ]),
   });
-  return new Map([...defaults, ...metaData, ...decided]);
+  return new Map([...defaults, ...metaData, ...overrides]);
 }
 
 function identityDocument({ host }: Seed, metaData: YamlMap): string {
@@ -80,9 +80,9 @@ function identityDocument({ host }: Seed, metaData: YamlMap): string {
  * Converts a map to a folder. A key with slashes becomes subfolders. As in the data tree, a folder hides a value with
  * the same name.
  */
-function folderOf(members: YamlMap): Map<string, Entry> {
+function folderOf(map: YamlMap): Map<string, Entry> {
   const root = new Map<string, Entry>();
-  for (const [key, value] of members) {
+  for (const [key, value] of map) {
     if (!isListable(key)) continue;
     const names = key.split('/');
     const last = names.pop() ?? '';
@@ -111,7 +111,7 @@ function entryOf(value: Value): Entry {
 
 const MAX_KEY_CHARACTERS = 255;
 const MAX_KEY_NAMES = 8;
-/** Matches names that clients can't request: they trim a name, resolve dots, and take `0=` for an SSH key. */
+/** Matches names that guest agents can't request: they trim a name, resolve dots, and take `0=` for an SSH key. */
 const UNLISTABLE = /^\.{0,2}$|^\s|\s$|^[-+]?\d+\s*=|[\p{Cc}\u2028\u2029]/u;
 
 /** Whether a key may appear in a listing. cloud-init drops all meta-data if it can't read one name of a listing. */
@@ -132,9 +132,9 @@ export function* ec2Warnings(metaData: YamlMap): Iterable<string> {
 
 function* unlistedIn(value: Value, parent: string): Iterable<string> {
   if (!isYamlMap(value) && !isList(value)) return;
-  for (const [name, member] of value.entries()) {
+  for (const [name, child] of value.entries()) {
     const key = keyOf(parent, name);
-    if (isListable(String(name))) yield* unlistedIn(member, key);
+    if (isListable(String(name))) yield* unlistedIn(child, key);
     else yield `${key}: EC2 leaves it out, because agents can't request this name`;
   }
 }

@@ -17,18 +17,19 @@ export function noCloudFiles(seed: Seed): Folder {
 }
 
 function metaDataOf(seed: Seed): YamlMap {
-  const members = new Map(seed.metaData);
+  const fields = new Map(seed.metaData);
   if (seed.host === null) {
-    // A branch stores lists as maps, and cloud-init skips a map inside the map of keys.
-    const keys = members.get('public-keys');
+    // This seed is a branch of the data tree, which stores lists as maps, and cloud-init skips a map inside the map of
+    // keys.
+    const keys = fields.get('public-keys');
     if (isYamlMap(keys) && [...keys.values()].some(isYamlMap))
-      members.set('public-keys', publicKeysIn(members));
-    return members;
+      fields.set('public-keys', publicKeysIn(fields));
+    return fields;
   }
   const { instanceId, hostname = '' } = instanceFactsOf(seed);
-  members.set('instance-id', instanceId).set('local-hostname', hostname);
+  fields.set('instance-id', instanceId).set('local-hostname', hostname);
   // tiny-cloud reads only this name.
-  return members.has('hostname') ? members : members.set('hostname', hostname);
+  return fields.has('hostname') ? fields : fields.set('hostname', hostname);
 }
 
 /**

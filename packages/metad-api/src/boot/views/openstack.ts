@@ -36,8 +36,9 @@ export function openStackFiles(seed: Seed, asked: string | undefined): Folder {
   // The folders are listed like files, because cloud-init does not recognise a version with a trailing slash.
   if (asked === undefined) return new Map([...DATES, 'latest'].map((name) => [name, '']));
   if (asked !== 'latest' && !/^\d{4}-\d\d-\d\d$/.test(asked)) return folder({});
-  // Talos reads `latest`, and asks for a missing file for minutes. cloud-init reads a date. It uses DHCP if the file is
-  // missing, but an empty network would leave the machine without one.
+  // Talos reads `latest`, and asks for a missing file for minutes. cloud-init reads a date. It uses DHCP if
+  // `network_data.json` is missing, but an empty one would leave the guest without a network. So only `latest` has the
+  // empty fallback.
   const fallback = asked === 'latest' && seed.host !== null ? NO_NETWORK : undefined;
   const files = folder({
     'meta_data.json': () => jsonOf(metaDataOf(seed)),
@@ -70,7 +71,10 @@ export function isBlank(bytes: Buffer): boolean {
 /** The keys of `meta-data` that have other names in `meta_data.json`. */
 const RENAMED = new Set(['instance-id', 'local-hostname', 'public-keys']);
 
-/** Agents interpret these keys, and fail on a value of another form. */
+/**
+ * Agents interpret these keys, and fail on a value of another form. Each check tells whether a value of `meta-data` may
+ * be passed on under its key.
+ */
 const RESERVED = new Map<string, (value: Value) => boolean>([
   ['files', () => false],
   ['network_config', () => false],
@@ -95,7 +99,7 @@ function metaDataOf(seed: Seed): YamlMap {
   const { metaData, host } = seed;
   const { instanceId, hostname, zone } = instanceFactsOf(seed);
   const keys = publicKeysIn(metaData);
-  const decided = yamlMapOf({ uuid: instanceId, hostname, public_keys: keys, availability_zone: zone });
+  const overrides = yamlMapOf({ uuid: instanceId, hostname, public_keys: keys, availability_zone: zone });
   const defaults = yamlMapOf({
     uuid: instanceId,
     hostname,
@@ -108,14 +112,14 @@ function metaDataOf(seed: Seed): YamlMap {
       meta: new Map(),
     }),
   });
-  const custom = [...metaData].filter((member) => !RENAMED.has(member[0]) && fits(member));
-  return new Map([...defaults, ...custom, ...decided]);
+  const custom = [...metaData].filter((field) => !RENAMED.has(field[0]) && fits(field));
+  return new Map([...defaults, ...custom, ...overrides]);
 }
 
 /** Names the keys that this view leaves out. */
 export function openStackWarnings(metaData: YamlMap): string[] {
   return [...metaData]
-    .filter((member) => !fits(member))
+    .filter((field) => !fits(field))
     .map(
       ([name]) => `${name}: OpenStack leaves it out, because this key has another meaning there; rename it`,
     );

@@ -1,8 +1,8 @@
 import { textOf, valueAt, type YamlMap } from '../files/value.ts';
 
 /**
- * The input from which each view makes the files of one cloud-init data source: the boot files of a host, or the branch
- * of the data that a client maps as `cloud-init`.
+ * The input of the views. Each view makes the files of one cloud-init data source: EC2, OpenStack or NoCloud. A seed is
+ * the boot files of a host (the record of a VM), or the branch of the data that a client maps as `cloud-init`.
  *
  * Only the user's bytes are stored. The views are made when they are read, so a better translation needs no migration.
  */
@@ -11,8 +11,9 @@ export interface Seed {
   /** Undefined for a missing file. */
   file(name: string): Buffer | undefined;
   /**
-   * The host whose boot files these are. Null for a branch of the data. Such a seed gets no defaults and no further
-   * names in listings: during an upgrade, a guest may send its next request to a node of release 0.2.0.
+   * The host whose boot files these are. Null for a branch of the data. Such a seed gets no defaults, and lists only
+   * the names that release 0.2.0 lists. During an upgrade, a guest may request a listed name from a node of that
+   * release.
    */
   readonly host: HostFacts | null;
   /** The EC2 view may cache here what it has made of `metaData` and `host`, for the guest's next requests. */
@@ -21,6 +22,7 @@ export interface Seed {
 
 /** The parts of a host's record that guests see. */
 export interface HostFacts {
+  /** The name of the host. */
   readonly host: string;
   readonly instanceId: string;
   /** Empty if the host has no tenant. `ipv4` and `ipv6` are empty if it has no such address. */

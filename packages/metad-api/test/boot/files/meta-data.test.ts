@@ -5,7 +5,7 @@ import { jsonOf, type YamlMap } from '../../../src/boot/files/value.ts';
 function membersIn(content: string | Buffer): YamlMap {
   const read = readMetaData(Buffer.from(content));
   if (read.type === 'problem') throw new Error(read.problem.message);
-  return read.value.members;
+  return read.value.fields;
 }
 
 test.for<[string | Buffer, string]>([
