@@ -13,8 +13,11 @@ export interface SeenRequest {
   readonly method: string;
   readonly path: string;
   readonly kind: RequestKind;
+  /** The HTTP status; 0 before the first response. */
   readonly status: number;
+  /** The version of the node at the last response, whatever its status. */
   readonly version: number;
+  /** The client has been sent every change at this path up to this version. 0: unknown. */
   readonly sentVersion: number;
   readonly reason: string | null;
   /** In ms since 1970, by the clock of the node that sent the peer query. */
@@ -22,15 +25,22 @@ export interface SeenRequest {
   /** The true time may be earlier by this much, which is how long the peer query took. */
   readonly uncertaintyMs: number;
   readonly count: number;
+  /** The number of open long polls and streams. */
   readonly open: number;
+  /** Whether the address had a host, a mapping or rules at the time of the request. */
   readonly wasRegistered: boolean;
   /** The version at which a registered host last lost the address. Older requests are those of that host. */
   readonly since: number;
-  /** This and the next two are null if the node runs release 0.4.0. */
+  /** This and the next two fields are null if the node runs release 0.4.0. */
   readonly tokenAndProxy: TokenAndProxy | null;
+  /** The answer was the same from this version up to `sentVersion`. */
   readonly sameSince: number | null;
+  /** The first version of each of the last few different answers before that, oldest first. */
   readonly earlierVersions: readonly number[] | null;
-  /** Null without a claim, and from a node of release 0.4.0. The time of the claims is measured like `time`. */
+  /**
+   * The versions that the guest says it has applied, or has failed to. Null if it has said nothing, and from a node of
+   * release 0.4.0. The time in it is measured like `time`.
+   */
   readonly claims: Claims | null;
 }
 
@@ -51,16 +61,19 @@ export interface QueriedNode {
    * known.
    */
   awaySince: number | null;
+  /** The versions in which a host may have lost an address without the member keeping the host's reads from it. */
   untracked: Untracked | null;
+  /** The version of the member's state. */
   version: number;
+  /** The last event by which the member's log has lost requests: see `Loss`. */
   loss: { readonly cause: string; readonly version: number; readonly time: number } | null;
   /** By range: when the member's quota last turned away an address. See `RequestLog.overflows`. */
   overflows: ReadonlyMap<string, number>;
 }
 
 /**
- * Bounds what a lying learner can make this node hold: about 100 MiB of text. A log with ordinary paths has fewer
- * pages.
+ * Bounds what an invited learner (an untrusted read replica) can make this node hold: about 100 MiB of text. A log with
+ * ordinary paths has fewer pages.
  */
 const MAX_PAGES = 400;
 
@@ -72,7 +85,7 @@ const NOT_ASKED: Omit<QueriedNode, 'id'> = {
   loss: null,
   overflows: new Map(),
 };
-/** For a member whose release keeps no former records: all versions are untracked. */
+/** For a member whose release never keeps the reads from an address that a host has lost. */
 const NEVER_TRACKED: Untracked = { after: 0, version: Number.MAX_SAFE_INTEGER };
 
 /**
@@ -100,13 +113,17 @@ export class ClusterRequests {
   ): Promise<Map<string, SeenClient>> {
     const seen = new Map<string, SeenClient>();
     const [count, size] = [Math.ceil(clients.length / MAX_CLIENTS_PER_QUERY), MAX_CLIENTS_PER_QUERY];
-    // The first machines share a query with the last clients, and further queries have the rest. So no machine is asked
-    // for before a client.
-    const first = Math.max(0, count - 1);
-    for (let page = 0; page <= first || (page - first) * size < machines.length; page += 1) {
+    // The first machines share a query with the last clients, and further queries have the rest. So all clients are
+    // asked for first. If a machine loses an address meanwhile, its reads are still found, under the machine.
+    const firstMachinePage = Math.max(0, count - 1);
+    for (
+      let page = 0;
+      page <= firstMachinePage || (page - firstMachinePage) * size < machines.length;
+      page += 1
+    ) {
       const partOf = (names: readonly string[], at: number) =>
         at < 0 ? [] : names.slice(at * size, (at + 1) * size);
-      const parts = { clients: partOf(clients, page), machines: partOf(machines, page - first) };
+      const parts = { clients: partOf(clients, page), machines: partOf(machines, page - firstMachinePage) };
       await this.#askAll({ kind: 'clients', ...parts, from: 0 }, seen);
     }
     return seen;
@@ -174,15 +191,15 @@ export class ClusterRequests {
 /** Adds the records of one page to `seen`, and updates what is known about the member. Ages become times of this node. */
 function addPage(
   answer: RequestPage,
-  from: QueriedNode,
+  member: QueriedNode,
   { seen, askedAt }: { readonly seen: Map<string, SeenClient>; readonly askedAt: number },
 ): void {
-  const [now, node, { loss, untracked = NEVER_TRACKED }] = [Date.now(), from.id, answer];
-  from.untracked = untracked;
+  const [now, node, { loss, untracked = NEVER_TRACKED }] = [Date.now(), member.id, answer];
+  member.untracked = untracked;
   const timeOf = (ageMs: number): number => Math.max(0, now - ageMs);
-  from.version = answer.version;
-  from.loss = loss && { cause: loss.cause, version: loss.version, time: timeOf(loss.ageMs) };
-  from.overflows = new Map(answer.overflows.map(({ group, ageMs }) => [group, timeOf(ageMs)]));
+  member.version = answer.version;
+  member.loss = loss && { cause: loss.cause, version: loss.version, time: timeOf(loss.ageMs) };
+  member.overflows = new Map(answer.overflows.map(({ group, ageMs }) => [group, timeOf(ageMs)]));
   for (const { client, machine = client, since = 0, requests, forgotten } of answer.records) {
     const known = seen.get(machine) ?? { requests: [], forgotten: [] };
     seen.set(machine, known);

@@ -51,9 +51,9 @@ export class DeliveryTracker {
   readonly #feed: ChangeFeed;
   #members: readonly number[];
   /**
-   * True after a restart, until the node has caught up. Meanwhile the loss of the earlier log is noted again at each
-   * change of the status: after a power failure, the state may be older than the one that the earlier process has
-   * served.
+   * True after a restart, until the node has caught up. The restart has lost the log, and that loss is noted with the
+   * node's version. After a power failure, that version may be lower than the one that the earlier process has served.
+   * So the loss is noted again at each change of the replica's status, until the node has caught up.
    */
   #isRecovering: boolean;
 

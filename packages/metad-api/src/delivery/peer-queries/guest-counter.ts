@@ -18,14 +18,14 @@ import {
 import { readRequestPage } from './request-page.ts';
 
 /**
- * A network is locked out if at least `FEW` of its guests are refused, and these are at least `SHARE` of all, or
- * `MANY`.
+ * A network counts as locked out if at least `LOCKOUT_MIN_GUESTS` of its guests are refused, and these are either
+ * `LOCKOUT_SHARE` of all its guests, or `LOCKOUT_CERTAIN_GUESTS`.
  */
-const FEW = 3;
-const SHARE = 0.1;
-const MANY = 100;
+const LOCKOUT_MIN_GUESTS = 3;
+const LOCKOUT_SHARE = 0.1;
+const LOCKOUT_CERTAIN_GUESTS = 100;
 
-/** These bound what a lying learner can make this node do and hold. */
+/** These bound what an invited learner (an untrusted read replica) can make this node do and hold. */
 const MAX_PAGES = 250;
 const MAX_GUESTS = 500_000;
 const MAX_COUNTED_NETWORKS = 20_000;
@@ -33,12 +33,15 @@ const MAX_LISTED_NETWORKS = 1000;
 
 const RELEASE_TOO_OLD: QueryFailure = { reason: 'its release does not count guests' };
 
-/** What all members know of one address. Times are those of this node's clock. */
+/** What all members know of one address. Times are those of this node's clock; `-Infinity` means never. */
 export interface GuestTimes {
   servedAt: number;
   refusedAt: number;
   cause: RefusalCause | null;
-  /** Whether the guest's last claim for some path at some member is a failure. Another member may have a later claim. */
+  /**
+   * Whether the last thing that the guest told some member about a path is that it failed to apply the answer. It may
+   * have told another member of a success since.
+   */
   mayHaveFailed: boolean;
 }
 
@@ -132,7 +135,8 @@ function merge(
   };
   guests.set(client, guest);
   if (hasFailed) guest.mayHaveFailed = true;
-  // Ages are rounded.
+  // An age counts from some time in the interval, and is rounded to 1 ms. So take the earliest possible time for the
+  // refusal, and the latest for serving.
   const refusedAt = refusal === null ? Infinity : at.askedAt - refusal[1] - 1;
   // On one node the order is certain: a listed refusal came after the guest was last served there.
   if (servedAge !== null)
@@ -177,6 +181,8 @@ function describe(network: string, tally: ReadonlyMap<RefusalCause | 'served', n
     .sort((a, b) => b.count - a.count || (a.cause < b.cause ? -1 : 1));
   const served = tally.get('served') ?? 0;
   const refused = causes.reduce((sum, { count }) => sum + count, 0);
-  const lockedOut = refused >= FEW && refused >= Math.min(MANY, SHARE * (served + refused));
+  const lockedOut =
+    refused >= LOCKOUT_MIN_GUESTS &&
+    refused >= Math.min(LOCKOUT_CERTAIN_GUESTS, LOCKOUT_SHARE * (served + refused));
   return { network, served, refused, causes, lockedOut };
 }

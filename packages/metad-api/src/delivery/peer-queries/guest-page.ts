@@ -7,16 +7,17 @@ import type { RequestLog } from '../request-log/request-log.ts';
 import { parseJson } from './parse-json.ts';
 import { COUNT, NAME } from './peer-query.ts';
 
-// The answer to a peer query of the kind `guests`: when this node last served and refused each registered address.
+// The answer to another member's query of the kind `guests`: when this node last served and refused each registered
+// address, which is one with a host, a mapping or rules.
 
 /**
- * The maximum number of guests in a page. Even with the longest names, a page is smaller than the 256 KiB that a
- * learner may send.
+ * The maximum number of guests in a page. Even with the longest names, a page is smaller than the 256 KiB that a node
+ * accepts from an invited learner (an untrusted read replica).
  */
 const PAGE_GUESTS = 1500;
 /**
- * A cursor is the serial number of a record. The cursors from here on are for addresses that have lost their mapping
- * and rules.
+ * A cursor is the serial number of a record in the request log. After those records come the addresses that have lately
+ * lost their mapping and rules. Their cursors are this number plus a serial number of their own.
  */
 const UNREGISTERED_FROM = 2 ** 40;
 /** The work of writing one guest, of classifying it again from the state, and of skipping it, in leaves. */
@@ -27,8 +28,8 @@ const SKIPPED_LEAVES = 0.02;
 const GUEST = z.tuple([
   NAME, // client
   COUNT.nullable(), // ms since it was served
-  z.tuple([z.enum(REFUSAL_CAUSES), COUNT]).nullable(), // a lasting refusal after that, with its age in ms
-  z.literal(true).optional(), // its last claim for some path is a failure
+  z.tuple([z.enum(REFUSAL_CAUSES), COUNT]).nullable(), // a refusal since then: its cause, and its age in ms
+  z.literal(true).optional(), // the guest says that it has failed to apply the answer for some path
 ]);
 export type GuestRow = z.output<typeof GUEST>;
 

@@ -25,7 +25,9 @@ export type PageResult = { readonly next: number | null } | QueryFailure;
 
 /** What `queryPages` asks, and what becomes of the pages. */
 export interface PagedQuery {
-  /** An invited learner is not trusted, and may send pages without end. */
+  /**
+   * An invited learner (a read replica that joined by an invitation) is not trusted, and may send pages without end.
+   */
   readonly maxPages: number;
   /** The clock for `askedAt`. */
   now(): number;
@@ -39,11 +41,11 @@ export interface PagedQuery {
 const PAGING_TIMEOUT_MS = 10_000;
 
 /** The id of a node whose replica has none. */
-const ALONE = 0;
+const STANDALONE_ID = 0;
 
 /** Returns the ids of this node and of all other members, in ascending order. */
 export function memberIds({ replica }: Members): number[] {
-  const { id = ALONE, members = [] } = replica.status();
+  const { id = STANDALONE_ID, members = [] } = replica.status();
   return [...new Set([id, ...members])].sort((a, b) => a - b);
 }
 
@@ -72,6 +74,6 @@ async function queryMember(
   node: number,
   query: string,
 ): Promise<PeerQueryOutcome> {
-  if (node === (replica.status().id ?? ALONE)) return { type: 'answered', text: await answer(query) };
+  if (node === (replica.status().id ?? STANDALONE_ID)) return { type: 'answered', text: await answer(query) };
   return (await replica.survey?.(node, query)) ?? { type: 'silent', reason: "it can't be asked" };
 }

@@ -15,7 +15,8 @@ export const NAME = z.string().max(128);
 export const MACHINE = z.string().max(512);
 
 /**
- * `detailed` asks for the token, proxy and claims of each request. Release 0.4.0 can't read those, and omits the flag.
+ * `detailed` also asks for each request's proxy, whether it had a session token, and which versions its guest says it
+ * has applied. Release 0.4.0 can't read those fields, and omits the flag.
  */
 const REQUEST_QUERY = z.object({ detailed: z.boolean().optional() });
 
@@ -26,14 +27,17 @@ const QUERY = z.discriminatedUnion('kind', [
     clients: z.array(NAME).max(MAX_CLIENTS_PER_QUERY),
     from: COUNT,
     /**
-     * Also asks for the `FormerRecord`s of these machines. They come after the clients, so that a record is not missed if
-     * its machine loses the address between two pages.
+     * Also asks for the reads that these machines (see `machineOf`) made from addresses that they have since lost. They
+     * come after the clients, so that a record is not missed if its machine loses the address between two pages.
      */
     machines: z.array(MACHINE).max(MAX_CLIENTS_PER_QUERY).optional(),
   }),
   /** Asks for the records of addresses without a host, a mapping or rules, from the serial number `from` on. */
   REQUEST_QUERY.extend({ kind: z.literal('unregistered'), from: COUNT }),
-  /** Asks for the newest requests. With `ofNobody`: only for the last request of each unknown client. */
+  /**
+   * Asks for the newest requests. With `ofNobody`: only for the last request of each address that has no host, mapping,
+   * rules or range.
+   */
   REQUEST_QUERY.extend({ kind: z.literal('latest'), limit: COUNT.max(MAX_LATEST), ofNobody: z.boolean() }),
   /** Asks when the node last served and refused each registered address, from the cursor `guestsFrom` on. */
   z.object({ kind: z.literal('guests'), guestsFrom: COUNT }),

@@ -15,12 +15,27 @@ import type { RequestLog } from '../request-log/request-log.ts';
 import { parseJson } from './parse-json.ts';
 import { COUNT, MACHINE, MAX_LATEST, NAME, type RequestQuery } from './peer-query.ts';
 
-// The answer to a peer query about requests (the kinds `clients`, `unregistered` and `latest`): one page of records
-// from the request log. This file has its format, and the code that writes and checks it.
+// Each node logs only the requests that it has served, so it asks the other members for theirs: a *peer query*. This
+// file has the format of the answer, one page of records from the request log, and the code that writes and checks it.
+// A *record* has the latest request of one address for each path. The query's `kind` selects the records:
+// - `clients`: those of the addresses that the query names.
+// - `unregistered`: those of all addresses without a host, a mapping or rules. A range may serve such an address.
+// - `latest`: the newest requests of all addresses. With `ofNobody`, only of unregistered addresses outside all ranges.
+//
+// A request has several versions. For example, a guest reads `/self` at the versions 10, 20 and 25, and the answer
+// changes only at version 15. At version 30 it gets a 401, which shows no data. Then the page has:
+//
+//     version           30     the version of the node at the last response, whatever its status
+//     sent version      25     the guest has been sent every change at this path up to here
+//     same since        20     the guest has had its present answer since this version
+//     earlier versions  [10]   the "same since" of each of the last few answers before that
+//
+// A guest can also *claim* that it has applied the answer of some version, or has failed to. The claims have a second
+// set of the last three numbers, for the answers that were applied instead of sent.
 
 /**
- * A page ends before the record that would exceed this size. Any one record is smaller, and a learner may send twice as
- * much.
+ * A page ends before the record that would exceed this size. A single record always fits. The size is half of what a
+ * node accepts from an invited learner (an untrusted read replica), so the pages of such learners get through too.
  */
 const MAX_ANSWER_BYTES = 128 * 1024;
 
@@ -30,21 +45,21 @@ const VERSIONS = z.array(COUNT).max(MAX_EARLIER_VERSIONS);
 
 /** The `Claims` of an entry, as they are sent. */
 const CLAIMS = z.tuple([
-  COUNT, // version of the latest one
-  z.enum(CLAIM_STEPS).nullable(), // its step, if it is a failure
-  COUNT, // its age in ms
-  COUNT, // applied version
-  COUNT, // same since
-  VERSIONS,
+  COUNT, // the version that the latest claim names
+  z.enum(CLAIM_STEPS).nullable(), // the step that failed; null if the latest claim says "applied"
+  COUNT, // the age of the latest claim in ms
+  COUNT, // the newest version that the guest has applied; 0 for none
+  COUNT, // the applied answer has been the same since this version
+  VERSIONS, // the first versions of the answers that were applied before
 ]);
 export type WireClaims = z.output<typeof CLAIMS>;
 
 /** The part of a request that is sent only if the query is `detailed`. */
 const DETAILS = z.tuple([
-  z.boolean(), // has a token
-  NAME.nullable(), // proxy
+  z.boolean(), // whether the request has a session token
+  NAME.nullable(), // the proxy through which it came: see `TokenAndProxy`
   COUNT, // same since
-  VERSIONS,
+  VERSIONS, // earlier versions
   CLAIMS.optional(),
 ]);
 
@@ -53,41 +68,55 @@ const REQUEST = z.tuple([
   z.string().max(32), // method
   TEXT, // path
   z.enum(REQUEST_KINDS),
-  COUNT.max(999), // status
+  COUNT.max(999), // HTTP status; 0 before the first response
   COUNT, // version
-  COUNT, // sent version
-  TEXT.nullable(), // reason
+  COUNT, // sent version; 0 if it is not known
+  TEXT.nullable(), // the reason for an error status
   COUNT, // age in ms
-  COUNT, // count
-  COUNT, // open requests
-  z.boolean(), // was registered
+  COUNT, // how often the address has made this request
+  COUNT, // the number of open long polls and streams
+  z.boolean(), // whether the address had a host, a mapping or rules at the time
   DETAILS.optional(),
 ]);
 
 const RECORD = z.object({
   client: NAME,
-  /** Only for a `FormerRecord`. */
+  /** Set if the record has the reads that a machine made from an address that it has since lost: see `machineOf`. */
   machine: MACHINE.optional(),
+  /** The version at which a host last lost the address. Older requests are those of that host. */
   since: COUNT.optional(),
   requests: z.array(REQUEST).max(REQUEST_LIMITS.maxPaths),
+  /**
+   * Set if the node has dropped reads of this address, which asked for too many paths. Has the version and the age of
+   * the newest dropped read. `isOnlyBoot`: all of them were for the paths of cloud-init's data sources.
+   */
   forgotten: z.object({ version: COUNT, ageMs: COUNT, isOnlyBoot: z.boolean() }).optional(),
 });
 export type WireRecord = z.output<typeof RECORD>;
 
-/** An invited learner is not trusted, so every answer is checked. */
+/** One page. It may come from an invited learner, which is not trusted, so every page is checked. */
 const ANSWER = z.object({
+  /** The version of the answering node's state. */
   version: COUNT,
+  /** The last event by which the log has lost requests of any address: see `Loss`. */
   loss: z.object({ cause: z.enum(['restart', 'removal', 'limit']), version: COUNT, ageMs: COUNT }).nullable(),
+  /**
+   * The ranges for whose addresses the log had no quota left, each with the time since that last happened. The group ''
+   * stands for addresses outside all ranges, and `ANY_GROUP` for any range.
+   */
   overflows: z.array(z.object({ group: NAME, ageMs: COUNT })),
-  /** Absent from a node that keeps no former records. */
+  /**
+   * The span of versions in which a host may have lost an address without the node keeping its reads from that address.
+   * Null if there is no such span. Absent from a release that never keeps such reads.
+   */
   untracked: z.object({ after: COUNT, version: COUNT }).nullable().optional(),
-  /** The `from` of the next query; null if the answer is complete. */
+  /** The cursor to pass as `from` in the next query; null if the answer is complete. */
   next: COUNT.nullable(),
   records: z.array(RECORD),
 });
 export type RequestPage = z.output<typeof ANSWER>;
 
-/** Compiled, because a rollout checks an item for each host and member. */
+/** Compiled for speed: a rollout parses a record for each host, from each member. */
 const COMPILED_ANSWER = z.compile(ANSWER);
 
 /** Returns null if the text is no valid page of requests. */
@@ -110,18 +139,23 @@ export function* writeRequestPage(query: RequestQuery, log: RequestLog, version:
   return `${JSON.stringify(head).slice(0, -1)},"records":[${page.texts.join()}]}`;
 }
 
-/** The work of writing one record, in leaves. */
+/** The work of writing one record. The unit is the time to read one leaf of the data: see `StepMeter`. */
 const RECORD_LEAVES = 4;
 
-/** Adds the records that a query asks for. Returns the cursor of the next page, or null if all have fitted. */
+/**
+ * Adds the records that a query asks for. Returns the cursor of the next page, or null if all have fitted. For
+ * `clients`, the cursor is an index into the query's clients, followed by its machines. For `unregistered`, it is the
+ * serial number of a record.
+ */
 function* fill(page: Page, query: RequestQuery, log: RequestLog): Steps<number | null> {
   if (query.kind === 'latest') return yield* fillLatest(page, query, log);
   const meter = new StepMeter();
-  const { from } = query;
+  const { from: cursor } = query;
   if (query.kind === 'clients') {
     for (const [at, client] of query.clients.entries()) {
-      const record = at < from ? null : log.find(client);
-      // A client whose proxy is refused has a record without requests.
+      const record = at < cursor ? null : log.find(client);
+      // A record can be empty. If a guest's proxy is no longer accepted, the record has the refusal, but the requests
+      // are logged under the proxy's address.
       const hasAsked = record !== null && (record.size > 0 || record.forgotten !== null);
       if (hasAsked && !page.maybeAdd(record)) return at;
       if (meter.shouldYieldAfter(RECORD_LEAVES)) yield;
@@ -129,7 +163,7 @@ function* fill(page: Page, query: RequestQuery, log: RequestLog): Steps<number |
     for (const [i, machine] of query.machines?.entries() ?? []) {
       const at = query.clients.length + i;
       // A page may end between the records of one machine. The next page then repeats some, which does no harm.
-      for (const record of at < from ? [] : log.former.of(machine)) {
+      for (const record of at < cursor ? [] : log.former.of(machine)) {
         if (!page.maybeAdd(record, { machine })) return at;
         if (meter.shouldYieldAfter(RECORD_LEAVES)) yield;
       }
@@ -137,7 +171,7 @@ function* fill(page: Page, query: RequestQuery, log: RequestLog): Steps<number |
     return null;
   }
   for (const { client, serial } of log.records()) {
-    const record = serial < from ? null : log.find(client);
+    const record = serial < cursor ? null : log.find(client);
     if (record !== null && record.category.type !== 'registered' && !page.maybeAdd(record)) return serial;
     if (meter.shouldYieldAfter(record === null ? 0.1 : RECORD_LEAVES)) yield;
   }
@@ -152,18 +186,18 @@ function* fillLatest(
 ): Steps<number | null> {
   const meter = new StepMeter();
   let found: { readonly record: ClientRecord; readonly entry: PathEntry; readonly time: number }[] = [];
-  let oldest = Number.NEGATIVE_INFINITY;
+  let cutoffTime = Number.NEGATIVE_INFINITY;
   // One more than the limit shows that there are more.
   const trim = (): void => {
     found = found.sort((a, b) => b.time - a.time).slice(0, limit + 1);
-    oldest = found[limit]?.time ?? oldest;
+    cutoffTime = found[limit]?.time ?? cutoffTime;
   };
   for (const { client } of log.records()) {
     if (meter.shouldYieldAfter(1)) yield;
     const record = log.find(client);
     if (record === null || (ofNobody && record.category.type !== 'nobody')) continue;
     for (const entry of record.entries().slice(0, ofNobody ? 1 : undefined))
-      if (entry.time > oldest) found.push({ record, entry, time: entry.time });
+      if (entry.time > cutoffTime) found.push({ record, entry, time: entry.time });
     if (found.length > 2 * MAX_LATEST) trim();
   }
   trim();
@@ -187,20 +221,23 @@ class Page {
 
   /** Adds a record, or only some of its entries. Returns false if the page is full. */
   maybeAdd(
-    from: ClientRecord,
-    { entries = from.entries(), machine }: { readonly entries?: PathEntry[]; readonly machine?: string } = {},
+    source: ClientRecord,
+    {
+      entries = source.entries(),
+      machine,
+    }: { readonly entries?: PathEntry[]; readonly machine?: string } = {},
   ): boolean {
     const now = this.#log.now();
     const record: WireRecord = {
-      client: from.client,
+      client: source.client,
       requests: entries.map((one) =>
-        requestOf(one, this.#log, { since: from.since, isDetailed: this.#isDetailed }),
+        requestOf(one, this.#log, { since: source.since, isDetailed: this.#isDetailed }),
       ),
     };
     if (machine !== undefined) record.machine = machine;
-    if (from.since > 0) record.since = from.since;
-    if (from.forgotten !== null) {
-      const { time, ...forgotten } = from.forgotten;
+    if (source.since > 0) record.since = source.since;
+    if (source.forgotten !== null) {
+      const { time, ...forgotten } = source.forgotten;
       record.forgotten = { ...forgotten, ageMs: now - time };
     }
     const text = JSON.stringify(record);
@@ -211,7 +248,11 @@ class Page {
   }
 }
 
-/** Converts an entry for sending, including all that its open requests have been sent so far. */
+/**
+ * Converts an entry for sending. The entry does not yet have the progress of its open long polls and streams, so this
+ * function adds it. An open request that has missed no change (`isCurrent`) counts as sent up to the node's version.
+ * For example, a long poll has been waiting since version 20, and the node is at version 30: its sent version is 30.
+ */
 function requestOf(
   entry: PathEntry,
   log: RequestLog,
@@ -220,15 +261,17 @@ function requestOf(
   const { method, path, kind, status, version, reason, time, count, wasRegistered } = entry;
   const open = [...itemsOf(entry.open)];
   let { sentVersion: sent, sameSince, earlierVersions: earlier } = entry;
-  // Read this version before `isCurrent`: a request that is current afterwards is current at this version too.
-  const settled = open.length === 0 ? 0 : log.settledVersion;
+  // `settledVersion` is the node's version if all its changes have reached the open requests, and otherwise 0. Read it
+  // before any `isCurrent`. In the other order, it could include a change that arrived after that check.
+  const settledVersion = open.length === 0 ? 0 : log.settledVersion;
   for (const one of open) {
-    const current = Math.max(one.sentVersion, one.isCurrent ? settled : 0);
-    if (current <= sent) continue;
-    const isNew = sent === 0 || one.sentVersion !== sent;
-    if (isNew && sent > 0) earlier = [...earlier, sameSince].slice(-MAX_EARLIER_VERSIONS);
-    if (isNew) sameSince = one.sentVersion || current;
-    sent = current;
+    const upToDateAt = Math.max(one.sentVersion, one.isCurrent ? settledVersion : 0);
+    if (upToDateAt <= sent) continue;
+    // The answer is the one that the entry already has only if the request has gone on from exactly the sent version.
+    const isOtherAnswer = sent === 0 || one.sentVersion !== sent;
+    if (isOtherAnswer && sent > 0) earlier = [...earlier, sameSince].slice(-MAX_EARLIER_VERSIONS);
+    if (isOtherAnswer) sameSince = one.sentVersion || upToDateAt;
+    sent = upToDateAt;
   }
   const newest = Math.max(version, sent);
   const request: z.output<typeof REQUEST> = [
@@ -246,7 +289,7 @@ function requestOf(
   ];
   if (!isDetailed) return request;
   const details: z.output<typeof DETAILS> = [entry.hasToken, entry.proxy, sameSince, [...earlier]];
-  // Older claims are those of an earlier owner of the address.
+  // A claim for a version before `since` was made by an earlier owner of the address.
   if (entry.claims !== null && claimedVersion(entry.claims.latest) >= since)
     details.push(claimsOf(entry.claims, log));
   request.push(details);

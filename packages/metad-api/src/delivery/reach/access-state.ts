@@ -66,13 +66,13 @@ export class AccessState {
       if (meter.shouldYieldAfter(1)) yield;
     }
     for (const change of preview.access) {
-      after.#take(change);
+      after.#applyChange(change);
       if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
     }
     return { before, after };
   }
 
-  #take(change: AccessChange): void {
+  #applyChange(change: AccessChange): void {
     switch (change.type) {
       case 'client': {
         const host = this.hostOf(change.name);
@@ -98,7 +98,7 @@ export class AccessState {
     }
   }
 
-  /** Returns the stored text of a row of the registry, or null if there is none. */
+  /** Returns the stored text of a host, session mode, range or network, or null if there is none. */
   record(kind: 'host' | 'session' | 'range' | 'network', name: string): string | null {
     const changed = this.#records.get(`${kind} ${name}`);
     return changed === undefined ? (this.#view.registry().row(kind, name)?.value ?? null) : changed;
@@ -123,13 +123,13 @@ export class AccessState {
   /** Returns the grant that applies to a client: its own, or that of its range. Null for an unknown client. */
   grantSourceOf(client: string): GrantSource | null {
     const grant = this.changedClients.get(client)?.grant ?? this.#view.effects().grant(client);
-    const isOwn = grant.mapping.length > 0 || grant.rules !== null || this.hostOf(client) !== null;
-    return isOwn ? { grant } : this.#rangeAround(client, Number.POSITIVE_INFINITY);
+    const hasOwnGrant = grant.mapping.length > 0 || grant.rules !== null || this.hostOf(client) !== null;
+    return hasOwnGrant ? { grant } : this.#rangeAround(client, Number.POSITIVE_INFINITY);
   }
 
   /**
-   * Returns the grant that applies to the addresses of a range: its own, or that of the enclosing range if it does not
-   * exist here.
+   * Returns the grant that applies to the addresses of a range: its own, or that of the enclosing range if the range
+   * does not exist in this state.
    */
   grantSourceOfRange(range: string): GrantSource | null {
     const [prefix, network] = [addressOf(range), range.split('@')[1]];
@@ -145,8 +145,8 @@ export class AccessState {
     const registry = this.#view.registry();
     const found = findRange(
       {
-        // `findRange` uses the names only to skip prefix lengths. The stored names lack new ranges, so then it must
-        // skip none.
+        // `findRange` uses the names only to skip prefix lengths that have no range. The stored names lack the ranges
+        // that the preview adds. If there are such ranges, return a name for every query, so that it skips nothing.
         names: (kind, page) => (this.#hasNewRanges ? [''] : registry.names(kind, page)),
         row: (_, name) => {
           const value = this.record('range', name);

@@ -10,7 +10,7 @@ import { PROFILE_LEAVES, type Scan } from '../scan/scans.ts';
 import type { BeforeAndAfter } from './access-state.ts';
 import { grantsDiffer } from './reached-clients.ts';
 
-/** The maximum number of changed grants that are compared. */
+/** The maximum number of changed grants (mappings with their rules) that are compared. */
 const MAX_COMPARED = 20;
 const MAX_LISTED_PATHS = 50;
 /** The search for the gains of one grant ends after this many values, and so does that for its losses. */
@@ -80,6 +80,7 @@ function comparisonsOf(change: AccessChange, { before, after }: BeforeAndAfter):
  * grant.
  */
 function comparisonsOfHost({ name, before, after }: Extract<AccessChange, { type: 'host' }>): Comparison[] {
+  // A host without an address keeps a `parked` grant for its next one.
   const firstOf = (host: HostAccess | null): Grant => host?.addresses[0]?.[1] ?? host?.parked ?? NO_GRANT;
   const old = new Map(before?.addresses);
   const who = { host: name, address: null, range: null };
@@ -90,10 +91,10 @@ function comparisonsOfHost({ name, before, after }: Extract<AccessChange, { type
     after: grant,
   }));
   const [first = { before: firstOf(before), after: firstOf(after) }] = all;
-  const isAlike = all.every(
+  const allChangeAlike = all.every(
     (one) => !grantsDiffer(one.before, first.before) && !grantsDiffer(one.after, first.after),
   );
-  return isAlike ? [{ ...first, ...who }] : all;
+  return allChangeAlike ? [{ ...first, ...who }] : all;
 }
 
 function accessOf(grant: Grant): Access {

@@ -8,12 +8,15 @@ import type { Scan } from '../scan/scans.ts';
 
 const MAX_TARGETS = 20;
 
-/** Returns the new targets and layers of mappings that have no data after the write. They are often typing errors. */
+/**
+ * Returns the paths of the data to which a previewed write would newly point a mapping key, and which have no data
+ * after the write. They are often typing errors.
+ */
 export function* findEmptyTargets(scan: Scan, { access, changes, isTruncated }: Preview): Steps<string[]> {
   // The write may fill a target with values that the preview does not list.
   if (isTruncated) return [];
   const data = changes.filter(({ kind }) => kind === 'data');
-  const set = yield* ChangedLeaves.of(
+  const written = yield* ChangedLeaves.of(
     data.flatMap(({ path, after }) => (after === null ? [] : path)),
     scan.meter,
   );
@@ -22,7 +25,7 @@ export function* findEmptyTargets(scan: Scan, { access, changes, isTruncated }: 
   const [checked, empty] = [new Set<string>(), [] as string[]];
   for (const change of access) {
     for (const path of newTargets(change)) {
-      if (checked.has(path) || set.mayBeIn(path)) continue;
+      if (checked.has(path) || written.mayBeIn(path)) continue;
       checked.add(path);
       let isFilled = false;
       const until = (): boolean => (isFilled = true);
@@ -38,14 +41,18 @@ function newTargets(change: AccessChange): string[] {
   const [before, after] = grantsOf(change);
   const known = new Set(before.flatMap(({ mapping }) => mappedPaths(mapping)));
   return after.flatMap((grant) => {
-    // A target below the host's own path is not reported. Many hosts have no data there, and keep the layer for later
-    // exceptions.
+    // A target at or below the host's own path, `/nodes/NAME`, is not reported. Many hosts have no data there, and map
+    // the path only so that it can override shared values later.
     const host = change.type === 'host' ? change.name : hostShownBy(grant);
-    const isOwn = (path: string): boolean => host !== null && isAtOrBelow(path, dataPathOf(host));
-    return mappedPaths(grant.mapping).filter((path) => !known.has(path) && !isOwn(path));
+    const isInHostData = (path: string): boolean => host !== null && isAtOrBelow(path, dataPathOf(host));
+    return mappedPaths(grant.mapping).filter((path) => !known.has(path) && !isInHostData(path));
   });
 }
 
+/**
+ * Returns the grants (mappings with their rules) that a change replaces, and those that it sets. A host without an
+ * address has one grant, `parked`, for its next address.
+ */
 function grantsOf(change: AccessChange): [before: Grant[], after: Grant[]] {
   const ofHost = (host: HostAccess | null): Grant[] =>
     host === null ? [] : [...host.addresses.map(([, grant]) => grant), ...(host.parked ? [host.parked] : [])];

@@ -22,8 +22,9 @@ import { findShownChanges } from './shown-changes.ts';
 // `RefusedGuests` checks their latest requests under both states, and `findEffects` lists the values that they gain and
 // lose. A grant is a mapping together with its rules. `reach.model.test.ts` compares the results with real reads.
 
-/** What a previewed write would mean for guests. All members but `warnings` become members of the preview's response. */
+/** What a previewed write would mean for guests. All fields but `warnings` become fields of the preview's response. */
 export interface ReachReport extends Effects {
+  /** The counts: how many hosts, addresses and ranges the write affects, and how many guests it would refuse. */
   readonly reach: Reach;
   /** The new targets of mappings that would have no data. */
   readonly emptyTargets: readonly string[];
@@ -61,7 +62,7 @@ function* findReach(
   yield* refused.find(reached);
   yield* reached.addReaders(yield* findShownChanges(scan, preview, operations));
   const emptyTargets = yield* findEmptyTargets(scan, preview);
-  const isKnown = !preview.access.some(({ type }) => type === 'unknown');
+  const areAccessChangesKnown = !preview.access.some(({ type }) => type === 'unknown');
   return {
     reach: {
       hosts: reached.hosts.size,
@@ -69,7 +70,7 @@ function* findReach(
       ranges: reached.ranges.size,
       exact: !preview.isTruncated,
       refused: refused.count,
-      refusedExact: refused.isExact && isKnown,
+      refusedExact: refused.isCountExact && areAccessChangesKnown,
     },
     ...(yield* findEffects(scan, states, preview)),
     emptyTargets,

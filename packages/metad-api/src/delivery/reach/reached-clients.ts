@@ -49,9 +49,11 @@ export class ReachedClients {
     const addHost = (host: string): void => this.#addIfSettingsChange(host);
     if (before.policy !== after.policy) yield* this.#each((page) => registry.names('host', page), addHost);
     else if (networks.length === 0) return;
+    // The index `member` lists the hosts of each network.
     else
       for (const name of networks)
         yield* this.#each((page) => registry.hostsBy('member', name, page), addHost);
+    // The addresses that have a mapping or rules, but no host.
     yield* this.#each(
       (page) => registry.names('unnamed', page),
       (client) => {
@@ -66,8 +68,8 @@ export class ReachedClients {
     );
     // An address in a range can have a session mode of its own.
     for (const client of new Set([...before.policy.clients.keys(), ...after.policy.clients.keys()])) {
-      const isFree = before.hostOf(client) === null && after.hostOf(client) === null;
-      const hasOtherSettings = isFree && this.#hasOtherSettings({ client, host: null });
+      const hasNoHost = before.hostOf(client) === null && after.hostOf(client) === null;
+      const hasOtherSettings = hasNoHost && this.#hasOtherSettings({ client, host: null });
       if (hasOtherSettings && before.grantSourceOf(client) !== null) this.addresses.add(client);
       if (this.#scan.meter.shouldYieldAfter(8 * QUERY_COST_LEAVES)) yield;
     }
@@ -78,17 +80,21 @@ export class ReachedClients {
     const leaves = yield* ChangedLeaves.of(paths, this.#scan.meter);
     if (leaves.isEmpty) return;
     const candidates = new Candidates(this.#scan, leaves);
+    // Each visitor returns true to go on.
     for (const kind of ['address', 'unnamed'] as const)
       yield* candidates.eachClient(
         kind,
         '',
         (client, isCandidate) => !isCandidate || this.#addReader(client),
       );
-    yield* candidates.eachUnbound(
-      '',
-      (host, profiles) => profiles.length === 0 || this.hosts.add(host).size > 0,
-    );
-    yield* candidates.eachRange('', (range) => this.ranges.add(range).size > 0);
+    yield* candidates.eachHostLackingAddress('', (host, profiles) => {
+      if (profiles.length > 0) this.hosts.add(host);
+      return true;
+    });
+    yield* candidates.eachRange('', (range) => {
+      this.ranges.add(range);
+      return true;
+    });
   }
 
   *#addReader(client: string): Steps<boolean> {
@@ -107,6 +113,8 @@ export class ReachedClients {
   /** Whether the guest of a changed host can notice the change, now or when it gets its next address. */
   #isNoticed({ name, before, after }: Extract<AccessChange, { type: 'host' }>): boolean {
     if (before === null || after === null) return true;
+    // All grants of the host: by address, by network for its next address there, and under '' the grant that it keeps
+    // while it has no address at all.
     const [old, next] = [before, after].map(
       ({ addresses, parked, next: others }) =>
         new Map([...addresses, ...others, ...(parked === null ? [] : [['', parked] as const])]),
@@ -121,9 +129,11 @@ export class ReachedClients {
 
   #addIfSettingsChange(host: string): void {
     const { addresses = [], networks = [] } = this.#states.before.host(host) ?? {};
-    // The host may get an address in each of its networks.
-    const waiting = networks.filter((name) => !addresses.some((one) => networkNameOf(one) === name));
-    const clients = [...addresses, ...waiting.map((name) => `@${name}`)];
+    // The host may get an address in each of its networks. `@NETWORK` stands for such a future address.
+    const networksWithoutAddress = networks.filter(
+      (name) => !addresses.some((one) => networkNameOf(one) === name),
+    );
+    const clients = [...addresses, ...networksWithoutAddress.map((name) => `@${name}`)];
     if (clients.some((client) => this.#hasOtherSettings({ client, host }))) this.hosts.add(host);
   }
 
@@ -132,7 +142,7 @@ export class ReachedClients {
     const { before, after } = this.#states;
     const mode = after.admission.modeOf(guest);
     if (mode !== before.admission.modeOf(guest)) return true;
-    if (mode === 'required' && this.#hasNewKey()) return true;
+    if (mode === 'required' && this.#hasNewSessionKey()) return true;
     const name = networkNameOf(guest.client);
     const [old, next] = [before.admission.network(name), after.admission.network(name)];
     if (old.maxLag !== next.maxLag || old.proxies.toSorted().join() !== next.proxies.toSorted().join())
@@ -142,7 +152,7 @@ export class ReachedClients {
   }
 
   /** Whether the write replaces the key of the session tokens, which makes all present tokens invalid. */
-  #hasNewKey(): boolean {
+  #hasNewSessionKey(): boolean {
     const [old, next] = [this.#states.before.policy.key, this.#states.after.policy.key];
     return old !== null && next !== null && !old.equals(next);
   }
@@ -161,7 +171,7 @@ export class ReachedClients {
   }
 }
 
-/** Whether two grants differ. A missing grant equals only another missing one. */
+/** Whether two grants (mappings with their rules) differ. A missing grant equals only another missing one. */
 export function grantsDiffer(one: Grant | null | undefined, other: Grant | null | undefined): boolean {
   return one == null || other == null ? (one ?? null) !== (other ?? null) : !isSameGrant(one, other);
 }

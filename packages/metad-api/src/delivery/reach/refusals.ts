@@ -50,14 +50,19 @@ export function mayRefuseByTokenOrProxy({ before, after }: BeforeAndAfter, guest
   if (old.proxies.some((proxy) => !next.proxies.includes(proxy))) return true;
   if (!old.neutron || host === null) return false;
   const [record, newRecord] = [before.host(host), after.host(host)];
-  const isSame = record?.instanceId === newRecord?.instanceId && record?.tenant === newRecord?.tenant;
-  return !next.neutron || !isSame || after.hostOf(client) !== host;
+  const hasSameInstance =
+    record?.instanceId === newRecord?.instanceId && record?.tenant === newRecord?.tenant;
+  return !next.neutron || !hasSameInstance || after.hostOf(client) !== host;
 }
 
-/** Whether a client may lose access to something when its grant changes from `before` to `after`. */
+/**
+ * Whether a client may lose access to something when its grant (its mapping with its rules) changes from `before` to
+ * `after`.
+ */
 function isNarrowed(before: GrantSource | null, after: GrantSource | null): boolean {
   if (before === null) return false;
-  // A client that falls back to a range loses something in any case: a range serves no cloud-init seed.
+  // A client that falls back to a range loses something in any case: a range serves no cloud-init documents from the
+  // data.
   if (after === null || (before.range === undefined && after.range !== undefined)) return true;
   return !isSameGrant(narrowest([before.grant, after.grant]), before.grant);
 }
@@ -91,7 +96,8 @@ function isRead({ method }: SeenRequest): boolean {
  */
 function findRefusal(state: AccessState, guest: Guest, request: SeenRequest): string | null {
   const { tokenAndProxy } = request;
-  // Only reads need a token. The request that obtains a token has none, and neither has a guest's report.
+  // Only reads need a session token. The request that obtains a token has none, and neither has a guest's report of its
+  // boot.
   const refusal =
     tokenAndProxy &&
     state.admission.refusal(guest, {

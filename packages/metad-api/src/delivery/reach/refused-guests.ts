@@ -12,18 +12,18 @@ import { findNewRefusal, mayRefuseByTokenOrProxy, mayRefuseClient, mayRefuseRang
  * Only requests from this many last hours count. A node keeps the requests of an address in a range no longer than
  * that.
  */
-const LATELY_HOURS = 24;
+const RECENT_HOURS = 24;
 const MAX_REASONS = 5;
 
 /**
- * Counts the guests that asked lately, at any member, and that a write would refuse. A guest is a host, or an address
- * without one.
+ * Counts the guests that asked any member in the last `RECENT_HOURS`, and that a previewed write would refuse. A host
+ * counts as one guest, whatever its addresses, and so does each address without a host.
  */
 export class RefusedGuests {
   readonly #scan: Scan;
   readonly #states: BeforeAndAfter;
   readonly #clusterRequests: ClusterRequests;
-  readonly #since = Date.now() - LATELY_HOURS * 3_600_000;
+  readonly #since = Date.now() - RECENT_HOURS * 3_600_000;
   readonly #guests = new Set<string>();
   /** The number of refused guests by reason. Each guest counts for only one reason. */
   readonly #reasons = new Map<string, { count: number; readonly example: string }>();
@@ -40,7 +40,8 @@ export class RefusedGuests {
     return this.#guests.size;
   }
 
-  get isExact(): boolean {
+  /** False if requests may be missing from the logs, so that `count` may be too low. */
+  get isCountExact(): boolean {
     return this.#gaps.size === 0;
   }
 
@@ -71,7 +72,7 @@ export class RefusedGuests {
         .slice(0, MAX_REASONS)
         .map(([reason, { count, example }]) => `${refused(count)}: ${reason} (for example ${example})`),
       ...(others > 0 ? [`${refused(others)} for other reasons`] : []),
-      ...(this.isExact
+      ...(this.isCountExact
         ? []
         : [`the number of guests that would be refused (${numberText(this.count)}) may be too low: ${gaps}`]),
     ];
@@ -101,9 +102,12 @@ export class RefusedGuests {
   *#checkRanges(ranges: ReadonlySet<string>): Work<void> {
     const { before, after } = this.#states;
     for (const [client, known] of yield* awaited(this.#clusterRequests.ofUnregistered())) {
-      // An invited learner may send any name.
-      const isClient = canonicalClient(client) === client;
-      if (isClient && [before, after].some((state) => ranges.has(state.grantSourceOf(client)?.range ?? '')))
+      // The name may come from an invited learner (an untrusted read replica), so it can be any text.
+      const isValidName = canonicalClient(client) === client;
+      if (
+        isValidName &&
+        [before, after].some((state) => ranges.has(state.grantSourceOf(client)?.range ?? ''))
+      )
         yield* this.#checkClient(client, known);
       if (this.#scan.meter.shouldYieldAfter(4 * PROFILE_LEAVES)) yield;
     }
@@ -117,7 +121,7 @@ export class RefusedGuests {
     const { host = null, since = 0 } = view.registry().binding(client) ?? {};
     const guest = host ?? client;
     if (this.#guests.has(guest)) return;
-    for (const request of this.#admitted(known, since)) {
+    for (const request of this.#latestAdmitted(known, since)) {
       if (meter.shouldYieldAfter(4 * PROFILE_LEAVES)) yield;
       const reason = findNewRefusal(this.#states, request);
       if (reason !== null) return this.#add(guest, reason, request);
@@ -130,15 +134,17 @@ export class RefusedGuests {
 
   /**
    * Returns the latest request for each path, if it was admitted. Older ones don't count: a guest that has begun to
-   * send tokens may still have requests without a token in the logs of other nodes. Nor do the requests of an earlier
-   * owner, from before the version `boundAt`.
+   * send session tokens may still have requests without a token in the logs of other nodes. Nor do the requests of an
+   * earlier owner of the address, from before the version `boundAt`.
    */
-  #admitted({ requests }: SeenClient, boundAt: number): SeenRequest[] {
-    const isLate = ({ open, time }: SeenRequest) => open > 0 || time >= this.#since;
-    const isOwn = ({ open, version, wasRegistered }: SeenRequest) =>
+  #latestAdmitted({ requests }: SeenClient, boundAt: number): SeenRequest[] {
+    const isRecent = ({ open, time }: SeenRequest) => open > 0 || time >= this.#since;
+    const isOfPresentOwner = ({ open, version, wasRegistered }: SeenRequest) =>
       open > 0 || version >= boundAt || !wasRegistered;
     const latest = new Map<string, SeenRequest>();
-    for (const request of requests.filter((one) => isLate(one) && isOwn(one)).sort((a, b) => a.time - b.time))
+    for (const request of requests
+      .filter((one) => isRecent(one) && isOfPresentOwner(one))
+      .sort((a, b) => a.time - b.time))
       if (!latest.get(request.method + request.path)?.open)
         latest.set(request.method + request.path, request);
     return [...latest.values()].filter(({ open, status }) => open > 0 || status < 400 || status === 404);
@@ -166,14 +172,15 @@ export class RefusedGuests {
         );
     }
     for (const range of ranges) {
-      const full = this.#clusterRequests.findOverflow(range, this.#since);
-      if (full !== undefined) this.#gaps.add(`node ${full.id} has no room for more addresses`);
+      const overflowedNode = this.#clusterRequests.findOverflow(range, this.#since);
+      if (overflowedNode !== undefined)
+        this.#gaps.add(`node ${overflowedNode.id} has no room for more addresses`);
     }
   }
 }
 
 function refused(count: number): string {
-  return `${numberText(count)} ${count === 1 ? 'guest' : 'guests'} that asked in the last ${LATELY_HOURS} hours would be refused`;
+  return `${numberText(count)} ${count === 1 ? 'guest' : 'guests'} that asked in the last ${RECENT_HOURS} hours would be refused`;
 }
 
 /** `toLocaleString` would load the tables of ICU into the HTTP thread. */

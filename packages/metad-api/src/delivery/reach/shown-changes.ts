@@ -7,35 +7,38 @@ import type { Scan } from '../scan/scans.ts';
 
 /**
  * Returns the paths at which guests would find another value after a previewed write. A value is hidden while there are
- * values below it. So a write can hide or uncover a value above its paths, and a change of a hidden value shows
- * nowhere.
+ * values below it, as `/a` is while `/a/b` exists. So a write can hide or uncover a value above its paths, and a change
+ * of a hidden value shows nowhere.
  */
 export function* findShownChanges(scan: Scan, preview: Preview, operations: Operations): Steps<string[]> {
   const { view, meter } = scan;
   const written = new Map(
     preview.changes.flatMap(({ kind, path, after }) => (kind === 'data' ? [[path, after]] : [])),
   );
-  const named = preview.isTruncated ? yield* namedLeaves(scan, operations) : [];
-  const above = yield* branchesAbove(scan, [...written.keys(), ...named]);
+  const unlistedPaths = preview.isTruncated ? yield* leavesOfOperations(scan, operations) : [];
+  const ancestors = yield* branchesAbove(scan, [...written.keys(), ...unlistedPaths]);
   if (preview.isTruncated) {
-    const paths = [...written.keys(), ...named];
-    for (const branch of above) {
+    // Not all changes are known, so count each path that the write may change, and each value above one.
+    const paths = [...written.keys(), ...unlistedPaths];
+    for (const branch of ancestors) {
       if (view.value('data', branch) !== undefined) paths.push(branch);
       if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
     }
     return paths;
   }
-  const filled = yield* branchesAbove(
+  const ancestorsOfNewValues = yield* branchesAbove(
     scan,
     [...written.keys()].filter((path) => written.get(path) !== null),
   );
   const paths: string[] = [];
-  for (const path of new Set([...written.keys(), ...above])) {
+  for (const path of new Set([...written.keys(), ...ancestors])) {
     const before = view.value('data', path) ?? null;
     const after = written.has(path) ? (written.get(path) ?? null) : before;
     const wasShown = before !== null && !(yield* hasRowBelow(scan, path, () => true));
     const isShown =
-      after !== null && !filled.has(path) && !(yield* hasRowBelow(scan, path, (row) => !written.has(row)));
+      after !== null &&
+      !ancestorsOfNewValues.has(path) &&
+      !(yield* hasRowBelow(scan, path, (row) => !written.has(row)));
     if ((wasShown ? before : null) !== (isShown ? after : null)) paths.push(path);
     if (meter.shouldYieldAfter(QUERY_COST_LEAVES, before?.length ?? 0)) yield;
   }
@@ -68,7 +71,7 @@ function* hasRowBelow({ view, meter }: Scan, path: string, counts: (row: string)
  * Returns the paths that a write sets, and those of the values in the branches that it clears. They stand in for its
  * changes if it has more than a preview lists.
  */
-function* namedLeaves({ view }: Scan, operations: Operations): Steps<string[]> {
+function* leavesOfOperations({ view }: Scan, operations: Operations): Steps<string[]> {
   const paths: string[] = [];
   const until = (path: string): boolean => paths.push(path) >= MAX_CHANGED_NAMES;
   const reader = new LeafReader(view, { maxLeaves: 0, maxBytes: 0 });

@@ -46,22 +46,27 @@ const PATH_LEAVES = 2;
 const MAX_KNOWN_CHARACTERS = 256 * 1024;
 
 /**
- * Finds the candidates for reading some data: the clients whose rules may allow that. It goes through all clients,
- * because an index would cost time in every write. Most clients are ruled out by the texts of their paths, and only the
- * rules of the others are compiled.
+ * Finds the candidates for reading some data: the clients whose rules may allow that. A client without rules may read
+ * the targets of its mapping. The class goes through all clients, because an index would cost time in every write. Most
+ * clients are ruled out by the texts of their paths, and only the rules of the others are compiled.
+ *
+ * Each `each…` method starts after the name `after`, so '' starts at the beginning. Its `visit` returns true to go on.
  */
 export class Candidates {
   readonly #scan: Scan;
   readonly #selection: DataSelection;
   /** The results of `#isAllowed`, which clients with equal rules share. */
-  readonly #known = new BoundedCache<boolean>({ maxWeight: MAX_KNOWN_CHARACTERS });
+  readonly #allowedByItems = new BoundedCache<boolean>({ maxWeight: MAX_KNOWN_CHARACTERS });
 
   constructor(scan: Scan, selection: DataSelection) {
     this.#scan = scan;
     this.#selection = selection;
   }
 
-  /** Calls `visit` for each client after `after`, in byte order, until it returns false. */
+  /**
+   * Calls `visit` for each client of a kind, in byte order. The kind `address` has the addresses of hosts, and
+   * `unnamed` those that have a mapping or rules, but no host.
+   */
   *eachClient(
     kind: ClientKind,
     after: string,
@@ -73,8 +78,8 @@ export class Candidates {
       for (const [client, listed] of page) {
         const items = listed ?? itemsOf(view.effects().grant(client));
         const isCandidate =
-          items.some((item) => this.#mayOpen(item)) &&
-          (items.every(isPlainGrant) || (yield* this.#isAllowed(items)));
+          items.some((item) => this.#mayGiveAccess(item)) &&
+          (items.every(allowsWholeBranch) || (yield* this.#isAllowed(items)));
         const goesOn = visit(client, isCandidate);
         if (goesOn !== true && !(yield* resolveBoolean(goesOn))) return;
         if (meter.shouldYieldAfter(TEXT_LEAVES + items.length / 2)) yield;
@@ -84,10 +89,10 @@ export class Candidates {
   }
 
   /**
-   * Calls `visit` for each host after `after` that has no address in some network, until it returns false. `profiles`
-   * are those that the host's next addresses would get, but only the candidates among them.
+   * Calls `visit` for each host that has no address in some network. `profiles` are the compiled mappings and rules
+   * that the host's next addresses would get, but only the candidates among them.
    */
-  *eachUnbound(
+  *eachHostLackingAddress(
     after: string,
     visit: (host: string, profiles: readonly ClientProfile[]) => BooleanOrSteps,
   ): Steps<void> {
@@ -96,7 +101,7 @@ export class Candidates {
       const page = view.grants().unbound({ after: last, limit: PAGE_HOSTS });
       for (const name of page.names) {
         const profiles: ClientProfile[] = [];
-        for (const grant of unboundGrants(view.registry().host(name))) {
+        for (const grant of grantsOfNextAddresses(view.registry().host(name))) {
           const profile = profileOfGrant(grant);
           if (profile.access && (yield* resolveBoolean(this.#selection.mayBeAllowed(profile.access))))
             profiles.push(profile);
@@ -109,7 +114,7 @@ export class Candidates {
     }
   }
 
-  /** Calls `visit` for each range after `after` that is a candidate, until it returns false. */
+  /** Calls `visit` for each range that is a candidate. */
   *eachRange(after: string, visit: (range: string, profile: ClientProfile) => BooleanOrSteps): Steps<void> {
     const { view, meter } = this.#scan;
     for (let last: string | undefined = after; last !== undefined; ) {
@@ -126,7 +131,7 @@ export class Candidates {
   }
 
   /** Whether the text of one rule or mapping value may give access to the selected data. */
-  #mayOpen(item: GrantItems[number]): boolean {
+  #mayGiveAccess(item: GrantItems[number]): boolean {
     if (typeof item === 'string')
       return targetsOf(item).some((one) => this.#selection.mayBeIn(canonicalPath(one)));
     const [path, mode] = item;
@@ -137,7 +142,7 @@ export class Candidates {
   /** Compiles the items, and returns whether they may allow some of the selected data. */
   *#isAllowed(items: GrantItems): Steps<boolean> {
     const text = JSON.stringify(items);
-    const known = this.#known.get(text);
+    const known = this.#allowedByItems.get(text);
     if (known !== undefined) return known;
     const rules = items.flatMap((item) => (typeof item === 'string' ? [] : { path: item[0], mode: item[1] }));
     const targets = items.flatMap((item) =>
@@ -146,13 +151,13 @@ export class Candidates {
     if (this.#scan.meter.shouldYieldAfter(PATH_LEAVES * items.length)) yield;
     const access = rules.length > 0 ? Access.ofRules(rules) : Access.ofTargets(targets);
     const isAllowed = yield* resolveBoolean(this.#selection.mayBeAllowed(access));
-    this.#known.set(text, isAllowed, text.length);
+    this.#allowedByItems.set(text, isAllowed, text.length);
     return isAllowed;
   }
 }
 
 /** Whether an item allows everything below its path. Compiling only such items would tell no more than their texts. */
-function isPlainGrant(item: GrantItems[number]): boolean {
+function allowsWholeBranch(item: GrantItems[number]): boolean {
   return typeof item === 'string' || (item[1] === 1 && !item[0].includes('/*'));
 }
 
@@ -160,8 +165,11 @@ function itemsOf({ mapping, rules }: Grant): GrantItems {
   return rules?.map(({ path, mode }) => [path, mode] as const) ?? mapping.map(([, value]) => value);
 }
 
-/** Returns the grants that a host keeps for its next addresses. */
-function unboundGrants(host: HostRecord | null | undefined): Grant[] {
+/**
+ * Returns the grants (mappings with their rules) that a host keeps for its next addresses: `parked` while it has no
+ * address at all, and `next` for each network in which it has released one.
+ */
+function grantsOfNextAddresses(host: HostRecord | null | undefined): Grant[] {
   const next = host?.next?.map(([, grant]) => grant) ?? [];
   return host?.parked ? [host.parked, ...next] : next;
 }
@@ -172,8 +180,8 @@ export function overlaps(one: string, other: string): boolean {
 }
 
 /**
- * Compiles a profile from a grant, such as that of a range, or the one that a client had earlier. All such profiles
- * have the id -1, so the id does not tell them apart.
+ * Compiles a profile from a grant (a mapping with its rules), such as that of a range, or the one that a client had
+ * earlier. All such profiles have the id -1, so the id does not tell them apart.
  */
 export function profileOfGrant(
   grant: Grant | null,
@@ -182,7 +190,7 @@ export function profileOfGrant(
   const { mapping: leaves = [], rules = null } = grant ?? {};
   const groups = new Set<string>();
   for (const [key] of leaves) for (let up = parentOf(key); up !== null; up = parentOf(up)) groups.add(up);
-  // A key is hidden while there are keys below it.
+  // A key is hidden while there are keys below it, as `a` is by `a/b`.
   const mapping = readMapping(
     '',
     leaves.filter(([key]) => !groups.has(key)),

@@ -13,7 +13,8 @@ import { Candidates, overlaps, selectionAt } from './candidates.ts';
 
 // A reader of a path is an address, a host or a range that can see a value at or below that path. `/v1/readers` lists
 // them. `Candidates` first rules out most clients by the texts of their rules. For the others, this file searches the
-// data with the client's real profile. `readers.model.test.ts` compares the result with real reads.
+// data with the client's real profile: its mapping, rules and boot files. `readers.model.test.ts` compares the result
+// with real reads.
 
 /**
  * The kinds of readers, in the order in which they are listed.
@@ -35,9 +36,12 @@ interface ReaderPage {
   readonly last: ReaderCursor | null;
 }
 
-/** A layer with more readable leaves than this counts as shown, even if later layers shadow the first ones. */
+/**
+ * A mapping key may merge several paths of the data, its *layers*, of which later ones win. A layer with more readable
+ * leaves than this counts as shown, even if later layers shadow all the leaves that were read.
+ */
 const LAYER_LIMITS = { ...METADATA_LIMITS, maxLeaves: 1000 };
-/** A reader lists this many of its keys. */
+/** A reader lists up to this many keys of its mapping. */
 const MAX_KEYS = 16;
 
 /** Returns a page of the readers of a path. A host's boot files count as values below `bootPathOf(host)`. */
@@ -54,6 +58,7 @@ export function* findReaders(
   const mayHaveFiles = fileFilter(scan, path);
   const readers: Reader[] = [];
   let last: ReaderCursor | null = null;
+  /** Adds a reader if one of its profiles sees the path. Returns true to go on, and false once the page is full. */
   function* add(at: ReaderCursor, profiles: readonly ClientProfile[]): Steps<boolean> {
     let visibility: Visibility | null = null;
     for (const profile of profiles) visibility ??= yield* findVisibility(scan, profile, path);
@@ -66,7 +71,7 @@ export function* findReaders(
     if (kind === 'range')
       yield* candidates.eachRange(from, (name, profile) => add({ kind, name }, [profile]));
     else if (kind === 'unbound')
-      yield* candidates.eachUnbound(from, (name, profiles) =>
+      yield* candidates.eachHostLackingAddress(from, (name, profiles) =>
         add({ kind, name }, withFiles(profiles, { registry, name, path })),
       );
     else
@@ -155,6 +160,7 @@ function* firstShownBy(
   for (const [layer, target] of [...targets.entries()].reverse()) {
     if (!overlaps(target, path)) continue;
     const branch = isAtOrBelow(path, target) ? path : target;
+    // Nothing can shadow the last layer.
     if (layer === targets.length - 1) {
       const leaf = yield* firstLeaf(scan, profile, { path: branch });
       if (leaf !== null) return leaf;

@@ -42,13 +42,15 @@ export function noteClaim(
   { version, time }: { readonly version: number; readonly time: number },
 ): void {
   const claimed = claimedVersion(latest);
+  // A restore continues at the next multiple of `VERSION_STEP`, so the last multiple is that of the last restore.
   if (claimed === 0 || claimed > version || claimed < version - (version % VERSION_STEP)) return;
+  // In `Claims`, these three fields describe the applied answers: `sentVersion` is the newest applied version.
   let { sentVersion, sameSince, earlierVersions } = appliedAfter(entry.claims ?? NO_ANSWERS, latest);
   if ('applied' in latest && claimed > sentVersion) {
     // After each time-out of a long poll, the guest claims a higher version for the same answer. That must not push the
     // earlier answers out of the list.
-    const isSame = sentVersion > 0 && sentVersion >= entry.sameSince && claimed <= entry.sentVersion;
-    if (!isSame) {
+    const isSameAnswer = sentVersion > 0 && sentVersion >= entry.sameSince && claimed <= entry.sentVersion;
+    if (!isSameAnswer) {
       if (sentVersion > 0)
         earlierVersions = earlierVersions.slice(1 - MAX_EARLIER_VERSIONS).concat(sameSince);
       sameSince = claimed;
@@ -60,14 +62,16 @@ export function noteClaim(
 
 /**
  * Returns the applied answers that still count after a later claim. A guest may go back to an older answer, or may
- * report a failure for an answer that it has claimed to have applied.
+ * report a failure for an answer that it has claimed to have applied. For example, after `applied=41` and then
+ * `failed=41`, only the answers before version 41 count.
  */
 export function appliedAfter(applied: AnswerVersions, claim: Claim): AnswerVersions {
-  const last = 'applied' in claim ? claim.applied : claim.failed - 1;
+  const lastValidVersion = 'applied' in claim ? claim.applied : claim.failed - 1;
   const { sentVersion, sameSince, earlierVersions } = applied;
-  if (sentVersion <= last) return applied;
-  if ('applied' in claim && sameSince <= last) return { sentVersion: last, sameSince, earlierVersions };
-  const kept = earlierVersions.filter((version) => version <= last);
+  if (sentVersion <= lastValidVersion) return applied;
+  if ('applied' in claim && sameSince <= lastValidVersion)
+    return { sentVersion: lastValidVersion, sameSince, earlierVersions };
+  const kept = earlierVersions.filter((version) => version <= lastValidVersion);
   const newest = kept.pop() ?? 0;
   return { sentVersion: newest, sameSince: newest, earlierVersions: kept };
 }

@@ -17,7 +17,7 @@ export type Denial = 'everything' | 'path' | null;
 
 /** A long poll or a stream that is open. */
 export interface OpenRequest {
-  /** The client has been sent every change up to this version, as far as its path shows them. 0: unknown. */
+  /** The client has been sent every change at the requested path up to this version. 0: unknown. */
   readonly sentVersion: number;
   /** Whether none of the changes that were published after `sentVersion` shows at the requested path. */
   readonly isCurrent: boolean;
@@ -44,8 +44,9 @@ export type AnswerVersions = Readonly<Pick<PathEntry, 'sentVersion' | 'sameSince
 export const NO_ANSWERS: AnswerVersions = { sentVersion: 0, sameSince: 0, earlierVersions: NO_VERSIONS };
 
 /**
- * The versions of the answers that a guest says it has applied, with its last claim and the time of that claim. It is
- * immutable, so copies of an entry can share it.
+ * The versions of the answers that a guest says it has applied. Each such statement, or one of a failure, is a *claim*.
+ * `latest` is the last claim, and `time` is when it was made. The object is immutable, so copies of an entry can share
+ * it.
  */
 export interface Claims extends AnswerVersions {
   readonly latest: Claim;
@@ -58,16 +59,20 @@ export class PathEntry implements TokenAndProxy {
   // memory.
   /**
    * Whether the next read may take the fast path, `repeat`, which reaches this entry through the `Bookmark` of a cached
-   * answer. True if the entry is in the log and its last request was a successful plain read. Any other code that
-   * changes or drops the entry must clear this flag.
+   * answer. True if the entry is in the log, and its last request was a GET that got 200 at once and had no claim. Any
+   * other code that changes or drops the entry must clear this flag.
    */
   mayRepeat = false;
   /** The version of the last response. If that response had none, the version of this node at that time. */
   version = 0;
-  /** The client has been sent every change up to this version, as far as this path shows them. 0: unknown. */
+  /**
+   * The client has been sent every change at this path up to this version. 0: unknown. Unlike `version`, it does not
+   * advance with a response that shows no data, such as a 401.
+   */
   sentVersion = 0;
   /** When the last request was answered, or an open one began. In milliseconds of the node's `Clock`. */
   time = 0;
+  /** How often the client has made this request. */
   count = 0;
   hasToken = false;
   proxy: string | null = null;
@@ -81,12 +86,13 @@ export class PathEntry implements TokenAndProxy {
   readonly method: string;
   readonly path: string;
   kind: RequestKind = 'read';
-  /** 0 before the first response. */
+  /** The HTTP status; 0 before the first response. */
   status = 0;
+  /** The reason for an error status. */
   reason: string | null = null;
   /**
-   * The `ClientRecord.revision` at which the reason for a 404 was found; 0 for any other reason. The reason depends on
-   * the client's profile alone, so it is computed once for each revision.
+   * The `ClientRecord.revision` at which the reason for a 404 was found; 0 for any other reason. The reason depends
+   * only on the client's profile (its mapping, rules and boot files), so it is computed once for each revision.
    */
   reasonRevision = 0;
   /** The result of `findDenial`. It is valid while `ClientRecord.revision` equals `denialRevision`. */
@@ -146,7 +152,7 @@ export interface Forgotten {
  * The quota against which a client's record counts.
  * - `registered`: the address has a host, a mapping or rules of its own.
  * - `range`: it has none of these, but a range contains it.
- * - `nobody`: it is an unknown client.
+ * - `nobody`: no range contains it either, or the request names no client. This is an *unknown client*.
  */
 export interface ClientCategory {
   readonly type: 'registered' | 'range' | 'nobody';
@@ -160,9 +166,12 @@ export class ClientRecord implements GuestStatus {
   /** Grows with each record, so it can be the cursor of a page. */
   readonly serial: number;
   category: ClientCategory;
-  /** The epoch of the `RequestLog` when the client was last classified; -1 after a change of this client. */
+  /**
+   * The epoch of the `RequestLog` when `category` was last computed. If the log has another epoch, the category must be
+   * computed again. A change of this client sets it to -1, which matches no epoch.
+   */
   epoch: number;
-  /** Counts how often the client was classified, so it grows after each change of the client's profile. */
+  /** Counts how often `category` was computed, so it grows after each change of the client's profile. */
   revision = 1;
   /** The head of the linked list of entries. */
   newest: PathEntry | null = null;
@@ -170,7 +179,10 @@ export class ClientRecord implements GuestStatus {
   forgotten: Forgotten | null = null;
   /** The version at which a registered host last lost the address. Older entries are those of that host. */
   since = 0;
-  /** Whether the reads were copied to a `FormerRecord`, and the client has not been classified since. */
+  /**
+   * Whether the reads were copied to `FormerRecords` for an owner that has lost the address. False again once the
+   * category is next computed.
+   */
   isCopied = false;
   /** When the client was last served, not counting the fast path and open requests. `lastServed` includes those. */
   servedAt = NEVER;
@@ -233,6 +245,7 @@ export class ClientRecord implements GuestStatus {
     for (let entry = this.newest; entry !== null; entry = entry.next) this.endRepeat(entry);
   }
 
+  /** Turns off the fast path for one entry. The fast path does not update `servedAt`, so this catches up on that. */
   endRepeat(entry: PathEntry): void {
     if (entry.mayRepeat && entry.time > this.servedAt) this.servedAt = entry.time;
     entry.mayRepeat = false;
@@ -295,8 +308,8 @@ export class ClientRecord implements GuestStatus {
   }
 
   /**
-   * Notes that an older record of the same machine is dropped. Its reads count as forgotten, except for the paths that
-   * this record or one of the `others` has too.
+   * Notes that `lost` is dropped: an older record of the same host, from another address that it once had. Its reads
+   * count as forgotten, except for the paths that this record or one of the `others` has too.
    */
   inherit(lost: ClientRecord, others: readonly ClientRecord[]): void {
     const paths = new Set([this, ...others].flatMap((one) => one.entries().map(({ path }) => path)));

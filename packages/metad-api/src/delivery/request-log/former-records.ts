@@ -3,7 +3,7 @@ import type { HostRecord } from '@metad/kv-store/internal';
 import { dataPathOf, hostNamedBy } from '@metad/kv-store/internal/host-model';
 import type { ClientRecord } from './client-record.ts';
 
-/** The reads that a machine made from an address that it has lost. */
+/** The reads that a machine made from an address that it has lost. A machine is a host, or an address without one. */
 interface FormerRecord {
   /** See `machineOf`. */
   readonly machine: string;
@@ -12,7 +12,8 @@ interface FormerRecord {
 
 /**
  * A span of versions, after `after` and up to `version`, in which addresses may have changed their owner without
- * leaving a `FormerRecord`. A rollout calls a host unknown if its record has changed in this span.
+ * leaving a `FormerRecord`. If a host was changed in this span, it may have lost an address and the reads from it. So a
+ * rollout calls that host unknown.
  */
 export interface Untracked {
   readonly after: number;
@@ -21,14 +22,16 @@ export interface Untracked {
 
 export const MAX_FORMER_PATHS = 8;
 const MAX_PER_MACHINE = 4;
-const HOST_ID = 'h-';
+/** Each id of a host begins with this. */
+const HOST_ID_PREFIX = 'h-';
 
 /**
- * Returns the key under which the former reads of a host are kept. For an address without a host, the key is the
- * address.
+ * Returns the key under which the former reads of a host are kept: its id, or `/nodes/NAME`. For an address without a
+ * host, the key is the address.
  */
 export function machineOf(name: string, host: Pick<HostRecord, 'id' | 'isRegistered'>): string {
-  // A host that exists only by its mappings gets a new id each time.
+  // A host that is not registered exists only while some mapping has the key `node` with the target `/nodes/NAME`. It
+  // gets a new id each time it comes back, so its id would not find its earlier reads.
   return host.isRegistered ? host.id : dataPathOf(name);
 }
 
@@ -48,15 +51,16 @@ export function machinesBefore(
     if (host?.isRegistered)
       for (const client of host.addresses) machines.set(client, { machine: host.id, isRegistered: true });
     const client = kind === 'mapping' ? /^\/([^/]+)\/node$/.exec(name)?.[1] : undefined;
-    const named = client === undefined || machines.has(client) ? null : hostNamedBy(before ?? '');
-    if (client && named) machines.set(client, { machine: dataPathOf(named), isRegistered: false });
+    const mappedHost = client === undefined || machines.has(client) ? null : hostNamedBy(before ?? '');
+    if (client && mappedHost) machines.set(client, { machine: dataPathOf(mappedHost), isRegistered: false });
   }
   return machines;
 }
 
 /**
- * The reads that machines made from addresses that they have lost, by machine. A machine keeps the answers that it got
- * when it loses its address, so a rollout still needs those reads.
+ * The reads that machines made from addresses that they have lost, by machine. For example, web-1 reads version 41 from
+ * 10.0.0.5, and then moves to 10.0.0.6. It still has that answer, so a rollout of version 41 needs the read, although
+ * the log's record for 10.0.0.5 may soon belong to another host.
  */
 export class FormerRecords {
   untracked: Untracked | null = null;
@@ -117,7 +121,8 @@ export class FormerRecords {
 }
 
 function exists(view: StateView, machine: string): boolean {
-  if (machine.startsWith(HOST_ID)) return view.registry().hostsBy('id', machine, { limit: 1 }).length > 0;
+  if (machine.startsWith(HOST_ID_PREFIX))
+    return view.registry().hostsBy('id', machine, { limit: 1 }).length > 0;
   const name = hostNamedBy(machine);
   return name === null ? view.grants().has(machine) : view.registry().row('host', name) !== undefined;
 }

@@ -23,7 +23,7 @@ const MAX_UNREGISTERED = 100_000;
 /** A guest that may no longer read one path does not count as refused if it has read another path within this time. */
 const OTHER_PATH_MS = 60_000;
 
-/** Stands for the HTTP status of a wait or a stream that has just opened. */
+/** Stands for the HTTP status of a long poll or a stream that has just opened. */
 export const HELD = 0;
 
 interface Read {
@@ -40,14 +40,16 @@ interface Outcome {
 /** An address without a host that has lost its mapping and rules. */
 export interface Unregistered extends GuestStatus {
   readonly client: string;
+  /** Grows with each such address, so it can be the cursor of a page. */
   readonly serial: number;
+  /** The time at which the address stops counting as a refused guest. */
   readonly until: number;
 }
 
 /**
- * Notes when this node last served and refused each registered address. It classifies each read as served, refused, or
- * neither (such as a malformed request), and updates the `GuestStatus` in the client's record. `GuestCounter` combines
- * the statuses of all members.
+ * Notes when this node last served and refused each registered address, which is one with a host, a mapping or rules.
+ * It classifies each read as served, refused, or neither (such as a malformed request), and updates the `GuestStatus`
+ * in the client's record. `GuestCounter` combines the statuses of all members.
  */
 export class GuestStatusTracker {
   readonly #log: RequestLog;
@@ -57,7 +59,7 @@ export class GuestStatusTracker {
   /** By address, the oldest first. */
   readonly #unregistered = new Map<string, Unregistered>();
   /** The open requests that will get no data, each with the refusal that counts it. */
-  readonly #held = new Map<Read, Refusal>();
+  readonly #refusedOpenReads = new Map<Read, Refusal>();
   #serial = 0;
 
   constructor(parts: {
@@ -69,7 +71,7 @@ export class GuestStatusTracker {
     this.#feed = parts.feed;
     this.#profiles = parts.profiles;
     this.#proxies = new KnownProxies(parts.feed);
-    parts.log.onUnregistered = (record) => this.#keep(record);
+    parts.log.onUnregistered = (record) => this.#keepUnregistered(record);
   }
 
   /** Classifies a request, and updates the status of the guest that it concerns. */
@@ -103,16 +105,17 @@ export class GuestStatusTracker {
    */
   review(read: Read, entry: PathEntry): void {
     const client = read.caller?.client;
-    if (!client || (this.#log.peek(client)?.epoch !== -1 && !this.#held.has(read))) return;
+    // The result can differ only if the client has changed (its epoch is then -1), or if the stream is refused so far.
+    if (!client || (this.#log.peek(client)?.epoch !== -1 && !this.#refusedOpenReads.has(read))) return;
     this.release(read);
     this.note(read, { record: this.#log.recordFor(client), entry, status: HELD });
   }
 
   /** Must be called at the end of each request that was noted as `HELD`. */
   release(read: Read): void {
-    const refusal = this.#held.size === 0 ? undefined : this.#held.get(read);
+    const refusal = this.#refusedOpenReads.size === 0 ? undefined : this.#refusedOpenReads.get(read);
     if (refusal === undefined) return;
-    this.#held.delete(read);
+    this.#refusedOpenReads.delete(read);
     refusal.open -= 1;
     refusal.repeat(this.#log.now());
   }
@@ -178,25 +181,26 @@ export class GuestStatusTracker {
     entry.denial = null;
   }
 
-  #refuseRecord(record: ClientRecord, cause: RefusalCause, held: Read | false): void {
+  #refuseRecord(record: ClientRecord, cause: RefusalCause, openRead: Read | false): void {
     // A read on the fast path would not clear the refusal, so the next read must be recorded in full.
     if (record.refusal === null) record.endRepeats();
-    this.#refuse(record, cause, held);
+    this.#refuse(record, cause, openRead);
   }
 
-  #refuse(guestStatus: GuestStatus, cause: RefusalCause, held: Read | false): void {
+  /** Notes a refusal. `openRead` is the refused request if it stays open, and otherwise false. */
+  #refuse(guestStatus: GuestStatus, cause: RefusalCause, openRead: Read | false): void {
     const now = this.#log.now();
     guestStatus.refusal ??= new Refusal(cause, now);
     const { refusal } = guestStatus;
     refusal.cause = cause;
     refusal.repeat(now);
-    if (!held) return;
+    if (!openRead) return;
     refusal.open += 1;
-    this.#held.set(held, refusal);
+    this.#refusedOpenReads.set(openRead, refusal);
   }
 
   /** Keeps the status of an address that has just lost its mapping and rules, because its record may be deleted. */
-  #keep(record: ClientRecord): void {
+  #keepUnregistered(record: ClientRecord): void {
     const { client } = record;
     const now = this.#log.now();
     this.#unregistered.delete(client);

@@ -50,7 +50,8 @@ export class KnownProxies {
    * Otherwise null.
    */
   findAssertedClient(request: Sender, { client, via }: Caller): AssertedClient | null {
-    // A former proxy of the default network is taken for a client itself.
+    // A proxy of the default network that is no longer accepted looks like a direct client, with `via: 'connection'`.
+    // So such a request is checked too, although it has a client.
     if (this.#pairs === 0 || request.network !== undefined || (client !== null && via !== 'connection'))
       return null;
     const cause = via === 'neutron' ? via : 'proxy';
@@ -59,10 +60,11 @@ export class KnownProxies {
     const forwardedFor = request.header('x-forwarded-for') ?? '';
     const address = readAddress(forwardedFor.slice(forwardedFor.lastIndexOf(',') + 1).trim());
     const network = request.header('x-metad-network') ?? DEFAULT_NETWORK;
-    const named =
+    const namedClients =
       cause === 'neutron' ? this.#addressesOfInstance(request) : address ? [inNetwork(address, network)] : [];
-    const served = named.filter((one) => networks.has(networkNameOf(one)));
-    const asserted = served.find((one) => addressOf(one) === address) ?? served[0];
+    const clientsInServedNetworks = namedClients.filter((one) => networks.has(networkNameOf(one)));
+    const asserted =
+      clientsInServedNetworks.find((one) => addressOf(one) === address) ?? clientsInServedNetworks[0];
     return asserted === undefined ? null : { client: asserted, cause };
   }
 

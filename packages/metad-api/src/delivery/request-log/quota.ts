@@ -3,15 +3,23 @@ import { networkOf } from '../../http/ip-address.ts';
 import { type ClientCategory, UNIDENTIFIED } from './client-record.ts';
 
 export interface RequestLimits {
-  /** Maximum number of addresses in each category. */
+  /**
+   * Maximum number of addresses in each category:
+   * - `registered`: the address has a host, a mapping or rules of its own.
+   * - `range`: it has none of these, but is served by a range (a prefix whose addresses share a mapping and rules).
+   * - `nobody`: an *unknown client*. It is neither registered nor in a range, or its request names no client.
+   */
   readonly maxClients: Readonly<Record<ClientCategory['type'], number>>;
-  /** Each address can keep this many paths. */
+  /** The log keeps this many paths for each address in any case. */
   readonly ownPaths: number;
   /** A registered address keeps up to this many paths, while the quota of `sharedPaths` lasts. */
   readonly maxPaths: number;
-  /** Maximum number of paths that all addresses together keep beyond their `ownPaths`. */
+  /** The size of the pool from which all registered addresses take the paths beyond their `ownPaths`. */
   readonly sharedPaths: number;
-  /** Maximum number of lost addresses whose reads are kept for their machines. */
+  /**
+   * Maximum number of `FormerRecords`. When a host loses an address, such a record keeps the reads that it has made
+   * from there.
+   */
   readonly maxFormer: number;
 }
 
@@ -27,15 +35,18 @@ export const REQUEST_LIMITS: RequestLimits = {
 const MAX_UNKNOWN_PER_SUBNET = 256;
 
 /**
- * Limits the number of addresses in the request log. A new address never replaces another one, so a sweep over many
- * addresses pushes nothing out. As with a `Budget`, a range or a network gets no more slots once it has as many as are
- * still free.
+ * Limits the number of addresses in the request log. Each address takes one slot, and never replaces another address.
+ * So a sender that uses many addresses can't push the records of others out.
+ *
+ * Nor can one group of addresses take all slots of its category. A group is a range, or the unknown clients of one
+ * network. It gets a slot only while it holds fewer than are still free. So of 50,000 slots, the first range gets at
+ * most 25,000, and the next at most 12,500.
  */
 export class Quota {
   readonly #limits: RequestLimits;
-  readonly #used = { registered: 0, range: 0, nobody: 0 };
-  /** The slots in use by each range, network and subnet. Their names never collide. */
-  readonly #shares = new Map<string, number>();
+  readonly #slotsByCategory = { registered: 0, range: 0, nobody: 0 };
+  /** The number of slots that each range, network and subnet holds. Their names never collide. */
+  readonly #slotsByGroup = new Map<string, number>();
 
   constructor(limits: RequestLimits) {
     this.#limits = limits;
@@ -43,9 +54,11 @@ export class Quota {
 
   /** Takes a slot for a client. Returns false if the quota does not allow it. */
   maybeTake(client: string, category: ClientCategory): boolean {
-    const left = this.#limits.maxClients[category.type] - this.#used[category.type];
-    const [group = 0, subnet = 0] = sharesOf(client, category).map((name) => this.#shares.get(name));
-    if (group >= left || subnet >= MAX_UNKNOWN_PER_SUBNET) return false;
+    const freeSlots = this.#limits.maxClients[category.type] - this.#slotsByCategory[category.type];
+    const [groupSlots = 0, subnetSlots = 0] = groupsOf(client, category).map((name) =>
+      this.#slotsByGroup.get(name),
+    );
+    if (groupSlots >= freeSlots || subnetSlots >= MAX_UNKNOWN_PER_SUBNET) return false;
     this.#count(client, category, 1);
     return true;
   }
@@ -55,17 +68,24 @@ export class Quota {
   }
 
   #count(client: string, category: ClientCategory, step: number): void {
-    this.#used[category.type] += step;
-    for (const name of sharesOf(client, category)) {
-      const used = (this.#shares.get(name) ?? 0) + step;
-      if (used === 0) this.#shares.delete(name);
-      else this.#shares.set(name, used);
+    this.#slotsByCategory[category.type] += step;
+    for (const name of groupsOf(client, category)) {
+      const used = (this.#slotsByGroup.get(name) ?? 0) + step;
+      if (used === 0) this.#slotsByGroup.delete(name);
+      else this.#slotsByGroup.set(name, used);
     }
   }
 }
 
-function sharesOf(client: string, { type, group }: ClientCategory): string[] {
+/**
+ * Returns the names under which a client's slot is counted: its range or network, and for an unknown IPv6 client also
+ * its /64 subnet.
+ */
+function groupsOf(client: string, { type, group }: ClientCategory): string[] {
   if (type === 'registered') return [];
-  const isInSubnet = type === 'nobody' && client.includes(':');
-  return isInSubnet ? [group, `${networkOf(addressOf(client.replace(UNIDENTIFIED, '')))} ${group}`] : [group];
+  const isUnknownIpv6 = type === 'nobody' && client.includes(':');
+  if (!isUnknownIpv6) return [group];
+  // A request that names no client is logged as `UNIDENTIFIED` plus the sender's address.
+  const subnet = networkOf(addressOf(client.replace(UNIDENTIFIED, '')));
+  return [group, `${subnet} ${group}`];
 }

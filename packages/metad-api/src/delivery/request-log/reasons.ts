@@ -17,38 +17,45 @@ export const HANDOVER = 'the address or the name of the sender changed during th
 
 /** Returns the reason for a 404 to an address without a host, a mapping, rules or a range. */
 export function explainUnknownClient(request: Sender, { via }: Caller): string {
-  const isIgnored = via === 'connection' && request.header('x-forwarded-for') !== undefined;
-  return isIgnored
+  const ignoresForwardedFor = via === 'connection' && request.header('x-forwarded-for') !== undefined;
+  return ignoresForwardedFor
     ? 'no host has this address, and its X-Forwarded-For is ignored because it is not a trusted proxy'
     : 'no host has this address, and no range contains it';
 }
 
 /**
- * Returns the reason for a 404 to a known client. It reads only the profile, so its duration reveals nothing about the
- * data.
+ * Returns the reason for a 404 to a known client. It reads only the profile (the client's mapping, rules and boot
+ * files), so its duration reveals nothing about the data.
  */
 export function explainMissing(profile: ClientProfile, path: string): string {
   const { access, hasRules } = profile;
   if (bootAt(profile, path) !== null) return 'the boot files of the host have nothing at this path';
   if (access === null) return 'the host has neither a mapping nor rules';
+  // A host without boot files may get its cloud-init documents from a branch of the data, its *seed*. For any other
+  // request, `seed` is the path itself.
   const seed = seedPath(profile, path);
   const sources = sourcesOf(profile, seed).flatMap(({ targets, below }) =>
     targets.map((target) => joinPath(target, below)),
   );
-  const open = sources.filter((source) => access.searchPaths(source).length > 0);
+  const readableSources = sources.filter((source) => access.searchPaths(source).length > 0);
   const [first] = sources;
   if (first === undefined) return 'the mapping has no such key';
-  const [hiding] = sources.flatMap((source) => {
-    const rule = open.includes(source) ? null : access.decidingRule(source);
+  const [forbiddingRuleText] = sources.flatMap((source) => {
+    const rule = readableSources.includes(source) ? null : access.decidingRule(source);
     return rule === null ? [] : `the rule "forbid ${rule.path}" hides ${source}`;
   });
-  if (open.length === 0)
-    return hiding ?? (hasRules ? `no rule allows ${first}` : `no target of the mapping contains ${first}`);
-  if (seed !== path) return `the seed in ${open.join(', ')} has nothing for this path`;
-  const isAllOpen = open.every((source) => access.allowsAllBelow(source) === true);
-  const absence = `there is ${isAllOpen ? 'nothing' : 'nothing that the rules allow'} at ${open.join(', ')}`;
-  const closed = sources.find((source) => !open.includes(source));
-  return closed === undefined ? absence : `${hiding ?? `no rule allows ${closed}`}, and ${absence}`;
+  if (readableSources.length === 0)
+    return (
+      forbiddingRuleText ??
+      (hasRules ? `no rule allows ${first}` : `no target of the mapping contains ${first}`)
+    );
+  if (seed !== path) return `the seed in ${readableSources.join(', ')} has nothing for this path`;
+  const allowsAll = readableSources.every((source) => access.allowsAllBelow(source) === true);
+  const absence = `there is ${allowsAll ? 'nothing' : 'nothing that the rules allow'} at ${readableSources.join(', ')}`;
+  const forbiddenSource = sources.find((source) => !readableSources.includes(source));
+  return forbiddenSource === undefined
+    ? absence
+    : `${forbiddingRuleText ?? `no rule allows ${forbiddenSource}`}, and ${absence}`;
 }
 
 /**
@@ -59,10 +66,10 @@ export function findDenial(profile: ClientProfile, path: string): Denial {
   const { access } = profile;
   if (bootAt(profile, path) !== null) return null;
   if (!access?.allowsAnything) return 'everything';
-  const isOpen = sourcesOf(profile, path).some(({ targets, below }) =>
+  const hasReadableSource = sourcesOf(profile, path).some(({ targets, below }) =>
     targets.some((target) => access.searchPaths(joinPath(target, below)).length > 0),
   );
-  return isOpen ? null : 'path';
+  return hasReadableSource ? null : 'path';
 }
 
 /** Returns the reason for any error but a 404. */

@@ -37,6 +37,7 @@ export interface TrackedRequest extends OpenRequest, Readonly<CacheNotes> {
   readonly caller: Caller | null;
   /** The canonical path. Null if the target is invalid, or was not parsed. */
   readonly path: string | null;
+  /** The guest's statement in this request that it has applied an earlier answer, or has failed to. */
   readonly claim: Claim | null;
   /** The entry of a request that stays open, set by `Recorder.hold`. Null if the log had no quota for it. */
   entry: PathEntry | null | undefined;
@@ -89,25 +90,26 @@ export class Recorder {
   }
 
   /**
-   * Notes a response after it was sent. `isWithdrawn` means that the response ends a request whose permit has ended, so
-   * it shows no state.
+   * Notes a response after it was sent. `isWithdrawn` means that the request lost its right to an answer while it was
+   * in progress, for example because its address got another owner. Such a response shows no data.
    *
-   * This is in the path of every read. A repeated read of a cached answer takes the fast path: the `Bookmark` leads
-   * straight to its entry, without a search of the log.
+   * This is in the path of every read. A repeated read of a cached answer takes the fast path: the `Bookmark` of that
+   * answer leads straight to the log's entry, without a search of the log.
    */
-  noteAnswer(visit: TrackedRequest, answer: Answer, isWithdrawn: boolean): void {
-    const { bookmark, request } = visit;
+  noteAnswer(tracked: TrackedRequest, answer: Answer, isWithdrawn: boolean): void {
+    const { bookmark, request } = tracked;
     const { status, version } = answer;
-    const isPlain = status === 200 && request.method === 'GET' && visit.entry === undefined && !isWithdrawn;
-    if (!isPlain || bookmark === null || version === null || visit.claim !== null)
-      this.#note(visit, answer, isWithdrawn);
+    const isImmediateSuccess =
+      status === 200 && request.method === 'GET' && tracked.entry === undefined && !isWithdrawn;
+    if (!isImmediateSuccess || bookmark === null || version === null || tracked.claim !== null)
+      this.#note(tracked, answer, isWithdrawn);
     else if (bookmark.entry instanceof PathEntry && bookmark.entry.mayRepeat) {
-      bookmark.entry.repeat(version, this.#log.now(), visit.sameSince);
-      if (noteTokenAndProxy(bookmark.entry, visit)) this.#parts.statuses.noteProxy(visit);
+      bookmark.entry.repeat(version, this.#log.now(), tracked.sameSince);
+      if (noteTokenAndProxy(bookmark.entry, tracked)) this.#parts.statuses.noteProxy(tracked);
       if (this.#parts.onAccess !== undefined)
-        this.#logAccess(visit, { kind: 'read', status, version, reason: null });
+        this.#logAccess(tracked, { kind: 'read', status, version, reason: null });
     } else {
-      const entry = this.#note(visit, answer, isWithdrawn);
+      const entry = this.#note(tracked, answer, isWithdrawn);
       bookmark.entry = entry;
       // The fast path counts a read as served. That would be wrong for the empty answer to a client without access.
       if (entry !== null) entry.mayRepeat = entry.denial === null;
@@ -115,36 +117,36 @@ export class Recorder {
   }
 
   /** Records a response in full, and returns its entry. */
-  #note(visit: TrackedRequest, answer: Answer, isWithdrawn: boolean): PathEntry | null {
+  #note(tracked: TrackedRequest, answer: Answer, isWithdrawn: boolean): PathEntry | null {
     const { status } = answer;
-    const path = pathOf(visit);
+    const path = pathOf(tracked);
     // Proxies request this path for their health checks.
     if (path === FAVICON) return null;
     const version = answer.version ?? this.#parts.feed.version;
     // After an internal error or a reset connection, the state may be unreadable.
     const isFault = status === STATUS_OF.internal || answer === CONNECTION_RESET;
-    const name = this.#nameOf(visit);
+    const name = this.#nameOf(tracked);
     const record = isFault ? (this.#log.peek(name) ?? null) : this.#log.recordFor(name);
-    const kind = visit.entry === undefined ? 'read' : 'wait';
-    const entry = kind === 'read' ? this.#enter(record, visit, path) : this.release(visit);
+    const kind = tracked.entry === undefined ? 'read' : 'wait';
+    const entry = kind === 'read' ? this.#enter(record, tracked, path) : this.release(tracked);
     // A 404 that ends a request because its address has a new owner says nothing about the next request.
     if (!isFault && !(isWithdrawn && status === STATUS_OF.notFound))
-      this.#parts.statuses.note(visit, { record, entry, status });
+      this.#parts.statuses.note(tracked, { record, entry, status });
     const reason =
-      status < STATUS_OF.badRequest ? null : this.#explain(visit, { answer, isWithdrawn, record, entry });
+      status < STATUS_OF.badRequest ? null : this.#explain(tracked, { answer, isWithdrawn, record, entry });
     if (entry !== null) {
       entry.kind = kind;
       entry.status = status;
       entry.version = version;
       entry.reason = reason;
       if (status !== STATUS_OF.notFound) entry.reasonRevision = 0;
-      if (!isWithdrawn && showsState(visit, answer)) {
+      if (!isWithdrawn && showsState(tracked, answer)) {
         // A long poll has made its claim when it began, and the guest may have made a newer one since.
-        if (kind === 'read') this.#noteClaim(visit, entry, version);
-        entry.noteSent(version, visit.sameSince);
+        if (kind === 'read') this.#noteClaim(tracked, entry, version);
+        entry.noteSent(version, tracked.sameSince);
       }
     }
-    if (this.#parts.onAccess !== undefined) this.#logAccess(visit, { kind, status, version, reason });
+    if (this.#parts.onAccess !== undefined) this.#logAccess(tracked, { kind, status, version, reason });
     return entry;
   }
 
@@ -167,17 +169,18 @@ export class Recorder {
   }
 
   /** Notes a long poll or a stream that stays open. A long poll ends with `noteAnswer`, a stream with `release`. */
-  hold(visit: TrackedRequest, kind: 'wait' | 'stream'): void {
+  hold(tracked: TrackedRequest, kind: 'wait' | 'stream'): void {
     const { version } = this.#parts.feed;
-    const record = this.#log.recordFor(this.#nameOf(visit));
-    const entry = this.#enter(record, visit, pathOf(visit));
-    visit.entry = entry;
-    this.#parts.statuses.note(visit, { record, entry, status: HELD });
-    if (kind === 'stream') this.#logAccess(visit, { kind, status: 200, version, reason: null });
+    const record = this.#log.recordFor(this.#nameOf(tracked));
+    const entry = this.#enter(record, tracked, pathOf(tracked));
+    tracked.entry = entry;
+    this.#parts.statuses.note(tracked, { record, entry, status: HELD });
+    if (kind === 'stream') this.#logAccess(tracked, { kind, status: 200, version, reason: null });
     if (entry === null) return;
-    this.#noteClaim(visit, entry, version);
-    entry.open = withItem<OpenRequest>(entry.open, visit);
+    this.#noteClaim(tracked, entry, version);
+    entry.open = withItem<OpenRequest>(entry.open, tracked);
     entry.kind = kind;
+    // While a long poll is open, the entry goes on showing the previous response, if there was one.
     if (kind === 'wait' && entry.status !== 0) return;
     entry.version = version;
     entry.status = kind === 'stream' ? 200 : 0;
@@ -186,23 +189,23 @@ export class Recorder {
   }
 
   /** Notes what a stream has sent so far, before its next event. */
-  noteProgress(visit: TrackedRequest): void {
-    const { entry, sentVersion } = visit;
+  noteProgress(tracked: TrackedRequest): void {
+    const { entry, sentVersion } = tracked;
     if (entry == null) return;
     entry.noteSent(sentVersion, null);
-    this.#parts.statuses.review(visit, entry);
+    this.#parts.statuses.review(tracked, entry);
   }
 
   /** Notes the end of a request that `hold` has noted. Returns its entry. */
-  release(visit: TrackedRequest): PathEntry | null {
-    const { entry } = visit;
-    this.#parts.statuses.release(visit);
+  release(tracked: TrackedRequest): PathEntry | null {
+    const { entry } = tracked;
+    this.#parts.statuses.release(tracked);
     if (entry == null) return null;
     entry.mayRepeat = false;
-    entry.noteSent(visit.sentVersion, null);
+    entry.noteSent(tracked.sentVersion, null);
     entry.version = Math.max(entry.version, entry.sentVersion);
     entry.time = this.#log.now();
-    entry.open = withoutItem<OpenRequest>(entry.open, visit);
+    entry.open = withoutItem<OpenRequest>(entry.open, tracked);
     return entry;
   }
 
@@ -220,10 +223,10 @@ export class Recorder {
   }
 
   /** Finds or creates the entry of a request, and counts the request in it. */
-  #enter(record: ClientRecord | null, visit: TrackedRequest, path: string): PathEntry | null {
-    const entry = record && this.#log.entryFor(record, visit.request.method, path);
+  #enter(record: ClientRecord | null, tracked: TrackedRequest, path: string): PathEntry | null {
+    const entry = record && this.#log.entryFor(record, tracked.request.method, path);
     if (record === null || entry === null) return null;
-    noteTokenAndProxy(entry, visit);
+    noteTokenAndProxy(entry, tracked);
     record.endRepeat(entry);
     entry.count += 1;
     entry.time = this.#log.now();
@@ -231,17 +234,22 @@ export class Recorder {
     return entry;
   }
 
-  /** Returns the reason for an error. The reason for a 404 is reused until the client's profile changes. */
-  #explain(visit: TrackedRequest, error: ErrorResponse): string {
+  /**
+   * Returns the reason for an error. The reason for a 404 is reused until the client's profile (its mapping, rules and
+   * boot files) changes.
+   */
+  #explain(tracked: TrackedRequest, error: ErrorResponse): string {
     const { answer, isWithdrawn, record, entry } = error;
-    const isOfProfile =
+    const dependsOnlyOnProfile =
       answer.status === STATUS_OF.notFound &&
       !isWithdrawn &&
       record !== null &&
       record.category.type !== 'nobody';
-    const isKnown = isOfProfile && entry?.reasonRevision === record.revision;
-    if (entry !== null) entry.reasonRevision = isOfProfile ? record.revision : 0;
-    return (isKnown ? entry.reason : null) ?? this.#log.intern(shortened(this.#findReason(visit, error)));
+    const isReasonCached = dependsOnlyOnProfile && entry?.reasonRevision === record.revision;
+    if (entry !== null) entry.reasonRevision = dependsOnlyOnProfile ? record.revision : 0;
+    return (
+      (isReasonCached ? entry.reason : null) ?? this.#log.intern(shortened(this.#findReason(tracked, error)))
+    );
   }
 
   #findReason(
@@ -266,15 +274,15 @@ export class Recorder {
   }
 
   #logAccess(
-    visit: TrackedRequest,
+    tracked: TrackedRequest,
     { reason, ...outcome }: Pick<AccessEntry, 'kind' | 'status' | 'version' | 'reason'>,
   ): void {
-    const { request, caller, requestId } = visit;
+    const { request, caller, requestId } = tracked;
     this.#parts.onAccess?.({
       client: caller?.client ?? null,
       peer: this.#peerOf(request),
       method: request.method,
-      path: asText(pathOf(visit)),
+      path: asText(pathOf(tracked)),
       ...outcome,
       reason: reason && asText(reason),
       requestId,
@@ -289,21 +297,24 @@ interface ErrorResponse {
   readonly entry: PathEntry | null;
 }
 
-/** Copies the token flag and the proxy of a request into its entry. Returns whether the proxy has changed. */
+/**
+ * Copies into the entry whether the request has a session token, and its proxy. Returns whether the proxy has changed.
+ */
 function noteTokenAndProxy(entry: PathEntry, { request, caller }: TrackedRequest): boolean {
   const via = caller?.via;
   const proxy = via === 'proxy' ? (request.peerAddress ?? null) : via === 'neutron' ? NEUTRON : null;
   // Each connection has its own copy of the address string. Keeping the entry's equal string avoids garbage in V8's old
   // generation.
-  const isOther = entry.proxy !== proxy;
-  if (isOther) entry.proxy = proxy;
+  const isNewProxy = entry.proxy !== proxy;
+  if (isNewProxy) entry.proxy = proxy;
   entry.hasToken = hasToken(request);
-  return isOther;
+  return isNewProxy;
 }
 
 /** Whether the client now has the state of its path at the version of the answer. A 404 shows a deletion. */
 function showsState({ request }: TrackedRequest, { status, version }: Answer): boolean {
   if (request.method !== 'GET' || version === null) return false;
+  // A 304 for `If-None-Match: *` says only that something exists, not that the client has it.
   if (status === 304) return readEtags(request.header('if-none-match') ?? '').type !== 'any';
   return status === 200 || status === STATUS_OF.notFound;
 }

@@ -2,7 +2,7 @@ import type { RefusalCause } from '../../client/delivery-guests.ts';
 
 /** A guest counts as served or refused for this long after its last request. */
 export const RECENT_MS = 10 * 60_000;
-/** A refusal counts once the guest has had this long to get a token, or to ask another node. */
+/** A refusal counts once the guest has had this long to get a session token, or to ask another node. */
 const GRACE_MS = 5000;
 /**
  * These causes count only if the guest keeps asking, and only for `TRANSIENT_RECENT_MS` after its last request. A guest
@@ -28,10 +28,14 @@ export interface GuestStatus {
 export class Refusal {
   /** The cause of the last refusal. */
   cause: RefusalCause;
-  /** The number of waits and streams that are open, but will get no data. */
+  /** The number of long polls and streams that are open, but will get no data. */
   open = 0;
+  /** The time of the last refusal. */
   #last: number;
-  /** The times of two refusals that are at least `GRACE_MS` apart. Both advance as more refusals arrive. */
+  /**
+   * The times of two refusals that are at least `GRACE_MS` apart. Both advance as more refusals arrive. For a guest
+   * that keeps asking, `#last` is never `GRACE_MS` old, but `#earlier` is.
+   */
   #earlier = NEVER;
   #later: number;
 
@@ -47,8 +51,11 @@ export class Refusal {
   }
 
   /**
-   * Returns the time of the latest lasting refusal, or `NEVER`. A refusal is lasting once it is `GRACE_MS` old. It
-   * counts unless some node has served the guest after that time.
+   * Returns the time of the latest lasting refusal, or `NEVER`. A refusal is lasting once it is `GRACE_MS` old. The
+   * guest counts as refused unless some node has served it after that time.
+   * - An open request that gets no data is refused all the time.
+   * - A transient cause needs two refusals that are `GRACE_MS` apart, and ends soon after the last one.
+   * - For any other cause, one refusal counts until it is `RECENT_MS` old.
    */
   lastingAt(now: number): number {
     if (this.open > 0) return now - this.#later >= GRACE_MS ? now - GRACE_MS : this.#earlier;

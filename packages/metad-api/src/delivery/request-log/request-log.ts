@@ -34,12 +34,13 @@ const REGISTERED: ClientCategory = { type: 'registered', group: '' };
 
 /**
  * The latest request of each client for each path, on the metadata ports of this node. It is in memory only. `Recorder`
- * writes it, and peer queries read it for all of delivery: the list of requests, host states, rollouts and reach.
+ * writes it, and the members query it for the list of requests, the states of hosts, rollouts and previews of writes.
  *
  * - A *record* (`ClientRecord`) belongs to one address, and has an *entry* (`PathEntry`) for each method and path.
  * - An address is *registered* if it has a host, a mapping or rules of its own. Otherwise it is in a range, or it is an
  *   unknown client. Each of these *categories* has its own `Quota`.
- * - An entry names no host. It belongs to the host that has the address if its version is not older than that binding.
+ * - An entry names no host. It belongs to the host that has the address, unless the host got the address at a later
+ *   version than that of the entry.
  *
  * No client ever evicts another one. So whatever is missing is known to be missing, which lets a rollout say "unknown"
  * instead of a wrong "complete". There are three such marks: a `Loss` for the whole node, an *overflow* for a range
@@ -50,6 +51,7 @@ export class RequestLog {
   loss: Loss | null = null;
   /** Called when an address no longer has a host, a mapping or rules. */
   onUnregistered: ((record: ClientRecord) => void) | null = null;
+  /** The reads that hosts made from addresses that they have since lost. */
   readonly former: FormerRecords;
   readonly #feed: ChangeFeed;
   readonly #profiles: ClientProfiles;
@@ -59,6 +61,7 @@ export class RequestLog {
   readonly #records = new Map<string, ClientRecord>();
   /** By group: when an address of that range, or an unknown client, was last turned away by the quota. */
   readonly #overflows = new Map<string, number>();
+  /** The texts that `intern` has returned. */
   readonly #texts = new Map<string, string>();
   /** The position of `#tidy` in the records. */
   #sweep = this.#records.values();
@@ -85,6 +88,7 @@ export class RequestLog {
     let after: number = parts.feed.publishedVersion;
     parts.feed.listenFirst((changes) => {
       for (const change of changes) {
+        // A reset does not list its changes, so any address may have got another owner.
         if (change.type === 'reset' && this.#records.size > 0)
           this.former.noteUntracked({ after, version: change.version });
         this.#follow(change);
@@ -98,7 +102,9 @@ export class RequestLog {
     return Math.floor(this.#clock.now());
   }
 
-  /** See `ChangeFeed.settledVersion`. 0 if there is none. */
+  /**
+   * The version of the state, or 0 while some of its changes are not published yet. See `ChangeFeed.settledVersion`.
+   */
   get settledVersion(): number {
     return this.#feed.settledVersion ?? 0;
   }
@@ -120,7 +126,7 @@ export class RequestLog {
   /** Finds or creates the record for a new request. Returns null if the quota is used up. */
   recordFor(client: string): ClientRecord | null {
     const known = this.#records.get(client);
-    if (known !== undefined && (known.epoch === this.#epoch || this.#maybeKeep(known))) return known;
+    if (known !== undefined && (known.epoch === this.#epoch || this.#maybeReclassify(known))) return known;
     this.#tidy();
     const category = this.#categoryOf(client);
     if (!this.#maybeAdmit(client, category)) return null;
@@ -179,14 +185,14 @@ export class RequestLog {
   }
 
   /** The time before which the requests of unregistered addresses have expired. */
-  get #oldest(): number {
+  get #expiryTime(): number {
     return this.now() - KEPT_MS;
   }
 
   /** Brings a record's category up to date. If the record has ended or expired, deletes it and returns false. */
   #maybeRenew(record: ClientRecord): boolean {
-    if (record.epoch !== this.#epoch && !this.#maybeKeep(record)) return false;
-    if (record.category.type === 'registered' || !record.isSilentSince(this.#oldest)) return true;
+    if (record.epoch !== this.#epoch && !this.#maybeReclassify(record)) return false;
+    if (record.category.type === 'registered' || !record.isSilentSince(this.#expiryTime)) return true;
     this.#delete(record);
     return false;
   }
@@ -211,18 +217,18 @@ export class RequestLog {
    * when the change is published, so that no guest's read pays for it.
    */
   #followOwners(view: StateView, records: readonly ClientRecord[], version: Version): void {
-    const moved = records.filter(
+    const withNewOwner = records.filter(
       ({ client }) => (view.registry().binding(client)?.since ?? version) >= version,
     );
-    if (moved.length === 0) return;
+    if (withNewOwner.length === 0) return;
     const machines = machinesBefore(view, version);
     if (machines === null) this.former.noteUntracked({ after: version - 1, version });
-    for (const record of moved) {
+    for (const record of withNewOwner) {
       const before = machines?.get(record.client);
       if (before === undefined) continue;
       this.#keepFormer(view, before.machine, record);
-      // A host that exists only by a mapping is known by its address. A new target of the key `node` does not make that
-      // address another machine.
+      // A host that exists only by the mapping key `node` is identified by its address. If the key gets a new target,
+      // the same guest is still at that address, so the record stays as it is.
       if (!before.isRegistered) continue;
       record.since = version;
       // The next owner of the address has not been served yet. Without a next owner, the address is an unknown client.
@@ -233,7 +239,7 @@ export class RequestLog {
 
   #keepFormer(view: StateView, machine: string, record: ClientRecord): void {
     record.isCopied = true;
-    this.former.tidy(view, this.#oldest);
+    this.former.tidy(view, this.#expiryTime);
     if (!this.former.maybeAdd(machine, record))
       this.former.noteUntracked({ after: 0, version: view.version() });
   }
@@ -254,22 +260,22 @@ export class RequestLog {
    * Moves a record to its present category, or deletes it and returns false. When an address stops being registered,
    * its record ends, unless it has an open request.
    */
-  #maybeKeep(record: ClientRecord): boolean {
+  #maybeReclassify(record: ClientRecord): boolean {
     const { client, category: before } = record;
     const category = this.#categoryOf(client);
-    const isSame = category.type === before.type && category.group === before.group;
+    const isSameCategory = category.type === before.type && category.group === before.group;
     const hasEnded =
-      !isSame && before.type === 'registered' && record.isSilentSince(Number.POSITIVE_INFINITY);
-    // The state is ahead of the published changes. Keep the record, because only the change tells whose reads these
-    // were.
+      !isSameCategory && before.type === 'registered' && record.isSilentSince(Number.POSITIVE_INFINITY);
+    // The change that unregistered the address may not be published yet. Keep the record until it is, because
+    // `#followOwners` needs the change to find the host whose reads these were.
     if (hasEnded && this.#feed.settledVersion === null) return true;
-    if (!isSame && before.type === 'registered') this.onUnregistered?.(record);
+    if (!isSameCategory && before.type === 'registered') this.onUnregistered?.(record);
     if (hasEnded && !record.isCopied) this.#feed.read((view) => this.#keepFormer(view, client, record));
-    if (hasEnded || (!isSame && !this.#maybeAdmit(client, category))) {
+    if (hasEnded || (!isSameCategory && !this.#maybeAdmit(client, category))) {
       this.#delete(record);
       return false;
     }
-    if (!isSame) this.#quota.giveBack(client, before);
+    if (!isSameCategory) this.#quota.giveBack(client, before);
     record.category = category;
     record.epoch = this.#epoch;
     record.revision += 1;
@@ -304,14 +310,14 @@ export class RequestLog {
       if (done || !this.#maybeRenew(record)) continue;
       // Otherwise the paths of earlier boots would use up the shared quota forever.
       while (record.size > ownPaths && this.#sharedPaths > sharedPaths / 2) {
-        if (!record.maybeDropOldest(this.#oldest)) break;
+        if (!record.maybeDropOldest(this.#expiryTime)) break;
         this.#sharedPaths -= 1;
       }
     }
   }
 }
 
-/** Whether the address has a host, a mapping or rules. Below feature level 3 the registry is empty. */
+/** Whether the address has a host, a mapping or rules. Below feature level 3 there are no hosts. */
 export function isRegistered(view: StateView, client: string): boolean {
   return view.grants().has(client) || view.registry().row('address', client) !== undefined;
 }

@@ -10,15 +10,18 @@ import type { Past } from './past.ts';
 import { at, findEnd } from './timeline.ts';
 
 /**
- * What a version does to the admission of a guest. `stricter`: some way of asking (through a proxy, through Neutron, or
- * without a token) is no longer served. `looser`: no way is lost, and a new one is served.
+ * What a version does to the admission of a guest. `stricter`: some way of asking (through a proxy, through OpenStack
+ * Neutron, or without a session token) is no longer served. `looser`: no way is lost, and a new one is served.
  */
 export type AdmissionEffect = 'stricter' | 'looser';
 
 /**
- * Checks a version that changes who is served: by session modes, a network's proxies, or Neutron. It evaluates the
- * token and the proxy of each recorded read under the settings before and after the version, with the `Admission` that
- * previews use.
+ * Checks the rollout of a version that changes which requests the metadata port admits: by session modes, a network's
+ * proxies, or Neutron. For example, a version makes session tokens required. A host whose last read had no token is
+ * then behind, until it reads with a token.
+ *
+ * The request log has the proxy of each read, and whether it had a session token. This class evaluates both under the
+ * settings before and after the version, with the `Admission` that previews use.
  */
 export class AdmissionCheck {
   /** The hosts whose session mode the version has changed. */
@@ -34,7 +37,11 @@ export class AdmissionCheck {
   constructor(past: Past) {
     const { timeline, scan } = past;
     const changed = (kind: 'session' | 'network') =>
-      new Set([...timeline.rows(kind)].flatMap(([name, changes]) => (timeline.isOwn(changes) ? name : [])));
+      new Set(
+        [...timeline.rows(kind)].flatMap(([name, changes]) =>
+          timeline.isChangedByVersion(changes) ? name : [],
+        ),
+      );
     this.hosts = changed('session');
     this.#networks = changed('network');
     this.#past = past;
@@ -44,8 +51,10 @@ export class AdmissionCheck {
     this.#present = this.#admissionAt(scan.version);
   }
 
-  /** Whether the version may concern guests besides `hosts`. */
-  get isWide(): boolean {
+  /**
+   * Whether the version may have changed settings of the cluster or of a network. These concern guests besides `hosts`.
+   */
+  get changesSharedSettings(): boolean {
     return this.#past.timeline.isSettingsOnly || this.#networks.size > 0;
   }
 
@@ -56,28 +65,34 @@ export class AdmissionCheck {
 
   /** Returns the strictest effect of the version on any address of a machine, or null if it has none. */
   effectOn(machine: Machine): AdmissionEffect | null {
-    if (!this.isWide && this.hosts.size === 0) return null;
+    if (!this.changesSharedSettings && this.hosts.size === 0) return null;
     const effects = clientsOf(machine).map((client) => this.effectOnGuest({ client, host: machine.name }));
     return effects.includes('stricter') ? 'stricter' : effects.includes('looser') ? 'looser' : null;
   }
 
   /** Returns the effect of the version on one guest, or null if it has none. `guest.client` may be a range. */
   effectOnGuest(guest: Guest): AdmissionEffect | null {
-    const [was, is] = [this.#before, this.#after].map((admission) => {
+    const [waysBefore, waysAfter] = [this.#before, this.#after].map((admission) => {
       const { proxies, neutron } = admission.network(networkNameOf(guest.client));
       const needsToken = admission.modeOf(guest) === 'required';
       // The session settings have no history. So assume that a version that changed only settings has introduced the
       // need for a token.
-      const isOpen = !needsToken || (admission === this.#before && this.#past.timeline.isSettingsOnly);
-      return [...proxies, ...(neutron ? ['through Neutron'] : []), ...(isOpen ? ['without a token'] : [])];
+      const servesWithoutToken =
+        !needsToken || (admission === this.#before && this.#past.timeline.isSettingsOnly);
+      return [
+        ...proxies,
+        ...(neutron ? ['through Neutron'] : []),
+        ...(servesWithoutToken ? ['without a token'] : []),
+      ];
     });
-    if (was?.some((way) => !is?.includes(way))) return 'stricter';
-    return is?.some((way) => !was?.includes(way)) ? 'looser' : null;
+    if (waysBefore?.some((way) => !waysAfter?.includes(way))) return 'stricter';
+    return waysAfter?.some((way) => !waysBefore?.includes(way)) ? 'looser' : null;
   }
 
   /**
-   * Checks the active reads of a machine on which the version has an effect. It is behind if the version refuses the
-   * way in which it asks, or if the version lets it in and it has not been served since.
+   * Checks the recent reads of a machine (a host, or an address without one) on which the version has an effect. The
+   * machine is behind if the version refuses its way of asking, or if the version lets it in and it has not been served
+   * since.
    */
   evaluate(machine: Machine, reads: readonly SeenRequest[]): DeliveryResult {
     const checked = new Set<string>();
@@ -93,23 +108,32 @@ export class AdmissionCheck {
     return proof === null ? { type: 'none' } : { type: 'sent', read: proof };
   }
 
+  /**
+   * Checks one read, by what the version does to its token and proxy:
+   * - Nothing: the read counts as `sent` if it was served at the version or later.
+   * - It locks the read out, or it lets the read in and the guest has not been served since: the guest is `behind`. If
+   *   a later version has reversed that effect, the guest is `superseded`.
+   */
   #evaluateRead(guest: Guest, read: SeenRequest): DeliveryResult {
     const { timeline, scan } = this.#past;
     const { tokenAndProxy, status, sentVersion, node } = read;
-    const isRefused = status === STATUS_OF.unauthorized && read.open === 0;
-    const served: DeliveryResult =
+    const got401 = status === STATUS_OF.unauthorized && read.open === 0;
+    const resultIfAdmitted: DeliveryResult =
       sentVersion >= timeline.version ? { type: 'sent', read } : { type: 'none' };
+    // A node of release 0.4.0 records neither token nor proxy, so only its response tells anything.
     if (tokenAndProxy === null) {
-      if (isRefused || served.type === 'sent') return isRefused ? { type: 'behind', read } : served;
+      if (got401 || resultIfAdmitted.type === 'sent')
+        return got401 ? { type: 'behind', read } : resultIfAdmitted;
       return { type: 'unknown', read, reason: `node ${node} does not tell how it asks; upgrade that node` };
     }
     const refuses = (admission: Admission): boolean => admission.refusal(guest, tokenAndProxy) !== null;
     const wasRefused = !timeline.isSettingsOnly && refuses(this.#before);
     const isLockedOut = !wasRefused && refuses(this.#after);
     const isLetIn = wasRefused && !refuses(this.#after);
-    // `Admission` takes any token for valid. So a real 401 still puts the guest behind: its token may be invalid.
-    if (!isLockedOut && !isLetIn) return isRefused && !wasRefused ? { type: 'behind', read } : served;
-    if (isLetIn && served.type === 'sent') return served;
+    // `Admission` takes any session token for valid, but the real one may not be. So a real 401 puts the guest behind
+    // even if the settings admit the read.
+    if (!isLockedOut && !isLetIn) return got401 && !wasRefused ? { type: 'behind', read } : resultIfAdmitted;
+    if (isLetIn && resultIfAdmitted.type === 'sent') return resultIfAdmitted;
     const stillHolds = (version: number): boolean => refuses(this.#admissionAt(version)) === isLockedOut;
     const reason = this.#present.refusal(guest, tokenAndProxy);
     if ((reason !== null) === isLockedOut) return { type: 'behind', read, ...(reason && { reason }) };

@@ -19,9 +19,12 @@ type MissedChange = Exclude<DeliveryResult, { type: 'sent' | 'none' }>;
 type IsActive = (read: SeenRequest) => boolean;
 
 /**
- * Checks whether one machine says that it has applied the changes of a version. A claim at a version is like a response
- * at that version, so this class hands `DeliveryCheck` the claims in place of the responses. Undos, layers and moved
- * addresses then need no second model.
+ * Checks whether one machine (a host, or an address without one) says that it has applied the changes of a version. A
+ * guest says so with a *claim* in a later read: `GET /self?applied=41`, or `?failed=41&step=check`.
+ *
+ * A claim for version 41 proves the same as a response at version 41, only about applying instead of sending. So this
+ * class hands `DeliveryCheck` the claimed versions in place of the sent ones. All that `DeliveryCheck` knows about
+ * undos, merged paths and moved addresses then holds for claims too.
  */
 export class AppliedCheck {
   readonly #change: VersionChange;
@@ -30,28 +33,31 @@ export class AppliedCheck {
   /** Leads from each read that `#asIfSent` has made to the real read. */
   readonly #originals = new Map<SeenRequest, SeenRequest>();
   /** The reads, with the applied versions in place of the sent ones. */
-  readonly #applied: readonly SeenRequest[];
-  readonly #ofAll: DeliveryCheck;
+  readonly #appliedReads: readonly SeenRequest[];
+  /** Checks the claims of all paths together. */
+  readonly #checkOfAllPaths: DeliveryCheck;
 
   constructor(change: VersionChange, machine: Machine, reads: readonly SeenRequest[]) {
     this.#change = change;
     this.#machine = machine;
     this.#reads = reads;
-    this.#applied = reads.map((read) => this.#asIfSent(read, this.#appliedBy(read)));
-    this.#ofAll = this.#checkOf(this.#applied);
+    this.#appliedReads = reads.map((read) => this.#asIfSent(read, this.#appliedBy(read)));
+    this.#checkOfAllPaths = this.#checkOf(this.#appliedReads);
   }
 
   /**
-   * Checks the claims of the machine. A path that has claims is checked by those alone, because one template may fail
-   * with a value that another has applied. For a path without claims, such as that of a boot script, the claims of any
-   * path count.
+   * Checks the claims of the machine. A path that has claims is checked by its own claims alone: the guest may render
+   * one template from each path, and one template may fail with a value that another has applied. For a path without
+   * claims, such as that of a boot script, the claims of all paths count.
    */
   *evaluate(isActive: IsActive): Steps<AppliedResult> {
     const paths = new Set(
       this.#reads.flatMap((read) => (read.claims || isFromOldNode(read) ? read.path : [])),
     );
-    const checks = [...paths].map((path) => this.#checkOf(this.#applied.filter((one) => one.path === path)));
-    if (this.#reads.some(({ path }) => !paths.has(path))) checks.push(this.#ofAll);
+    const checks = [...paths].map((path) =>
+      this.#checkOf(this.#appliedReads.filter((one) => one.path === path)),
+    );
+    if (this.#reads.some(({ path }) => !paths.has(path))) checks.push(this.#checkOfAllPaths);
     let [miss, proof]: [MissedChange | null, SeenRequest | null] = [null, null];
     for (const check of checks) {
       const found = yield* check.evaluate((read) => isActive(this.#originalOf(read)));
@@ -69,27 +75,32 @@ export class AppliedCheck {
   }
 
   /** Whether the machine has applied every change that it can see. */
-  hasAll(): Steps<boolean> {
-    return this.#ofAll.hasAll();
+  hasAllChanges(): Steps<boolean> {
+    return this.#checkOfAllPaths.hasAllChanges();
   }
 
   isConcerned(): Steps<boolean> {
-    return this.#ofAll.isConcerned();
+    return this.#checkOfAllPaths.isConcerned();
   }
 
   /**
-   * Returns a failure if the last claim for a path is one, and is for an answer that has the version's changes.
-   * Otherwise null.
+   * Returns `failed` if the guest's last claim for this path reports a failure, and the answer that it failed to apply
+   * has the version's changes. Otherwise null.
    */
   *#findFailure(path: string): Steps<AppliedResult | null> {
     for (const read of this.#reads) {
       const claim = read.claims?.latest;
       if (read.path !== path || claim === undefined || 'applied' in claim) continue;
       const { failed, step } = claim;
-      const isPast = (other: SeenRequest): boolean => versionAt(other) > failed || isLater(other, read);
-      if (this.#sameReadsAs(read).some(isPast)) continue;
-      const tried = this.#asIfSent(read, { ...NO_ANSWERS, sentVersion: failed, sameSince: failed });
-      const { type } = yield* this.#checkOf([tried]).evaluate(() => true);
+      const hasNewerClaim = (other: SeenRequest): boolean =>
+        lastClaimedVersion(other) > failed || hasClaimedAfter(other, read);
+      if (this.#sameReadsAs(read).some(hasNewerClaim)) continue;
+      const asIfFailedWasSent = this.#asIfSent(read, {
+        ...NO_ANSWERS,
+        sentVersion: failed,
+        sameSince: failed,
+      });
+      const { type } = yield* this.#checkOf([asIfFailedWasSent]).evaluate(() => true);
       if (type === 'sent') return { type: 'failed', read, step };
     }
     return null;
@@ -102,34 +113,35 @@ export class AppliedCheck {
   *#explain(miss: MissedChange, isActive: IsActive): Steps<AppliedResult> {
     const { read } = miss;
     const sameReads = this.#sameReadsAs(read);
-    const ofOldNode = sameReads.find((one) => isFromOldNode(one) && isActive(one));
-    if (ofOldNode !== undefined)
+    const readAtOldNode = sameReads.find((one) => isFromOldNode(one) && isActive(one));
+    if (readAtOldNode !== undefined)
       return {
         type: 'unknown',
-        read: ofOldNode,
-        reason: `node ${ofOldNode.node} records no claims; upgrade that node`,
+        read: readAtOldNode,
+        reason: `node ${readAtOldNode.node} records no claims; upgrade that node`,
       };
-    const newest = Math.max(...sameReads.map(versionAt));
-    // A guest that has been sent the version may still be applying it, although a later one has replaced it.
-    const hasMovedOn = miss.type === 'superseded' && newest >= this.#change.past.timeline.version;
+    const newestClaimed = Math.max(...sameReads.map(lastClaimedVersion));
+    // A superseded change is lost only once the guest has claimed the version or a later one. Until then, a guest that
+    // was sent the change may still be applying it.
+    const hasMovedOn = miss.type === 'superseded' && newestClaimed >= this.#change.past.timeline.version;
     if (miss.type === 'unknown' || hasMovedOn) return miss;
     const delivery = yield* this.#checkOf(this.#reads).evaluate(isActive);
     if (delivery.type !== 'sent' && delivery.type !== 'none') return delivery;
     const reason =
-      newest === 0
+      newestClaimed === 0
         ? 'it has never said what it applies of this path'
-        : `its last claim is for version ${newest}`;
+        : `its last claim is for version ${newestClaimed}`;
     return { type: 'unapplied', read, reason };
   }
 
   /**
-   * Returns the versions that the guest has applied for a read, without those that it has since taken back at another
-   * node.
+   * Returns the versions that the guest has claimed to have applied for a read. A later claim at another node can take
+   * some of them back: see `appliedAfter`.
    */
   #appliedBy(read: SeenRequest): AnswerVersions {
     if (read.claims === null) return NO_ANSWERS;
     const later = this.#sameReadsAs(read).flatMap((one): Claim | [] =>
-      one.claims !== null && isLater(one, read) ? one.claims.latest : [],
+      one.claims !== null && hasClaimedAfter(one, read) ? one.claims.latest : [],
     );
     return later.reduce<AnswerVersions>(appliedAfter, read.claims);
   }
@@ -167,11 +179,11 @@ function isFromOldNode({ tokenAndProxy }: SeenRequest): boolean {
 }
 
 /** Returns the version of a read's last claim, or 0 if it has none. */
-function versionAt({ claims }: SeenRequest): number {
+function lastClaimedVersion({ claims }: SeenRequest): number {
   return claims === null ? 0 : claimedVersion(claims.latest);
 }
 
 /** Whether the first read has certainly made its last claim after the second. */
-function isLater({ claims, uncertaintyMs }: SeenRequest, other: SeenRequest): boolean {
+function hasClaimedAfter({ claims, uncertaintyMs }: SeenRequest, other: SeenRequest): boolean {
   return claims !== null && other.claims !== null && claims.time - uncertaintyMs > other.claims.time + 1;
 }

@@ -5,8 +5,8 @@ import { belowSelf, findMapped, type MappedKey, SELF } from '../../view/mapping.
 import { isDocument } from './past.ts';
 
 /**
- * A request whose answer is compared across a transition. The client had the profile `before` and has the profile
- * `after`. They are the same object if the profile has not changed.
+ * A request whose answers before and after a version are compared. The client had the profile (mapping, rules and boot
+ * files) `before`, and has the profile `after`. They are the same object if the profile has not changed.
  */
 export interface ComparedRequest {
   readonly path: string;
@@ -22,31 +22,40 @@ export function keysOf({ path, before, after }: ComparedRequest): string[] {
 }
 
 /**
- * Splits a request into parts: smaller requests that together show the same data. Each part can be compared by itself,
- * and may have been sent by itself. A part on which both profiles agree has the same profile as `before` and `after`.
- * If the profile is unchanged, the root as a part stands for everything but `/self`.
+ * Splits a request into parts: smaller requests that together show the same data. With the mapping keys `node` and
+ * `role`, the parts of `/self` are `/self/node` and `/self/role`. Each part can be compared by itself, and may have
+ * been sent by itself.
+ *
+ * A part on which both profiles agree gets one profile as `before` and `after`. If the profile is unchanged, the root
+ * as a part stands for everything but `/self`.
  */
 export function split(request: ComparedRequest): ComparedRequest[] {
   const { path, before, after } = request;
   if (path === ROOT) {
-    const direct = before === after ? [request] : branchesOf(request);
-    return direct === null ? [request] : [...split({ ...request, path: SELF }), ...direct];
+    const partsOutsideSelf = before === after ? [request] : branchesOf(request);
+    return partsOutsideSelf === null
+      ? [request]
+      : [...split({ ...request, path: SELF }), ...partsOutsideSelf];
   }
-  const [was, is] = [before, after].map(({ mapping }) =>
+  const [mappedBefore, mappedAfter] = [before, after].map(({ mapping }) =>
     isAtOrBelow(path, SELF) ? findMapped(mapping, belowSelf(path)) : null,
   );
-  // A group of mapping keys shows even while it is empty. So a request can be split by keys only if the groups are
-  // unchanged.
-  if (was?.type !== 'group' || is?.type !== 'group' || groupsOf(was.keys) !== groupsOf(is.keys))
+  // A group is a branch of the mapping, such as `a` for the keys `a/b` and `a/c`. It shows in the answer even if its
+  // keys have no data, and no single key would reveal that. So a request is split only if the groups are unchanged.
+  if (
+    mappedBefore?.type !== 'group' ||
+    mappedAfter?.type !== 'group' ||
+    groupsOf(mappedBefore.keys) !== groupsOf(mappedAfter.keys)
+  )
     return [partAt(path, request)];
-  return [...new Set([...is.keys, ...was.keys].map(({ key }) => key))].map((key) =>
+  return [...new Set([...mappedAfter.keys, ...mappedBefore.keys].map(({ key }) => key))].map((key) =>
     partAt(path + key, request),
   );
 }
 
 function partAt(path: string, { before, after }: ComparedRequest): ComparedRequest {
-  const isSame = before === after || new Set(keysOf({ path, before, after })).size === 1;
-  return { path, before: isSame ? after : before, after };
+  const profilesAgree = before === after || new Set(keysOf({ path, before, after })).size === 1;
+  return { path, before: profilesAgree ? after : before, after };
 }
 
 /**
@@ -57,10 +66,12 @@ function branchesOf(request: ComparedRequest): ComparedRequest[] | null {
   const { before, after } = request;
   if (before.access === null || after.access === null) return null;
   const branches = new Set([...before.access.searchPaths(ROOT), ...after.access.searchPaths(ROOT)]);
-  const isOwn = (path: string): boolean =>
+  const isReadableByPath = (path: string): boolean =>
     path !== ROOT && !isAtOrBelow(path, SELF) && !isDocument(before, path) && !isDocument(after, path);
-  const hasSelf = (before.mapping === null) === (after.mapping === null);
-  return hasSelf && [...branches].every(isOwn) ? [...branches].map((path) => partAt(path, request)) : null;
+  const agreeOnSelf = (before.mapping === null) === (after.mapping === null);
+  return agreeOnSelf && [...branches].every(isReadableByPath)
+    ? [...branches].map((path) => partAt(path, request))
+    : null;
 }
 
 function groupsOf(keys: readonly MappedKey[]): string {

@@ -21,13 +21,16 @@ export type DeliveryResult =
   | { readonly type: 'behind'; readonly read: SeenRequest; readonly reason?: string }
   /** Like `behind`, and a later version has replaced the change. `findLater` finds that version, which is costly. */
   | { readonly type: 'superseded'; readonly read: SeenRequest; findLater(): Steps<number> }
+  /** The machine may have been sent the change, but the logs or the history can't tell. */
   | {
       readonly type: 'unknown';
       readonly read: SeenRequest;
       readonly reason: string;
       findLater?(): Steps<number>;
     }
+  /** No active read lacks a change, and this read was sent one. */
   | { readonly type: 'sent'; readonly read: SeenRequest }
+  /** No active read lacks a change, and no read was sent one. */
   | { readonly type: 'none' };
 
 /** One response that a machine was sent for a read, with the version of the state that it showed. */
@@ -62,12 +65,18 @@ const BOOT_PATHS = [
 ];
 
 /**
- * Checks whether one machine was sent the changes of a version. The code that ends long polls decides whether the
- * version concerns a request. Each difference in the answer must then be in some response: for any path, to any address
- * of the machine, from any node.
+ * Checks whether one machine (a host, or an address without one) was sent the changes of "the version", which is the
+ * version whose rollout is checked. Each *read* of the machine is its latest request for one path at one node.
  *
- * Usually a later response for the same path settles this, and no value is read. Only otherwise are the old and the new
- * answer compared.
+ * For example, version 41 sets `/roles/web/release` to 2, and the machine's mapping shows that value in `/self`. The
+ * machine read `/self` at version 40, so the answer to that read has one *difference*. Any response that shows the 2
+ * proves delivery: for any path, to any address of the machine, from any node.
+ * - A response for `/self` at version 41 or later settles it, if no later version has touched the value. This is the
+ *   usual case, and no value is read. Only otherwise are the old and the new answer compared.
+ * - A response for `/roles/web/release` at version 45 counts too, if the value was still 2.
+ * - A response with a later value, such as 3, does not count. The machine is then superseded.
+ *
+ * The version may also change a *profile*: the mapping, rules and boot files of an address.
  */
 export class DeliveryCheck {
   readonly #change: VersionChange;
@@ -76,7 +85,7 @@ export class DeliveryCheck {
   /** Newest first. */
   readonly #reads: readonly SeenRequest[];
   /** The profiles of the addresses whose profile is the same throughout the timeline. */
-  readonly #steady = new Map<string, ClientProfile>();
+  readonly #constantProfiles = new Map<string, ClientProfile>();
   #responses: readonly SentResponse[] | null = null;
   /** A read that was sent a difference. */
   #proof: SeenRequest | null = null;
@@ -88,23 +97,26 @@ export class DeliveryCheck {
     this.#reads = reads.toSorted((a, b) => b.time - a.time);
   }
 
-  /** Checks all reads of the machine. Only an active read can put the machine behind, but any read can prove delivery. */
+  /**
+   * Checks all reads of the machine. Only an active (open or recent) read can put the machine behind, but any read can
+   * prove delivery.
+   */
   *evaluate(isActive: (read: SeenRequest) => boolean): Steps<DeliveryResult> {
     const checked = new Set<string>();
     for (const read of this.#reads) {
       const client = successorOf(this.#machine, read.client);
-      const counts = isActive(read);
-      const key = `${counts} ${client}${read.path}`;
+      const isReadActive = isActive(read);
+      const key = `${isReadActive} ${client}${read.path}`;
       if (checked.has(key)) continue;
       checked.add(key);
       const miss = yield* this.#findMiss(client, read.path, this.#responsesThatCount(read));
-      if (miss !== null && counts) return yield* this.#explain(miss, read);
+      if (miss !== null && isReadActive) return yield* this.#explain(miss, read);
     }
     return this.#proof === null ? { type: 'none' } : { type: 'sent', read: this.#proof };
   }
 
   /** Whether the machine was sent every change that it can see. Then no lost request can put it behind. */
-  *hasAll(): Steps<boolean> {
+  *hasAllChanges(): Steps<boolean> {
     const { hasUnknownChanges } = this.#past.timeline;
     for (const client of clientsOf(this.#machine)) {
       const cases = this.#casesOf(client, ROOT);
@@ -118,8 +130,9 @@ export class DeliveryCheck {
   }
 
   /**
-   * Proves `hasAll` for most hosts at a fraction of its cost. If the profile is the same and has no layers, the differences in
-   * any answer are the changed leaves. False means only that this proof fails.
+   * Proves `hasAllChanges` for most hosts at a fraction of its cost. It applies if there is only one case, the profile is
+   * unchanged, and no mapping key merges several paths (has *layers*). Then the differences in any answer are just the
+   * changed leaves. False means only that this proof fails.
    */
   *#hasEveryLeaf([only, other]: readonly RequestCase[]): Steps<boolean> {
     if (only === undefined || other !== undefined) return false;
@@ -148,7 +161,7 @@ export class DeliveryCheck {
     const cases = clientsOf(this.#machine).flatMap((client) => this.#casesOf(client, SELF));
     for (const { request, transition } of cases) {
       const { before, after } = request;
-      if (before !== after || (yield* transition.wouldEndWait(request))) return true;
+      if (before !== after || (yield* transition.wouldEndLongPoll(request))) return true;
       const scope = scopeOf(after, SELF);
       const isUnmapped = (leaf: string): boolean => !scope.merges(leaf);
       if (after.access && (yield* transition.leaves.some(after.access, ROOT, isUnmapped))) return true;
@@ -159,12 +172,15 @@ export class DeliveryCheck {
   /** Finds a difference in the answer for `path` that none of the responses shows. Returns null if all were sent. */
   *#findMiss(client: string, path: string, responses: readonly SentResponse[]): Steps<MissedChange | null> {
     if (this.#past.scan.meter.shouldYieldAfter(PROFILE_LEAVES)) yield;
-    for (const whole of this.#casesOf(client, path)) {
-      const { request, transition } = whole;
-      // Most versions change only data, and most hosts repeat their request. Then nothing needs to be split.
-      const isSame = request.before === request.after;
-      if (isSame && !(yield* transition.wouldEndWait(request))) continue;
-      const isSent = isSame && this.#findIntact(whole, responsesCovering(request, responses)) !== undefined;
+    for (const wholeCase of this.#casesOf(client, path)) {
+      const { request, transition } = wholeCase;
+      // Most versions change only data, and most hosts repeat their request. Then one response covers the whole
+      // request, and it need not be split into parts.
+      const hasSameProfile = request.before === request.after;
+      if (hasSameProfile && !(yield* transition.wouldEndLongPoll(request))) continue;
+      const isSent =
+        hasSameProfile &&
+        this.#findIntactResponse(wholeCase, responsesCovering(request, responses)) !== undefined;
       for (const part of isSent ? [request] : yield* transition.partsOf(request)) {
         const miss = yield* this.#findMissIn({ client, request: part, transition }, responses);
         if (miss !== null) return miss;
@@ -173,27 +189,30 @@ export class DeliveryCheck {
     return null;
   }
 
-  /** Like `#findMiss`, for one part of a request. */
+  /**
+   * Like `#findMiss`, for one part of a request. Two shortcuts need no values: an intact response proves delivery, and
+   * a machine without any response since the version is behind. Otherwise each difference is sought in the responses.
+   */
   *#findMissIn(part: RequestCase, responses: readonly SentResponse[]): Steps<MissedChange | null> {
     const { client, request, transition } = part;
-    const whole = responsesCovering(request, responses);
-    const intact = this.#findIntact(part, whole);
-    // Whether ending a long poll means that the answer has changed. That is not so for a document: a long poll for it
-    // ends with each change of the files from which it is made.
-    const isCertain = !isDocument(request.after, request.path) || this.#past.timeline.hasUnknownChanges;
-    if (isCertain) this.#proof ??= whole[0]?.read ?? null;
-    if (isCertain && intact !== undefined) return null;
+    const coveringResponses = responsesCovering(request, responses);
+    const intactResponse = this.#findIntactResponse(part, coveringResponses);
+    // The version would end a long poll for this part. That counts as a change of the answer, except for a cloud-init
+    // document: its long poll ends with each change of the files from which it is made, even if its text stays.
+    const countsAsChanged = !isDocument(request.after, request.path) || this.#past.timeline.hasUnknownChanges;
+    if (countsAsChanged) this.#proof ??= coveringResponses[0]?.read ?? null;
+    if (countsAsChanged && intactResponse !== undefined) return null;
     if (
-      isCertain &&
+      countsAsChanged &&
       responses.length === 0 &&
-      this.#steady.has(client) &&
+      this.#constantProfiles.has(client) &&
       transition.isUntouchedSince(request)
     )
       return { ...part, difference: null };
     let miss: MissedChange | null = null;
     const check = this;
-    yield* transition.someDifference(request, whole[0]?.moment, function* (difference) {
-      const response = intact ?? (yield* check.#findResponse(difference, part, responses));
+    yield* transition.someDifference(request, coveringResponses[0]?.moment, function* (difference) {
+      const response = intactResponse ?? (yield* check.#findResponse(difference, part, responses));
       if (response === undefined) miss = { ...part, difference };
       else check.#proof ??= response.read;
       return response === undefined;
@@ -201,14 +220,18 @@ export class DeliveryCheck {
     return miss;
   }
 
-  /** Finds, among responses that cover the whole request, one that has the answer as the version left it. */
-  #findIntact(
+  /**
+   * Finds an *intact* response: one that covers the whole request, and has the version's changes as the version left
+   * them. Any covering response is intact if no later version has touched those changes. Otherwise only a response of
+   * the version itself is.
+   */
+  #findIntactResponse(
     { request, transition }: RequestCase,
-    whole: readonly SentResponse[],
+    coveringResponses: readonly SentResponse[],
   ): SentResponse | undefined {
-    if (whole.length === 0 || transition.isUntouchedSince(request)) return whole[0];
+    if (coveringResponses.length === 0 || transition.isUntouchedSince(request)) return coveringResponses[0];
     const isOfVersion = ({ version }: SentResponse): boolean => version === this.#past.timeline.version;
-    return transition === this.#change.asWritten ? whole.find(isOfVersion) : undefined;
+    return transition === this.#change.asWritten ? coveringResponses.find(isOfVersion) : undefined;
   }
 
   *#findResponse(
@@ -221,7 +244,13 @@ export class DeliveryCheck {
     return undefined;
   }
 
-  /** Decides whether a missed change makes the machine behind, superseded or unknown. */
+  /**
+   * Decides what a missed change means for the machine:
+   * - `behind`: the present answer still has the change, so the machine can get it by asking again.
+   * - `superseded`: a later version has replaced the change.
+   * - `unknown`: the machine was sent a later version that can't be compared, or its node may have forgotten the
+   *   response that had the change.
+   */
   *#explain(miss: MissedChange, read: SeenRequest): Steps<DeliveryResult> {
     const { client, request, difference } = miss;
     const { timeline, scan } = this.#past;
@@ -235,8 +264,9 @@ export class DeliveryCheck {
     )
       return unknown("it was sent a later version, which can't be compared with this one");
     if (difference?.type !== 'value') return { type: 'behind', read };
-    // First try the data of each version with the request's own profile: a host that came later never had the profile
-    // of that time.
+    // Later data or a later profile may have replaced the change. First vary only the data, and keep the request's
+    // profile. That order matters for a host that was created after the version: it had no profile at the versions
+    // before its creation, so the second search could blame one of those versions.
     for (const profileAt of [() => request.after, (moment: Moment) => this.#profileAt(client, moment)]) {
       const showsAt = (version: number): Steps<boolean> =>
         showsDifference(
@@ -247,9 +277,9 @@ export class DeliveryCheck {
         );
       if (yield* showsAt(scan.version)) continue;
       const findLater = () => findEnd(timeline.version, scan.version, showsAt);
-      const unsure = related.find((one) => mayHaveHad(one, timeline.version));
-      if (unsure === undefined) return { type: 'superseded', read, findLater };
-      const reason = `it was sent a later version, and node ${unsure.node} has not kept the earlier ones`;
+      const incompleteRead = related.find((one) => mayHaveHad(one, timeline.version));
+      if (incompleteRead === undefined) return { type: 'superseded', read, findLater };
+      const reason = `it was sent a later version, and node ${incompleteRead.node} has not kept the earlier ones`;
       return { type: 'unknown', read, reason, findLater };
     }
     return { type: 'behind', read };
@@ -263,27 +293,27 @@ export class DeliveryCheck {
     const { asWritten, asOfNow, moments } = this.#change;
     const { profiles, timeline } = this.#past;
     const after = this.#profileAt(client, asWritten.after);
-    const isNew =
+    const isNewAddress =
       !profiles.hasAddress(this.#machine, client, timeline.version - 1) &&
       profiles.hasAddress(this.#machine, client, timeline.version);
     const before = this.#profileAt(client, moments.before);
     // Before the version gave it this address, the machine may have asked from it as an unknown client, or as the guest
     // of a range.
-    const earlier = isNew
+    const profilesBefore = isNewAddress
       ? new Set([NO_PROFILE, profiles.ofRange(client, moments.before), before])
       : [before];
-    const cases = [...earlier].map((one) => ({
+    const cases = [...profilesBefore].map((one) => ({
       client,
       transition: asWritten,
       request: { path, before: one, after },
     }));
     if (timeline.hasUnknownChanges) return cases;
     const present = this.#profileAt(client, moments.present);
-    const touchesLater = (): boolean =>
+    const seesLaterChanges = (): boolean =>
       [present, before].some((profile) =>
-        scopeOf(profile, path).interests.some((branch) => this.#past.data.later.mayBeIn(branch)),
+        scopeOf(profile, path).interests.some((branch) => this.#past.data.changedLater.mayBeIn(branch)),
       );
-    if (present !== after || (!this.#past.data.later.isEmpty && touchesLater())) {
+    if (present !== after || (!this.#past.data.changedLater.isEmpty && seesLaterChanges())) {
       const request = { path, before: this.#profileAt(client, moments.reverted), after: present };
       for (const transition of asOfNow) cases.push({ client, transition, request });
     }
@@ -292,8 +322,8 @@ export class DeliveryCheck {
 
   #profileAt(client: string, moment: Moment): ClientProfile {
     const { profiles } = this.#past;
-    const profile = this.#steady.get(client) ?? profiles.profileAt(this.#machine, client, moment);
-    if (profiles.isSteady(this.#machine, client)) this.#steady.set(client, profile);
+    const profile = this.#constantProfiles.get(client) ?? profiles.profileAt(this.#machine, client, moment);
+    if (profiles.hasConstantProfile(this.#machine, client)) this.#constantProfiles.set(client, profile);
     return profile;
   }
 
@@ -308,7 +338,8 @@ export class DeliveryCheck {
     for (const read of this.#reads) {
       const { client, path, sentVersion, earlierVersions } = read;
       const sameSince = read.sameSince ?? Math.min(sentVersion, scan.version);
-      // The last answer was the same at all versions between these two.
+      // The last answer was the same from `sameSince` to `sentVersion`, so it counts as sent at each version between.
+      // Take the two of those versions that are nearest to the checked version and to `last`.
       const ends = [timeline.version, last].map((end) => Math.max(sameSince, Math.min(sentVersion, end)));
       for (const version of new Set(ends.concat(earlierVersions ?? []))) {
         if (version < Math.max(timeline.version, read.since) || version > last) continue;
@@ -328,12 +359,12 @@ export class DeliveryCheck {
   #responsesThatCount(read: SeenRequest): readonly SentResponse[] {
     const { status, kind, open, sentVersion, time, uncertaintyMs, client } = read;
     // The time of a refusal, or of the end of a stream, is not that of the last state that was sent.
-    const hasState = open > 0 || (kind !== 'stream' && (status === 200 || status === 404));
-    if (!hasState || sentVersion === 0 || sentVersion >= this.#past.timeline.version)
+    const showedState = open > 0 || (kind !== 'stream' && (status === 200 || status === 404));
+    if (!showedState || sentVersion === 0 || sentVersion >= this.#past.timeline.version)
       return this.#allResponses();
-    const isLater = (other: SeenRequest): boolean =>
+    const mayBeLater = (other: SeenRequest): boolean =>
       other.client !== client || other.open > 0 || other.time + 1 >= time - uncertaintyMs;
-    return this.#allResponses().filter((response) => isLater(response.read));
+    return this.#allResponses().filter((response) => mayBeLater(response.read));
   }
 }
 
@@ -348,7 +379,10 @@ function responsesCovering(
   return responses.filter((response) => response.profile === after && covers(response));
 }
 
-/** Whether the node may have forgotten a response with this version, or a little later. */
+/**
+ * Whether the node may have sent a response at this version or a little later, and no longer lists it. A node keeps the
+ * versions of only the last few different answers, and one of release 0.4.0 keeps no earlier ones.
+ */
 function mayHaveHad({ sentVersion, earlierVersions: kept }: SeenRequest, version: number): boolean {
   if (kept === null) return sentVersion > version;
   return kept.length === MAX_EARLIER_VERSIONS && (kept[0] ?? 0) > version;

@@ -3,10 +3,10 @@ import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { machineOf } from '../request-log/former-records.ts';
 import { CUT } from '../request-log/recorder.ts';
-import { isKnownByName, type Machine } from './machine.ts';
+import { isIdentifiedByHost, type Machine } from './machine.ts';
 import type { Past } from './past.ts';
 
-/** The reads of one machine on all nodes, and the marks of those that a node has dropped. */
+/** The reads of one machine on all nodes. `forgotten` notes where a node has dropped some, for lack of quota. */
 export interface MachineReads {
   readonly reads: readonly SeenRequest[];
   readonly forgotten: SeenClient['forgotten'];
@@ -14,13 +14,21 @@ export interface MachineReads {
 
 const PAGE_VERSIONS = 64;
 
-/** Finds the reads of a machine among those of all members, and tells why some may be missing. */
+/**
+ * Finds the reads of a machine (a host, or an address without one) in the request logs of all members, and tells why
+ * some may be missing. Such a *gap* has one of these causes:
+ * - A member has not answered, or has had a *loss*: it has restarted, was removed, or had no quota for an address.
+ * - The host may have had other addresses, and a node has not kept the reads from them (its *former records*).
+ * - A node has dropped reads of the machine, which asked for too many paths, or has cut a path that was too long.
+ */
 export class Evidence {
   readonly #past: Past;
   readonly #clusterRequests: ClusterRequests;
-  /** Losses before this time don't count, and reads before it put no host behind. In ms since 1970. */
+  /** In ms since 1970. Reads before this time put no host behind, so it does not matter if they are lost. */
   readonly #activeSince: number;
-  #endedIds: Set<string> | null = null;
+  /** The ids of the hosts that were removed at some time. Read when they are first needed. */
+  #removedHostIds: Set<string> | null = null;
+  /** Caches `#timeOf` by version. */
   readonly #times = new Map<number, number>();
 
   constructor(past: Past, clusterRequests: ClusterRequests, activeSince: number) {
@@ -29,6 +37,7 @@ export class Evidence {
     this.#activeSince = activeSince;
   }
 
+  /** Whether a read is open or recent, and so can put its machine behind. */
   readonly isActive = ({ open, time }: SeenRequest): boolean => open > 0 || time >= this.#activeSince;
 
   /** Asks all members for the requests of these machines. Pass the result to `of`. */
@@ -39,7 +48,7 @@ export class Evidence {
       if (name !== null && host !== null) former.push(machineOf(name, host));
       for (const client of machine.clients.keys()) {
         clients.push(client);
-        if (!isKnownByName(machine, client)) former.push(client);
+        if (!isIdentifiedByHost(machine, client)) former.push(client);
       }
     }
     return this.#clusterRequests.ofClients(clients, former);
@@ -52,29 +61,34 @@ export class Evidence {
   of(machine: Machine, seen: ReadonlyMap<string, SeenClient>): MachineReads {
     const [reads, forgotten]: [SeenRequest[], MachineReads['forgotten']] = [[], []];
     const take = (known: SeenClient | undefined, since: number): void => {
-      for (const read of known?.requests ?? []) if (this.#isOwn(read, since)) reads.push(read);
+      for (const read of known?.requests ?? []) if (this.#isReadOfMachine(read, since)) reads.push(read);
       for (const lost of known?.forgotten ?? []) if (lost.version >= since) forgotten.push(lost);
     };
     for (const [client, binding] of machine.clients)
-      take(seen.get(client), isKnownByName(machine, client) ? (binding?.since ?? 0) : 0);
+      take(seen.get(client), isIdentifiedByHost(machine, client) ? (binding?.since ?? 0) : 0);
     const { name, host } = machine;
     if (name !== null && host !== null) take(seen.get(machineOf(name, host)), 0);
     return { reads, forgotten };
   }
 
-  /** Whether a request is a read of the machine that got the address at the version `bound`. */
-  #isOwn(read: SeenRequest, bound: number): boolean {
+  /**
+   * Whether a request is a GET of the machine that got the address at the version `boundAt`, and not of an earlier
+   * owner. An open GET always counts. One that has ended never counts if a host has lost the address since. If it is
+   * from before `boundAt`, it counts only if the address had no host, mapping or rules then, or if its node has not
+   * reached `boundAt` yet.
+   */
+  #isReadOfMachine(read: SeenRequest, boundAt: number): boolean {
     const { method, version, open, wasRegistered, node, since } = read;
     if (method !== 'GET' || open > 0) return method === 'GET';
     const isLagging = (): boolean =>
-      this.#clusterRequests.nodes.some((one) => one.id === node && one.version < bound);
-    return version >= since && (version >= bound || !wasRegistered || isLagging());
+      this.#clusterRequests.nodes.some((one) => one.id === node && one.version < boundAt);
+    return version >= since && (version >= boundAt || !wasRegistered || isLagging());
   }
 
   /** Returns the reason why requests of the machine may be missing, or null if the logs have them all. */
   *findGap(machine: Machine, { reads, forgotten }: MachineReads): Steps<string | null> {
-    const general = (yield* this.#findLossOf(machine)) ?? this.#findUntracked(machine);
-    if (general !== null) return general;
+    const gapOfNode = (yield* this.#findLossOf(machine)) ?? this.#findUntracked(machine);
+    if (gapOfNode !== null) return gapOfNode;
     const lost = forgotten.find(
       ({ time, isOnlyBoot }) => time >= this.#activeSince && !(isOnlyBoot && this.#hasSameBoot(machine)),
     );
@@ -84,8 +98,13 @@ export class Evidence {
       : null;
   }
 
-  /** Returns the reason why requests may be missing for any machine that exists since the version `born`, or null. */
-  findLoss(born: number): string | null {
+  /** Returns the reason why some member's log may lack requests, whoever made them. Null if there is none. */
+  findAnyLoss(): string | null {
+    return this.#findLossSince(0);
+  }
+
+  /** Like `findAnyLoss`, but ignores the losses from before the version `born`. */
+  #findLossSince(born: number): string | null {
     const { nodes } = this.#clusterRequests;
     const unresponsive = nodes.find(
       ({ failureReason, awaySince }) =>
@@ -102,21 +121,23 @@ export class Evidence {
     return null;
   }
 
-  /** Like `findLoss`, but ignores the losses from before this machine can have asked. */
+  /** Like `findAnyLoss`, but ignores the losses from before this machine can have asked. */
   *#findLossOf({ host, clients }: Machine): Steps<string | null> {
-    const any = this.findLoss(0);
-    if (any === null || host === null) return any;
-    // Under the Metad API, the address may have had a mapping before it named a host.
-    if ([...clients.values()].some((binding) => !binding?.bindsTokens)) return any;
-    const later = this.findLoss(host.born);
-    if (later === any) return any;
-    this.#endedIds ??= yield* this.#readEndedIds();
-    // If an undo has brought the host back, it may have asked before `born`.
-    return this.#endedIds.has(host.id) ? any : later;
+    const anyLoss = this.findAnyLoss();
+    if (anyLoss === null || host === null) return anyLoss;
+    // An address that joined the host by the mapping key `node`, as in the original Metad API, may have had a mapping
+    // and made requests before the host existed.
+    if ([...clients.values()].some((binding) => !binding?.bindsTokens)) return anyLoss;
+    const lossSinceCreation = this.#findLossSince(host.born);
+    if (lossSinceCreation === anyLoss) return anyLoss;
+    this.#removedHostIds ??= yield* this.#readRemovedHostIds();
+    // `born` is the version that created the host, or the undo that brought it back. In the second case the host may
+    // have asked before `born`.
+    return this.#removedHostIds.has(host.id) ? anyLoss : lossSinceCreation;
   }
 
   /** Reads from the history the ids of the hosts that were removed at some time. */
-  *#readEndedIds(): Steps<Set<string>> {
+  *#readRemovedHostIds(): Steps<Set<string>> {
     const { view, meter } = this.#past.scan;
     const ids = new Set<string>();
     for (let last: number | null = 0; last !== null; ) {
@@ -134,13 +155,15 @@ export class Evidence {
    */
   #findUntracked({ name, host }: Machine): string | null {
     if (name === null || host === null) return null;
-    const untracking = this.#clusterRequests.nodes.filter(
+    const nodesWithUntracked = this.#clusterRequests.nodes.filter(
       ({ untracked }) => untracked && untracked.version > host.born,
     );
-    const changed =
-      untracking.length === 0 ? 0 : (this.#past.scan.view.registry().row('host', name)?.version ?? 0);
-    const node = untracking.find(({ untracked }) => changed > Math.max(host.born, untracked?.after ?? 0));
-    return node !== undefined && this.#timeOf(changed) >= this.#activeSince
+    const recordVersion =
+      nodesWithUntracked.length === 0 ? 0 : (this.#past.scan.view.registry().row('host', name)?.version ?? 0);
+    const node = nodesWithUntracked.find(
+      ({ untracked }) => recordVersion > Math.max(host.born, untracked?.after ?? 0),
+    );
+    return node !== undefined && this.#timeOf(recordVersion) >= this.#activeSince
       ? `node ${node.id} has not kept the requests from its earlier addresses`
       : null;
   }

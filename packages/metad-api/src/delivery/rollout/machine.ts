@@ -1,29 +1,33 @@
 import { type Binding, type HostRecord, networkNameOf } from '@metad/kv-store/internal';
 
-/** A host, or an address without one. */
+/** The unit that a rollout classifies: a host (the record of a VM), or an address that belongs to no host. */
 export interface Machine {
+  /** The name of the host. This and `host` are null for an address without a host. */
   readonly name: string | null;
   readonly host: HostRecord | null;
-  /** The present addresses, each with its binding to the host. */
+  /** The present addresses (`10.0.0.5`, or `10.0.0.5@red` in the network `red`), each with its binding to the host. */
   readonly clients: ReadonlyMap<string, Binding | undefined>;
 }
 
 /**
- * Whether the requests from an address belong to the machine only while the host has that address. That is so for a
- * registered host, which may have had other addresses. A client that a mapping has bound, as under the Metad API, is
- * known by its address.
+ * Whether the machine is identified by its host, and not by this address. Then requests from the address are the
+ * machine's only while the host has the address. That is so for a host that was created through `/v1/hosts`.
+ *
+ * In the original Metad API, an address joins a host just by the mapping key `node`. Such a binding has
+ * `bindsTokens: false`, and all requests from the address count, whichever host the key named at the time.
  */
-export function isKnownByName({ host, clients }: Machine, client: string): boolean {
+export function isIdentifiedByHost({ host, clients }: Machine, client: string): boolean {
   return host?.isRegistered === true && clients.get(client)?.bindsTokens !== false;
 }
 
 /**
- * Returns the present addresses, and the placeholder `@NETWORK` for each network in which the host lacks one. Never
- * empty.
+ * Returns the present addresses, and the placeholder `@NETWORK` for each network in which the host awaits an address.
+ * The list is never empty: a host with neither gets the placeholder ''.
  */
 export function clientsOf({ clients, host }: Machine): string[] {
-  const lacking = clients.size === 0 ? (host?.networks ?? []) : (host?.next?.map(([name]) => name) ?? []);
-  const all = [...clients.keys(), ...lacking.map((network) => `@${network}`)];
+  const networksWithoutAddress =
+    clients.size === 0 ? (host?.networks ?? []) : (host?.next?.map(([name]) => name) ?? []);
+  const all = [...clients.keys(), ...networksWithoutAddress.map((network) => `@${network}`)];
   return all.length > 0 ? all : [''];
 }
 
@@ -34,6 +38,7 @@ export function clientsOf({ clients, host }: Machine): string[] {
 export function successorOf(machine: Machine, client: string): string {
   if (machine.clients.has(client)) return client;
   const clients = clientsOf(machine);
-  const near = clients.find((one) => networkNameOf(one) === networkNameOf(client)) ?? clients[0] ?? client;
-  return machine.clients.has(near) ? near : client;
+  const replacement =
+    clients.find((one) => networkNameOf(one) === networkNameOf(client)) ?? clients[0] ?? client;
+  return machine.clients.has(replacement) ? replacement : client;
 }

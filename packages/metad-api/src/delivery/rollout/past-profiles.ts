@@ -16,7 +16,7 @@ import { UNKNOWN_VALUE } from '../../view/earlier-data.ts';
 import { findRange } from '../../view/ranges.ts';
 import { profileOfGrant } from '../readers/candidates.ts';
 import type { Scan } from '../scan/scans.ts';
-import { isKnownByName, type Machine } from './machine.ts';
+import { isIdentifiedByHost, type Machine } from './machine.ts';
 import { at, type Moment, type Timeline } from './timeline.ts';
 
 const MAX_SHARED_CHARACTERS = 1024 * 1024;
@@ -26,21 +26,24 @@ const MAX_SHARED_CHARACTERS = 1024 * 1024;
  */
 const MIN_WEIGHT = MAX_SHARED_CHARACTERS / 64;
 
-/** The profiles of machines at any moment of a timeline. Equal profiles are usually one object. */
+/**
+ * Rebuilds the profile of a machine (a host, or an address without one) at any moment of a timeline. A *profile* is all
+ * that decides what an address sees: its mapping, its rules and its boot files. Equal profiles are usually one object.
+ */
 export class PastProfiles {
   /**
-   * The addresses whose mapping or rules have changed in the timeline. The value is true if the version itself made a
-   * change.
+   * The addresses whose mapping or rules have changed in the timeline. The value is true if the timeline's first
+   * version, whose rollout is checked, made one of the changes. It is false if only later versions did.
    */
   readonly clients = new Map<string, boolean>();
   /** Likewise, the hosts whose record or boot files have changed. */
   readonly hosts = new Map<string, boolean>();
   readonly #scan: Scan;
   readonly #timeline: Timeline;
-  /** The changed rows of the mapping by client, and the changed boot files by host. */
-  readonly #keys = new Map<string, string[]>();
-  readonly #files = new Map<string, string[]>();
-  readonly #shared = new BoundedCache<ClientProfile>({ maxWeight: MAX_SHARED_CHARACTERS });
+  /** The names of the changed rows: those of the mapping by client, and those of boot files by host. */
+  readonly #mappingRows = new Map<string, string[]>();
+  readonly #fileRows = new Map<string, string[]>();
+  readonly #cache = new BoundedCache<ClientProfile>({ maxWeight: MAX_SHARED_CHARACTERS });
   /** The id of the last profile made here. These ids are negative, so they differ from those of the scan's profiles. */
   #lastId = 0;
 
@@ -55,8 +58,9 @@ export class PastProfiles {
       for (const [name, changes] of timeline.rows(kind)) {
         const owner = kind === 'mapping' ? clientAt(name) : (name.split('/', 1)[0] ?? '');
         const owners = kind === 'mapping' || kind === 'rules' ? profiles.clients : profiles.hosts;
-        owners.set(owner, owners.get(owner) || timeline.isOwn(changes));
-        const parts = kind === 'mapping' ? profiles.#keys : kind === 'file' ? profiles.#files : null;
+        owners.set(owner, owners.get(owner) || timeline.isChangedByVersion(changes));
+        const parts =
+          kind === 'mapping' ? profiles.#mappingRows : kind === 'file' ? profiles.#fileRows : null;
         if (parts?.get(owner)?.push(name) === undefined) parts?.set(owner, [name]);
         if (scan.meter.shouldYieldAfter(1)) yield;
       }
@@ -71,37 +75,41 @@ export class PastProfiles {
   profileAt(machine: Machine, client: string, moment: Moment): ClientProfile {
     const { name, host } = machine;
     const { view } = this.#scan;
-    if (name !== null && host !== null && this.isSteady(machine, client)) {
+    if (name !== null && host !== null && this.hasConstantProfile(machine, client)) {
       // Nearly all hosts take this branch, so it reuses the host record that was already read.
       const boot = bootOf({ files: () => view.registry().files(name), host: () => host }, name, client);
-      return this.#share(view.effects().grant(client), boot === null ? {} : { boot });
+      return this.#compileOrReuse(view.effects().grant(client), boot === null ? {} : { boot });
     }
-    if (this.isSteady(machine, client)) return this.#scan.profileOf(client);
-    const earlier = this.#earlier([client], moment);
-    if (name === null || !isKnownByName(machine, client)) {
-      const grant = earlier.grant(client);
+    if (this.hasConstantProfile(machine, client)) return this.#scan.profileOf(client);
+    const grants = this.#grantsAt([client], moment);
+    // A machine that is identified by its address has the mapping and rules of the address, or else those of its range.
+    if (name === null || !isIdentifiedByHost(machine, client)) {
+      const grant = grants.grant(client);
       const boot = name === null ? null : this.#bootAt(name, client, moment);
-      const isOwn = grant.rules !== null || grant.mapping.length > 0 || boot !== null;
-      return isOwn ? this.#share(grant, boot === null ? {} : { boot }) : this.ofRange(client, moment);
+      const hasOwnProfile = grant.rules !== null || grant.mapping.length > 0 || boot !== null;
+      return hasOwnProfile
+        ? this.#compileOrReuse(grant, boot === null ? {} : { boot })
+        : this.ofRange(client, moment);
     }
     const record = this.#hostAt(name, moment);
+    // At that moment the host did not exist, or another host had its name.
     if (record === null || record.id !== host?.id) return NO_PROFILE;
     const grant = record.addresses.includes(client)
-      ? earlier.grant(client)
-      : nextGrant(this.#earlier(record.addresses, moment).grantsOf(record), networkNameOf(client));
+      ? grants.grant(client)
+      : nextGrant(this.#grantsAt(record.addresses, moment).grantsOf(record), networkNameOf(client));
     const boot = this.#bootAt(name, client, moment);
-    return this.#share(grant, boot === null ? {} : { boot });
+    return this.#compileOrReuse(grant, boot === null ? {} : { boot });
   }
 
   /** Whether the client has had its present profile throughout the timeline. */
-  isSteady({ name, clients }: Machine, client: string): boolean {
+  hasConstantProfile({ name, clients }: Machine, client: string): boolean {
     if (!clients.has(client) || this.clients.has(client)) return false;
     return name === null ? this.#timeline.rows('range').size === 0 : !this.hosts.has(name);
   }
 
-  /** Whether a request from this address was the machine's own at a version. */
+  /** Whether the machine had this address at a version. Always true for a machine that is identified by its address. */
   hasAddress(machine: Machine, client: string, version: number): boolean {
-    if (machine.name === null || !isKnownByName(machine, client)) return true;
+    if (machine.name === null || !isIdentifiedByHost(machine, client)) return true;
     const record = this.hosts.has(machine.name) ? this.#hostAt(machine.name, at(version)) : machine.host;
     return record?.id === machine.host?.id && record?.addresses.includes(client) === true;
   }
@@ -111,20 +119,20 @@ export class PastProfiles {
    * bytes. Returns null if there is none.
    */
   readDocument(boot: Boot, path: string): string | null {
-    let isErased = false;
+    let isContentUnknown = false;
     const file = (host: string, name: string): Buffer | undefined => {
       const version = boot.files.find((one) => one.name === name)?.version ?? 0;
       const change = this.#timeline.nextChange('file', `${host}/${name}`, at(version));
       if (change === undefined) return this.#scan.view.registry().file(host, name);
       const isKept = !change.before?.startsWith(UNKNOWN_VALUE);
-      isErased ||= !isKept;
+      isContentUnknown ||= !isKept;
       return isKept ? Buffer.from(change.before ?? '', 'base64') : undefined;
     };
     const bytes = readBootFile({ file }, boot, path);
-    return isErased ? UNKNOWN_VALUE + JSON.stringify(boot) : (bytes?.toString('latin1') ?? null);
+    return isContentUnknown ? UNKNOWN_VALUE + JSON.stringify(boot) : (bytes?.toString('latin1') ?? null);
   }
 
-  /** Returns the stored text of a row of the registry at a moment, or null if there was none. */
+  /** Returns the stored text of a host, session mode, range or network at a moment, or null if there was none. */
   recordAt(kind: 'host' | 'session' | 'range' | 'network', name: string, moment: Moment): string | null {
     const change = this.#timeline.nextChange(kind, name, moment);
     return change === undefined ? (this.#scan.view.registry().row(kind, name)?.value ?? null) : change.before;
@@ -134,8 +142,8 @@ export class PastProfiles {
     return JSON.parse(this.recordAt('host', name, moment) ?? 'null');
   }
 
-  /** Returns a view of the mappings and rules that these clients had at a moment. */
-  #earlier(clients: readonly string[], moment: Moment): EarlierAccess {
+  /** Returns a view of the grants (mappings with their rules) that these clients had at a moment. */
+  #grantsAt(clients: readonly string[], moment: Moment): EarlierAccess {
     const priors: AccessPrior[] = [];
     const add = (kind: 'mapping' | 'rules', name: string): void => {
       const change = this.#timeline.nextChange(kind, name, moment);
@@ -143,14 +151,14 @@ export class PastProfiles {
     };
     for (const client of clients) {
       add('rules', client);
-      for (const key of this.#keys.get(client) ?? []) add('mapping', key);
+      for (const key of this.#mappingRows.get(client) ?? []) add('mapping', key);
     }
     return this.#scan.view.effects().earlier(priors);
   }
 
   /**
-   * Returns a host's boot files at a moment. A file that was replaced since has the last version at which it still
-   * existed.
+   * Returns a host's boot files at a moment, each as a name and a version. A file that was replaced since gets the last
+   * version at which its old content existed, so that `readDocument` finds that content in the timeline.
    */
   #bootAt(host: string, client: string, moment: Moment): Boot | null {
     const files = new Map(
@@ -159,7 +167,7 @@ export class PastProfiles {
         .files(host)
         .map((file) => [file.name, file]),
     );
-    for (const row of this.#files.get(host) ?? []) {
+    for (const row of this.#fileRows.get(host) ?? []) {
       const [name, change] = [row.slice(host.length + 1), this.#timeline.nextChange('file', row, moment)];
       if (change?.before === null) files.delete(name);
       else if (change !== undefined) files.set(name, { name, version: versionOf(change.version - 1) });
@@ -181,19 +189,23 @@ export class PastProfiles {
       const value = this.recordAt('range', name, moment);
       return value === null ? undefined : { value, version: this.#scan.version, touched: this.#scan.version };
     };
+    // `findRange` uses `names` only to skip prefix lengths that have no range. Any name makes it try them all.
     const found = findRange({ names: () => [''], row }, client);
-    return found === null ? NO_PROFILE : this.#share(JSON.parse(found.grant), { range: found.name });
+    return found === null ? NO_PROFILE : this.#compileOrReuse(JSON.parse(found.grant), { range: found.name });
   }
 
   /** Compiles a profile, or returns an equal one from the cache. The checks compare profiles by identity to save work. */
-  #share({ mapping: keys, rules }: Grant, more: Pick<ClientProfile, 'range' | 'boot'>): ClientProfile {
+  #compileOrReuse(
+    { mapping: keys, rules }: Grant,
+    more: Pick<ClientProfile, 'range' | 'boot'>,
+  ): ClientProfile {
     const mapping = keys.toSorted(([a], [b]) => (a < b ? -1 : 1));
     const content = JSON.stringify([mapping, rules, more]);
-    const known = this.#shared.get(content);
+    const known = this.#cache.get(content);
     if (known !== undefined) return known;
     this.#lastId -= 1;
     const profile = { ...profileOfGrant({ mapping, rules }, more), id: this.#lastId };
-    this.#shared.set(content, profile, Math.max(content.length, MIN_WEIGHT));
+    this.#cache.set(content, profile, Math.max(content.length, MIN_WEIGHT));
     return profile;
   }
 }

@@ -15,7 +15,10 @@ import { PastData } from './past-data.ts';
 import { PastProfiles } from './past-profiles.ts';
 import { type Moment, Timeline } from './timeline.ts';
 
-/** A request for `path`, to be answered with this profile and the data of this moment. */
+/**
+ * A request for `path`, to be answered with this profile (a client's mapping, rules and boot files) and with the data
+ * of this moment.
+ */
 export interface PastRequest {
   readonly path: string;
   readonly profile: ClientProfile;
@@ -30,12 +33,16 @@ export function isDocument(profile: ClientProfile, path: string): boolean {
   return bootAt(profile, path) !== null || seedPath(profile, path) !== path;
 }
 
-/** Answers requests as the metadata port would have at any moment since a version. */
+/**
+ * Answers requests as the metadata port would have just before a version, or at any moment since. A rollout uses it to
+ * rebuild the responses that guests were sent, because the request log keeps only their versions.
+ */
 export class Past {
   readonly scan: Scan;
   readonly timeline: Timeline;
   readonly data: PastData;
   readonly profiles: PastProfiles;
+  /** Counts the answers that were too large to compare, to give each a unique text. */
   #unreadable = 0;
 
   private constructor(parts: Pick<Past, 'scan' | 'timeline' | 'data' | 'profiles'>) {
@@ -51,7 +58,7 @@ export class Past {
     return new Past({ scan, timeline, data, profiles: yield* PastProfiles.read(scan, timeline) });
   }
 
-  /** Reads the answer to a request. Returns null if it is too large to compare. Not for boot files: see `readWhole`. */
+  /** Reads the answer to a request. Returns null if it is too large to compare. Not for boot files: see `readAsText`. */
   *read({ path, profile, moment }: PastRequest): Steps<ReadResult | null> {
     const reader = new LeafReader(this.data.pagesAt(moment), COMPARED_LIMITS);
     const found = yield* readMetadata(reader, profile, path);
@@ -60,7 +67,7 @@ export class Past {
   }
 
   /** Reads any answer as a text that is equal for equal answers. Returns null for a 404. */
-  *readWhole(request: PastRequest): Steps<string | null> {
+  *readAsText(request: PastRequest): Steps<string | null> {
     const boot = bootAt(request.profile, request.path);
     if (boot === null) return this.#textOf(yield* this.read(request), JSON.stringify);
     const text = this.profiles.readDocument(boot, request.path);
@@ -75,7 +82,7 @@ export class Past {
   *valueIn(request: PastRequest, path: string): Steps<string | null | undefined> {
     const { profile, moment } = request;
     if (isDocument(profile, request.path))
-      return path === request.path ? yield* this.readWhole(request) : undefined;
+      return path === request.path ? yield* this.readAsText(request) : undefined;
     if (!isAtOrBelow(path, request.path)) return undefined;
     if (isAtOrBelow(path, SELF) && (request.path !== ROOT || profile.mapping !== null))
       return this.#textOf(yield* this.read({ ...request, path }), () => null);
@@ -85,7 +92,7 @@ export class Past {
 
   /**
    * Whether the answer shows this leaf of the data, or its absence, under any name: its own path, or a key of the
-   * mapping.
+   * mapping. A key may merge several paths of the data (its *layers*). Then a later layer can shadow the leaf.
    */
   *showsLeaf({ path, profile, moment }: PastRequest, leaf: string): Steps<boolean> {
     if (isDocument(profile, path)) return false;
@@ -106,9 +113,10 @@ export class Past {
     return new Layers(new LeafReader(this.data.pagesAt(moment), METADATA_LIMITS), access, targets);
   }
 
-  #textOf(found: ReadResult | null, ofTree: (tree: ReadResult) => string | null): string | null {
+  /** Returns the value of a leaf, `textOfTree` of a branch, or null for a 404. */
+  #textOf(found: ReadResult | null, textOfTree: (tree: ReadResult) => string | null): string | null {
     // An answer that is too large gets a text that equals no other.
     if (found === null) return `${UNKNOWN_VALUE} ${++this.#unreadable}`;
-    return found.type === 'missing' ? null : found.type === 'leaf' ? found.value : ofTree(found);
+    return found.type === 'missing' ? null : found.type === 'leaf' ? found.value : textOfTree(found);
   }
 }

@@ -17,21 +17,33 @@ import { Evidence } from './evidence.ts';
 import type { Machine } from './machine.ts';
 import type { VersionChange } from './version-change.ts';
 
-// A rollout tells which hosts have got the changes of one version. Only a response proves delivery, or a wait that has
-// named its version. In doubt a host is behind or unknown. `rollout.model.test.ts` compares each result with guests
-// that remember their answers.
+// A rollout tells which hosts have got the changes of one write. In this folder, "the version" is the version of that
+// write. For example, version 41 changes `/roles/web/release` from 1 to 2, and three hosts may read that value:
+//
+//     host    the request logs of all members say    state
+//     web-1   it read the value at version 41        delivered
+//     web-2   it last read the value at version 40   behind
+//     web-3   it has never asked for the value       idle
+//
+// The logs are in memory. So after a node has restarted, web-3 is `unknown`: it may have asked that node.
+//
+// If version 42 writes 3 before web-2 asks again, web-2 can never get the 2. It is then *superseded*. That is reported
+// as `behind`, not as a state of its own, so that older API clients see an incomplete rollout too.
+//
+// Only a response proves delivery, or a long poll that says which version its guest already has (`prev_version`). In
+// doubt a host is behind or unknown. Sent does not mean applied, though. So a guest can add a *claim* to its next
+// request: "I have applied version 41", or "I have failed to". With `byClaims`, the rollout goes by these claims.
 //
 // - A *machine* is a host, or an address without a host. Its *reads* are its entries in the request logs of all
-//   members. `Evidence` collects them, and knows when some may be missing.
-// - `Past` answers any request as at any version since the one in question, from the old rows in its `Timeline`.
+//   members. `Evidence` collects the reads, and knows when some may be missing.
+// - `Past` answers any request as it would have been answered just before the version, or at any time since.
 // - A `Transition` is the step that the version makes. It yields the *differences* between the old and the new answer
 //   to a request.
-// - `DeliveryCheck` searches a machine's responses for each difference. `AppliedCheck` does the same with the guest's
-//   claims, and `AdmissionCheck` handles versions that change who is served.
-// - A host is *superseded* if a later version has replaced a change before the host got it. It is reported as `behind`,
-//   not in a state of its own, so that older clients see an incomplete rollout too.
+// - `DeliveryCheck` searches a machine's responses for each difference, and `AppliedCheck` searches its claims.
+// - `AdmissionCheck` handles versions that change which requests are admitted, such as by requiring a session token.
 //
-// A removed host is not listed. Otherwise a rollout could never finish where hosts come and go.
+// A removed host is not listed. Otherwise a rollout could never finish where hosts come and go. `rollout.model.test.ts`
+// simulates guests that keep all their answers, and compares each result with what those guests really have.
 
 export interface RolloutOptions {
   /** The states whose hosts are listed. */
@@ -40,12 +52,16 @@ export interface RolloutOptions {
   readonly byClaims: boolean;
   /** The maximum number of listed hosts. */
   readonly limit: number;
-  /** In ms since 1970. Requests that ended before this time put no host behind, and losses before it don't count. */
+  /**
+   * In ms since 1970; 0 for no limit. A request that ended before this time puts no host behind. If a node lost
+   * requests before this time, as by a restart, that makes no host unknown.
+   */
   readonly activeSince: number;
 }
 
 /** A host or an address that the version may concern. `clients` has only the addresses by which it was found. */
 interface Subject {
+  /** The name of the host. Null for an address without a host. */
   readonly name: string | null;
   readonly clients: Map<string, Binding | undefined>;
 }
@@ -58,14 +74,28 @@ interface Batch {
 
 type MachineName = Pick<RolloutHost, 'host' | 'address' | 'range'>;
 
-/** If the checks of the data and of admission give two results for one machine, the one with the higher rank counts. */
-const RANKS = { none: 0, sent: 1, applied: 2, unapplied: 3, unknown: 4, behind: 5, superseded: 6, failed: 7 };
+/**
+ * The precedence of the results of checks. The check of the data and that of admission each give a result for a
+ * machine, and the higher one wins. These are not the reported states: `#classify` derives the state from the result.
+ */
+const RESULT_PRECEDENCE = {
+  none: 0,
+  sent: 1,
+  applied: 2,
+  unapplied: 3,
+  unknown: 4,
+  behind: 5,
+  superseded: 6,
+  failed: 7,
+};
+/** The fields of a listed host whose state no request has decided. */
 const NO_REQUEST = { node: null, path: null, version: null, time: null, waiting: false };
 
 /**
  * Classifies the hosts that a version concerns by what all nodes have sent them, or by what they say they have applied.
  */
 export class Rollout {
+  /** The number of machines in each state, including those that `hosts` does not list. */
   readonly counts: Record<AppliedState, number> = {
     applied: 0,
     failed: 0,
@@ -75,7 +105,7 @@ export class Rollout {
     unknown: 0,
   };
   readonly hosts: RolloutHost<AppliedState>[] = [];
-  /** A later version because of which some host can't get this one any more. */
+  /** A later version that has replaced a change before some host got the change. */
   supersededBy: number | null = null;
   readonly #scan: Scan;
   readonly #change: VersionChange;
@@ -94,7 +124,7 @@ export class Rollout {
   /** Fills `counts`, `hosts` and `supersededBy`. */
   *run(): Work<void> {
     const { past } = this.#change;
-    const leaves = yield* ChangedLeaves.of(past.data.own, this.#scan.meter);
+    const leaves = yield* ChangedLeaves.of(past.data.changedByVersion, this.#scan.meter);
     const candidates = new Candidates(
       this.#scan,
       past.timeline.hasUnknownChanges ? selectionAt(ROOT) : leaves,
@@ -131,9 +161,9 @@ export class Rollout {
   }
 
   /** Whether the version may have changed data. */
-  get #hasData(): boolean {
+  get #mayChangeData(): boolean {
     const { data, timeline } = this.#change.past;
-    return timeline.hasUnknownChanges || data.own.length > 0;
+    return timeline.hasUnknownChanges || data.changedByVersion.length > 0;
   }
 
   /**
@@ -157,34 +187,46 @@ export class Rollout {
       if (meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
       return true;
     }
-    const hasRanges = [...timeline.rows('range').values()].some((changes) => timeline.isOwn(changes));
-    for (const [client, isOwn] of profiles.clients) {
-      // An address that has lost its own mapping and rules may follow a range now.
+    const changesRanges = [...timeline.rows('range').values()].some((changes) =>
+      timeline.isChangedByVersion(changes),
+    );
+    // First the addresses whose mapping or rules the version or a later one has changed. Their present rules don't tell
+    // what they could read at the version.
+    for (const [client, isChangedByVersion] of profiles.clients) {
+      // An address that has lost its own mapping and rules is still served if a range contains it.
       const isServed = (): boolean =>
         isRegistered(view, client) || findRange(view.registry(), client) !== null;
-      if ((isOwn || this.#hasData || hasRanges) && isServed()) yield* addClient(client);
+      if ((isChangedByVersion || this.#mayChangeData || changesRanges) && isServed())
+        yield* addClient(client);
       if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
     }
-    // A host that has changed since may have had an address whose mapping or rules the version has changed.
-    const mayHaveLost = this.#hasData || [...profiles.clients.values()].includes(true);
-    for (const [name, isOwn] of profiles.hosts) {
-      if ((isOwn || mayHaveLost) && view.registry().row('host', name) !== undefined) addHost(name);
+    // Then the hosts whose record or boot files have changed. Such a host may have released an address through which
+    // the version concerned it. The present addresses would not lead to that host, so it is added by its name.
+    const mayConcernFormerAddress = this.#mayChangeData || [...profiles.clients.values()].includes(true);
+    for (const [name, isChangedByVersion] of profiles.hosts) {
+      if ((isChangedByVersion || mayConcernFormerAddress) && view.registry().row('host', name) !== undefined)
+        addHost(name);
       if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
     }
     const admissionCheck = this.#admissionCheck;
     for (const name of admissionCheck.hosts)
       if (view.registry().row('host', name) !== undefined) addHost(name);
-    if (!this.#hasData && !admissionCheck.isWide) return subjects;
+    if (!this.#mayChangeData && !admissionCheck.changesSharedSettings) return subjects;
+    // Last, all others that may read a changed value, or to which a changed setting applies. A visitor returns true to
+    // go on, and the name '' starts at the beginning.
     const visit = (client: string, isCandidate: boolean) =>
       !(isCandidate || timeline.hasUnknownChanges || admissionCheck.mayConcern(client)) || addClient(client);
+    // The addresses of hosts, and those without a host.
     for (const kind of ['address', 'unnamed'] as const) yield* candidates.eachClient(kind, '', visit);
-    yield* candidates.eachUnbound('', (name, found) => {
-      if (found.length > 0 || timeline.hasUnknownChanges || admissionCheck.isWide) addHost(name);
+    yield* candidates.eachHostLackingAddress('', (name, candidateProfiles) => {
+      if (candidateProfiles.length > 0 || timeline.hasUnknownChanges || admissionCheck.changesSharedSettings)
+        addHost(name);
       return true;
     });
     return subjects;
   }
 
+  /** Completes a subject with the record of its host, and with the host's other addresses. */
   #machineOf({ name, clients }: Subject): Machine {
     const registry = this.#scan.view.registry();
     const host = name === null ? null : (registry.host(name) ?? null);
@@ -194,8 +236,9 @@ export class Rollout {
   }
 
   /**
-   * Classifies the guests of the ranges that the version concerns. The addresses in a range are known only by their
-   * requests. So if requests may be missing, the range itself is listed as unknown.
+   * Classifies the guests of the ranges (prefixes whose free addresses share a mapping and rules) that the version
+   * concerns. The addresses in a range are known only by their requests. So if requests may be missing, the range
+   * itself is listed as unknown. `checked` has the machines that are already classified.
    */
   *#classifyRanges(
     candidates: Candidates,
@@ -206,13 +249,17 @@ export class Rollout {
     const { timeline, profiles } = this.#change.past;
     const ranges = new Set<string>();
     for (const [range, changes] of timeline.rows('range'))
-      if (this.#hasData || timeline.isOwn(changes)) ranges.add(range);
-    if (this.#hasData) yield* candidates.eachRange('', (range) => ranges.add(range).size > 0);
+      if (this.#mayChangeData || timeline.isChangedByVersion(changes)) ranges.add(range);
+    const addAndGoOn = (range: string): boolean => {
+      ranges.add(range);
+      return true;
+    };
+    if (this.#mayChangeData) yield* candidates.eachRange('', addAndGoOn);
     const admissionCheck = this.#admissionCheck;
-    const addIfLocked = (range: string): boolean =>
-      admissionCheck.effectOnGuest({ client: range, host: null }) === null || ranges.add(range).size > 0;
-    if (admissionCheck.isWide)
-      yield* new Candidates(this.#scan, selectionAt(ROOT)).eachRange('', addIfLocked);
+    const addIfAdmissionChanges = (range: string): boolean =>
+      admissionCheck.effectOnGuest({ client: range, host: null }) === null || addAndGoOn(range);
+    if (admissionCheck.changesSharedSettings)
+      yield* new Candidates(this.#scan, selectionAt(ROOT)).eachRange('', addIfAdmissionChanges);
     if (ranges.size === 0) return;
     const networks = new Set([...ranges].map(networkNameOf));
     const seen = yield* awaited(this.#clusterRequests.ofUnregistered());
@@ -222,6 +269,7 @@ export class Rollout {
       if (isRegistered(view, client) || checked.has(client)) continue;
       const machine = { name: null, host: null, clients: new Map([[client, undefined]]) };
       const { present, before } = this.#change.moments;
+      // The address counts if it is in a range now, or was in one just before or just after the version.
       const range = [present, before, this.#change.asWritten.after]
         .map((moment) => profiles.profileAt(machine, client, moment).range)
         .find((name) => name !== undefined);
@@ -229,15 +277,27 @@ export class Rollout {
       if (range !== undefined) yield* this.#classify(machine, { evidence, seen, range });
     }
     for (const range of ranges) {
-      const full = this.#clusterRequests.findOverflow(range, this.#options.activeSince);
+      const overflowedNode = this.#clusterRequests.findOverflow(range, this.#options.activeSince);
       const gap =
-        evidence.findLoss(0) ?? (full ? `node ${full.id} has no room for more of its addresses` : null);
+        evidence.findAnyLoss() ??
+        (overflowedNode ? `node ${overflowedNode.id} has no room for more of its addresses` : null);
       if (gap !== null)
         yield* this.#add({ host: null, address: null, range }, 'unknown', { type: 'none' }, gap);
     }
   }
 
-  /** Decides the state of one machine, and adds it to the result unless the version does not concern it. */
+  /**
+   * Decides the state of one machine, and adds it to the result unless the version does not concern it.
+   *
+   * Some results of the checks are final: `unknown`, `failed` and `behind` are the state, and `unapplied` is reported
+   * as `delivered`. The others hold only if the logs have all requests of the machine:
+   * - `sent`, `applied`: each request has got its changes, so the machine is `delivered` or `applied`.
+   * - `superseded`: the machine is reported as `behind`.
+   * - `none`: no request shows a change. The machine is `idle` if it could see one.
+   *
+   * If requests may be missing (a *gap*), these become `unknown`. A gap is usually harmless, though, if the machine has
+   * every change that it could ask for.
+   */
   *#classify(
     machine: Machine,
     context: { evidence: Evidence; seen: ReadonlyMap<string, SeenClient>; range: string | null },
@@ -249,42 +309,46 @@ export class Rollout {
     const { byClaims } = this.#options;
     const check = new (byClaims ? AppliedCheck : DeliveryCheck)(this.#change, machine, known.reads);
     const effect = this.#admissionCheck.effectOn(machine);
-    const admission = effect && this.#admissionCheck.evaluate(machine, known.reads.filter(evidence.isActive));
-    const ofData = yield* check.evaluate(evidence.isActive);
-    const delivery = admission && RANKS[admission.type] > RANKS[ofData.type] ? admission : ofData;
-    const { type } = delivery;
-    if (type === 'unknown') return yield* this.#add(who, type, delivery, delivery.reason);
+    const admissionResult =
+      effect && this.#admissionCheck.evaluate(machine, known.reads.filter(evidence.isActive));
+    const dataResult = yield* check.evaluate(evidence.isActive);
+    const result =
+      admissionResult && RESULT_PRECEDENCE[admissionResult.type] > RESULT_PRECEDENCE[dataResult.type]
+        ? admissionResult
+        : dataResult;
+    const { type } = result;
+    if (type === 'unknown') return yield* this.#add(who, type, result, result.reason);
     if (type === 'failed')
-      return yield* this.#add(who, type, delivery, `it has failed at the step ${delivery.step}`);
-    if (type === 'unapplied') return yield* this.#add(who, 'delivered', delivery, delivery.reason);
+      return yield* this.#add(who, type, result, `it has failed at the step ${result.step}`);
+    if (type === 'unapplied') return yield* this.#add(who, 'delivered', result, result.reason);
     const gap = type === 'behind' ? null : yield* evidence.findGap(machine, known);
-    // The lost requests may include the response that the machine seems to have missed, or a request that is refused
-    // now.
-    const isInDoubt = type === 'superseded' || effect === 'stricter' || admission?.type === 'none';
-    if (gap !== null && (isInDoubt || !(yield* check.hasAll())))
-      return yield* this.#add(who, 'unknown', delivery, gap);
-    if (type === 'applied') yield* this.#add(who, type, delivery, null);
-    // With `byClaims`, `sent` comes only from the admission check: the host meets a new setting, and has nothing to
-    // apply.
-    else if (type === 'sent') yield* this.#add(who, byClaims ? 'idle' : 'delivered', delivery, null);
+    // In these cases a gap matters even if the machine has every change. The lost requests may include the response
+    // that the machine seems to have missed, or a request that the new settings refuse.
+    const isInDoubt = type === 'superseded' || effect === 'stricter' || admissionResult?.type === 'none';
+    if (gap !== null && (isInDoubt || !(yield* check.hasAllChanges())))
+      return yield* this.#add(who, 'unknown', result, gap);
+    if (type === 'applied') yield* this.#add(who, type, result, null);
+    // With `byClaims`, `sent` comes only from the admission check: the host was served under the new settings. Settings
+    // are nothing that a guest applies, so the host is idle.
+    else if (type === 'sent') yield* this.#add(who, byClaims ? 'idle' : 'delivered', result, null);
     else if (type !== 'none') {
-      const reason = type === 'behind' ? (delivery.reason ?? delivery.read.reason) : null;
-      yield* this.#add(who, 'behind', delivery, address === null ? 'it has no address' : reason);
-    } else if (effect !== null || (yield* check.isConcerned())) yield* this.#add(who, 'idle', delivery, null);
+      const reason = type === 'behind' ? (result.reason ?? result.read.reason) : null;
+      yield* this.#add(who, 'behind', result, address === null ? 'it has no address' : reason);
+    } else if (effect !== null || (yield* check.isConcerned())) yield* this.#add(who, 'idle', result, null);
   }
 
   /** Counts a machine, and lists it if its state is wanted and the list is not full. */
-  *#add(who: MachineName, state: AppliedState, delivery: AppliedResult, why: string | null): Steps<void> {
+  *#add(who: MachineName, state: AppliedState, result: AppliedResult, why: string | null): Steps<void> {
     this.counts[state] += 1;
     const { states, limit, byClaims } = this.#options;
     // Failed hosts come first, so that a full list names them too.
     const position = state === 'failed' ? this.counts.failed - 1 : this.hosts.length;
     const isListed = states.includes(state) && position < limit;
-    const needsLater = isListed || (state === 'behind' && this.supersededBy === null);
-    const later = needsLater && 'findLater' in delivery ? yield* delivery.findLater() : null;
-    if (state === 'behind') this.supersededBy ??= later;
+    const needsLaterVersion = isListed || (state === 'behind' && this.supersededBy === null);
+    const laterVersion = needsLaterVersion && 'findLater' in result ? yield* result.findLater() : null;
+    if (state === 'behind') this.supersededBy ??= laterVersion;
     if (!isListed) return;
-    const read = delivery.type === 'none' ? null : delivery.read;
+    const read = result.type === 'none' ? null : result.read;
     const request = read && {
       address: read.client,
       node: read.node,
@@ -293,14 +357,15 @@ export class Rollout {
       time: new Date(read.time).toISOString(),
       waiting: read.open > 0,
     };
-    const reason = later !== null && state === 'behind' ? `version ${later} has replaced the change` : why;
+    const reason =
+      laterVersion !== null && state === 'behind' ? `version ${laterVersion} has replaced the change` : why;
     const claim = byClaims ? { claim: read?.claims?.latest ?? null } : {};
     this.hosts.splice(position, 0, {
       state,
       ...who,
       ...(request ?? NO_REQUEST),
       reason,
-      supersededBy: later,
+      supersededBy: laterVersion,
       ...claim,
     });
     this.hosts.splice(limit);

@@ -13,15 +13,18 @@ interface Origin {
   readonly transition: Transition;
 }
 
-type Value = Extract<Difference, { type: 'value' }>;
+type ValueDifference = Extract<Difference, { type: 'value' }>;
 
 /** Matches the paths of the user data. Each cloud-init data source has the same bytes under a path of its own. */
 const USER_DATA = /\/user[-_]data$/;
 
 /**
- * Whether a response tells the client of a difference. The response may be for another path, and of a later version. A
- * value that the version wrote must itself have been sent. A value that the version only uncovered, as a new mapping
- * key does, may have changed since.
+ * Whether a response tells the client of one difference that a version has made to an answer. The response may be for
+ * another path, and of a later version. There are two kinds of values:
+ * - A value that the version wrote must itself have been sent. If version 41 sets `/a` to 2 and version 42 sets it to
+ *   3, a response with the 3 does not count.
+ * - A value that the version only made visible may have changed since. If version 41 adds a mapping key that leads to
+ *   `/a`, a response that shows this key counts, even if version 42 has changed `/a`.
  */
 export function* showsDifference(
   past: Past,
@@ -34,50 +37,58 @@ export function* showsDifference(
   const { request, transition } = origin;
   const { path, value, leaf } = difference;
   if (yield* showsByLeaf(past, response, difference, origin)) return true;
+  // A cloud-init document counts only by its own path, except for the user data, which have several paths.
   if (isDocument(request.after, request.path) && path !== response.path) {
-    const isTwin =
+    const isSameUserData =
       [path, response.path].every((one) => USER_DATA.test(one)) &&
       isDocument(response.profile, response.path);
-    return isTwin && (yield* past.readWhole(response)) === value;
+    return isSameUserData && (yield* past.readAsText(response)) === value;
   }
   const shown = yield* past.valueIn(response, path);
   if (shown === undefined || shown === value) return shown === value;
   if (value !== null && leaf !== null && transition.leaves.has(leaf)) return false;
-  // The version has not written this value. A later one may change it, as long as it leaves what the version has written.
+  // The response has another value here, but the version has only made this value visible. So a later version may
+  // change it, as long as the response still has all that the version did write.
   const [boot, laterBoot] = [bootAt(request.after, path), bootAt(response.profile, path)];
   if (boot !== null && laterBoot !== null) return keepsBoot(request.before.boot, boot, laterBoot);
   if ((yield* past.valueIn({ ...response, moment: transition.after }, path)) !== value) return false;
   const { access } = request.after;
-  const isChanged = (one: string): boolean => !isKept(past, one, response, transition);
+  const isChangedSince = (one: string): boolean => !hasSameValueSince(past, one, response, transition);
   for (const branch of scopeOf(request.after, path).interests)
-    if (access && (yield* transition.overwritten.some(access, branch, isChanged))) return false;
+    if (access && (yield* transition.overwritten.some(access, branch, isChangedSince))) return false;
   return true;
 }
 
 /**
- * Whether the response shows the same leaf of the data under any name, and the version has made the same difference to
- * it there.
+ * Whether the response shows the difference by its leaf of the data, under any name: the leaf's own path, or any key of
+ * the mapping. If the version did not write the leaf, it must have made the leaf appear in that response, or vanish
+ * from it.
  */
 function* showsByLeaf(
   past: Past,
   response: PastRequest,
-  { leaf, value }: Value,
+  { leaf, value }: ValueDifference,
   { request, transition }: Origin,
 ): Steps<boolean> {
-  if (leaf === null || !isKept(past, leaf, response, transition)) return false;
-  const shows = yield* past.showsLeaf(response, leaf);
-  const isWritten = transition.leaves.has(leaf);
-  if (value !== null && (isWritten || !shows)) return shows;
-  const showed = yield* past.showsLeaf(
+  if (leaf === null || !hasSameValueSince(past, leaf, response, transition)) return false;
+  const showsNow = yield* past.showsLeaf(response, leaf);
+  const isWrittenByVersion = transition.leaves.has(leaf);
+  if (value !== null && (isWrittenByVersion || !showsNow)) return showsNow;
+  const showedBefore = yield* past.showsLeaf(
     { path: response.path, profile: request.before, moment: transition.before },
     leaf,
   );
-  return value === null ? showed && (isWritten || !shows) : !showed;
+  return value === null ? showedBefore && (isWrittenByVersion || !showsNow) : !showedBefore;
 }
 
 /** Whether a leaf still has, at the moment of the response, the value that it had after the transition. */
-function isKept({ data }: Past, leaf: string, { moment }: PastRequest, { after }: Transition): boolean {
-  return !data.later.has(leaf) || data.valueAt(leaf, moment) === data.valueAt(leaf, after);
+function hasSameValueSince(
+  { data }: Past,
+  leaf: string,
+  { moment }: PastRequest,
+  { after }: Transition,
+): boolean {
+  return !data.changedLater.has(leaf) || data.valueAt(leaf, moment) === data.valueAt(leaf, after);
 }
 
 /**

@@ -18,10 +18,12 @@ const KINDS: readonly ChangeKind[] = [
 ];
 /** The number of rows in one read of the history. A boot file may be large. */
 const PAGE_ROWS = { file: 4, others: 256 };
+/** The maximum total length of the old values in a timeline. The version that exceeds it counts as not known. */
 const MAX_OLD_CHARACTERS = 64 * 1024 * 1024;
 
 /**
- * One change of a row. `before` is null if there was no row, and begins with `UNKNOWN_VALUE` if its value is not kept.
+ * One change of a row of the state. `before` is the old value: null if there was no row, and a text that begins with
+ * `UNKNOWN_VALUE` if the history has not kept the value.
  */
 export interface RowChange {
   readonly version: number;
@@ -57,26 +59,32 @@ export function* findEnd(
 }
 
 /**
- * The rows that one version and all later ones have changed, with their old values. Together with the present rows,
- * they give each state since that version. In this folder, "the version" is this first one, and its changes are its
- * *own*.
+ * The rows that one version and all later ones have changed, with their old values. In this folder, "the version" is
+ * this first one, whose rollout is checked. Together with the present rows, the old values give each state since.
+ *
+ * For example, `/a` was 1, version 41 set it to 2, and version 45 to 3. The timeline of version 41 then has the changes
+ * `{ version: 41, before: '1' }` and `{ version: 45, before: '2' }`. The value at version 43 is the `before` of the
+ * next change, so 2. After version 45 there is no next change, so the present row has the value.
  */
 export class Timeline {
   readonly version: Version;
   /**
-   * Whether the changes of the version are not known, because they were too many or a restore made it. Then everything
-   * counts as changed.
+   * Whether the changes of the version are not known, because they were too many, or because the version is the restore
+   * of a backup. Then everything counts as changed.
    */
   hasUnknownChanges = false;
   /** The first later version whose changes are not known. Infinite if there is none. */
   laterUnknownVersion = Number.POSITIVE_INFINITY;
-  /** Whether the version has changed no row at all, but only settings, which have no history. */
+  /**
+   * Whether the version has changed no row at all, but only settings, such as those of sessions. Settings have no
+   * history.
+   */
   isSettingsOnly = false;
   /**
    * If `isSettingsOnly`: the first later version that also changed only settings, and so may have replaced those of
    * this one.
    */
-  laterSettings: number | null = null;
+  laterSettingsVersion: number | null = null;
   readonly #rows = new Map(KINDS.map((kind) => [kind, new Map<string, RowChange[]>()]));
 
   private constructor(version: Version) {
@@ -95,7 +103,7 @@ export class Timeline {
       }
       timeline.hasUnknownChanges ||= priors === null;
       if (next === version) timeline.isSettingsOnly = priors?.length === 0;
-      else if (timeline.isSettingsOnly && priors?.length === 0) timeline.laterSettings ??= next;
+      else if (timeline.isSettingsOnly && priors?.length === 0) timeline.laterSettingsVersion ??= next;
       for (const [kind, name, before] of priors ?? []) {
         const [rows, change] = [timeline.#rows.get(kind), { version: next, before }];
         if (rows?.get(name)?.push(change) === undefined) rows?.set(name, [change]);
@@ -105,10 +113,10 @@ export class Timeline {
     return timeline;
   }
 
-  /** The first version whose changes matter here, and are not known. */
+  /** The first version whose changes the rollout needs, but the history has not kept. Null if the rollout is exact. */
   get unkept(): number | null {
     if (this.hasUnknownChanges) return this.version;
-    return Number.isFinite(this.laterUnknownVersion) ? this.laterUnknownVersion : this.laterSettings;
+    return Number.isFinite(this.laterUnknownVersion) ? this.laterUnknownVersion : this.laterSettingsVersion;
   }
 
   /** The changed rows of one kind, each with its changes from the oldest on. */
@@ -116,8 +124,8 @@ export class Timeline {
     return this.#rows.get(kind) ?? new Map();
   }
 
-  /** Whether the version itself is among these changes. */
-  isOwn(changes: readonly RowChange[] | undefined): boolean {
+  /** Takes the changes of one row, and returns whether the version made one of them. That can only be the first. */
+  isChangedByVersion(changes: readonly RowChange[] | undefined): boolean {
     return changes?.[0]?.version === this.version;
   }
 
@@ -151,7 +159,7 @@ function* readPriors(
   const effects = view.effects();
   const unknown = UNKNOWN_VALUE + version;
   const priors: Prior[] = [];
-  function* take(page: readonly Prior[]): Steps<boolean> {
+  function* addIfFits(page: readonly Prior[]): Steps<boolean> {
     const size = page.reduce((sum, [, , before]) => sum + (before?.length ?? 0), 0);
     for (const prior of page) priors.push(prior);
     capacity.names -= page.length;
@@ -159,17 +167,19 @@ function* readPriors(
     if (meter.shouldYieldAfter(QUERY_COST_LEAVES + page.length, size)) yield;
     return priors.length <= MAX_CHANGED_NAMES && capacity.names >= 0 && capacity.characters >= 0;
   }
+  // The history lists the old values of a small version. Those of a large one are read in pages below, which have the
+  // paths of the data but not their values.
   const listed = effects
     .listed(version)
     ?.map(([kind, name, before, mark]): Prior => [kind, name, mark === ERASED ? unknown : before]);
-  if (listed !== undefined) return (yield* take(listed)) ? priors : null;
+  if (listed !== undefined) return (yield* addIfFits(listed)) ? priors : null;
   for (const kind of KINDS) {
     const limit = kind === 'file' ? PAGE_ROWS.file : PAGE_ROWS.others;
     for (let after: string | undefined = ''; after !== undefined; ) {
       const page: readonly Prior[] | undefined = effects
         .keptPage(version, kind, { after, limit })
         ?.map(([, name, before]) => [kind, name, kind === 'data' && before !== null ? unknown : before]);
-      if (page === undefined || !(yield* take(page))) return null;
+      if (page === undefined || !(yield* addIfFits(page))) return null;
       after = page[limit - 1]?.[1];
     }
   }

@@ -22,7 +22,7 @@ export type Difference =
       /** The path at which the value is or was in the data. Null if that is not certain. */
       readonly leaf: string | null;
     }
-  /** All values are the same, but an empty branch has come or gone. */
+  /** All values are the same, but the shape of the answer differs: an empty branch has come or gone. */
   | { readonly type: 'frame'; readonly path: string }
   /** The answers are too large to compare, or the old one is not known. */
   | { readonly type: 'unknown'; readonly path: string };
@@ -33,10 +33,18 @@ type Visit = (difference: Difference) => Steps<boolean>;
 const MAX_KNOWN_DIFFERENCES = 50_000;
 
 /**
- * What a version does to the data, as the step from one moment to another. `ProfileComparison`, the code that ends long
- * polls, decides whether the step concerns a request. So there is no second model of what a request shows.
+ * What a version does to the data, as the step from one moment (a state of the past) to another. It tells how the step
+ * changes the answer to a request. For example, a version sets `/roles/web/release` to 2, and a client's mapping shows
+ * `/roles/web` as `/self/role`. The answer for `/self` then has one difference:
+ *
+ *     { type: 'value', path: '/self/role/release', value: '2', leaf: '/roles/web/release' }
+ *
+ * `ProfileComparison`, the code that ends long polls, decides whether the step concerns a request at all. So there is
+ * no second model of what a request shows. A *profile* is a client's mapping, rules and boot files. The *layers* of a
+ * mapping key are several paths of the data that it merges.
  */
 export class Transition implements DataChanges {
+  /** For `DataChanges`: `leaves` has all changes of the step, so there are no further ones. */
   readonly isAhead = false;
   readonly before: Moment;
   readonly after: Moment;
@@ -47,7 +55,8 @@ export class Transition implements DataChanges {
   readonly #past: Past;
   /** The `leaves` that had no value before. */
   readonly #appeared: ReadonlySet<string>;
-  readonly #known = new BoundedCache<readonly Difference[]>({ maxWeight: MAX_KNOWN_DIFFERENCES });
+  /** Caches the results of `#compare`. */
+  readonly #differenceCache = new BoundedCache<readonly Difference[]>({ maxWeight: MAX_KNOWN_DIFFERENCES });
   #comparison: ProfileComparison;
 
   private constructor(
@@ -65,19 +74,20 @@ export class Transition implements DataChanges {
 
   static *between(past: Past, before: Moment, after: Moment): Steps<Transition> {
     const { data, scan } = past;
-    const [paths, again, appeared]: [string[], string[], Set<string>] = [[], [], new Set()];
-    for (const path of data.own) {
-      const change = data.compare(path, before, after);
+    const [paths, overwrittenPaths, appeared]: [string[], string[], Set<string>] = [[], [], new Set()];
+    for (const path of data.changedByVersion) {
+      const change = data.findVisibleChange(path, before, after);
       if (change !== null) paths.push(path);
-      if (change !== null && data.later.has(path)) again.push(path);
+      if (change !== null && data.changedLater.has(path)) overwrittenPaths.push(path);
       if (change?.existed === false) appeared.add(path);
       if (scan.meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
     }
     const leaves = yield* ChangedLeaves.of(paths, scan.meter);
-    const overwritten = yield* ChangedLeaves.of(again, scan.meter);
+    const overwritten = yield* ChangedLeaves.of(overwrittenPaths, scan.meter);
     return new Transition(past, { before, after, leaves, overwritten, appeared });
   }
 
+  /** For `DataChanges`: `ProfileComparison` gets the changed leaves from here. */
   someLeaf(
     interests: readonly string[],
     _since: number,
@@ -89,10 +99,10 @@ export class Transition implements DataChanges {
   }
 
   /**
-   * Whether this step would end a long poll for the request. It may do so without a difference, but a difference always
-   * ends it.
+   * Whether this step would end a long poll for the request. A long poll may end although its answer is unchanged, but
+   * a changed answer always ends it. So false proves that there is no difference.
    */
-  *wouldEndWait({ path, before, after }: ComparedRequest): Steps<boolean> {
+  *wouldEndLongPoll({ path, before, after }: ComparedRequest): Steps<boolean> {
     const { timeline } = this.#past;
     if (timeline.hasUnknownChanges) return true;
     const result = this.#comparison.compare({ path, before, after, since: timeline.version });
@@ -108,7 +118,7 @@ export class Transition implements DataChanges {
   *partsOf(request: ComparedRequest): Steps<readonly ComparedRequest[]> {
     const parts: ComparedRequest[] = [];
     for (const part of this.#past.timeline.hasUnknownChanges ? [request] : split(request))
-      if (yield* this.wouldEndWait(part)) parts.push(part);
+      if (yield* this.wouldEndLongPoll(part)) parts.push(part);
     return parts;
   }
 
@@ -120,11 +130,14 @@ export class Transition implements DataChanges {
     const { path, before, after } = part;
     const { data, timeline, scan } = this.#past;
     if (timeline.hasUnknownChanges) return yield* visit({ type: 'unknown', path });
+    // `target` is set if the profile is unchanged and the answer comes from one branch of the data or one mapping key.
+    // `secondLayer` is set if that key has layers. Without a target, or with layers, the old and the new answer are
+    // read.
     const source = before === after ? onlySourceOf(after, path) : null;
-    const [target, layer] = before === after && path === ROOT ? [ROOT] : (source?.targets ?? []);
-    if (target === undefined || layer !== undefined) {
-      const contested = source && sentAt && (yield* this.#findContested(part, source, sentAt));
-      for (const request of contested ?? [part])
+    const [target, secondLayer] = before === after && path === ROOT ? [ROOT] : (source?.targets ?? []);
+    if (target === undefined || secondLayer !== undefined) {
+      const changedAgain = source && sentAt && (yield* this.#findChildrenChangedAgain(part, source, sentAt));
+      for (const request of changedAgain ?? [part])
         for (const difference of yield* this.#compare(request)) if (yield* visit(difference)) return true;
       return false;
     }
@@ -142,17 +155,18 @@ export class Transition implements DataChanges {
   }
 
   /**
-   * For a request whose answer merges layers: returns its children that both this version and a later one have touched.
+   * For a request whose answer merges layers, and was sent at `sentAt`: returns requests for those children that both
+   * this version and a later one have touched. Only these may have lacked the version's change in that response.
    * Returns null if the children can't be compared separately.
    */
-  *#findContested(
+  *#findChildrenChangedAgain(
     part: ComparedRequest,
     { targets, below }: MappedSource,
     sentAt: Moment,
   ): Steps<ComparedRequest[] | null> {
     const { data, scan } = this.#past;
     const branches = targets.map((target) => joinPath(target, below));
-    if (branches.some((branch) => this.leaves.has(branch) || data.later.has(branch))) return null;
+    if (branches.some((branch) => this.leaves.has(branch) || data.changedLater.has(branch))) return null;
     // The children are independent of each other only if the layers above the request combine alike at all three
     // moments.
     const overlays = new Set<string>();
@@ -165,7 +179,7 @@ export class Transition implements DataChanges {
     const names = new Set<string>();
     for (const branch of branches) {
       for (const name of this.leaves.namesIn(branch)) {
-        if (branches.some((other) => data.later.mayBeIn(joinPath(other, name)))) names.add(name);
+        if (branches.some((other) => data.changedLater.mayBeIn(joinPath(other, name)))) names.add(name);
         if (scan.meter.shouldYieldAfter(1)) yield;
       }
     }
@@ -178,10 +192,13 @@ export class Transition implements DataChanges {
    */
   isUntouchedSince({ path, after }: ComparedRequest): boolean {
     const { data, timeline } = this.#past;
-    if (data.later.isEmpty) return true;
+    if (data.changedLater.isEmpty) return true;
     const { interests, layered } = scopeOf(after, path);
-    const isPlain = layered.length === 0 && !timeline.hasUnknownChanges && !isDocument(after, path);
-    return !interests.some((branch) => (isPlain ? this.overwritten : data.later).mayBeIn(branch));
+    const showsLeavesDirectly =
+      layered.length === 0 && !timeline.hasUnknownChanges && !isDocument(after, path);
+    return !interests.some((branch) =>
+      (showsLeavesDirectly ? this.overwritten : data.changedLater).mayBeIn(branch),
+    );
   }
 
   #newComparison(): ProfileComparison {
@@ -191,8 +208,8 @@ export class Transition implements DataChanges {
   /** Reads the old and the new answer, and returns their differences. Clients with equal answers share the result. */
   *#compare(request: ComparedRequest): Steps<readonly Difference[]> {
     const key = keysOf(request).join() + request.path;
-    const differences = this.#known.get(key) ?? (yield* this.#findDifferences(request));
-    this.#known.set(key, differences, 1 + differences.length + (key.length >> 6));
+    const differences = this.#differenceCache.get(key) ?? (yield* this.#findDifferences(request));
+    this.#differenceCache.set(key, differences, 1 + differences.length + (key.length >> 6));
     return differences;
   }
 
@@ -203,24 +220,29 @@ export class Transition implements DataChanges {
       { path, profile: after, moment: this.after },
     ] as const;
     if (isDocument(before, path) || isDocument(after, path)) {
-      const [was, value] = [yield* past.readWhole(pastRequests[0]), yield* past.readWhole(pastRequests[1])];
-      return was === value ? [] : [{ type: 'value', path, value, leaf: null }];
+      const [oldText, value] = [
+        yield* past.readAsText(pastRequests[0]),
+        yield* past.readAsText(pastRequests[1]),
+      ];
+      return oldText === value ? [] : [{ type: 'value', path, value, leaf: null }];
     }
-    const [was, is] = [yield* past.read(pastRequests[0]), yield* past.read(pastRequests[1])];
-    if (was === null || is === null) return [{ type: 'unknown', path }];
-    const [old, present] = [valuesOf(was), valuesOf(is)];
+    const [oldAnswer, newAnswer] = [yield* past.read(pastRequests[0]), yield* past.read(pastRequests[1])];
+    if (oldAnswer === null || newAnswer === null) return [{ type: 'unknown', path }];
+    const [oldValues, newValues] = [valuesOf(oldAnswer), valuesOf(newAnswer)];
     const differences: Difference[] = [];
-    for (const below of new Set([...present.keys(), ...old.keys()])) {
-      const [shownAt, value = null] = [joinPath(path, below), present.get(below)];
-      if (value === (old.get(below) ?? null)) continue;
+    for (const below of new Set([...newValues.keys(), ...oldValues.keys()])) {
+      const [shownAt, value = null] = [joinPath(path, below), newValues.get(below)];
+      if (value === (oldValues.get(below) ?? null)) continue;
       const leaf = this.#findLeaf(
         { ...pastRequests[value === null ? 0 : 1], path: shownAt },
-        value ?? old.get(below),
+        value ?? oldValues.get(below),
       );
       differences.push({ type: 'value', path: shownAt, value, leaf });
       if (past.scan.meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
     }
-    return differences.length > 0 || isSameResult(was, is) ? differences : [{ type: 'frame', path }];
+    return differences.length > 0 || isSameResult(oldAnswer, newAnswer)
+      ? differences
+      : [{ type: 'frame', path }];
   }
 
   /**

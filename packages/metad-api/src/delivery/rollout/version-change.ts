@@ -6,8 +6,15 @@ import { at, type Moment } from './timeline.ts';
 import { Transition } from './transition.ts';
 
 /**
- * The effect of one version, when it was written and today. A machine must have been sent the differences of each
- * transition.
+ * The effect of one version, when it was written and today. A machine (a host, or an address without one) must have
+ * been sent the differences of each transition.
+ *
+ * For example, version 41 changes `/a` and `/b` from 1 to 2. Version 42, the present one, sets `/b` to 3 and adds `/c`:
+ *
+ *     transition    from              to
+ *     asWritten     a=1 b=1           a=2 b=2
+ *     asOfNow[0]    a=1 b=3 and c     a=2 b=3 and c
+ *     asOfNow[1]    a=1 b=1 and c     a=2 b=2 and c
  */
 export interface VersionChange {
   readonly past: Past;
@@ -32,21 +39,22 @@ export interface VersionChange {
 export function* readVersionChange(scan: Scan, version: Version): Steps<VersionChange> {
   const past = yield* Past.since(scan, version);
   const { timeline, data } = past;
-  // The present, but with the rows that the version has changed as they were at `taken`.
-  const own =
-    (taken: number): Moment =>
+  // The present, but with the rows that the version has changed as they were at `rowVersion`.
+  const presentWithRowsAt =
+    (rowVersion: number): Moment =>
     (changes) =>
-      timeline.isOwn(changes) ? taken : scan.version;
+      timeline.isChangedByVersion(changes) ? rowVersion : scan.version;
   const reverted: Moment = (changes) =>
-    timeline.isOwn(changes) && changes.length === 1 ? version - 1 : scan.version;
+    timeline.isChangedByVersion(changes) && changes.length === 1 ? version - 1 : scan.version;
   const moments = { before: at(version - 1), present: at(scan.version), reverted };
   const asWritten = yield* Transition.between(past, moments.before, at(version));
   const asOfNow = [
-    data.later.isEmpty ? asWritten : yield* Transition.between(past, reverted, moments.present),
+    data.changedLater.isEmpty ? asWritten : yield* Transition.between(past, reverted, moments.present),
   ];
-  const isOverwritten = [...timeline.rows('data').values()].some(
-    (changes) => timeline.isOwn(changes) && changes.length > 1,
+  const hasOverwrittenRows = [...timeline.rows('data').values()].some(
+    (changes) => timeline.isChangedByVersion(changes) && changes.length > 1,
   );
-  if (isOverwritten) asOfNow.push(yield* Transition.between(past, own(version - 1), own(version)));
+  if (hasOverwrittenRows)
+    asOfNow.push(yield* Transition.between(past, presentWithRowsAt(version - 1), presentWithRowsAt(version)));
   return { past, asWritten, asOfNow, moments };
 }

@@ -14,13 +14,15 @@ export interface AdmissionState {
 
 /** An address, with the name of the host that has it. */
 export interface Guest {
+  /** The address and its network: `10.0.0.5@red`, or `10.0.0.5` in the default network. */
   readonly client: string;
   readonly host: string | null;
 }
 
 /**
  * Decides whether the metadata port would admit a request under some settings, by its session token and its proxy. It
- * does not look at mappings and rules. Reach and rollouts use it to compare the settings before and after a write.
+ * does not look at mappings and rules. The preview of a write (`reach/`) and the check of a rollout (`rollout/`) each
+ * make one for the settings before the write and one for those after it, and compare their results.
  */
 export class Admission {
   readonly #state: AdmissionState;
@@ -52,7 +54,7 @@ export class Admission {
       : 'a session token is required, and the request has none';
   }
 
-  /** Returns the session mode that applies to a guest. */
+  /** Returns the session mode that applies to a guest. The mode `required` refuses reads without a session token. */
   modeOf({ client, host }: Guest): Mode {
     return findMode(this.#state.policy, this.#modes, client, host);
   }

@@ -5,9 +5,10 @@ import { nextTurn, StepMeter } from '../../steps.ts';
 import { type ClientProfile, ClientProfiles } from '../../view/client-profiles.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 
-// A scan goes through many or all clients for one request of an operator: readers, reach, a rollout, or the host list.
-// It is a generator that runs in one read transaction, and does one step in each turn of the event loop. Work is
-// measured in leaves: the time that it takes to read one value of the data (see `StepMeter`).
+// A scan goes through many or all clients for one request of an operator: to find who can read a path, whom a write
+// would affect or who has got a version, or to list hosts. It is a generator that runs in one read transaction, and
+// does one step in each turn of the event loop. Work is measured in leaves: the time that it takes to read one value of
+// the data (see `StepMeter`).
 
 /** Like `Steps`, and may also yield a promise to wait for. */
 export type Work<T> = Generator<undefined | Promise<void>, T, undefined>;
@@ -19,7 +20,10 @@ export function* awaited<T>(promise: Promise<T>): Work<T> {
   return results[0] as T;
 }
 
-/** The size of a scan's cache of profiles. It is enough for hosts with equal mappings and rules to share one. */
+/**
+ * The size of a scan's cache of profiles. A profile is a client's compiled mapping and rules, with its boot files. This
+ * size is enough for hosts with equal mappings and rules to share one profile.
+ */
 const MAX_PROFILES = 256;
 /** The work of loading a profile, in leaves. */
 export const PROFILE_LEAVES = 32;
@@ -54,7 +58,7 @@ const MAX_DURATION_MS = 60_000;
 const BUSY = unavailable(
   `this node is already going through all hosts for ${MAX_AT_ONCE} requests; try again`,
 );
-const LATE = unavailable('going through the hosts took too long; try again later');
+const TIMED_OUT = unavailable('going through the hosts took too long; try again later');
 
 /** Runs the scans of a node. They don't use the queue of large answers, so guests never wait behind an operator. */
 export class Scans {
@@ -76,7 +80,7 @@ export class Scans {
     const cursor = this.#state.openCursor();
     const deadline = performance.now() + MAX_DURATION_MS;
     let isGone = false;
-    const leave = asker.onGone(() => {
+    const stopListening = asker.onGone(() => {
       isGone = true;
     });
     this.#running += 1;
@@ -88,10 +92,10 @@ export class Scans {
         await (step.value ?? nextTurn());
         if (!this.#feed.isLive) return refuse(unavailable('this node is stopping'));
       }
-      return refuse(isGone ? CLIENT_GONE : LATE);
+      return refuse(isGone ? CLIENT_GONE : TIMED_OUT);
     } finally {
       this.#running -= 1;
-      leave();
+      stopListening();
       cursor.close();
     }
   }

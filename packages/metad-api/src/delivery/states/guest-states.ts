@@ -22,7 +22,7 @@ export interface HostStatus extends Omit<HostStanding, 'asked'> {
  * list:
  * - `refused`: one of its addresses was refused after it was last served.
  * - `served`: otherwise, if it has asked within `RECENT_MS`.
- * - `silent`: it has not asked lately.
+ * - `silent`: it has not asked within `RECENT_MS`.
  *
  * In any state, a host can also have a *failure*: its guest claims that it could not apply a version. No index has the
  * states, because each request would pay for keeping it.
@@ -79,8 +79,8 @@ export class GuestStates {
   }
 
   /**
-   * Returns addresses of which every host in this state has at least one. Null if there is no such list, or it exceeds
-   * `limit`.
+   * Narrows the search for the hosts in a state: returns a list of addresses that has at least one address of each such
+   * host. Null if there is no such list, as for `silent`, or if it exceeds `limit`.
    */
   addressesOf(state: StateFilter | undefined, limit: number): readonly string[] | null {
     if (state === 'refused') return this.#refused.length > limit ? null : this.#refused;
@@ -89,7 +89,7 @@ export class GuestStates {
   }
 
   /** The addresses that were served, and are now refused. */
-  *lost(): Iterable<string> {
+  *lockedOutAddresses(): Iterable<string> {
     for (const address of this.#refused) if (this.#guests.get(address)?.servedAt !== -Infinity) yield address;
   }
 

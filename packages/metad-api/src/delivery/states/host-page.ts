@@ -10,13 +10,13 @@ import { orderOf, type SortKey, sortKeyOf } from './order.ts';
 
 // Finds the hosts of one page of the host list (`/v1/roster`). No index has the sort orders, because each write would
 // pay for it. In ascending order by name, the search ends when the page is full. Any other order reads all hosts and
-// keeps the best rows, unless a filter narrows them down to at most `MAX_NAMED`.
+// keeps the best rows, unless a filter narrows them down to at most `MAX_SHORTLIST`.
 
 /**
- * Up to this many hosts are read one by one if an index or the guests' states name them. With more, a scan soon fills a
- * page.
+ * If the index of a network or the guests' states narrow the search to this many hosts, they are read one by one. With
+ * more matching hosts, reading all hosts soon fills a page.
  */
-const MAX_NAMED = 2000;
+const MAX_SHORTLIST = 2000;
 
 export interface HostListQuery
   extends Pick<RosterOptions, 'search' | 'network' | 'tenant' | 'state' | 'sort' | 'descending'> {
@@ -47,14 +47,14 @@ export function* findRows(
   const { after, limit, sort = 'name', descending, network, tenant, state } = query;
   const order = orderOf(query);
   const search = searchOf(view, query.search);
-  const isInOrder = sort === 'name' && !descending;
+  const isStoredOrder = sort === 'name' && !descending;
   const sortsByStatus = sort === 'state' || sort === 'asked';
   const neededStates = needsStates(query) ? states : null;
   let rows: Row[] = [];
-  let worst: SortKey | undefined;
+  let cutoffKey: SortKey | undefined;
   const trim = (): void => {
     rows = rows.sort((a, b) => order(a.sortKey, b.sortKey)).slice(0, limit + 1);
-    worst = rows[limit]?.sortKey;
+    cutoffKey = rows[limit]?.sortKey;
   };
   const take = ([name, host]: NamedHost): void => {
     if (
@@ -67,42 +67,47 @@ export function* findRows(
     if (state !== undefined && !(state === 'failed' ? status?.failure : status?.state === state)) return;
     const standing = sortsByStatus && states && status ? states.formatStatus(status) : null;
     const sortKey = sortKeyOf({ name, addresses: host.addresses, tenant: host.tenant, standing }, sort);
-    if ((after === null || order(sortKey, after) > 0) && (worst === undefined || order(sortKey, worst) < 0))
+    if (
+      (after === null || order(sortKey, after) > 0) &&
+      (cutoffKey === undefined || order(sortKey, cutoffKey) < 0)
+    )
       rows.push({ sortKey, host });
   };
-  const named = yield* findNamed(view, query, states);
+  const shortlist = yield* findShortlist(view, query, states);
   const meter = new StepMeter();
-  // A scan would miss an instance id that is in the data, and not in the record.
-  const apart = new Set(named ?? search.byInstance);
-  for (const name of apart) {
+  // These hosts are read by name, and skipped in the loop over all hosts. That loop would miss a host whose matching
+  // instance id is in its cloud-init data, and not in its record.
+  const readByName = new Set(shortlist ?? search.byInstance);
+  for (const name of readByName) {
     const host = view.registry().host(name);
     if (host !== undefined) take([name, host]);
     if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
   }
-  for (let from = isInOrder ? (after?.[1] ?? '') : ''; named === null; yield) {
+  for (let from = isStoredOrder ? (after?.[1] ?? '') : ''; shortlist === null; yield) {
     const step = readStep(view, from, { text: search.text, tenant });
     if (step === null) break;
     from = step.last;
-    for (const one of step.hosts) if (!apart.has(one[0])) take(one);
-    if (rows.length > (isInOrder ? limit : 2 * limit)) trim();
-    if (isInOrder && worst !== undefined && compareUtf8(worst[1], from) <= 0) break;
+    for (const one of step.hosts) if (!readByName.has(one[0])) take(one);
+    if (rows.length > (isStoredOrder ? limit : 2 * limit)) trim();
+    if (isStoredOrder && cutoffKey !== undefined && compareUtf8(cutoffKey[1], from) <= 0) break;
   }
   trim();
   return rows;
 }
 
 /** Returns a short list of names that includes all matching hosts. Returns null if all hosts must be read. */
-function* findNamed(
+function* findShortlist(
   view: StateView,
   { network, state }: HostListQuery,
   states: GuestStates | null,
 ): Steps<string[] | null> {
   const registry = view.registry();
-  const addresses = states?.addressesOf(state, MAX_NAMED) ?? null;
+  const addresses = states?.addressesOf(state, MAX_SHORTLIST) ?? null;
   if (addresses === null) {
-    const members =
-      network === undefined ? null : registry.hostsBy('member', network, { limit: MAX_NAMED + 1 });
-    return members !== null && members.length <= MAX_NAMED ? members : null;
+    // The index `member` lists the hosts of each network.
+    const hostsOfNetwork =
+      network === undefined ? null : registry.hostsBy('member', network, { limit: MAX_SHORTLIST + 1 });
+    return hostsOfNetwork !== null && hostsOfNetwork.length <= MAX_SHORTLIST ? hostsOfNetwork : null;
   }
   const [meter, names] = [new StepMeter(), [] as string[]];
   for (const address of addresses) {
@@ -117,11 +122,11 @@ function* findNamed(
 function searchOf(view: StateView, typed = '') {
   const text = canonicalClient(typed) ?? lowerAscii(typed);
   const byInstance =
-    typed === '' ? [] : view.registry().hostsBy('instance', typed.toWellFormed(), { limit: MAX_NAMED });
-  const seeded = new Set(byInstance);
+    typed === '' ? [] : view.registry().hostsBy('instance', typed.toWellFormed(), { limit: MAX_SHORTLIST });
+  const withInstanceId = new Set(byInstance);
   const matches = (name: string, host: HostRecord): boolean =>
     text === '' ||
-    seeded.has(name) ||
+    withInstanceId.has(name) ||
     [name, ...host.addresses, host.instanceId].some((part) => lowerAscii(part).includes(text));
   return { text, byInstance, matches };
 }

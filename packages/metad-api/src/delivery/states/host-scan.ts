@@ -8,7 +8,7 @@ export type NamedHost = readonly [name: string, host: HostRecord];
 
 /**
  * Reads the next hosts after the name `after`, in byte order of their names. Returns null at the end. With `hints`,
- * hosts that can't match may be left out: see `hostRecords` of the registry.
+ * hosts that can't match may be left out: see `RegistryView.hostRecords`.
  */
 export function readStep(
   view: StateView,

@@ -19,14 +19,18 @@ const KEYS: Readonly<Record<RosterSort, (host: Sorted) => string>> = {
   tenant: ({ tenant = '' }) => tenant,
 };
 
-/** Refused hosts come first, then failed, silent and served ones. */
+/**
+ * Ranks a host by its status (`standing` in the API). Refused hosts come first, then failed, silent and served ones.
+ */
 function urgencyOf(standing: HostStanding | null): number {
   if (standing?.state === 'refused') return 0;
   if (standing?.failure) return 1;
   return standing?.state === 'served' ? 3 : 2;
 }
 
-/** Returns a text that sorts addresses by their numbers, IPv4 before IPv6. */
+/**
+ * Returns a text that sorts addresses by their numbers, IPv4 before IPv6. The network in `ADDRESS@NETWORK` is ignored.
+ */
 function addressKey(client: string): string {
   const [address = ''] = client.split('@', 1);
   // Each byte is one character, and a dot sorts before a colon.

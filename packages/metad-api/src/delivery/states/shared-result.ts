@@ -1,11 +1,11 @@
 import type { Clock } from '../../wait/deadlines.ts';
 
 /**
- * A result stays fresh for this many times as long as it took to compute, up to `MAX_REST_MS`. So computing takes about
+ * A result stays fresh for this many times as long as it took to compute, up to `MAX_FRESH_MS`. So computing takes about
  * a tenth of the time.
  */
-const REST_FACTOR = 10;
-const MAX_REST_MS = 30_000;
+const FRESHNESS_FACTOR = 10;
+const MAX_FRESH_MS = 30_000;
 /** An older result is dropped, which also frees its memory. */
 const MAX_AGE_MS = 60_000;
 /** A caller waits this long for a new result before it takes the last one. */
@@ -50,7 +50,7 @@ export class SharedResult<T> {
     const start = this.#clock.now();
     const value = await this.#make();
     const end = this.#clock.now();
-    this.#last = { value, freshUntil: end + Math.min((end - start) * REST_FACTOR, MAX_REST_MS) };
+    this.#last = { value, freshUntil: end + Math.min((end - start) * FRESHNESS_FACTOR, MAX_FRESH_MS) };
     this.#stopExpiry?.();
     this.#stopExpiry = this.#clock.every(MAX_AGE_MS, () => {
       this.#last = null;

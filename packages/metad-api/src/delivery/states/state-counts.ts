@@ -71,10 +71,10 @@ function* countWithoutHost(
   states: GuestStates,
 ): Steps<FleetStates['withoutHost']> {
   const [meter, counts] = [new StepMeter(), new Map<string, number>()];
-  for (const address of states.lost()) {
+  for (const address of states.lockedOutAddresses()) {
     if (meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
     if (feed.read((view) => view.registry().binding(address)) !== undefined) continue;
-    // A learner may have made up the name.
+    // The address may come from an invited learner (an untrusted read replica), so check the name of its network.
     const network = networkNameOf(address);
     if (counts.has(network) || (counts.size < MAX_NETWORKS && NETWORK_NAME.test(network)))
       counts.set(network, (counts.get(network) ?? 0) + 1);

@@ -22,11 +22,13 @@ export const UNRESPONSIVE_NODES = z
   )
   .describe('The members that have not answered');
 
+/** A guest's statement that it has applied the answer of a version, or has failed to at some step. */
 export const CLAIM = z.union([
   z.object({ applied: z.int() }),
   z.object({ failed: z.int(), step: z.enum(CLAIM_STEPS) }),
 ]) satisfies SchemaOf<Claim>;
 
+/** The number of refused guests for each cause. */
 export const CAUSES = z
   .array(
     z.object({ cause: z.enum(REFUSAL_CAUSES), count: z.int() } satisfies ShapeOf<

@@ -130,7 +130,8 @@ function* countHostsAndRanges(view: StateView): Steps<Checked<Document>> {
     else truncated = true;
     return counts;
   };
-  // A row of the index is NETWORK/HOST.
+  // The index `member` has a row NETWORK/HOST for each host of a network. Each round counts one network, and then skips
+  // past its rows.
   for (let after = ''; !truncated; ) {
     const [name] = registry.names('member', { after, limit: 1 })[0]?.split('/') ?? [];
     if (name === undefined) break;

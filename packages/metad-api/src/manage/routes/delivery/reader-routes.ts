@@ -84,7 +84,7 @@ export function readerRoutes(app: PortApp, parts: ManageParts): void {
 }
 
 function readCursor(cursor: string): ReaderCursor | null {
-  const [named, name] = nameIn(cursor).split(' ');
-  const kind = READER_KINDS.find((one) => one === named);
+  const [kindText, name] = nameIn(cursor).split(' ');
+  const kind = READER_KINDS.find((one) => one === kindText);
   return kind === undefined || name === undefined ? null : { kind, name };
 }

@@ -136,7 +136,8 @@ function* listRequests(
   const requests: GuestRequest[] = [];
   for (const request of yield* sorted(all, newestFirst)) {
     if (meter.shouldYieldAfter(LOOKUP_LEAVES)) yield;
-    // A node that lags may not know the owner yet.
+    // `ofNobody` asks for addresses without a host, a mapping, rules or a range. A member that lags may list an address
+    // that has got one of these since.
     if (ofNobody && feed.read((view) => hasOwner(view, request.client))) continue;
     if (requests.length === limit) return { requests, hasMore: true };
     requests.push(feed.read((view) => requestOf(view, request)));
@@ -149,6 +150,7 @@ function clientsOf(view: StateView, { host, address, unknown }: Query): Checked<
   if ([host, address, unknown === 'true' ? unknown : undefined].filter((one) => one !== undefined).length > 1)
     return refuse(badRequest('pass only one of host, address and unknown'));
   const client = address === undefined ? null : canonicalClient(address);
+  // Requests that name no client are logged under the sender's address, with the prefix `UNIDENTIFIED`.
   if (client !== null) return ok([client, UNIDENTIFIED + client]);
   if (host === undefined) return ok(null);
   const addresses = view.registry().host(host)?.addresses;

@@ -28,8 +28,11 @@ const STATE = z.enum(
   'expected "delivered", "behind", "idle" or "unknown"; with applied=true also "applied" or "failed"',
 );
 
-/** The states that keep a rollout from being complete: `bySends` normally, and `byClaims` with `applied=true`. */
-const LACKING: Readonly<Record<'bySends' | 'byClaims', readonly AppliedState[]>> = {
+/**
+ * The states that keep a rollout from being complete. `bySends` applies normally. `byClaims` applies with
+ * `applied=true`, where each guest must claim (say in a later request) that it has applied the version.
+ */
+const BLOCKING_STATES: Readonly<Record<'bySends' | 'byClaims', readonly AppliedState[]>> = {
   bySends: ['behind', 'unknown'],
   byClaims: ['failed', 'delivered', 'behind', 'unknown'],
 };
@@ -115,10 +118,11 @@ export function rolloutRoute(app: PortApp, parts: ManageParts): void {
   addRoute(app, route, async (c) => {
     const version = versionOf(c.req.valid('param').version);
     const byClaims = c.req.valid('query').applied === 'true';
-    const lacking = byClaims ? LACKING.byClaims : LACKING.bySends;
-    const { state: states = lacking, active, limit } = c.req.valid('query');
-    const ofClaims = states.find((state) => state === 'applied' || state === 'failed');
-    if (ofClaims && !byClaims) return respond(c, badOption('state', `"${ofClaims}" needs applied=true`));
+    const blockingStates = byClaims ? BLOCKING_STATES.byClaims : BLOCKING_STATES.bySends;
+    const { state: states = blockingStates, active, limit } = c.req.valid('query');
+    const stateThatNeedsClaims = states.find((state) => state === 'applied' || state === 'failed');
+    if (stateThatNeedsClaims && !byClaims)
+      return respond(c, badOption('state', `"${stateThatNeedsClaims}" needs applied=true`));
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
     const activeSince = active === undefined ? 0 : Date.now() - active * 1000;
@@ -131,8 +135,8 @@ export function rolloutRoute(app: PortApp, parts: ManageParts): void {
       const rollout = new Rollout(change, clusterRequests, options);
       yield* rollout.run();
       const { counts, hosts, supersededBy } = rollout;
-      const complete = lacking.every((state) => counts[state] === 0);
-      const { applied: _, failed: __, ...ofSends } = counts;
+      const complete = blockingStates.every((state) => counts[state] === 0);
+      const { applied: _, failed: __, ...countsWithoutClaims } = counts;
       const truncated = [...new Set(states)].reduce((sum, state) => sum + counts[state], 0) > hosts.length;
       const silent = clusterRequests.unresponsiveNodes();
       const { unkept } = change.past.timeline;
@@ -142,7 +146,7 @@ export function rolloutRoute(app: PortApp, parts: ManageParts): void {
         exact: unkept === null,
         unkept,
         supersededBy,
-        counts: byClaims ? counts : ofSends,
+        counts: byClaims ? counts : countsWithoutClaims,
         hosts,
         truncated,
         silent,

@@ -103,7 +103,7 @@ const HOST_STATUS = z.object({
     .nullable(),
 } satisfies ShapeOf<HostStanding>);
 
-/** The members that the host list adds to a host. The others are those of `HOST`, which is declared with `/v1/hosts`. */
+/** The fields that the host list adds to a host. The others are those of `HOST`, which is declared with `/v1/hosts`. */
 type AddedToHost = Omit<RosterHost, keyof ManagedHost>;
 type PageOfAdded = Omit<RosterPage, 'hosts'> & { readonly hosts: readonly AddedToHost[] };
 
@@ -160,7 +160,7 @@ const HOST_LIST = createRoute({
 
 /**
  * Adds `/v1/states`, which counts hosts by their state, and `/v1/roster`, the host list. Both join the present hosts
- * with the result of a recent peer query about their guests, which all requests share.
+ * with what all members have recently said about their guests. All requests share that result.
  */
 export function stateRoutes(app: PortApp, parts: ManageParts): void {
   const { feed, observations, scans, clock } = parts;
