@@ -27,7 +27,10 @@ export function isMetadataValue(document: unknown): document is MetadataValue {
   return isTree(document, 0, isString);
 }
 
-/** Also accepts the layers of a mapping. They stay an array, so that a program can write back what it has read. */
+/**
+ * Like `isMetadataValue`, but also accepts a list of paths that a mapping key merges. It stays an array, so that a
+ * program can write back what it has read.
+ */
 export function isManagedValue(document: unknown): document is MetadataValue {
   return isTree(document, 0, (leaf) => isString(leaf) || (Array.isArray(leaf) && leaf.every(isString)));
 }
@@ -39,7 +42,7 @@ export function isString(document: unknown): document is string {
 function isTree(document: unknown, depth: number, isLeaf: (document: unknown) => boolean): boolean {
   if (isLeaf(document)) return true;
   if (typeof document !== 'object' || document === null || Array.isArray(document)) return false;
-  return depth < MAX_DEPTH && Object.values(document).every((member) => isTree(member, depth + 1, isLeaf));
+  return depth < MAX_DEPTH && Object.values(document).every((child) => isTree(child, depth + 1, isLeaf));
 }
 
 /** What one attempt at one node means for the call: it is done, it is refused for good, or it may be retried. */

@@ -50,8 +50,8 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
     const { attempt, outcome } = await preferCurrent(connection, first, search);
     if (outcome.type === 'done') return outcome.value;
     if (outcome.type === 'refused') {
-      const isSettled = plan.refusesAll?.(outcome.error) ?? false;
-      throw afterAttempts(outcome.error, mayHaveApplied && !isSettled);
+      const coversAllAttempts = plan.refusesAll?.(outcome.error) ?? false;
+      throw afterAttempts(outcome.error, mayHaveApplied && !coversAllAttempts);
     }
     mayHaveApplied ||= plan.isWrite && outcome.mayHaveApplied;
     if (isIdleClose(attempt)) continue;
@@ -59,8 +59,8 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
     connection.moveOn(attempt);
     const pauseMs = connection.pauseMs(failures);
     // An attempt that the call's own deadline cut short says less than the failure before it.
-    const isCut = attempt.result.type === 'failed' && timeLimitMs < plan.outgoing.timeLimitMs;
-    if (reported === null || !isCut) reported = { attempt, reason: outcome.reason };
+    const wasCutShort = attempt.result.type === 'failed' && timeLimitMs < plan.outgoing.timeLimitMs;
+    if (reported === null || !wasCutShort) reported = { attempt, reason: outcome.reason };
     if (performance.now() + pauseMs >= deadlineMs) throw givenUp(reported, mayHaveApplied);
     await pause(pauseMs, connection.signals(plan.signal));
   }

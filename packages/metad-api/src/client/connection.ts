@@ -16,7 +16,7 @@ export interface ConnectionOptions {
   readonly startAt?: 'random' | 'first' | undefined;
   /** Time limit of a call with all its attempts. */
   readonly timeoutMs?: number | undefined;
-  /** Time limit for the answer of one node; then the next node is tried. The time of a wait is added to it. */
+  /** Time limit for the answer of one node; then the next node is tried. A long poll gets its own time on top. */
   readonly attemptTimeoutMs?: number | undefined;
   /** Time limit for connecting to one node; then the next node is tried. Default 3 seconds. */
   readonly connectTimeoutMs?: number | undefined;
@@ -140,8 +140,9 @@ export class Connection {
 
   /** Excludes the node of a failed attempt from `alternativesTo` for `ms`, or for its `Retry-After` if that is longer. */
   coolDown(attempt: Attempt, ms: number): void {
-    const askedMs = retryAfterMs(attempt);
-    attempt.node.coolsDownUntilMs = performance.now() + Math.min(Math.max(ms, askedMs), MAX_RETRY_AFTER_MS);
+    const requestedMs = retryAfterMs(attempt);
+    attempt.node.coolsDownUntilMs =
+      performance.now() + Math.min(Math.max(ms, requestedMs), MAX_RETRY_AFTER_MS);
   }
 
   /** Sends the next requests to this node. */

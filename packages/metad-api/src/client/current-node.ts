@@ -9,7 +9,10 @@ interface ClassifiedAttempt<T> {
 
 /** How to look for a current node after a stale one has answered. */
 interface Search<T> {
-  /** The request for the other nodes. It must not be a long poll. It is never a write: only the metadata port marks answers as stale. */
+  /**
+   * The request for the other nodes. It must not be a long poll. It is never a write, because only the metadata port
+   * marks answers as stale.
+   */
   readonly outgoing: Outgoing;
   readonly classify: (attempt: Attempt) => AttemptResult<T>;
   readonly signal: AbortSignal | undefined;

@@ -3,11 +3,11 @@ import { isList, isRecord } from './documents.ts';
 
 /**
  * The causes for which the metadata port refuses a guest.
- * - `tokenMissing`, `tokenInvalid`: a session token is required.
- * - `proxy`, `neutron`: the proxy through which the guest was served is no longer accepted.
+ * - `tokenMissing`, `tokenInvalid`: a session token is required, and the request has none, or an invalid one.
+ * - `proxy`, `neutron`: the proxy (or OpenStack's) through which the guest was served is no longer accepted.
  * - `noAccess`: the guest's mapping and rules allow nothing that it reads.
  * - `unregistered`: the guest has lost its mapping and rules, and has no host.
- * - `unavailable`: status 503, as from a node that exceeds `maxLag`.
+ * - `unavailable`: status 503, as from a node that has had no leader for longer than the network's `maxLag`.
  * - `overloaded`: status 429.
  */
 export const REFUSAL_CAUSES = [
@@ -23,8 +23,9 @@ export const REFUSAL_CAUSES = [
 export type RefusalCause = (typeof REFUSAL_CAUSES)[number];
 
 /**
- * Counts the addresses of one network that have asked lately, and have a host, a mapping or rules. Each counts once,
- * whichever nodes it asks.
+ * Counts the served and the refused addresses of one network. An address counts if it has a host, a mapping or rules
+ * (or has just lost them), and has asked in the last 10 minutes or has an open request. Each counts once, whichever
+ * nodes it asks.
  */
 export interface NetworkGuests {
   readonly network: string;

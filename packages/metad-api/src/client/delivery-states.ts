@@ -13,7 +13,7 @@ import type { PageOptions } from './managed-records.ts';
  * The state of a host, by the reads of its guest on all nodes.
  * - `served`: its last read was answered, and is still open or less than 10 minutes old.
  * - `refused`: the last read of one of its addresses was refused.
- * - `silent`: neither; the host has not asked lately.
+ * - `silent`: neither; no node knows of a read in the last 10 minutes.
  */
 export const HOST_STATES = ['served', 'refused', 'silent'] as const;
 export type HostState = (typeof HOST_STATES)[number];

@@ -96,7 +96,7 @@ export interface GuestRequest {
   readonly count: number;
   /** Why the request was refused. The guest was not told. */
   readonly reason: string | null;
-  /** The last claim that the guest has made for this path, if any. */
+  /** The guest's last statement that it has applied an answer for this path, or has failed to. */
   readonly claim?: Claim;
 }
 
@@ -105,7 +105,10 @@ export interface GuestRequests {
   readonly requests: readonly GuestRequest[];
   readonly truncated: boolean;
   readonly silent: readonly SilentNode[];
-  /** Requests before these times may be missing. */
+  /**
+   * Requests before these times may be missing: the node has restarted, a member was removed with its log, or the
+   * node's log was at its limit.
+   */
   readonly gaps: readonly {
     readonly node: number;
     readonly cause: 'restart' | 'removal' | 'limit';
@@ -146,7 +149,7 @@ export interface RolloutHost<State extends AppliedState = RolloutState> {
   readonly host: string | null;
   readonly address: string | null;
   readonly range: string | null;
-  /** This member and the next four describe the request that decides the state. */
+  /** This field and the next four describe the request that decides the state. */
   readonly node: number | null;
   readonly path: string | null;
   /** The last version that was sent for this path. */
@@ -164,11 +167,13 @@ export interface RolloutHost<State extends AppliedState = RolloutState> {
 /** How far the changes of one version have reached the hosts that they concern. */
 export interface Rollout<State extends AppliedState = RolloutState> {
   readonly version: number;
-  /** Whether no host is behind or unknown; with `applied: true`, nor failed or only delivered. */
+  /**
+   * Whether no host is `behind` or `unknown`. With `applied: true`, no host may be `failed` or only `delivered` either.
+   */
   readonly complete: boolean;
   /**
-   * False if the changes of this version are not known, so that it concerns every host, or if those of a later version
-   * are not.
+   * False if the history has not kept the changes of this version, or of a later one. In the first case, the version
+   * counts as concerning every host.
    */
   readonly exact: boolean;
   /** The version whose changes are not known, if `exact` is false. Absent from release 0.4.0. */

@@ -21,7 +21,7 @@ export type Change =
       readonly path: string;
       readonly before: string | null;
       readonly after?: string | null;
-      /** Set if the target of a mapping is a list of layers. `before` or `after` then has the list as JSON. */
+      /** Set if the mapping key merges a list of paths (*layers*). `before` or `after` then has the list as JSON. */
       readonly beforeLayers?: readonly string[];
       readonly afterLayers?: readonly string[];
     }
@@ -153,10 +153,12 @@ export interface NamePage {
 
 export interface MatchPage {
   readonly matches: Readonly<Record<string, string>>;
+  /** The paths of the matches that are hidden values, such as `/a` while `/a/b` exists. */
   readonly hidden?: readonly string[];
   readonly cursor: string | null;
 }
 
+/** A page of hidden values by their paths. A value is null if the credential may not read it. */
 export interface HiddenPage {
   readonly values: Readonly<Record<string, string | null>>;
   readonly cursor: string | null;

@@ -25,16 +25,19 @@ export interface WritePreview extends Pick<Diff, 'changes' | 'records' | 'trunca
   readonly warnings: readonly string[];
   /** Whether the write could be undone. */
   readonly undo: boolean;
-  /** Present if it was asked for, the credential may read hosts and rules, and the node is newer than release 0.3.0. */
+  /**
+   * How many hosts, addresses and ranges the write affects. Present if the option `reach` asked for it, the credential
+   * may read hosts and rules, and the node is newer than release 0.3.0.
+   */
   readonly reach?: Reach;
   /**
-   * The hosts, addresses and ranges that gain or lose a value. This and the next two members come only with `reach`, and only
-   * from a node newer than release 0.4.0.
+   * The hosts, addresses and ranges that gain or lose a value. This and the next two fields come only with `reach`,
+   * and only from a node newer than release 0.4.0.
    */
   readonly effects?: readonly AccessEffect[];
   /** Whether more mappings and rules change than the node has compared. */
   readonly effectsTruncated?: boolean;
-  /** Up to 20 new targets and layers of mappings that have no data. Each also has a warning. */
+  /** Up to 20 paths to which the write newly points a mapping key, and which have no data. Each also has a warning. */
   readonly emptyTargets?: readonly string[];
 }
 
@@ -62,7 +65,7 @@ export interface SessionChange {
   readonly default?: SessionMode | undefined;
   /** Modes by address. Null removes one. */
   readonly clients?: Readonly<Record<string, SessionMode | null>> | undefined;
-  /** Whether to make all present tokens invalid. */
+  /** Whether to make all present session tokens invalid. */
   readonly newKey?: boolean | undefined;
 }
 
@@ -120,7 +123,7 @@ export class DryRuns {
     const method = settings === null ? 'DELETE' : 'PUT';
     const preview = await this.#ask({ method, target, body: settings ?? undefined, condition }, options);
     if (preview === null || preview.reach?.refused !== undefined) return preview;
-    // A node of release 0.4.0 says that settings reach nobody.
+    // A node of release 0.4.0 wrongly says that a change of settings affects nobody, so its counts are dropped.
     const { reach: _, ...rest } = preview;
     return rest;
   }

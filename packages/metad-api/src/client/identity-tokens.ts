@@ -18,7 +18,7 @@ export interface IdentityToken {
   readonly expires: Date;
 }
 
-interface Fetched extends IdentityToken {
+interface CachedToken extends IdentityToken {
   readonly lifetimeMs: number;
   /**
    * When the token was requested, by this machine's wall clock, which may differ from the cluster's. A monotonic clock would
@@ -29,14 +29,16 @@ interface Fetched extends IdentityToken {
   renewalMs: number;
 }
 
-/** Keeps a token for each audience, and renews it after half of its lifetime. */
+/**
+ * Caches an identity token (a JWT that names this host) for each audience, and renews it after half of its lifetime.
+ */
 export class IdentityTokens {
   readonly #connection: Connection;
   readonly #attemptTimeoutMs: number;
   /** By the body of the request. */
-  readonly #tokens = new Map<string, Fetched>();
+  readonly #tokens = new Map<string, CachedToken>();
   /** By the time limit and the body. */
-  readonly #renewals = new Map<string, Promise<Fetched>>();
+  readonly #renewals = new Map<string, Promise<CachedToken>>();
 
   constructor(connection: Connection, attemptTimeoutMs: number) {
     this.#connection = connection;
@@ -61,9 +63,10 @@ export class IdentityTokens {
     return { token: kept.token, expires: kept.expires };
   }
 
-  async #renew(body: string, timeoutMs: number): Promise<Fetched> {
+  async #renew(body: string, timeoutMs: number): Promise<CachedToken> {
     const old = this.#tokens.get(body);
-    const spareMs = old === undefined ? 0 : leftMs(old) - old.lifetimeMs / 10;
+    // While the old token is usable, give up in time to return it with a tenth of its lifetime left.
+    const usableMs = old === undefined ? 0 : leftMs(old) - old.lifetimeMs / 10;
     const askedAt = Date.now();
     const headers = { 'content-type': 'application/json' };
     try {
@@ -76,7 +79,7 @@ export class IdentityTokens {
           timeLimitMs: this.#attemptTimeoutMs,
         },
         isWrite: false,
-        timeoutMs: spareMs > 0 ? Math.min(timeoutMs, spareMs) : timeoutMs,
+        timeoutMs: usableMs > 0 ? Math.min(timeoutMs, usableMs) : timeoutMs,
         signal: undefined,
         classify: (answer) => classifyToken(answer, askedAt),
       });
@@ -96,12 +99,12 @@ export class IdentityTokens {
 }
 
 /** The remaining lifetime of a token. 0 if the clock was set back, because its age is then unknown. */
-function leftMs({ askedAt, lifetimeMs }: Fetched): number {
+function leftMs({ askedAt, lifetimeMs }: CachedToken): number {
   const age = Date.now() - askedAt;
   return age < 0 ? 0 : lifetimeMs - age;
 }
 
-function classifyToken(answer: NodeAnswer, askedAt: number): AttemptResult<Fetched> {
+function classifyToken(answer: NodeAnswer, askedAt: number): AttemptResult<CachedToken> {
   if (answer.status !== 200) return classifyProblem(answer);
   const token = answer.text;
   const payload = /^[\w-]+\.([\w-]+)\.[\w-]+$/.exec(token)?.[1] ?? '';

@@ -26,7 +26,10 @@ const DOWNLOAD_TIMEOUT_MS = 30 * 60_000;
 const DEFAULT_TIMEOUT_MS = 60_000;
 /** Longer than a node waits for a leader and then for a majority. */
 const DEFAULT_ATTEMPT_TIMEOUT_MS = 20_000;
-/** Longer than a node needs to catch up with a version. A watch leaves a dead node after this time and that of one wait. */
+/**
+ * Longer than a node needs to catch up with a version. A watch leaves a dead node after this time plus that of one long
+ * poll.
+ */
 const WATCH_ATTEMPT_TIMEOUT_MS = 8_000;
 
 export interface ManageConnectionOptions extends ConnectionOptions {

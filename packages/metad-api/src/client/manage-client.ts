@@ -69,7 +69,10 @@ export interface ErasePreview {
   readonly versions: number;
   /** Whether there are present values, which stay. */
   readonly present: boolean;
-  /** The hidden values there. They are `erased` from feature level 4 on. Absent if there are none, or if the node has release 0.3.0. */
+  /**
+   * The hidden values at or below the path. A value is hidden while there are values below it, as `/a` is while `/a/b`
+   * exists. They are `erased` from feature level 4 on. Absent if there are none, or if the node has release 0.3.0.
+   */
   readonly hidden?: { readonly count: number; readonly erased: boolean };
 }
 
@@ -140,7 +143,8 @@ export class MetadManageClient {
 
   /** Like `mapping`, but the path `/` stands for the clients of this network instead of the default one. */
   async mappingIn(network: string, options: ManageReadOptions = {}): Promise<ManagedTree> {
-    // Fails below feature level 3. A node of release 0.2.0 would ignore the network, and change the default one.
+    // This read only checks that the cluster knows networks: it fails below feature level 3. A node of release 0.2.0
+    // would ignore the network, and change the mappings of the default one.
     await this.clients.page({ ...options, pageSize: 1 });
     return new ManagedTree(this.#calls, 'mapping', network);
   }

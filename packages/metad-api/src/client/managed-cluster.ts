@@ -8,7 +8,7 @@ import { MetadError } from './metad-error.ts';
 /** What a node knows about itself and its cluster. Members of release 0.1.0 have null for what they don't report. */
 export interface ClusterStatus {
   readonly id: number;
-  /** `Leader`, `Follower`, `Learner`, `Candidate`, or `Shutdown` for a node in quarantine. */
+  /** `Leader`, `Follower`, `Learner`, `Candidate`, or `Shutdown` for a quarantined node, whose data can't be trusted. */
   readonly state: string;
   readonly current_term: number;
   readonly current_leader: number | null;
@@ -71,7 +71,7 @@ export interface ClusterStatus {
   readonly left_behind?: boolean | null;
   /** Nodes of other clusters that have taken this node for a member of theirs in the last seconds. */
   readonly strays?: readonly { readonly id: number; readonly host: string }[] | null;
-  /** The members that joined by an invitation. */
+  /** The invited learners: untrusted read replicas that joined by an invitation. */
   readonly invited?: ById<InvitedLearner> | null;
   /** Where the node serves the web console. Nodes up to release 0.4.0 don't report it. */
   readonly console_url?: string | null;
@@ -233,7 +233,7 @@ export class ManagedCluster {
   /** Reads what one node knows. */
   async status(options: CallOptions = {}): Promise<ClusterStatus> {
     const document = await this.#calls.ask({ method: 'GET', target: '/v1/cluster/status' }, options);
-    return expectDocument(document, isAnswer, 'the status of a node').Ok;
+    return expectDocument(document, isStatusAnswer, 'the status of a node').Ok;
   }
 
   /** Reads the status of one node, and of all members that answer it. */
@@ -241,7 +241,7 @@ export class ManagedCluster {
     options: CallOptions & { readonly attemptTimeoutMs?: number } = {},
   ): Promise<{ readonly asked: ClusterStatus; readonly others: readonly ClusterStatus[] }> {
     const document = await this.#calls.ask({ method: 'GET', target: '/v1/cluster/members' }, options);
-    const [asked, ...others] = expectDocument(document, isList, 'a list of members').Ok;
+    const [asked, ...others] = expectDocument(document, isStatusList, 'a list of members').Ok;
     return { asked, others };
   }
 
@@ -301,7 +301,10 @@ export class ManagedCluster {
     return this.#change('moved', [...addresses], options);
   }
 
-  /** Lets nodes with empty data directories found a new cluster. `without` leaves out some members: `3,4`. */
+  /**
+   * Bootstraps ("founds") a new cluster from nodes with empty data directories. `without` leaves out some members:
+   * `3,4`.
+   */
   found({
     without,
     ...options
@@ -342,7 +345,7 @@ export class ManagedCluster {
       { method: 'POST', target: '/v1/cluster/shrink' },
       { ...SNAPSHOT_LIMITS, ...options },
     );
-    return expectDocument(document, isShrunk, 'the sizes of files').Ok;
+    return expectDocument(document, isFileSizes, 'the sizes of files').Ok;
   }
 
   async #change(name: string, body: unknown, options: CallOptions): Promise<void> {
@@ -380,15 +383,15 @@ function isSnapshot(document: unknown): document is { readonly Ok: Snapshot } {
   return isRecord(document) && isRecord(document.Ok) && typeof document.Ok.version === 'number';
 }
 
-function isShrunk(document: unknown): document is { readonly Ok: FileSizes } {
+function isFileSizes(document: unknown): document is { readonly Ok: FileSizes } {
   return isRecord(document) && isRecord(document.Ok) && typeof document.Ok.bytes === 'number';
 }
 
-function isAnswer(document: unknown): document is { readonly Ok: ClusterStatus } {
+function isStatusAnswer(document: unknown): document is { readonly Ok: ClusterStatus } {
   return isRecord(document) && isStatus(document.Ok);
 }
 
-function isList(document: unknown): document is { readonly Ok: [ClusterStatus, ...ClusterStatus[]] } {
+function isStatusList(document: unknown): document is { readonly Ok: [ClusterStatus, ...ClusterStatus[]] } {
   if (!isRecord(document) || !Array.isArray(document.Ok)) return false;
   return document.Ok.length > 0 && document.Ok.every(isStatus);
 }

@@ -41,7 +41,7 @@ export interface NewCredential {
 
 /** The sender of a request, as a node sees it. */
 export interface OwnCredential {
-  /** Null: the port is open, or the token is the port's own. */
+  /** Null: the port needs no token, or the request has the token from the node's settings instead of a credential. */
   readonly name: string | null;
   readonly scopes: CredentialScopes;
   /** The version of the node's state. */
@@ -62,13 +62,13 @@ export class ManagedCredentials {
       targetOf('/v1/whoami', '/', { consistency }),
       options,
     );
-    const { name, scopes } = expectDocument(document, isOwn, 'a name with scopes');
+    const { name, scopes } = expectDocument(document, isOwnCredential, 'a name with scopes');
     return { name, scopes, version };
   }
 
   async list({ consistency, ...options }: ManageReadOptions = {}): Promise<readonly ManagedCredential[]> {
     const { document } = await this.#calls.read(targetOf('/v1/credentials', '/', { consistency }), options);
-    return expectDocument(document, isList, 'a list of credentials').credentials;
+    return expectDocument(document, isCredentialList, 'a list of credentials').credentials;
   }
 
   /**
@@ -109,7 +109,7 @@ function isCredential(document: unknown): document is CreatedCredentialBody {
 /** The response body of `GET /v1/whoami`. The version is in a header. */
 export type OwnCredentialBody = Omit<OwnCredential, 'version'>;
 
-function isOwn(document: unknown): document is OwnCredentialBody {
+function isOwnCredential(document: unknown): document is OwnCredentialBody {
   return isRecord(document) && isText(document.name) && isRecord(document.scopes);
 }
 
@@ -118,7 +118,7 @@ export interface CredentialListBody {
   readonly credentials: readonly ManagedCredential[];
 }
 
-function isList(document: unknown): document is CredentialListBody {
+function isCredentialList(document: unknown): document is CredentialListBody {
   if (typeof document !== 'object' || document === null || !('credentials' in document)) return false;
   return Array.isArray(document.credentials) && document.credentials.every(isCredential);
 }

@@ -25,7 +25,10 @@ export interface HostIdentity {
   readonly claims: Readonly<Record<string, string>>;
 }
 
-/** A machine. Its mapping and rules are those of its first address. */
+/**
+ * The record of a machine, such as a VM. By default its data are at `/nodes/NAME`. Its mapping and rules are those of
+ * its first address.
+ */
 export interface ManagedHost extends Grant {
   readonly name: string;
   /** Made by the cluster. A host that is removed and added again gets a new one. */
@@ -35,7 +38,7 @@ export interface ManagedHost extends Grant {
   readonly tenant?: string;
   readonly session?: SessionMode;
   readonly identity?: HostIdentity;
-  /** `10.0.0.5`, or `10.0.0.5@red`. */
+  /** `10.0.0.5` in the default network, or `10.0.0.5@red` in the network `red`. */
   readonly addresses: readonly string[];
   readonly networks: readonly string[];
   readonly files: readonly BootFile[];
@@ -43,7 +46,10 @@ export interface ManagedHost extends Grant {
   readonly warnings?: readonly string[];
   /** The addresses whose mapping or rules are not those of the first. */
   readonly differs: Readonly<Record<string, Grant>>;
-  /** By network: the mapping and rules of a released address, if they differ from the host's. The next address there gets no more access. */
+  /**
+   * By network: the mapping and rules of a released address, if they differ from the host's. The host's next address in
+   * that network gets no more access than the released one had.
+   */
   readonly next?: Readonly<Record<string, Grant>>;
 }
 
@@ -57,7 +63,7 @@ export interface HostPatch {
   readonly rules?: Grant['rules'] | undefined;
   /** Replaces these items of the host's `next`. Needs feature level 4. */
   readonly next?: Readonly<Record<string, Grant>> | undefined;
-  /** Replaces `/nodes/NAME`. */
+  /** Replaces the host's data, at `/nodes/NAME`. */
   readonly data?: JsonValue | undefined;
   readonly cloudInit?: { readonly [file in BootFile]?: string | Uint8Array | undefined } | undefined;
   /** Default for a new host: a random one. */
@@ -97,7 +103,7 @@ export interface UnnamedClient extends Grant {
   readonly address: string;
 }
 
-/** The machines, in byte order of their names: `manage.hosts`. */
+/** The hosts, in byte order of their names: `manage.hosts`. */
 export class ManagedHosts extends ManagedRecords<ManagedHost, HostSettings, HostListOptions> {
   constructor(calls: ManageCalls) {
     super(calls, {

@@ -42,7 +42,7 @@ export interface IdentityState {
 
 /** The two documents with which others verify tokens. */
 export interface Discovery {
-  readonly configuration: { readonly issuer: string; readonly [member: string]: unknown };
+  readonly configuration: { readonly issuer: string; readonly [field: string]: unknown };
   readonly keySet: { readonly keys: readonly Readonly<Record<string, unknown>>[] };
 }
 
@@ -53,7 +53,10 @@ export interface RotationBody {
 
 const ROUTE = '/v1/identity';
 
-/** The issuer of identity tokens, and its keys: `manage.identity`. */
+/**
+ * The settings and keys with which the cluster issues identity tokens, the JWTs by which hosts prove who they are:
+ * `manage.identity`.
+ */
 export class ManagedIdentity {
   readonly #calls: ManageCalls;
 
@@ -95,7 +98,7 @@ export class ManagedIdentity {
     );
   }
 
-  /** Needs no token. Null: identity is off. */
+  /** Reads the OpenID configuration and the key set. Needs no credential. Null: identity is off. */
   async discovery(options: Omit<ManageReadOptions, 'consistency'> = {}): Promise<Discovery | null> {
     const { document: configuration } = await this.#calls.read('/.well-known/openid-configuration', options);
     const { document: keySet } = await this.#calls.read('/.well-known/jwks.json', options);

@@ -4,18 +4,22 @@ import { expectDocument, type ManageCalls, type ManageReadOptions, type WriteRes
 import type { TreeWriteOptions } from './managed-tree.ts';
 import { MetadError } from './metad-error.ts';
 
-/** The keys of `/self`. Each leads to a path, to a list of layers of which later ones win, or to more keys. */
+/**
+ * The keys of `/self`. Each leads to a path of the data, to a list of paths that are merged (*layers*, of which later
+ * ones win), or to more keys.
+ */
 export interface Mapping {
   readonly [key: string]: string | readonly string[] | Mapping;
 }
 
-/** What a client may see. */
+/** A mapping with its access rules. Together they decide what a client may see. */
 export interface Grant {
   readonly mapping: Mapping;
   /** Null: it may read the targets of the mapping. */
   readonly rules: readonly AccessRule[] | null;
 }
 
+/** Whether reads need a session token. `reported` serves reads without one, but counts them and lists their clients. */
 export type SessionMode = 'off' | 'reported' | 'required';
 
 export interface RangeSettings {
@@ -74,7 +78,7 @@ export type PageBody<Name extends string, Item> = Pick<Page<Item>, 'cursor'> & {
 };
 
 interface Collection<Item, Options> {
-  /** The path below `/v1`, and the member of a page that has the items. */
+  /** The path below `/v1`, and the field of a page that has the items. */
   readonly name: string;
   readonly isItem: (document: unknown) => document is Item;
   readonly filtersOf?: (options: Partial<Options>) => Query;

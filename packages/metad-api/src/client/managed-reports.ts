@@ -9,14 +9,20 @@ interface Origin {
   readonly address: string;
 }
 
-/** What the guest of a host has reported in its present life. */
+/**
+ * What the guest (the running VM) of a host has posted after its boot. A report ends when the host is removed, or gets
+ * another instance id.
+ */
 export interface HostReport {
   readonly name: string;
   readonly instanceId: string;
   readonly addresses: readonly string[];
   /** Whether one of the host's networks allows reports. */
   readonly allowed: boolean;
-  /** From cloud-init's `phone_home`. The names are any text that the guest chose. The keys are SSH host keys: `TYPE BASE64`. */
+  /**
+   * From cloud-init's `phone_home`. `hostname` and `fqdn` come from the guest, and can be any text. `keys` are its SSH
+   * host keys: `TYPE BASE64`.
+   */
   readonly boot:
     | (Origin & { readonly hostname: string; readonly fqdn: string; readonly keys: readonly string[] })
     | null;
@@ -24,7 +30,11 @@ export interface HostReport {
   readonly password: (Origin & { readonly encrypted: string }) | null;
 }
 
-/** Reports by the name of their host: `manage.reports`. `get` finds every host; `delete` lets one report again. */
+/**
+ * Reports by the name of their host: `manage.reports`. `get` also finds a host that has not reported: its `boot` and
+ * `password` are null. A guest can report each only once. `delete` removes the report, so that the guest can report
+ * again.
+ */
 export type ManagedReports = Pick<ManagedRecords<HostReport, never>, 'page' | 'list' | 'get' | 'delete'>;
 
 export const REPORTS = { name: 'reports', isItem: isReport };

@@ -57,7 +57,9 @@ export interface FirstLeaves {
 
 export interface FindOptions extends ManageReadOptions {
   readonly path?: string | undefined;
-  /** Gets the path of each match that is a hidden value, before the match is yielded. */
+  /**
+   * Gets the path of each match that is a hidden value (such as `/a` while `/a/b` exists), before the match is yielded.
+   */
   readonly onHidden?: ((path: string) => void) | undefined;
 }
 
@@ -66,7 +68,7 @@ export type HiddenValues = ReadonlyMap<string, string | null>;
 
 const MAX_PAGE_LEAVES = 1000;
 const MAX_SEARCH_CHARACTERS = 1024;
-/** A node ends a wait on the manage port within this time. */
+/** A node ends a long poll on the manage port within this time. */
 const MAX_HOLD_SECONDS = 10;
 
 /** Leaves are in byte order. This character follows every other one. */
@@ -156,7 +158,7 @@ export class ManagedTree {
     let cursor: string | null = null;
     let last: string | undefined;
     do {
-      const document = await this.#askNode(
+      const document = await this.#readIfSupported(
         '/v1/names',
         path,
         { prefix: prefix || undefined, cursor },
@@ -183,7 +185,7 @@ export class ManagedTree {
     let cursor: string | null = null;
     // The node refuses an empty or a longer text. The client then searches the leaves itself.
     while (text !== '' && text.length <= MAX_SEARCH_CHARACTERS) {
-      const document = await this.#askNode('/v1/search', path, { text, cursor }, options);
+      const document = await this.#readIfSupported('/v1/search', path, { text, cursor }, options);
       if (document === null) break;
       const page = expectDocument(document, isMatchPage, 'a page of matches');
       for (const hidden of page.hidden ?? []) onHidden?.(hidden);
@@ -199,14 +201,14 @@ export class ManagedTree {
   }
 
   /**
-   * Reads the values above, at and below a path that values below them hide. Returns null if they are unknown: for mappings, from
-   * a node before release 0.4.0, and without the scope `read` for the path.
+   * Reads the hidden values above, at and below a path: see `HiddenValues`. Returns null if they are unknown: for
+   * mappings, from a node before release 0.4.0, and without the scope `read` for the path.
    */
   async hidden(path = '/', options: ManageReadOptions = {}): Promise<HiddenValues | null> {
     const values = new Map<string, string | null>();
     let cursor: string | null = null;
     do {
-      const document = await this.#askNode('/v1/hidden', path, { cursor }, options);
+      const document = await this.#readIfSupported('/v1/hidden', path, { cursor }, options);
       if (document === null) return null;
       const page = expectDocument(document, isHiddenPage, 'a page of hidden values');
       for (const [found, value] of Object.entries(page.values)) values.set(found, value);
@@ -216,7 +218,7 @@ export class ManagedTree {
   }
 
   /** Returns null if the route may be missing. An older node answers 404, or 403 to a limited credential. */
-  async #askNode(
+  async #readIfSupported(
     route: string,
     path: string,
     query: Query,
@@ -241,7 +243,7 @@ export class ManagedTree {
     const first = `${start}${prefix}`;
     const endOf = (name: string): string => `${start}${name}${name.endsWith('/') ? LAST_CHARACTER : ''}`;
     if (prefix !== '' && listed === undefined) {
-      // The pages below continue after this path.
+      // A page begins after its cursor, so the loop below would miss a value whose name is exactly the prefix.
       const page = await this.#page(first, { consistency, limit: 1 }, options);
       if (page !== null && first in page.leaves) yield prefix;
     }
@@ -305,9 +307,9 @@ export class ManagedTree {
       const { version } = await this.replace(path, value, { ...options, onlyIf });
       return { swapped: true, version };
     } catch (error) {
-      const isOutcome =
+      const isDefinitelyNotSwapped =
         error instanceof MetadError && error.kind === 'preconditionFailed' && !error.mayHaveApplied;
-      if (!isOutcome) throw error;
+      if (!isDefinitelyNotSwapped) throw error;
       return { swapped: false, version: error.version };
     }
   }

@@ -30,8 +30,8 @@ export interface ReadOptions extends CallOptions {
 
 /**
  * Reads and watches the metadata API of a cluster. Every answer is at least as new as the one before, whichever node
- * sent it. When the cluster is founded anew, its versions start again. Only a watch notices that; without a watch, `get`
- * then fails with `unavailable`.
+ * sent it. When the cluster is replaced by a newly bootstrapped ("founded") one, versions start again. Only a watch
+ * notices that. Without a watch, `get` then fails with `unavailable`, because no node has the version that it has seen.
  */
 export class MetadClient {
   readonly #connection: Connection;
@@ -95,9 +95,9 @@ export class MetadClient {
   }
 
   /**
-   * Returns a token that proves this machine's identity to an audience. Call it before each use: the token is kept, and renewed
-   * after half of its lifetime. While no node can sign, the kept one is returned until it expires. Rejects with a `MetadError`:
-   * `forbidden`, `invalid` or `unavailable`.
+   * Returns an identity token: a JWT that proves this host's identity to an audience, such as Vault. Call it before
+   * each use: the token is cached, and renewed after half of its lifetime. While no node can sign, the cached token is
+   * returned until it expires. Rejects with a `MetadError`: `forbidden`, `invalid` or `unavailable`.
    */
   identityToken(audience: string, options: IdentityTokenOptions = {}): Promise<IdentityToken> {
     return this.#tokens.get(audience, { ...options, timeoutMs: options.timeoutMs ?? this.#timeoutMs });

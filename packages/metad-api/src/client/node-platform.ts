@@ -26,18 +26,18 @@ const SILENCE_MS = 60_000;
 class ExchangeError extends Error {}
 
 export function createTransport({ tls }: TransportOptions): Transport {
-  const kept = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS };
-  const plain = new http.Agent(kept);
-  const encrypted = new https.Agent({ ...kept, ...tls });
+  const keepAliveOptions = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS };
+  const httpAgent = new http.Agent(keepAliveOptions);
+  const httpsAgent = new https.Agent({ ...keepAliveOptions, ...tls });
   return {
     exchange(node, outgoing, options) {
       // One signal may abort any number of calls. Node.js would warn of a leak at the eleventh.
       setMaxListeners(Number.MAX_SAFE_INTEGER, ...options.signals);
-      return exchange(node.protocol === 'https:' ? encrypted : plain, node, outgoing, options);
+      return exchange(node.protocol === 'https:' ? httpsAgent : httpAgent, node, outgoing, options);
     },
     close() {
-      plain.destroy();
-      encrypted.destroy();
+      httpAgent.destroy();
+      httpsAgent.destroy();
     },
   };
 }
@@ -102,7 +102,13 @@ function exchange(
     request.on('response', (incoming) => {
       if (outgoing.isDownload && incoming.statusCode === 200) {
         const { headers } = incoming;
-        resolve({ type: 'answer', status: 200, headers, text: '', body: guarded(incoming, signals) });
+        resolve({
+          type: 'answer',
+          status: 200,
+          headers,
+          text: '',
+          body: withTimeoutAndAbort(incoming, signals),
+        });
         return;
       }
       collect(incoming, limits.maxResponseBytes).then(resolve, (cause: unknown) => {
@@ -126,7 +132,7 @@ function open(agent: http.Agent, node: URL, { method, target, headers, body }: O
 }
 
 /** Ends the body when a signal is aborted, or when the node sends nothing for a while. */
-function guarded(incoming: http.IncomingMessage, signals: Signals): Readable {
+function withTimeoutAndAbort(incoming: http.IncomingMessage, signals: Signals): Readable {
   incoming.setTimeout(SILENCE_MS, () =>
     incoming.destroy(new ExchangeError(`no data for ${SILENCE_MS / 1000} s`)),
   );
@@ -153,7 +159,7 @@ async function collect(incoming: http.IncomingMessage, maxBytes: number): Promis
 
 function reasonOf(cause: unknown): string {
   if (!(cause instanceof Error)) return String(cause);
-  // When no address of a host name can be reached, Node.js reports an error without a message.
+  // When no address of a DNS name can be reached, Node.js reports an error without a message.
   return cause.message || codeOf(cause) || cause.name;
 }
 

@@ -12,6 +12,7 @@ export interface RingNode {
 /** The nodes of a cluster. The client uses one until it fails or is stale, then the next. */
 export class NodeRing {
   readonly #nodes: readonly RingNode[];
+  /** The index of the node in use. */
   #turn: number;
 
   /** Throws a TypeError when the list is empty, or an endpoint is not an http or https URL. */

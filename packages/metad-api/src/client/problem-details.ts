@@ -51,7 +51,7 @@ export interface Warned {
   readonly warningDetails?: readonly (ProblemDetails | null)[];
 }
 
-/** Keeps the members that this release knows. Returns null if the node has sent no details. */
+/** Keeps the fields that this release knows. Returns null if the node has sent no details. */
 export function readDetails(sent: unknown): ProblemDetails | null {
   const { cause, position, parameter, path, file, advice, remedy } = Object(sent);
   if (typeof cause !== 'string') return null;

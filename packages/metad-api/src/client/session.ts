@@ -6,6 +6,7 @@ type Send = (outgoing: Outgoing) => Promise<NodeAnswer | NoAnswer>;
 
 /** The longest lifetime that a node allows. */
 const LIFETIME_SECONDS = 21_600;
+/** A token is renewed after 90% of its lifetime. */
 const RENEWAL_MS = LIFETIME_SECONDS * 900;
 /** How long to send requests without a token when the nodes give out none. */
 const PAUSE_MS = 60_000;
@@ -18,15 +19,15 @@ export class Session {
 
   /** Sends a request with a token, and gets one first if necessary. */
   async ask(outgoing: Outgoing, send: Send): Promise<NodeAnswer | NoAnswer> {
-    const isDue = performance.now() >= this.#renewAtMs;
-    const failure = isDue ? await this.#renew(outgoing, send) : null;
+    const isRenewalDue = performance.now() >= this.#renewAtMs;
+    const failure = isRenewalDue ? await this.#renew(outgoing, send) : null;
     if (failure !== null) return failure;
-    for (let isNew = isDue; ; isNew = true) {
+    for (let isNewToken = isRenewalDue; ; isNewToken = true) {
       const answer = await send(this.#withToken(outgoing));
       if (answer.type === 'failed' || answer.status !== 401) return answer;
       // The refusal of a new token is final. The exception is `stale=true`: the node had accepted the token, and the session key
       // changed during the long poll.
-      if (isNew && !answer.headers['www-authenticate']?.includes('stale=true')) return answer;
+      if (isNewToken && !answer.headers['www-authenticate']?.includes('stale=true')) return answer;
       const failed = await this.#renew(outgoing, send);
       if (failed !== null) return failed;
     }

@@ -19,7 +19,10 @@ export type SpareVerdict = 'changed' | 'unchanged' | 'unusable';
 /** One request of a watch, which goes to the node in use and later also to a second node. */
 export interface Race {
   readonly outgoing: Outgoing;
-  /** If `outgoing` is a long poll: a plain read that the second node must answer first. A hung node would seem to hold the long poll. */
+  /**
+   * If `outgoing` is a long poll: a plain read that the second node must answer first. Without it, a hung node could
+   * not be told from one that holds the long poll.
+   */
   readonly probe: Outgoing | null;
   /** Time until the spare request. Infinity: there is none. */
   readonly delayMs: number;
@@ -93,8 +96,8 @@ export class Spare {
       if (isIdleClose(attempt)) continue;
       const verdict = race.classify(attempt);
       const isProbe = outgoing === race.probe;
-      const isQuick = performance.now() - askedMs < COOL_DOWN_MS;
-      if (verdict === 'unusable' || (verdict === 'unchanged' && isQuick && !isProbe)) {
+      const hasEndedEarly = performance.now() - askedMs < COOL_DOWN_MS;
+      if (verdict === 'unusable' || (verdict === 'unchanged' && hasEndedEarly && !isProbe)) {
         this.#coolDown(node, retryAfterMs(attempt));
         return null;
       }

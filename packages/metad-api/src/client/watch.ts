@@ -26,13 +26,17 @@ export interface WatchOptions {
   readonly since?: number | undefined;
   /** For the first state, without `since`. Default `local`, so that a machine can start without a quorum. */
   readonly consistency?: 'local' | 'linearizable' | undefined;
-  /** How long a node holds a request without a change: at most 600, default 30. Without a spare, it bounds how long a hung node is used. */
+  /**
+   * How long a node holds a long poll without a change: at most 600, default 30. Without a spare (see `spareAfterMs`),
+   * it bounds how long a hung node is used.
+   */
   readonly waitSeconds?: number | undefined;
   /** The node delays its answer by a random part of this time, so that many watchers do not return at once. */
   readonly jitterSeconds?: number | undefined;
   /**
-   * After this time without a change, the watch also waits on a second node. It moves there if only that node reports a change.
-   * Default 700. `Infinity` turns the spare off, which saves a connection. A watch with `jitterSeconds` has no spare.
+   * After this time without a change, the watch also sends its long poll to a second node, as a *spare*. It moves to
+   * that node if only that node reports a change. Default 700. `Infinity` turns the spare off, which saves a
+   * connection. A watch with `jitterSeconds` has no spare.
    */
   readonly spareAfterMs?: number | undefined;
   /** Called for each failure that the watch recovers from, and when it finds its node stale or unresponsive. */
@@ -109,13 +113,13 @@ class Watcher {
   /** The body of the last state, to compare with the next one. Null: no content. Undefined: unknown. */
   #text: string | null | undefined;
   /** The version of the last state that the caller got. The content is the same up to `#version`. */
-  #yielded: number | null;
+  #yieldedVersion: number | null;
   #doubt: Doubt | null = null;
   /** Whether the last answer came from a stale node. */
-  #isStale = false;
+  #wasLastAnswerStale = false;
   #failures = 0;
   /** Number of quick answers in a row without a change. */
-  #idle = 0;
+  #quickAnswers = 0;
 
   constructor(connection: Connection, path: string, options: WatchSettings) {
     this.#connection = connection;
@@ -123,21 +127,22 @@ class Watcher {
     this.#options = options;
     this.#spare = new Spare(connection);
     this.#version = options.since ?? null;
-    this.#yielded = this.#version;
+    this.#yieldedVersion = this.#version;
   }
 
   /** Waits for a state that differs from the last one. Rejects with the reason of an aborted signal. */
   async next(): Promise<MetadataState> {
-    // A time-out does not restart this time, because a node that is cut off also sends time-outs.
+    // The spare is sent `spareAfterMs` after this time. A long poll that times out does not reset it, because a node
+    // that is cut off from the leader also answers with time-outs.
     let quietSinceMs = performance.now();
     for (;;) {
       const askedMs = performance.now();
       const newest = this.#connection.version;
       const minVersion = Math.max(newest, this.#version ?? 0);
-      const isWait = this.#isWait;
+      const isLongPoll = this.#isLongPoll;
       const { attempt, outcome } = await this.#ask(minVersion, askedMs - quietSinceMs);
-      const isHolding = performance.now() - askedMs >= SHORT_HOLD_MS;
-      if (isHolding) this.#idle = 0;
+      const wasHeld = performance.now() - askedMs >= SHORT_HOLD_MS;
+      if (wasHeld) this.#quickAnswers = 0;
       if (outcome.type === 'refused') throw outcome.error;
       if (outcome.type === 'failed') {
         this.#doubt = isBehind(attempt, minVersion) ? 'behind' : 'lost';
@@ -151,14 +156,15 @@ class Watcher {
       if (seen.version < minVersion) this.#beginAnew(newest, seen.version);
       const changed = this.#note(seen, attempt);
       if (changed !== null) {
-        this.#idle = 0;
-        this.#yielded = changed.version;
+        this.#quickAnswers = 0;
+        this.#yieldedVersion = changed.version;
         return changed;
       }
-      if (isHolding) continue;
-      this.#idle += 1;
+      if (wasHeld) continue;
+      this.#quickAnswers += 1;
       // The read after a fail-over is always quick. A pause after it would delay the next change.
-      if (isWait || this.#idle > 1) await this.#pause(this.#connection.pauseMs(this.#idle));
+      if (isLongPoll || this.#quickAnswers > 1)
+        await this.#pause(this.#connection.pauseMs(this.#quickAnswers));
     }
   }
 
@@ -166,7 +172,7 @@ class Watcher {
    * Whether the next request is a long poll. While a new cluster is suspected, it is a plain read: a long poll would not notice
    * other content at the same version.
    */
-  get #isWait(): boolean {
+  get #isLongPoll(): boolean {
     const readsAgain = this.#doubt === 'behind' || (this.#doubt === 'lost' && this.#text !== undefined);
     return this.#version !== null && !readsAgain;
   }
@@ -182,7 +188,7 @@ class Watcher {
       classify(attempt, this.#doubt === 'behind' ? 0 : minVersion, this.#options);
     const first = await this.#spare.ask({
       outgoing: this.#request(minVersion, { waits: true }),
-      probe: this.#isWait ? read : null,
+      probe: this.#isLongPoll ? read : null,
       // With jitter, a healthy node may answer long after another one.
       delayMs: jitterSeconds ? Number.POSITIVE_INFINITY : spareAfterMs - quietMs,
       classify: (attempt) => this.#classifySpare(attempt, classifyAttempt(attempt)),
@@ -190,7 +196,7 @@ class Watcher {
       onLeave: ({ url }) =>
         onFailure?.({ endpoint: url.href, reason: 'is silent: another node answered first', retryMs: 0 }),
     });
-    if (isStale(first.result) && !this.#isStale)
+    if (isStale(first.result) && !this.#wasLastAnswerStale)
       onFailure?.({ endpoint: first.node.url.href, reason: 'is stale: it may miss writes', retryMs: 0 });
     const classified = await preferCurrent(this.#connection, first, {
       outgoing: read,
@@ -198,14 +204,14 @@ class Watcher {
       signal,
       deadlineMs: Number.POSITIVE_INFINITY,
     });
-    this.#isStale = isStale(classified.attempt.result);
+    this.#wasLastAnswerStale = isStale(classified.attempt.result);
     return classified;
   }
 
   #classifySpare(attempt: Attempt, outcome: AttemptResult<MetadataState | Unchanged>): SpareVerdict {
     if (outcome.type !== 'done' || isStale(attempt.result)) return 'unusable';
     // The watch needs the answer to a plain read even without a change: only then does it begin to wait.
-    if (!this.#isWait) return 'changed';
+    if (!this.#isLongPoll) return 'changed';
     const seen = outcome.value;
     return 'unchanged' in seen || this.#isKnown(seen, textOf(seen, attempt)) ? 'unchanged' : 'changed';
   }
@@ -227,11 +233,11 @@ class Watcher {
       return { method: 'GET', target, headers: accept, timeLimitMs: attemptTimeoutMs };
     }
     const headers = { ...accept, 'x-metad-version': String(minVersion) };
-    if (!this.#isWait) {
+    if (!this.#isLongPoll) {
       const target = at({ consistency });
       return { method: 'GET', target, headers, timeLimitMs: attemptTimeoutMs };
     }
-    // Without a change, the node answers 304 without a body. On the manage port this tag begins the wait.
+    // Without a change, the node answers 304 without a body. On the manage port this tag begins the long poll.
     const tagged = { ...headers, 'if-none-match': `"${this.#version}.json"` };
     if (!waits) return { method: 'GET', target: at({}), headers: tagged, timeLimitMs: attemptTimeoutMs };
     // A node can't wait for changes after version 0, that of an empty cluster. So read again every second.
@@ -246,13 +252,20 @@ class Watcher {
     };
   }
 
+  /**
+   * Returns the caller's claim as query parameters, if it is for the last yielded state. That state is the same up to
+   * `#version`, so the claim names this newer version.
+   */
   #claim(): Claim | null {
     const claim = this.#options.claim?.();
-    if (claim === undefined || claimedVersion(claim) !== this.#yielded) return null;
+    if (claim === undefined || claimedVersion(claim) !== this.#yieldedVersion) return null;
     return claimQuery(claim, this.#version ?? undefined);
   }
 
-  /** Forgets the state, because the cluster was founded anew. */
+  /**
+   * Forgets the state, because a newly bootstrapped cluster has replaced the old one, and counts versions from the
+   * start.
+   */
   #beginAnew(newest: number, version: number): void {
     this.#connection.beginAnew(newest, version);
     this.#version = null;
