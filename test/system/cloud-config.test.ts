@@ -29,7 +29,9 @@ test('PyYAML drops exactly the files that get a warning, and finds the same valu
   expect(texts.filter(isRead)).toEqual(texts.filter((_, at) => loaded[at] !== null));
   const loose = texts.flatMap((text, at) => {
     const file = readYaml(Buffer.from(text), 4000);
-    return file.type === 'read' && file.isLoose ? [[JSON.parse(jsonOf(file.value)), loaded[at]]] : [];
+    return file.type === 'read' && file.hasPyYamlOnlyForms
+      ? [[JSON.parse(jsonOf(file.value)), loaded[at]]]
+      : [];
   });
   expect(loose.length).toBeGreaterThan(3);
   for (const [ours, theirs] of loose) expect(ours).toEqual(theirs);

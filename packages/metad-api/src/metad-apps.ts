@@ -140,7 +140,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const callers = new Callers({ ...dependencies, settings, feed, networks });
   const claimants = createBudgetAccounts({ feed, profiles, callers, maxRecords });
   const common = { feed, clock };
-  const observations = new DeliveryTracker({ ...dependencies, ...common, profiles, callers });
+  const deliveryTracker = new DeliveryTracker({ ...dependencies, ...common, profiles, callers });
   const catchUp = new CatchUp({
     ...common,
     budget: waitBudget(settings),
@@ -186,7 +186,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     streams: opener,
     callers,
     observer,
-    recorder: observations.recorder,
+    recorder: deliveryTracker.recorder,
     onIgnoredWait: dependencies.onIgnoredWait,
   });
   const manage = createManageApp({
@@ -202,7 +202,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       callers,
       sessions,
       isolationWarnings: new IsolationWarnings(feed),
-      observations,
+      deliveryTracker,
       scans: new Scans(replica.state, feed),
       settings,
       clock,
@@ -224,13 +224,13 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       callers.addListener(network);
       return listenerOf(metadata, claimants, network);
     },
-    noteMalformed: (request) => noteMalformed(request, observer, observations),
+    noteMalformed: (request) => noteMalformed(request, observer, deliveryTracker),
     setNeutronSecrets(secrets) {
       callers.setNeutronSecrets(secrets);
       permits.recheckAll();
     },
     claimants,
-    observations,
+    observations: deliveryTracker,
     staleness,
     budgets: () => ({ waits: { used: held(), limit: waits.limit }, transfers, queue: trees.budget }),
     cache: () => answers.cacheUse,

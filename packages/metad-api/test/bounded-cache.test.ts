@@ -106,10 +106,10 @@ test('the waiter index finds waiters by visible path and by host, and removes th
   };
   const some = profile(2, '/a/b', '/c', '/c/x');
   const waiters: Named[] = [
-    { name: 'root', host: 'h1', path: '/', profile: profile(1, '/'), group: null },
-    { name: 'two', host: 'h1', path: '/', profile: some, group: null },
-    { name: 'alike', host: 'h2', path: '/', profile: { ...some, id: 3 }, group: null },
-    { name: 'nobody', host: null, path: '/', profile: NO_PROFILE, group: null },
+    { name: 'root', client: 'h1', path: '/', profile: profile(1, '/'), group: null },
+    { name: 'two', client: 'h1', path: '/', profile: some, group: null },
+    { name: 'alike', client: 'h2', path: '/', profile: { ...some, id: 3 }, group: null },
+    { name: 'nobody', client: null, path: '/', profile: NO_PROFILE, group: null },
   ];
   for (const waiter of waiters) index.add(waiter);
   const at = (path: string): string[] => {

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
 import { apply, readDesiredState } from '../../../packages/cluster-api/src/tools/metadctl/apply/apply.ts';
-import { unknownMembers } from '../../../packages/cluster-api/src/tools/metadctl/desired-state/setting-schemas.ts';
+import { unknownFields } from '../../../packages/cluster-api/src/tools/metadctl/desired-state/setting-schemas.ts';
 import type { ManageSession } from '../../../packages/cluster-api/src/tools/metadctl/framework/manage-command.ts';
 import { isLong } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
@@ -168,7 +168,7 @@ test('export knows every member of a host, a range and a network', async () => {
     ['range', 'Range'],
     ['network', 'Network'],
   ] as const)
-    expect(unknownMembers(kind, Object.keys(schemas[name]?.properties ?? { missing: 0 }))).toEqual([]);
+    expect(unknownFields(kind, Object.keys(schemas[name]?.properties ?? { missing: 0 }))).toEqual([]);
 });
 
 test('apply asks, makes one version that undo reverses, and finds drift', async () => {

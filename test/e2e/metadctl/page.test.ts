@@ -245,7 +245,7 @@ test('docs/metadctl.md shows what the commands do', { ...LONG_ONLY, timeout: 600
 test('docs/metadctl.md lists the present commands and options', () => {
   const page = readFileSync(PAGE, 'utf8');
   for (const list of [sharedOptions(), ...CHAPTERS.map(({ group }) => referenceOf(group))])
-    expect(page, 'update it with TEST_LONG=1 vitest -u metadctl-page').toContain(normalize(list));
+    expect(page, 'update it with TEST_LONG=1 vitest -u metadctl/page').toContain(normalize(list));
 });
 
 test('every command has a description and an example in docs/metadctl.md', () => {

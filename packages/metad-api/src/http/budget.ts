@@ -1,4 +1,4 @@
-import { networkOf } from './ip-address.ts';
+import { subnetOf } from './ip-address.ts';
 import { type Checked, ok, type Problem, refuse, tooManyRequests, unavailable } from './problem.ts';
 
 /**
@@ -17,7 +17,7 @@ export interface BudgetAccount {
 
 /** Returns the budget account of a client of which only the address is known. */
 export function budgetAccountAt(address: string): BudgetAccount {
-  return { name: networkOf(address), rank: 'client' };
+  return { name: subnetOf(address), rank: 'client' };
 }
 
 /** The amount of a budget that one account uses at present. */

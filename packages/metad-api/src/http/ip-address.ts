@@ -24,7 +24,7 @@ export function canonicalAddress(text: string): string | null {
  * Returns a name for all the addresses that one machine can easily use: an IPv4 address itself, or the /64 subnet of an
  * IPv6 address. Budgets count by this name. It has nothing to do with the named networks in `ADDRESS@NETWORK`.
  */
-export function networkOf(address: string): string {
+export function subnetOf(address: string): string {
   const canonical = canonicalAddress(address.replace(/%.*$/s, '')) ?? address;
   if (!isIPv6(canonical)) return canonical;
   return ipaddr.IPv6.parse(canonical).parts.slice(0, 4).join(':');

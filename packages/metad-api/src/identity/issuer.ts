@@ -110,7 +110,7 @@ export function publishedKeys({ keys }: KeySet, now: number): SigningKey[] {
  * Returns the keys of one node and algorithm that sign now or later, in the order in which they sign. Each voter has
  * keys of its own, and publishes the next one before the current one ends.
  */
-export function keysInLine(
+export function keysInSigningOrder(
   keys: readonly SigningKey[],
   { node, algorithm }: Pick<SigningKey, 'node' | 'algorithm'>,
   now: number,
@@ -121,7 +121,7 @@ export function keysInLine(
 }
 
 /** How long a key should be published before it signs, so that caches and copies of the key set have it. */
-export function noticeMs({ rotationSeconds }: Pick<Issuer, 'rotationSeconds'>): number {
+export function keyLeadTimeMs({ rotationSeconds }: Pick<Issuer, 'rotationSeconds'>): number {
   return Math.min(rotationSeconds / 2, DAY_SECONDS) * 1000;
 }
 

@@ -5,7 +5,7 @@ import { RecordCache } from '../hosts/record-cache.ts';
 import type { BudgetAccountOf } from '../http/api-request.ts';
 import type { BudgetAccount } from '../http/budget.ts';
 import { addressOf, inNetwork } from '../http/client-name.ts';
-import { networkOf } from '../http/ip-address.ts';
+import { subnetOf } from '../http/ip-address.ts';
 import { type ClientProfile, type ClientProfiles, profileAt } from '../view/client-profiles.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 
@@ -59,7 +59,7 @@ export function createBudgetAccounts(parts: {
     const at = { version: feed.version, changesKnownTo: feed.publishedVersion };
     const profile = profiles.known(client, at) ?? feed.read((view) => profileIn(view, client));
     const rank = seesAnything(profile) ? 'client' : 'stranger';
-    return { name: inNetwork(networkOf(addressOf(client)), networkNameOf(client)), rank };
+    return { name: inNetwork(subnetOf(addressOf(client)), networkNameOf(client)), rank };
   };
   return {
     ofRequest: (request) => accountOf(callers.identify(request).client),

@@ -202,17 +202,14 @@ export class MetadataApi implements WaitListener<HeldRead> {
     reply.permit = this.#parts.sessions.admit(request, caller);
     if (reply.permit === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
     if (path === ROOT && query === null && this.#wantsEc2Versions(request)) return EC2_VERSIONS;
-    if (prefersEvents(accept)) return this.#openStream({ host: client, path, namedBy, form }, query, reply);
+    if (prefersEvents(accept)) return this.#openStream({ client, path, namedBy, form }, query, reply);
     if (query !== null || hasConditions(request)) {
       const etagVersion = heldVersion(request, format);
-      return this.#answerWithOptions(
-        { host: client, path, namedBy, form, isEmbedded, reply, etagVersion },
-        query,
-      );
+      return this.#answerWithOptions({ client, path, namedBy, form, isEmbedded, reply, etagVersion }, query);
     }
     const problem = this.#freshness.findProblem();
     return problem === null
-      ? this.#answers.answer({ host: client, path, form, reply }, request)
+      ? this.#answers.answer({ client, path, form, reply }, request)
       : this.#problem(problem, form);
   }
 
@@ -287,7 +284,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     read.reply.followOwner();
     if (query !== null && isWait(query)) return this.#wait(read, query);
     const ignored = query && findIgnoredWait(query);
-    if (ignored !== null) this.#parts.onIgnoredWait?.(read.host, ignored);
+    if (ignored !== null) this.#parts.onIgnoredWait?.(read.client, ignored);
     const refusal = await this.#catchUp(
       read.etagVersion === 'any' ? null : read.etagVersion,
       read.reply.request,
@@ -315,7 +312,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
   /** Holds the read until its answer may have changed. Returns an answer only when the read can't be held. */
   async #wait(read: Read, query: URLSearchParams): Promise<Answer | null> {
     const { settings, feed, waits } = this.#parts;
-    const { host: client, path, namedBy, form, isEmbedded, reply, etagVersion } = read;
+    const { client, path, namedBy, form, isEmbedded, reply, etagVersion } = read;
     const { request } = reply;
     const timeoutMs = readTimeoutMs(query, settings);
     if (timeoutMs.type === 'problem') return this.#problem(timeoutMs.problem, form);
@@ -340,7 +337,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const freshness = asksForFreshness(query) ? query : null;
     this.#hold(
       {
-        host: client,
+        client,
         path,
         namedBy,
         form,
@@ -384,7 +381,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     read.stopWatchingClient?.();
     read.stopWatchingStaleness?.();
     this.#parts.waits.giveBack(read.share);
-    const { freshness, reply, host: client } = read;
+    const { freshness, reply, client } = read;
     const answer = () =>
       freshness === null ? this.#answerAfter(end, read) : this.#answerFresh(end, read, freshness);
     reply.send(() => {

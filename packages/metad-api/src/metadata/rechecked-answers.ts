@@ -29,7 +29,7 @@ export class RecheckedAnswers {
   /** Returns a promise only for a large answer. */
   answer(question: Question, requester: Requester, readsLeft = MAX_READS): Answer | Promise<Answer> {
     const made = this.#parts.answers.answer(question, requester);
-    const { host: client } = question;
+    const { client } = question;
     if (!(made instanceof Promise) || client === null) return made;
     const profile = this.#profileOf(client);
     return made.then((answer) => {

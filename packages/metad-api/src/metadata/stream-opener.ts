@@ -48,7 +48,7 @@ export class StreamOpener {
 
   /** Starts a stream and returns null. A HEAD request gets an answer without events. */
   async open(
-    { host: client, path, namedBy }: WaitQuery,
+    { client, path, namedBy }: WaitQuery,
     query: URLSearchParams | null,
     reply: Reply,
   ): Promise<Checked<Answer | null>> {
@@ -73,7 +73,7 @@ export class StreamOpener {
     const { claimant } = share.value;
     const stream = new EventStream(
       {
-        host: client,
+        client,
         path,
         namedBy,
         since,
@@ -81,7 +81,7 @@ export class StreamOpener {
         fields,
         read: () => {
           reply.noteProgress();
-          return answers.answer({ host: client, path, form: EVENT_FORM, isEmbedded: true }, request);
+          return answers.answer({ client, path, form: EVENT_FORM, isEmbedded: true }, request);
         },
         admit: (answer) => {
           let release = (): void => undefined;

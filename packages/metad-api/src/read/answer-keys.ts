@@ -1,6 +1,6 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store';
 import type { Form } from '../http/negotiate.ts';
-import { nameOf } from '../render/render.ts';
+import { formKeyOf } from '../render/render.ts';
 import { compareUtf8 } from '../sort.ts';
 import type { Access } from '../view/access.ts';
 import type { ClientProfile } from '../view/client-profiles.ts';
@@ -12,7 +12,7 @@ import type { CacheNotes } from './cache-notes.ts';
 /** A read of the metadata API. */
 export interface Question {
   /** The client, `ADDRESS` or `ADDRESS@NETWORK`; null for a client that can't be identified. */
-  readonly host: string | null;
+  readonly client: string | null;
   readonly path: string;
   readonly form: Form;
   /**
@@ -36,10 +36,10 @@ export type RequestedResource = Pick<Question, 'path' | 'form' | 'isEmbedded' | 
 export function answerKey(profile: ClientProfile, { path, form, isEmbedded }: RequestedResource): string {
   const source = onlySourceOf(profile, path);
   const content = source && profile.access && describe(source, profile.access);
-  if (content) return JSON.stringify([nameOf(form), ...content]);
+  if (content) return JSON.stringify([formKeyOf(form), ...content]);
   return JSON.stringify([
     profile.id,
-    isEmbedded && bootAt(profile, path) !== null ? `embedded ${nameOf(form)}` : nameOf(form),
+    isEmbedded && bootAt(profile, path) !== null ? `embedded ${formKeyOf(form)}` : formKeyOf(form),
     path,
   ]);
 }
@@ -76,7 +76,7 @@ export function topLevelFieldsOf(
     const contents = keys.map(({ key, targets }) => [key, describe({ targets, below: ROOT }, access)]);
     // With too many rules to describe, the key names the profile, so that only clients with this profile share it.
     const isUnshareable = contents.some(([, content]) => content === null);
-    return { key: JSON.stringify([nameOf(form), isUnshareable ? [id, path, name] : contents]), keys };
+    return { key: JSON.stringify([formKeyOf(form), isUnshareable ? [id, path, name] : contents]), keys };
   });
 }
 

@@ -137,12 +137,12 @@ export class Answers {
 
   #cachedFragments(question: Question, version: Version): CachedAnswer['fragments'] | undefined {
     // A stopped feed publishes no changes, so nothing would invalidate a cached answer.
-    if (!this.#feed.isLive || question.host === null) return undefined;
-    return this.#cache.fragmentsOf(question.host, question, version);
+    if (!this.#feed.isLive || question.client === null) return undefined;
+    return this.#cache.fragmentsOf(question.client, question, version);
   }
 
   #ask(question: Question, view: StateView, version: Version): TreeQuestion {
-    const { host: client, path } = question;
+    const { client, path } = question;
     const at = { view, version, changesKnownTo: this.#feed.publishedVersion };
     const profile =
       client !== null && isAtOrBelow(path, SELF)
@@ -220,7 +220,7 @@ function cacheAnswer(
   { question, profile, version, cache }: UncachedRead,
   fragments: CachedAnswer['fragments'],
 ): void {
-  const { host: client } = question;
+  const { client } = question;
   if (client !== null) cache.setAnswer(question, fragments, { host: client, profile, version });
 }
 
@@ -244,7 +244,7 @@ function* readFields(read: UncachedRead, fields: readonly TopLevelField[]): Step
     }
     const reader = new LeafReader(view, FIELD_LIMITS);
     const tree = yield* readGroup(reader, profile, { keys, as: '' });
-    if (reader.isOver) return null;
+    if (reader.isOverLimit) return null;
     const content = yield* contentOf(renderFields(tree, question.form), question.form);
     const interests: string[] = [];
     for (const { targets } of keys)
@@ -278,7 +278,7 @@ function* readWhole({ question, view, version, profile, cache }: UncachedRead): 
     return bootFileOutcome(readBootFile(view.registry(), boot, path, cache.seeds), question, version);
   const reader = new LeafReader(view, METADATA_LIMITS);
   const found = yield* readMetadata(reader, profile, path);
-  if (reader.isOver) return refuse(TOO_LARGE);
+  if (reader.isOverLimit) return refuse(TOO_LARGE);
   return found.type === 'missing' ? refuse(MISSING) : found;
 }
 

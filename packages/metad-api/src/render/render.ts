@@ -11,7 +11,7 @@ import { textLines, writeTree } from './tree-writer.ts';
 import { writeYaml, YamlWriter } from './yaml-writer.ts';
 
 /** A text that identifies the form, for cache keys. */
-export function nameOf({ format, pretty }: Form): string {
+export function formKeyOf({ format, pretty }: Form): string {
   return pretty ? `${format}+` : format;
 }
 

@@ -54,7 +54,7 @@ export class Layers {
     for (const target of this.#targets.slice(above.at(-1)?.first)) {
       parts.push(yield* readableLeaves(this.#reader, this.#access, { path: joinPath(target, path), as }));
     }
-    if (this.#reader.isOver) return [];
+    if (this.#reader.isOverLimit) return [];
     const merge = new Merge();
     yield* merge.add(parts, as);
     return yield* sorted(merge.leaves, ([a], [b]) => compareUtf8(a, b));

@@ -60,7 +60,7 @@ export class LeafReader {
   }
 
   /** Whether a limit was exceeded. The result then contains only the leaves within the limits. */
-  get isOver(): boolean {
+  get isOverLimit(): boolean {
     return this.#isOverLimit;
   }
 

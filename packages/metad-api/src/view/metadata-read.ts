@@ -48,7 +48,7 @@ export function readMetadataAtOnce(
   path: string,
 ): ReadResult | null {
   const found = finishWithin(readMetadata(reader, profile, path), MAX_STEPS_AT_ONCE);
-  return reader.isOver ? null : found;
+  return reader.isOverLimit ? null : found;
 }
 
 /** Reads `/`: the readable data, and the mapping at `/self`. For a client with rules or a mapping it is never missing. */

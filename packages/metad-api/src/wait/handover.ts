@@ -17,7 +17,7 @@ import type { WaitQuery } from './waiter.ts';
  * reads.
  */
 export function mayFollowHandover(
-  { host: client, namedBy }: WaitQuery,
+  { client, namedBy }: WaitQuery,
   since: Version,
   { view, feed }: { readonly view: StateView; readonly feed: ChangeFeed },
 ): boolean {

@@ -7,7 +7,7 @@ import { type QueryScope, scopeKey, scopeOf } from '../view/scope.ts';
 /** The fields of a waiter (a long poll or a stream that waits for a change) that the index needs. */
 export interface Indexed<W extends object> {
   /** The client, `ADDRESS` or `ADDRESS@NETWORK`. Null for a client that can't be identified. */
-  readonly host: string | null;
+  readonly client: string | null;
   readonly path: string;
   readonly profile: ClientProfile;
   /** Set by the index; null while the waiter is not in the index. */
@@ -37,7 +37,7 @@ export class WaiterIndex<W extends Indexed<W>> {
   readonly #byNetwork = new Groups<string, W>();
 
   add(waiter: W): void {
-    const { host: client, path, profile } = waiter;
+    const { client, path, profile } = waiter;
     const key = scopeKey(profile, path);
     const group = this.#groups.get(path)?.get(key) ?? this.#createGroup(key, waiter);
     group.waiters = withItem(group.waiters, waiter);
@@ -48,7 +48,7 @@ export class WaiterIndex<W extends Indexed<W>> {
   }
 
   delete(waiter: W): void {
-    const { host: client, group } = waiter;
+    const { client, group } = waiter;
     if (group === null) return;
     waiter.group = null;
     group.waiters = withoutItem(group.waiters, waiter);

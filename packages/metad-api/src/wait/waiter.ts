@@ -15,7 +15,7 @@ export interface WaitQuery {
   /**
    * The client, `ADDRESS` or `ADDRESS@NETWORK`; null for a client that can't be identified, which never sees anything.
    */
-  readonly host: string | null;
+  readonly client: string | null;
   readonly path: string;
   /** Set if a write can make the same request identify another client. See `Caller.namedBy`. */
   readonly namedBy?: Caller['namedBy'];
@@ -77,8 +77,8 @@ export class Waiter implements Indexed<Waiter>, Timed {
     this.expiresAt = options.expiresAt;
   }
 
-  get host(): string | null {
-    return this.#query.host;
+  get client(): string | null {
+    return this.#query.client;
   }
 
   get path(): string {

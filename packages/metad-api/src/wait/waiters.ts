@@ -140,7 +140,7 @@ export class Waiters {
    * The fast path, without a read transaction: most waiting clients have seen the newest version. Null if it does not
    * apply.
    */
-  #checkAtNewest({ host: client }: WaitQuery, since: Version | null): InitialCheck | null {
+  #checkAtNewest({ client }: WaitQuery, since: Version | null): InitialCheck | null {
     const { version, publishedVersion: changesKnownTo } = this.#feed;
     if (version !== changesKnownTo || (since !== null && since !== version)) return null;
     const profile = client === null ? NO_PROFILE : this.#profiles.known(client, { version, changesKnownTo });
@@ -148,7 +148,7 @@ export class Waiters {
   }
 
   #checkInView(
-    { host: client, path, namedBy }: WaitQuery,
+    { client, path, namedBy }: WaitQuery,
     since: Version,
     at: { readonly view: StateView; readonly version: Version },
   ): InitialCheck {
@@ -156,7 +156,7 @@ export class Waiters {
     const changesKnownTo = this.#feed.publishedVersion;
     const profile = profileAt(this.#profiles, client, { ...at, changesKnownTo });
     const result = this.#feed.covers(since)
-      ? this.#compareSince({ ...at, since, host: client, path, namedBy, profile })
+      ? this.#compareSince({ ...at, since, client, path, namedBy, profile })
       : 'changed';
     return { profile, version, since, result };
   }
@@ -178,7 +178,7 @@ export class Waiters {
 
   /** Whether a change published after `since` may have given the client another profile, as far as its path is concerned. */
   #mayHaveNewProfile(
-    { host: client, path, profile }: WaitQuery & { readonly profile: ClientProfile },
+    { client, path, profile }: WaitQuery & { readonly profile: ClientProfile },
     since: Version,
   ): boolean {
     if (client === null || !this.#feed.latest.concernsClient(client, profile, since)) return false;
@@ -192,7 +192,7 @@ export class Waiters {
   }
 
   /** The client's profile at `since`; null when it is unknown or can't be compared with the present one. */
-  #profileBefore({ since, host: client, version }: QueryInView): ClientProfile | null {
+  #profileBefore({ since, client, version }: QueryInView): ClientProfile | null {
     // The view may show data whose changes are not published yet. The old profile would be compared with the wrong data.
     if (client === null || version > this.#feed.publishedVersion) return null;
     return this.#profiles.earlier(client, since);
@@ -269,7 +269,7 @@ export class Waiters {
       const comparison = new ProfileComparison(view, publishedChanges(this.#feed, version));
       this.#decidedAt = this.#clock.now();
       for (const [waiter, since] of this.#undecided) {
-        const profile = profileAt(this.#profiles, waiter.host, { view, version, changesKnownTo: version });
+        const profile = profileAt(this.#profiles, waiter.client, { view, version, changesKnownTo: version });
         const { path, profile: before } = waiter;
         const views = { path, since, before, after: profile };
         // The waiter's old profile may have been read after `since`, and so include a change that the client has not

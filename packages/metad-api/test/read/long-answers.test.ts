@@ -6,7 +6,7 @@ import { Budget, budgetAccountAt } from '../../src/http/budget.ts';
 import type { Form } from '../../src/http/negotiate.ts';
 import { CLIENT_GONE, unavailable } from '../../src/http/problem.ts';
 import { FairQueue } from '../../src/read/fair-queue.ts';
-import { nameOf } from '../../src/render/render.ts';
+import { formKeyOf } from '../../src/render/render.ts';
 import { Access } from '../../src/view/access.ts';
 import { storedOnce } from '../support/in-process-replica.ts';
 import { Cursors, manyLeaves, writeDirectly, writeMany } from '../support/large-tree.ts';
@@ -355,7 +355,7 @@ describe('a stream of a large tree', () => {
 });
 
 test('different forms have different cache keys', () => {
-  expect(new Set(FORMS.map(nameOf)).size).toBe(FORMS.length);
+  expect(new Set(FORMS.map(formKeyOf)).size).toBe(FORMS.length);
 });
 
 test('a client that disconnected before its request was handled holds nothing', async () => {

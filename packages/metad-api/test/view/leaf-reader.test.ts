@@ -28,12 +28,12 @@ test.each([
   replica.state.read((view) => {
     const reader = new LeafReader(view, limits);
     const leaves = finish(reader.read(ALL));
-    expect(reader.isOver).toBe(isOver);
+    expect(reader.isOverLimit).toBe(isOver);
     // Reading stops at the first leaf over the limit.
     expect(leaves).toEqual(view.leaves('data', '/').slice(0, isOver ? 999 : 1000));
     // The limits apply to all reads together.
     finish(reader.read(ALL));
-    expect(reader.isOver).toBe(true);
+    expect(reader.isOverLimit).toBe(true);
   });
 });
 
@@ -79,7 +79,7 @@ test('reading can continue after the last leaf within the limits', () => {
     for (let after: string | null = null; ; after = pages.at(-1)?.[0] ?? null) {
       const reader = new LeafReader(view, { maxLeaves: 70, maxBytes: 1e9 });
       pages.push(...finish(reader.read({ ...ALL, as: null, after })));
-      if (!reader.isOver) break;
+      if (!reader.isOverLimit) break;
     }
     expect(pages).toEqual(view.leaves('data', '/'));
   });
@@ -108,7 +108,7 @@ test('skipped leaves count for the step, but not for the limits', () => {
     let step = reading.next();
     for (; !step.done; step = reading.next()) steps += 1;
     expect(step.value).toEqual([first]);
-    expect([reader.isOver, steps > 7]).toEqual([false, true]);
+    expect([reader.isOverLimit, steps > 7]).toEqual([false, true]);
   });
 });
 

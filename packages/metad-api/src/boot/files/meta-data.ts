@@ -19,7 +19,7 @@ export interface MetaData {
    * Whether the file has forms that YAML 1.2 forbids, but cloud-init's parser PyYAML allows. Releases of metad up to
    * 0.3.0 can't read such a file.
    */
-  readonly isLoose: boolean;
+  readonly hasPyYamlOnlyForms: boolean;
   /** A message about a no-break space or the like, where YAML needs an ordinary space. Null if there is none. */
   readonly oddSpace: string | null;
 }
@@ -38,7 +38,13 @@ function parse(bytes: Buffer): Checked<MetaData> {
   const instanceId = textOf(fields.get('instance-id')) ?? null;
   if (instanceId === null && fields.has('instance-id'))
     return invalid('has an instance-id that is empty or not text; write one such as i-1, or remove the line');
-  return ok<MetaData>({ instanceId, fields, repeated, isLoose: file.isLoose, oddSpace });
+  return ok<MetaData>({
+    instanceId,
+    fields,
+    repeated,
+    hasPyYamlOnlyForms: file.hasPyYamlOnlyForms,
+    oddSpace,
+  });
 }
 
 function invalid(reason: string): Refused {

@@ -34,7 +34,7 @@ export type YamlFile =
        * Whether the file has forms that YAML 1.2 forbids, but cloud-init's parser PyYAML allows. Releases of metad up
        * to 0.3.0 can't read such a file.
        */
-      readonly isLoose: boolean;
+      readonly hasPyYamlOnlyForms: boolean;
       /** A message about a no-break space or the like, which YAML takes for a letter. Null if there is none. */
       readonly oddSpace: string | null;
       /** Says why cloud-init's own parser would refuse the file; null if it would not. */
@@ -85,7 +85,7 @@ export function readYaml(bytes: Buffer, maxTokens: number): YamlFile {
     type: 'read',
     value: isEmpty ? EMPTY_MAP : value,
     repeated: values.repeated,
-    isLoose: rewritten !== null,
+    hasPyYamlOnlyForms: rewritten !== null,
     oddSpace,
     findCloudInitFault,
   };

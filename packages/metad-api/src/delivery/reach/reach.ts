@@ -38,12 +38,12 @@ export interface ReachReport extends Effects {
 export async function findReachIfAsked(
   { http, search }: Pick<RequestVariables, 'http' | 'search'>,
   write: { readonly preview: Preview; readonly operations: Operations },
-  { scans, observations }: { readonly scans: Scans; readonly observations: DeliveryTracker },
+  { scans, deliveryTracker }: { readonly scans: Scans; readonly deliveryTracker: DeliveryTracker },
 ): Promise<Checked<ReachReport | null>> {
   if (search?.get('reach') !== 'true') return ok(null);
   return await scans.run(http, function* (scan) {
     if (scan.view.featureLevel() < HOSTS_LEVEL) return ok(null);
-    return ok(yield* findReach(scan, write.preview, write.operations, observations.clusterRequests()));
+    return ok(yield* findReach(scan, write.preview, write.operations, deliveryTracker.clusterRequests()));
   });
 }
 

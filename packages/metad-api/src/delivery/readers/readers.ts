@@ -174,7 +174,8 @@ function* firstShownBy(
     const layers = new Layers(new LeafReader(scan.view, METADATA_LIMITS), profile.access, targets);
     for (const [leaf] of leaves) {
       if (scan.meter.shouldYieldAfter(2 * PROFILE_LEAVES)) yield;
-      if (reader.isOver || !(yield* layers.shadows({ layer, path: relativeTo(leaf, target) }))) return leaf;
+      if (reader.isOverLimit || !(yield* layers.shadows({ layer, path: relativeTo(leaf, target) })))
+        return leaf;
     }
   }
   return null;

@@ -1,5 +1,5 @@
 import { addressOf } from '../../http/client-name.ts';
-import { networkOf } from '../../http/ip-address.ts';
+import { subnetOf } from '../../http/ip-address.ts';
 import { type ClientCategory, UNIDENTIFIED } from './client-record.ts';
 
 export interface RequestLimits {
@@ -86,6 +86,6 @@ function groupsOf(client: string, { type, group }: ClientCategory): string[] {
   const isUnknownIpv6 = type === 'nobody' && client.includes(':');
   if (!isUnknownIpv6) return [group];
   // A request that names no client is logged as `UNIDENTIFIED` plus the sender's address.
-  const subnet = networkOf(addressOf(client.replace(UNIDENTIFIED, '')));
+  const subnet = subnetOf(addressOf(client.replace(UNIDENTIFIED, '')));
   return [group, `${subnet} ${group}`];
 }

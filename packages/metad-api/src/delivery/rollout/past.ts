@@ -63,7 +63,7 @@ export class Past {
     const reader = new LeafReader(this.data.pagesAt(moment), COMPARED_LIMITS);
     const found = yield* readMetadata(reader, profile, path);
     if (this.scan.meter.shouldYieldAfter(PROFILE_LEAVES + reader.steps * MAX_STEP_LEAVES)) yield;
-    return reader.isOver ? null : found;
+    return reader.isOverLimit ? null : found;
   }
 
   /** Reads any answer as a text that is equal for equal answers. Returns null for a 404. */

@@ -45,12 +45,12 @@ export class GuestStates {
   }
 
   /** Asks all members for their guests, and then for the requests of the guests that may have failed. */
-  static async query(observations: DeliveryTracker, clock: Clock): Promise<GuestStates> {
+  static async query(deliveryTracker: DeliveryTracker, clock: Clock): Promise<GuestStates> {
     const states = new GuestStates(clock);
-    const { guests, unresponsive } = await observations.queryGuests();
+    const { guests, unresponsive } = await deliveryTracker.queryGuests();
     states.#guests = guests;
     const possiblyFailed = await stepwise(states.#findRefusedAndFailed());
-    const clusterRequests = observations.clusterRequests();
+    const clusterRequests = deliveryTracker.clusterRequests();
     for (let at = 0; at < possiblyFailed.length; at += MAX_CLIENTS_PER_QUERY) {
       const seen = await clusterRequests.ofClients(possiblyFailed.slice(at, at + MAX_CLIENTS_PER_QUERY));
       await nextTurn();

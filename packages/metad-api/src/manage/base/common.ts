@@ -13,7 +13,7 @@ import type { Answers } from '../../read/answers.ts';
 import type { Freshness } from '../../read/freshness.ts';
 import type { TreeAnswers, TreeQuestion } from '../../read/tree-answers.ts';
 import type { Document } from '../../render/document.ts';
-import { nameOf, problemAnswer, renderDocument } from '../../render/render.ts';
+import { formKeyOf, problemAnswer, renderDocument } from '../../render/render.ts';
 import type { Replica } from '../../replica.ts';
 import type { WideShapeOf } from '../../routing/client-types.ts';
 import type { Content, PortContext, ProblemForm, RequestVariables } from '../../routing/context.ts';
@@ -51,7 +51,7 @@ export interface ManageParts {
   readonly sessions: Sessions;
   readonly isolationWarnings: IsolationWarnings;
   /** Answers questions about the requests of guests, from the request logs of the nodes. */
-  readonly observations: DeliveryTracker;
+  readonly deliveryTracker: DeliveryTracker;
   readonly scans: Scans;
   readonly settings: MetadSettings;
   readonly clock: Clock;
@@ -167,7 +167,7 @@ export async function answerDocument(
 ): Promise<Response> {
   const { http, form } = c.var;
   const ask = (view: StateView, version: Version): TreeQuestion => ({
-    key: `${nameOf(form)} ${key}`,
+    key: `${formKeyOf(form)} ${key}`,
     form,
     version,
     *read() {

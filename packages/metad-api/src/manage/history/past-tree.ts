@@ -40,7 +40,7 @@ export function* readPastTree(
   for (const prior of past.all()) if (prior.isErased) return refuse(erasedFrom(version, prior));
   const reader = new LeafReader(view, limits);
   const present = yield* reader.read({ tree, path, as: null, takes });
-  if (reader.isOver) return refuse(moreThan(limits));
+  if (reader.isOverLimit) return refuse(moreThan(limits));
   const leaves = yield* shownLeaves(yield* pastValues(view, at, { present, past }), path, limits);
   return leaves === null ? refuse(moreThan(limits)) : ok(leaves);
 }

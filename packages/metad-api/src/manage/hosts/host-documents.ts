@@ -114,7 +114,7 @@ export class HostReader {
     const mapping = yield* this.#leaves.read({ tree: 'mapping', path: `/${address}`, as: '', takes: null });
     const grant = { mapping, rules: this.#view.rules(address) ?? null };
     yield* this.#count(grant);
-    if (!this.#leaves.isOver && this.#characters <= LIMITS.maxBytes) return ok(grant);
+    if (!this.#leaves.isOverLimit && this.#characters <= LIMITS.maxBytes) return ok(grant);
     return refuse(
       tooLarge(
         `with ${address}, the mappings and rules exceed ${LIMITS.maxBytes / 1024 / 1024} MiB; read /v1/mapping and /v1/rule`,

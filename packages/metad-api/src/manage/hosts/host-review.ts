@@ -73,7 +73,7 @@ function findLooseYamlProblem(view: StateView, { name, files }: PutHost): Proble
   const [, base64] = files?.find(([file]) => file === 'meta-data') ?? [];
   if (base64 === undefined || view.featureLevel() >= LOOSE_YAML_LEVEL) return null;
   const read = readMetaData(Buffer.from(base64, 'base64'));
-  if (read.type === 'problem' || !read.value.isLoose) return null;
+  if (read.type === 'problem' || !read.value.hasPyYamlOnlyForms) return null;
   return {
     reason: 'conflict',
     message: `meta-data of ${JSON.stringify(name)} is not strict YAML, which needs feature level ${LOOSE_YAML_LEVEL}; indent the further lines of brackets and quotes, or upgrade all nodes`,

@@ -145,7 +145,7 @@ export function* search(
       items.push(match);
       characters += match[0].length + match[1].length;
     }
-    if (!reader.isOver) return { items, last: null };
+    if (!reader.isOverLimit) return { items, last: null };
     yield;
   }
   return { items, last };

@@ -62,7 +62,7 @@ export function* explain(
 ): Steps<Explanation> {
   const branches: Branch[] = [];
   for (const branch of branchesAt(profile, at.path)) {
-    if (reader.isOver || branches.length >= at.maxBranches) return { branches, truncated: true };
+    if (reader.isOverLimit || branches.length >= at.maxBranches) return { branches, truncated: true };
     const leaves = yield* reader.read({ tree: 'data', path: branch.data, as: null, takes: null });
     const byRules = leaves.map(([data]) => visibilityOf(data, branch, profile));
     const { mapped } = branch;
@@ -72,7 +72,7 @@ export function* explain(
       : yield* withShadows(byRules, mapped, new Layers(searcher, profile.access, mapped.targets));
     branches.push({ ...branch, leaves: checked });
   }
-  return { branches, truncated: reader.isOver };
+  return { branches, truncated: reader.isOverLimit };
 }
 
 /** Marks the readable leaves of a layer that a later layer of the same key shadows. */

@@ -27,7 +27,7 @@ import { isWait } from '../../http/query-options.ts';
 import type { TreeQuestion, TreeReadOutcome } from '../../read/tree-answers.ts';
 import { type Document, record } from '../../render/document.ts';
 import { resultOfLeaves } from '../../render/read-result.ts';
-import { nameOf } from '../../render/render.ts';
+import { formKeyOf } from '../../render/render.ts';
 import type { RequestVariables, Result } from '../../routing/context.ts';
 import type { Steps } from '../../steps.ts';
 import { LeafReader, type ReadLimits } from '../../view/leaf-reader.ts';
@@ -107,7 +107,7 @@ export class TreeReads {
     if (search !== null && isWait(search)) await waitForChange(http, { format, concerns }, this.#parts);
     const unchanged = (version: Version) => findUnchanged(http, feed, { version, format, concerns });
     const ask = (view: StateView, version: Version): TreeQuestion => ({
-      key: `${nameOf(form)} ${JSON.stringify(page)} ${selection.key}`,
+      key: `${formKeyOf(form)} ${JSON.stringify(page)} ${selection.key}`,
       form,
       version,
       read: () =>
@@ -125,7 +125,7 @@ export class TreeReads {
     const problem = await freshness.ensureVersion(version, http, query.consistency ?? 'linearizable');
     if (problem !== null) return problem;
     const ask = (view: StateView, now: Version): TreeQuestion => ({
-      key: `${nameOf(form)} ${version} ${selection.key}`,
+      key: `${formKeyOf(form)} ${version} ${selection.key}`,
       form,
       version,
       *read() {
@@ -176,7 +176,7 @@ function select(tree: TreeName, path: string, stored: string): Selection {
 function* readWhole(view: StateView, branch: Branch, limits: ReadLimits, form: Form): Steps<TreeReadOutcome> {
   const reader = new LeafReader(view, limits);
   const leaves = yield* reader.read({ ...branch, as: '' });
-  return reader.isOver ? refuse(moreThan(limits)) : yield* show(branch, leaves, form, view.version());
+  return reader.isOverLimit ? refuse(moreThan(limits)) : yield* show(branch, leaves, form, view.version());
 }
 
 function* show(
@@ -206,7 +206,7 @@ function* readPage(
   const document = record({
     leaves: new Map<string, Document>(leaves),
     ...(layers.size === 0 ? {} : { layers }),
-    cursor: reader.isOver && last !== undefined ? cursorOf(last[0]) : null,
+    cursor: reader.isOverLimit && last !== undefined ? cursorOf(last[0]) : null,
   });
   const version = view.version();
   const headers = tagHeaders(version, documentForm(form).format);

@@ -165,7 +165,7 @@ function previewRoute(
     const problem = await freshness.ensure(http, search, 'linearizable');
     if (problem !== null) return respond(c, problem);
     if (path === FAVICON) return respond(c, NOT_FOUND);
-    return respond(c, await answers.answer({ host: clientOf(query), path, form }, http));
+    return respond(c, await answers.answer({ client: clientOf(query), path, form }, http));
   });
 }
 
@@ -228,7 +228,7 @@ function* preview(
   }
   const reader = new LeafReader(view, METADATA_LIMITS);
   const found = yield* readMetadata(reader, profile, path);
-  return reader.isOver ? TOO_LARGE : previewDocument(found, limit);
+  return reader.isOverLimit ? TOO_LARGE : previewDocument(found, limit);
 }
 
 function branchDocument({ path, data, mapped, leaves }: Branch, profile: ClientProfile): Document {

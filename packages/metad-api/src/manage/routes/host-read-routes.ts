@@ -14,7 +14,7 @@ import type { Form } from '../../http/negotiate.ts';
 import { badRequest, type Checked, ok } from '../../http/problem.ts';
 import type { TreeQuestion, TreeReadOutcome } from '../../read/tree-answers.ts';
 import { type Document, record } from '../../render/document.ts';
-import { nameOf } from '../../render/render.ts';
+import { formKeyOf } from '../../render/render.ts';
 import { addRoute } from '../../routing/add-route.ts';
 import type { WideShapeOf } from '../../routing/client-types.ts';
 import type { PortApp, PortContext, RequestVariables, Result } from '../../routing/context.ts';
@@ -178,7 +178,7 @@ export function showHost(
       row &&
       findUnchanged(http, feed, { version, format, concerns: (change) => change.version <= row.touched });
     return {
-      key: `host ${nameOf(form)} ${mayReadFiles} ${name}`,
+      key: `host ${formKeyOf(form)} ${mayReadFiles} ${name}`,
       form,
       version,
       known: unchanged ?? undefined,

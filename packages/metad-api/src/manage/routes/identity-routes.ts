@@ -23,7 +23,7 @@ import {
   issuerWarnings,
   jwkSet,
   KEY_SET_PATH,
-  keysInLine,
+  keysInSigningOrder,
   MAX_ROTATION_SECONDS,
   openidConfiguration,
   publishedKeys,
@@ -220,7 +220,7 @@ function identityDocument(keySet: KeySet, now: number): Document {
   const keys = publishedKeys(keySet, now).sort((a, b) => a.node - b.node || a.published - b.published);
   const stateOf = (key: SigningKey) => {
     if (key.signsUntil <= now) return 'retired';
-    return keysInLine(keys, key, now)[0] === key ? 'signing' : 'next';
+    return keysInSigningOrder(keys, key, now)[0] === key ? 'signing' : 'next';
   };
   return record({
     settings:

@@ -7,7 +7,7 @@ import { answerOf } from '../../http/answer.ts';
 import { tagHeaders } from '../../http/headers.ts';
 import { badRequest, type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
 import type { TreeQuestion } from '../../read/tree-answers.ts';
-import { nameOf, type RuleSets, renderRuleSets } from '../../render/render.ts';
+import { formKeyOf, type RuleSets, renderRuleSets } from '../../render/render.ts';
 import { addRoute } from '../../routing/add-route.ts';
 import type { WideSchemaOf } from '../../routing/client-types.ts';
 import type { PortApp, PortContext, Result } from '../../routing/context.ts';
@@ -135,7 +135,7 @@ async function readRules(
   const limits = wholeTreeLimits(settings);
   const concerns = (change: NamedChange): boolean => change.type === 'rules' && change.hosts.some(takes);
   const ask = (view: StateView, version: Version): TreeQuestion => ({
-    key: `rules ${nameOf(form)} ${clients === null ? `in ${network}` : `of ${[...clients].join(',')}`}`,
+    key: `rules ${formKeyOf(form)} ${clients === null ? `in ${network}` : `of ${[...clients].join(',')}`}`,
     form,
     version,
     known: findUnchanged(http, feed, { version, format, concerns }) ?? undefined,

@@ -8,7 +8,7 @@ import {
   type SigningAlgorithm,
 } from '@metad/kv-store/internal';
 import type { Replica } from '@metad/metad-api';
-import { clusterTimeOf, keysInLine, noticeMs } from '@metad/metad-api/internal';
+import { clusterTimeOf, keyLeadTimeMs, keysInSigningOrder } from '@metad/metad-api/internal';
 import type { Logger } from 'pino';
 import type { OwnKeys } from './own-keys.ts';
 
@@ -99,10 +99,10 @@ export class KeyKeeper {
     const mayAdd =
       issuer !== null && replica.status().isVoter === true && ownPublished.length < MAX_NODE_KEYS;
     const due = (mayAdd ? issuer.algorithms : []).flatMap((algorithm) => {
-      const signingOrder = keysInLine(usable, { node, algorithm }, now);
+      const signingOrder = keysInSigningOrder(usable, { node, algorithm }, now);
       const end = signingOrder.at(-1)?.signsUntil ?? now;
       // A successor must be published `noticeMs` before it signs, so that the caches of verifiers have it.
-      const lastsLongEnough = issuer !== null && end - now > noticeMs(issuer);
+      const lastsLongEnough = issuer !== null && end - now > keyLeadTimeMs(issuer);
       // Of keys that end together, only the first one ever signs.
       return lastsLongEnough
         ? []

@@ -3,8 +3,8 @@ import { type KeySet, readKeySet, type SigningAlgorithm, type SigningKey } from 
 import { type Checked, ok, type Replica, refuse, unavailable } from '@metad/metad-api';
 import {
   clusterTimeOf,
-  keysInLine,
-  noticeMs,
+  keyLeadTimeMs,
+  keysInSigningOrder,
   readTokenClaims,
   type SigningRequest,
   spacedBarriers,
@@ -177,7 +177,7 @@ export class Signer implements TokenSigner {
 
   /** Returns the published key with which a node signs now. For this node, it skips keys whose private half is lost. */
   #currentKeyOf(of: Pick<SigningKey, 'node' | 'algorithm'>, now: number): SigningKey | undefined {
-    const signingOrder = keysInLine(this.#keySet().keys, of, now);
+    const signingOrder = keysInSigningOrder(this.#keySet().keys, of, now);
     return signingOrder.find(({ id, node }) => node !== this.#options.node || this.#keys.get(id) !== null);
   }
 
@@ -197,7 +197,7 @@ export class Signer implements TokenSigner {
       const key = this.#currentKeyOf({ node, algorithm }, now);
       if (key === undefined) return [];
       const hasFailed = performance.now() - (this.#failedAt.get(node) ?? -AVOID_MS) < AVOID_MS;
-      const isKeyNew = now - key.published < noticeMs(issuer) / 2;
+      const isKeyNew = now - key.published < keyLeadTimeMs(issuer) / 2;
       const position = node === self ? 0 : 1 + ((at + this.#turn) % nodes.length);
       return { node, rank: (2 * Number(hasFailed) + Number(isKeyNew)) * (nodes.length + 1) + position };
     });

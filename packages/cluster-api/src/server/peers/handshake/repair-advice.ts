@@ -6,14 +6,14 @@ import type { NodeId } from '@metad/raft-core';
 
 /** For a node whose address differs from its membership record. */
 export function moveAdvice(node: NodeId): string {
-  return `correct the address of node ${node} with metadctl member move ${node}=HOST:PORT ${ALL_MOVED}`;
+  return `correct the address of node ${node} with metadctl member move ${node}=HOST:PORT ${NAME_ALL_MOVED_ADVICE}`;
 }
 
 /**
  * The last words of each advice to run `metadctl member move`. If several nodes have new addresses, the node that gets
  * the command may reach no other node. It then needs the new addresses of the others, not only its own.
  */
-export const ALL_MOVED = '(name all nodes that have moved in one command)';
+export const NAME_ALL_MOVED_ADVICE = '(name all nodes that have moved in one command)';
 
 /** For a member whose data directory is lost or was replaced. */
 export function replaceAdvice(node: NodeId): string {

@@ -10,7 +10,7 @@ import { matcherOf } from '../data/selection.ts';
 import { CLOUD_INIT, DesiredState } from '../desired-state/desired-state.ts';
 import { listFolder, UNFINISHED } from '../desired-state/list-folder.ts';
 import { addSection } from '../desired-state/read-sections.ts';
-import { unknownMembers } from '../desired-state/setting-schemas.ts';
+import { unknownFields } from '../desired-state/setting-schemas.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { type ActualState, readActualState } from './actual-state.ts';
@@ -98,7 +98,7 @@ function expectKnownFields({ hosts, ranges, networks }: ActualState): void {
     ['network', networks],
   ] as const)
     for (const [name, item] of items) {
-      const [field] = unknownMembers(kind, Object.keys(item));
+      const [field] = unknownFields(kind, Object.keys(item));
       if (field !== undefined)
         throw new CommandError(
           `the ${kind} ${name} has the setting ${field}, which this metadctl would lose; upgrade it`,

@@ -88,7 +88,7 @@ export function settingsOfHost(host: ManagedHost | null) {
 const SETTINGS = { host: HOST_SETTINGS, range: RANGE_SETTINGS, network: NETWORK_SETTINGS };
 
 /** Returns the fields that `export` would lose, because they are newer than this program. */
-export function unknownMembers(kind: keyof typeof SETTINGS, fields: readonly string[]): string[] {
+export function unknownFields(kind: keyof typeof SETTINGS, fields: readonly string[]): string[] {
   const others: readonly string[] = OTHER_FIELDS[kind];
   return fields.filter((field) => !others.includes(field) && !(field in SETTINGS[kind]));
 }

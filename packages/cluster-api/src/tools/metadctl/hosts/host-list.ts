@@ -44,7 +44,10 @@ interface HostPage {
 
 const MAX_PAGE_HOSTS = 1000;
 
-/** `host list`: prints page after page, so its memory does not grow with the number of hosts. */
+/**
+ * `host list`: prints page after page, so its memory does not grow with the number of hosts. Only `--column` and
+ * `--format ansible` keep something of every host.
+ */
 export function listCommand(options: ProgramOptions): Command {
   return manageCommand('list', 'List the hosts by name, and then the addresses that have no host.')
     .option('--prefix <text>', 'Only hosts whose name starts with this')

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { releasedGrantsOf } from '../../shared/grant.ts';
 import { type Client, firstGrant, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
-import { identityMembers } from '../../shared/hosts/host-changes.ts';
+import { identityFields } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import {
   type ManageSession,
@@ -100,7 +100,7 @@ function formatRecord({ record }: Host, last: LastRequest | null): string[] {
   const lastAsked = last === null ? '' : formatLastRequest(last);
   if (record === null) return lastAsked === '' ? [] : [`  last asked:  ${printable(lastAsked)}`];
   const { id, instanceId, tenant = '', session = '', networks, files } = record;
-  const { audiences = [], claims = [] } = identityMembers(record.identity);
+  const { audiences = [], claims = [] } = identityFields(record.identity);
   const rows = Object.entries({
     id,
     'instance-id': instanceId,

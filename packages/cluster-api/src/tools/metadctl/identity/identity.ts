@@ -1,6 +1,6 @@
 import { SIGNING_ALGORITHMS } from '@metad/kv-store/internal';
 import type { IdentityState, ManagedKey, SigningAlgorithm } from '@metad/metad-api/client';
-import { noticeMs, readDuration } from '@metad/metad-api/internal';
+import { keyLeadTimeMs, readDuration } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError } from 'commander';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
@@ -111,7 +111,7 @@ function rotateCommand(options: ProgramOptions): Command {
         const { version } = await session.client.identity.rotate({ after, signal: session.signal });
         // A voter publishes its next key only `noticeMs` before that key must sign. So the command waits for the new
         // keys only if they are due at once.
-        if (after * 1000 <= noticeMs({ rotationSeconds: settings.rotation }))
+        if (after * 1000 <= keyLeadTimeMs({ rotationSeconds: settings.rotation }))
           await waitForKeys(session, keys);
         showDone(
           version,

@@ -82,7 +82,7 @@ export function planRemoval(host: Host): BatchPlan {
       ...releasedGrantDifferences({ before: host, clients: [], edit: () => NO_GRANT }),
       ...recordDifferences(
         `host ${name}`,
-        { instanceId, tenant, session, ...identityMembers(identity), files },
+        { instanceId, tenant, session, ...identityFields(identity), files },
         null,
       ),
     ],
@@ -244,7 +244,7 @@ function clientDifferences(change: HostChange): Difference[] {
 }
 
 /** Returns the audiences and JWT claims of a host's identity as lists of texts, for display. */
-export function identityMembers(identity: Settings['identity']): {
+export function identityFields(identity: Settings['identity']): {
   audiences?: readonly string[];
   claims?: readonly string[];
 } {
@@ -255,11 +255,11 @@ export function identityMembers(identity: Settings['identity']): {
 
 function settingDifferences({ before, settings = {} }: HostChange): Difference[] {
   const { identity, ...otherSettings } = settings;
-  const given = Object.entries({ ...otherSettings, ...identityMembers(identity) }).filter(
+  const given = Object.entries({ ...otherSettings, ...identityFields(identity) }).filter(
     ([, value]) => value !== undefined,
   );
   if (given.length === 0) return [];
-  const present = new Map(Object.entries({ ...before.record, ...identityMembers(before.record?.identity) }));
+  const present = new Map(Object.entries({ ...before.record, ...identityFields(before.record?.identity) }));
   const name = `host ${before.name}`;
   const from = Object.fromEntries(given.map(([field]) => [field, present.get(field)]));
   return recordDifferences(name, from, Object.fromEntries(given));

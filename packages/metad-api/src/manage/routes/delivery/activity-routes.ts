@@ -98,7 +98,7 @@ const ACTIVITY = createRoute({
  * member.
  */
 export function activityRoutes(app: PortApp, parts: ManageParts): void {
-  const { feed, observations, trees } = parts;
+  const { feed, deliveryTracker, trees } = parts;
   addRoute(app, COUNTS, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     return problem === null ? answerDocument(c, trees, 'fleet', countHostsAndRanges) : respond(c, problem);
@@ -108,7 +108,7 @@ export function activityRoutes(app: PortApp, parts: ManageParts): void {
     if (problem !== null) return respond(c, problem);
     const ids = [...new Set(c.req.valid('query').ids.split(','))];
     const found = feed.read((view) => ids.flatMap((id) => hostWith(view, id)));
-    const clusterRequests = observations.clusterRequests();
+    const clusterRequests = deliveryTracker.clusterRequests();
     const seen = await clusterRequests.ofClients(found.flatMap(({ addresses }) => addresses));
     const hosts = await inTurns(listActivity(found, seen, feed));
     const complete = clusterRequests.nodes.every(

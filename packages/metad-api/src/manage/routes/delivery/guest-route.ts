@@ -28,7 +28,7 @@ const GUESTS = z
  * Adds `/v1/guests`, which counts the served and the refused guests. It needs no quorum, and shows no more than
  * `/metrics` does.
  */
-export function guestRoute(app: PortApp, { feed, observations }: ManageParts): void {
+export function guestRoute(app: PortApp, { feed, deliveryTracker }: ManageParts): void {
   const route = createRoute({
     method: 'get',
     path: '/v1/guests',
@@ -40,7 +40,7 @@ export function guestRoute(app: PortApp, { feed, observations }: ManageParts): v
     responses: { 200: response('The networks with the most refused guests first', documentContent(GUESTS)) },
   });
   addRoute(app, route, async (c) => {
-    const body = await observations.countGuests();
+    const body = await deliveryTracker.countGuests();
     return respondWith(c, ok({ body, version: feed.version }));
   });
 }

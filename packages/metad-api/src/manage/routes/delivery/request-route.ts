@@ -82,7 +82,7 @@ const REQUESTS = z
 
 /** Adds `/v1/requests`, which lists the latest requests to the metadata ports of all members. */
 export function requestRoute(app: PortApp, parts: ManageParts): void {
-  const { feed, freshness, observations } = parts;
+  const { feed, freshness, deliveryTracker } = parts;
   const route = createRoute({
     method: 'get',
     path: '/v1/requests',
@@ -105,7 +105,7 @@ export function requestRoute(app: PortApp, parts: ManageParts): void {
       limit: Math.min(query.limit ?? STANDARD_LIMIT, MAX_LATEST),
       ofNobody: query.unknown === 'true',
     };
-    const clusterRequests = observations.clusterRequests();
+    const clusterRequests = deliveryTracker.clusterRequests();
     const seen = await (clients.value
       ? clusterRequests.ofClients(clients.value)
       : clusterRequests.latest(options));

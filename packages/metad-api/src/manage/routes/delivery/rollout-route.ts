@@ -127,7 +127,7 @@ export function rolloutRoute(app: PortApp, parts: ManageParts): void {
     if (problem !== null) return respond(c, problem);
     const activeSince = active === undefined ? 0 : Date.now() - active * 1000;
     const options = { states, byClaims, activeSince, limit: pageSize(limit) };
-    const clusterRequests = parts.observations.clusterRequests();
+    const clusterRequests = parts.deliveryTracker.clusterRequests();
     const result = await parts.scans.run(c.var.http, function* (scan) {
       const missing = findMissing(scan, version);
       if (missing !== null) return refuse(missing);

@@ -163,8 +163,8 @@ const HOST_LIST = createRoute({
  * with what all members have recently said about their guests. All requests share that result.
  */
 export function stateRoutes(app: PortApp, parts: ManageParts): void {
-  const { feed, observations, scans, clock } = parts;
-  const guestStates = new SharedResult(() => GuestStates.query(observations, clock), clock);
+  const { feed, deliveryTracker, scans, clock } = parts;
+  const guestStates = new SharedResult(() => GuestStates.query(deliveryTracker, clock), clock);
   const counts = new SharedResult(async () => stepwise(countStates(feed, await guestStates.fresh())), clock);
   addRoute(app, STATES, async (c) => {
     const problem = await ensureReadable(c.var, parts);
