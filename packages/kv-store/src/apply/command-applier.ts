@@ -1,6 +1,5 @@
-import { type Membership, unreachable, voters } from '@metad/raft-core';
+import { type Membership, voters } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
-import type { TreeCommand } from '../commands/combine-commands.ts';
 import {
   type Command,
   type ContentCommand,
@@ -10,30 +9,32 @@ import {
   type WriteCommand,
   type WriteResult,
 } from '../commands/command.ts';
-import { isIssuerCommand, isRegistryCommand, standsAlone } from '../commands/command-table.ts';
+import { isIssuerCommand, standsAlone } from '../commands/command-table.ts';
 import { ERASES_HIDDEN_LEVEL, HOSTS_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
-import { BACKUP_SETTING, ERASED_SETTING, type HostConflict, networkAt } from '../commands/registry.ts';
+import { BACKUP_SETTING, ERASED_SETTING, type HostConflict } from '../commands/registry.ts';
 import type { Setting, TreeName } from '../commands/state-content.ts';
 import { type Version, version } from '../commands/version.ts';
+import { CommandSize } from './command-size.ts';
 import { eraseOldValues } from './erase.ts';
 import { HISTORY_LIMITS, type HistoryLimits, HistoryTable } from './history/history-table.ts';
 import { KEPT_LIMITS, type KeptLimits, KeptValues } from './history/kept-values.ts';
 import { HISTORY_ONLY, PriorValues, type Recording } from './history/prior-values.ts';
-import { ClientRows, clearsNetwork } from './hosts/client-rows.ts';
+import { ClientRows } from './hosts/client-rows.ts';
 import { HostEdits } from './hosts/host-edits.ts';
 import { HostPlan } from './hosts/host-plan.ts';
 import { RecordEdits } from './hosts/record-edits.ts';
 import { isRegistration, planRegistration, type Registration } from './hosts/registration.ts';
+import { byTable } from './operations-by-table.ts';
 import { Preconditions } from './preconditions.ts';
 import { settingsAfter, withdrawals } from './settings/key-set.ts';
 import { rejoinSettingsAfter } from './settings/rejoin-records.ts';
-import { type SettingsCommand, SettingsTable } from './settings/settings-table.ts';
+import { SettingsTable } from './settings/settings-table.ts';
 import { type ChangedRows, changesOf, clientsOf, joinChanges } from './tables/change.ts';
 import { findHidden } from './tables/hidden-rows.ts';
 import { LARGE_LIMITS, type LargeLimits } from './tables/large-edits.ts';
 import { type Effect, type Position, timeOfWrite } from './tables/position.ts';
 import { REQUEST_LIMITS, type RequestLimits, RequestTable } from './tables/request-table.ts';
-import { type RuleCommand, RuleTable } from './tables/rule-table.ts';
+import { RuleTable } from './tables/rule-table.ts';
 import { Tree } from './tables/tree.ts';
 import { RegistryUndo } from './undo/registry-undo.ts';
 import { Undo } from './undo/undo.ts';
@@ -53,9 +54,6 @@ export const STATE_LIMITS: StateLimits = {
   kept: KEPT_LIMITS,
   large: LARGE_LIMITS,
 };
-
-/** The rows of a host with its indexes, for estimates. A single key of a mapping can create a host. */
-const ROWS_PER_HOST = 5;
 
 /** The author and the undo budget of the version that withdraws the keys of former voters. */
 const VOTERS_CHANGED = { author: 'a change of the voters', undoBytes: 0 };
@@ -83,6 +81,7 @@ export class CommandApplier {
   readonly #records: RecordEdits;
   readonly #clients: ClientRows;
   readonly #registryUndo: RegistryUndo;
+  readonly #size: CommandSize;
   readonly #limits: StateLimits;
 
   constructor(db: Database.Database, limits: StateLimits) {
@@ -101,6 +100,12 @@ export class CommandApplier {
     this.#registryUndo = new RegistryUndo(db, this.#clients);
     this.#conflicts = new UndoConflicts(db, this.#registryUndo);
     this.#preconditions = new Preconditions(db);
+    this.#size = new CommandSize({
+      trees: this.#trees,
+      clients: this.#clients,
+      records: this.#records,
+      maxRows: large.rows,
+    });
   }
 
   /** Approximate size of the history, the requests and the values kept for undo. */
@@ -124,35 +129,7 @@ export class CommandApplier {
    * applies it then.
    */
   isLarge(command: Command): boolean {
-    const { rows } = this.#limits.large;
-    if (command.type === 'setFeatureLevel') return this.#clients.exceed(rows / ROWS_PER_HOST);
-    if (command.type !== 'write') return false;
-    const { operations } = command;
-    if (isUndo(operations) || operations[0]?.type === 'erase') return true;
-    const scansMappings = command.preconditions.some(
-      ({ type, tree, path }) => type === 'absent' && tree === 'mapping' && networkAt(path) !== null,
-    );
-    if (scansMappings && this.#clients.exceed(rows)) return true;
-    if (operations.reduce((sum, one) => sum + this.#rowsOf(one), 0) > rows) return true;
-    if (!clearsAny(operations)) return false;
-    const { data, mapping } = byKind(operations);
-    if (mapping.some(clearsNetwork) && this.#clients.exceed(rows / ROWS_PER_HOST)) return true;
-    return this.#trees.data.isLarge(data) || this.#trees.mapping.isLarge(mapping);
-  }
-
-  /** An estimate of the rows that an operation writes. */
-  #rowsOf(operation: ContentCommand): number {
-    if (standsAlone(operation)) return 1;
-    if (operation.type === 'initSettings' || !isRegistryCommand(operation))
-      return namesIn(operation) * ('tree' in operation && operation.tree === 'mapping' ? ROWS_PER_HOST : 1);
-    const present = this.#records.stored.host(operation.name)?.addresses ?? [];
-    const given = operation.type === 'putHost' ? operation : undefined;
-    const grants = [given, present[0] === undefined ? undefined : this.#clients.grant(present[0])];
-    const rowsPerAddress = grants.reduce(
-      (sum, grant) => sum + (grant?.mapping?.length ?? 0) + (grant?.rules?.length ?? 0),
-      1,
-    );
-    return ROWS_PER_HOST + rowsPerAddress * (present.length + (given?.addresses?.length ?? 1));
+    return this.#size.isLarge(command);
   }
 
   /** Whether a request with this key was applied, so that a write proposed at `now` would not be applied again. */
@@ -414,7 +391,7 @@ export class CommandApplier {
     recording: Recording,
     expandsNetworks = false,
   ): ContentChange {
-    const { data, mapping, rules, settings } = byKind(operations);
+    const { data, mapping, rules, settings } = byTable(operations);
     const hasNewSettings = this.#settings.apply(settings);
     return {
       data: data.length === 0 ? null : this.#trees.data.apply(data, recording),
@@ -436,7 +413,7 @@ export class CommandApplier {
     hosts: HostEdits | null,
     recording: Recording,
   ): ContentChange {
-    const cleared = byKind(hosts === null ? [] : this.#registryUndo.restore(undone, hosts));
+    const cleared = byTable(hosts === null ? [] : this.#registryUndo.restore(undone, hosts));
     let hasOldVersions = false;
     const restoreTree = (name: TreeName) => {
       const [tree, area] = [this.#trees[name], areas[name]];
@@ -453,40 +430,6 @@ export class CommandApplier {
     const rules = this.#rules.apply([...cleared.rules, ...this.#undo.ruleCommands(undone)], recording);
     return { data, mapping, rules, hasOldVersions };
   }
-}
-
-function clearsAny(operations: readonly ContentCommand[]): boolean {
-  return operations.some(({ type }) => type === 'delete' || type === 'replace');
-}
-
-/** The number of paths, clients and rules that an operation lists. */
-function namesIn(operation: ContentCommand): number {
-  if ('leaves' in operation) return operation.leaves.length;
-  if ('paths' in operation) return operation.paths.length;
-  if ('hosts' in operation) return operation.hosts.length;
-  return operation.type === 'setRules'
-    ? operation.rules.reduce((sum, [, rules]) => sum + 1 + rules.length, 0)
-    : 0;
-}
-
-/**
- * Groups operations by table. Operations of different kinds change different rows, so only the order within a kind
- * matters.
- */
-function byKind(operations: readonly ContentCommand[]) {
-  const found = {
-    data: [] as TreeCommand[],
-    mapping: [] as TreeCommand[],
-    rules: [] as RuleCommand[],
-    settings: [] as SettingsCommand[],
-  };
-  for (const operation of operations) {
-    if (operation.type === 'setRules' || operation.type === 'deleteRules') found.rules.push(operation);
-    else if (operation.type === 'setSettings') found.settings.push(operation);
-    else if ('tree' in operation) found[operation.tree].push(operation);
-    else if (!isRegistryCommand(operation)) unreachable(operation);
-  }
-  return found;
 }
 
 function withoutChange(result: WriteResult): Effect {

@@ -1,0 +1,79 @@
+import { type Command, type ContentCommand, isUndo } from '../commands/command.ts';
+import { isRegistryCommand, standsAlone } from '../commands/command-table.ts';
+import { networkAt } from '../commands/registry.ts';
+import type { TreeName } from '../commands/state-content.ts';
+import { type ClientRows, clearsNetwork } from './hosts/client-rows.ts';
+import type { RecordEdits } from './hosts/record-edits.ts';
+import { byTable } from './operations-by-table.ts';
+import type { Tree } from './tables/tree.ts';
+
+/** The rows of a host with its indexes, for estimates. A single key of a mapping can create a host. */
+const ROWS_PER_HOST = 5;
+
+interface Parts {
+  readonly trees: { readonly [tree in TreeName]: Tree };
+  readonly clients: ClientRows;
+  readonly records: RecordEdits;
+  /** A command that reads or writes more rows than this is large. */
+  readonly maxRows: number;
+}
+
+/**
+ * Estimates the work of a command before it is applied. A large command would block the consensus thread and delay its
+ * heartbeats, so a worker thread applies it. The estimate decides only which thread does the work, never the result.
+ */
+export class CommandSize {
+  readonly #parts: Parts;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  /** An undo and an erase always count as large, because their work depends on the history. */
+  isLarge(command: Command): boolean {
+    const { trees, clients, maxRows } = this.#parts;
+    if (command.type === 'setFeatureLevel') return clients.exceed(maxRows / ROWS_PER_HOST);
+    if (command.type !== 'write') return false;
+    const { operations } = command;
+    if (isUndo(operations) || operations[0]?.type === 'erase') return true;
+    const scansMappings = command.preconditions.some(
+      ({ type, tree, path }) => type === 'absent' && tree === 'mapping' && networkAt(path) !== null,
+    );
+    if (scansMappings && clients.exceed(maxRows)) return true;
+    if (operations.reduce((sum, one) => sum + this.#rowsOf(one), 0) > maxRows) return true;
+    if (!clearsAny(operations)) return false;
+    const { data, mapping } = byTable(operations);
+    if (mapping.some(clearsNetwork) && clients.exceed(maxRows / ROWS_PER_HOST)) return true;
+    return trees.data.isLarge(data) || trees.mapping.isLarge(mapping);
+  }
+
+  /** An estimate of the rows that an operation writes. */
+  #rowsOf(operation: ContentCommand): number {
+    if (standsAlone(operation)) return 1;
+    if (operation.type === 'initSettings' || !isRegistryCommand(operation))
+      return namesIn(operation) * ('tree' in operation && operation.tree === 'mapping' ? ROWS_PER_HOST : 1);
+    const { clients, records } = this.#parts;
+    const present = records.stored.host(operation.name)?.addresses ?? [];
+    const given = operation.type === 'putHost' ? operation : undefined;
+    const grants = [given, present[0] === undefined ? undefined : clients.grant(present[0])];
+    const rowsPerAddress = grants.reduce(
+      (sum, grant) => sum + (grant?.mapping?.length ?? 0) + (grant?.rules?.length ?? 0),
+      1,
+    );
+    return ROWS_PER_HOST + rowsPerAddress * (present.length + (given?.addresses?.length ?? 1));
+  }
+}
+
+function clearsAny(operations: readonly ContentCommand[]): boolean {
+  return operations.some(({ type }) => type === 'delete' || type === 'replace');
+}
+
+/** The number of paths, clients and rules that an operation lists. */
+function namesIn(operation: ContentCommand): number {
+  if ('leaves' in operation) return operation.leaves.length;
+  if ('paths' in operation) return operation.paths.length;
+  if ('hosts' in operation) return operation.hosts.length;
+  return operation.type === 'setRules'
+    ? operation.rules.reduce((sum, [, rules]) => sum + 1 + rules.length, 0)
+    : 0;
+}
