@@ -5,7 +5,7 @@ import { type Checked, ok, type Problem, refuse, tooManyRequests, unavailable } 
  * A budget account: the party whose share of a `Budget` a request or a connection uses. The manual calls it "claimant".
  */
 export interface BudgetAccount {
-  /** The client's address, or its IPv6 network: see `networkOf`. Outside the default network, `@NETWORK` follows. */
+  /** The client's address, or its IPv6 network: see `subnetOf`. Outside the default network, `@NETWORK` follows. */
   readonly name: string;
   /**
    * - `client`: an ordinary client.

@@ -231,7 +231,7 @@ export class AnswerCache {
   setAnswer(
     resource: RequestedResource,
     fragments: CachedAnswer['fragments'],
-    { host: client, profile, version }: { host: string; profile: ClientProfile; version: Version },
+    { client, profile, version }: { client: string; profile: ClientProfile; version: Version },
   ): void {
     const clientSlot = slotOf('client', client);
     const slots = followsRanges(profile)

@@ -221,7 +221,7 @@ function cacheAnswer(
   fragments: CachedAnswer['fragments'],
 ): void {
   const { client } = question;
-  if (client !== null) cache.setAnswer(question, fragments, { host: client, profile, version });
+  if (client !== null) cache.setAnswer(question, fragments, { client, profile, version });
 }
 
 /** Returns the content of each field, and reads only the fields that are not cached. Null if a field is too large. */

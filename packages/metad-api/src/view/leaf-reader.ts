@@ -93,7 +93,7 @@ export class LeafReader {
       if (isFound || page.length < limit) return taken;
       const last = page.at(-1)?.[0] ?? path;
       const skippedBranch = takes === null || takes(last) ? null : closedBranch?.(last);
-      // Continue after everything below `closed`. If `closed` is a leaf, nothing is below it, but `a-b` still follows `a`.
+      // Continue after everything below `skippedBranch`. If it is a leaf, nothing is below it, but `a-b` still follows `a`.
       after = skippedBranch == null || skippedBranch === last ? last : `${skippedBranch}/${LAST_CHARACTER}`;
       // The next query should fill about one step.
       limit = pageLimit(characters / page.length);

@@ -96,8 +96,8 @@ function isRead({ method }: SeenRequest): boolean {
  */
 function findRefusal(state: AccessState, guest: Guest, request: SeenRequest): string | null {
   const { tokenAndProxy } = request;
-  // Only reads need a session token. The request that obtains a token has none, and neither has a guest's report of its
-  // boot.
+  // Only reads are checked for a session token: the request that obtains one has none, and neither has `phone_home`. A
+  // POST of the password needs one, but is not checked here.
   const refusal =
     tokenAndProxy &&
     state.admission.refusal(guest, {

@@ -158,7 +158,7 @@ export class Candidates {
 
 /** Whether an item allows everything below its path. Compiling only such items would tell no more than their texts. */
 function allowsWholeBranch(item: GrantItems[number]): boolean {
-  return typeof item === 'string' || (item[1] === 1 && !item[0].includes('/*'));
+  return typeof item === 'string' || (item[1] === ALLOW && !item[0].includes('/*'));
 }
 
 function itemsOf({ mapping, rules }: Grant): GrantItems {

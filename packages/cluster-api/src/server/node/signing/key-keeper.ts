@@ -101,7 +101,7 @@ export class KeyKeeper {
     const due = (mayAdd ? issuer.algorithms : []).flatMap((algorithm) => {
       const signingOrder = keysInSigningOrder(usable, { node, algorithm }, now);
       const end = signingOrder.at(-1)?.signsUntil ?? now;
-      // A successor must be published `noticeMs` before it signs, so that the caches of verifiers have it.
+      // A successor must be published `keyLeadTimeMs` before it signs, so that the caches of verifiers have it.
       const lastsLongEnough = issuer !== null && end - now > keyLeadTimeMs(issuer);
       // Of keys that end together, only the first one ever signs.
       return lastsLongEnough

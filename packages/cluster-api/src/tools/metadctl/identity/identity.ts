@@ -109,7 +109,7 @@ function rotateCommand(options: ProgramOptions): Command {
       withClient(command, options, async (session) => {
         const { settings, keys } = await readEnabled(session);
         const { version } = await session.client.identity.rotate({ after, signal: session.signal });
-        // A voter publishes its next key only `noticeMs` before that key must sign. So the command waits for the new
+        // A voter publishes its next key only `keyLeadTimeMs` before that key must sign. So the command waits for the new
         // keys only if they are due at once.
         if (after * 1000 <= keyLeadTimeMs({ rotationSeconds: settings.rotation }))
           await waitForKeys(session, keys);
