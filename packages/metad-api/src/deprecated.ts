@@ -30,7 +30,7 @@ import { parseJson } from './routing/json-body.ts';
 import { nodeListener, urlOf } from './routing/node-listener.ts';
 import { respond } from './routing/respond.ts';
 import { jsonBody, namesIn, needs, queryOf, response } from './routing/schemas.ts';
-import { webBody as currentWebBody } from './routing/web-exchange.ts';
+import { webBody as currentWebBody } from './routing/web-request-adapter.ts';
 
 // Adapters that keep the deprecated exports of earlier releases working, on top of the current code. `index.ts` exports
 // them, and `createMetadApps` adds the deprecated fields of `MetadApps`. New code must not use them.

@@ -12,7 +12,7 @@ import { isAdded } from '../routing/add-route.ts';
 import type { PortContext, PortEnv, PortOptions } from '../routing/context.ts';
 import type { Endpoints } from '../routing/endpoints.ts';
 import { spellHeaders } from '../routing/header-case.ts';
-import { apiRequestOf, targetOf } from '../routing/web-exchange.ts';
+import { apiRequestOf, targetOf } from '../routing/web-request-adapter.ts';
 
 /** The number of middlewares before every route: `observe` and `admit`. */
 const OWN_MIDDLEWARES = 2;

@@ -7,7 +7,7 @@ import { Endpoints } from '../routing/endpoints.ts';
 import { invalidDocument, invalidParameter } from '../routing/invalid.ts';
 import { openApiRoute } from '../routing/openapi.ts';
 import { respond } from '../routing/respond.ts';
-import { targetOf } from '../routing/web-exchange.ts';
+import { targetOf } from '../routing/web-request-adapter.ts';
 import { admit } from './admit.ts';
 import { observe } from './observe.ts';
 

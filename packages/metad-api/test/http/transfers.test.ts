@@ -5,7 +5,7 @@ import type { ApiRequest } from '../../src/http/api-request.ts';
 import { Budget, budgetAccountAt } from '../../src/http/budget.ts';
 import { readBody } from '../../src/http/read-body.ts';
 import { Transfers } from '../../src/http/transfers.ts';
-import { webBody } from '../../src/routing/web-exchange.ts';
+import { webBody } from '../../src/routing/web-request-adapter.ts';
 import { listening } from '../support/listening.ts';
 import { TestNode } from '../support/test-node.ts';
 

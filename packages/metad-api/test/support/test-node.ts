@@ -5,7 +5,7 @@ import type { ApiRequest, BudgetAccountOf } from '../../src/http/api-request.ts'
 import { REQUEST_ID_HEADER } from '../../src/http/headers.ts';
 import { createMetadApps, type MetadApps, type MetadDependencies } from '../../src/metad-apps.ts';
 import { urlOf } from '../../src/routing/node-listener.ts';
-import { apiRequestOf } from '../../src/routing/web-exchange.ts';
+import { apiRequestOf } from '../../src/routing/web-request-adapter.ts';
 import { DEFAULT_METAD_SETTINGS, type MetadSettings } from '../../src/settings.ts';
 import type { Clock } from '../../src/wait/deadlines.ts';
 import { InProcessReplica } from './in-process-replica.ts';
