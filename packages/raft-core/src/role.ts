@@ -33,7 +33,10 @@ export function adoptTerm(state: RaftState, term: Term): void {
   state.votedFor = null;
 }
 
-/** Drops all reads that wait for a leader, because only the next leader can confirm them. */
+/**
+ * Replaces this node's role, with all state that belongs to the old role. The node's own pending reads are part of that
+ * state. They are reported as dropped, because only the next leader can confirm them.
+ */
 export function changeRole(state: RaftState, next: RoleState): void {
   // No spread: the reads may exceed the maximum number of arguments.
   for (const id of pendingReads(state)) state.outbox.droppedReads.push(id);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { Signer, type SignerOptions } from '../../../packages/cluster-api/src/server/node/signing/signer.ts';
-import { unsigned } from '../../../packages/cluster-api/src/server/peers/wire/token-call.ts';
+import { signingUnavailable } from '../../../packages/cluster-api/src/server/peers/wire/token-call.ts';
 import type { IdentityState } from '../../../packages/metad-api/src/client/index.ts';
 import type { AuditEntry } from '../../../packages/metad-api/src/http/observer.ts';
 import type { Replica, ReplicaStatus } from '../../../packages/metad-api/src/replica.ts';
@@ -92,7 +92,8 @@ export class LocalIssuer {
       node,
       dataDir: this.dataDir(node),
       replica,
-      forward: async (to, order) => (await this.signers.get(to)?.signForPeer(order)) ?? unsigned('no link'),
+      forward: async (to, order) =>
+        (await this.signers.get(to)?.signForPeer(order)) ?? signingUnavailable('no link'),
       logger: { info: note, warn: note } as unknown as SignerOptions['logger'],
       onError: note,
     });

@@ -57,7 +57,7 @@ export function unruledGrant(name: string): Grant {
  * The first grant of a host from `metadctl host add` or the console. It has a rule, so a mapping key that is added
  * later is readable only with another rule. These tools add that rule.
  */
-export function ruledGrant(name: string): Grant {
+export function defaultGrantWithRule(name: string): Grant {
   return { ...unruledGrant(name), rules: [{ path: dataPathOf(name), mode: ALLOW }] };
 }
 

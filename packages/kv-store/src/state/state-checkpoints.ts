@@ -7,44 +7,45 @@ import { isFull, StoreError, unlessFull } from '../files/store-error.ts';
 import { reserveFile } from '../files/wal-files.ts';
 import { type JobResult, startWorker } from '../files/worker.ts';
 
+// A checkpoint copies the pages of SQLite's write-ahead log (WAL) into the main file, and syncs both files. The WAL has
+// nothing to do with the Raft log. Two threads take part: the writer, which applies Raft entries to state.db and calls
+// this class, and the worker, a background thread that only runs checkpoints.
+
 /**
- * A checkpoint is due when this many pages wait in the write-ahead log. They are scattered over state.db, so more
- * pages take longer. But a page that was written several times is copied only once, so rarer checkpoints mean less
- * work in all.
+ * A checkpoint is due when this many pages wait in the WAL. They are scattered over state.db, so more pages take
+ * longer. But a page that was written several times is copied only once, so rarer checkpoints mean less work in all.
  */
 export const MAX_STATE_WAL_PAGES = 4_000;
 
-/** The length (63 MiB) from which the writer restarts the WAL, if the thread has just copied all its pages. */
+/** The length (63 MiB) from which the writer restarts the WAL, if the worker has just copied all its pages. */
 const RESTART_WAL_PAGES = 16_000;
 /** The length from which the writer tries to restart the WAL even if it must copy many pages itself. */
 const FORCED_RESTART_WAL_PAGES = 4 * RESTART_WAL_PAGES;
 
 /** The size of the WAL file on a disk with little free space. It must be enough for deletions. */
-const SHORT_WAL_BYTES = 2 * 1024 * 1024;
+const LOW_DISK_WAL_BYTES = 2 * 1024 * 1024;
 /** On such a disk, a checkpoint is due when the file is half full. */
-const SHORT_WAL_PAGES = 250;
+const LOW_DISK_WAL_PAGES = 250;
 
-/** A task for the thread: run a checkpoint, or run a complete one and then truncate the WAL file. */
+/** A task for the worker: run a checkpoint, or run a complete one and then truncate the WAL file. */
 export type CheckpointTask = 'checkpoint' | 'truncate';
 
 /**
- * Decides when state.db gets a checkpoint, and which thread runs it. A checkpoint copies the pages of SQLite's
- * write-ahead log (WAL) into the main file, and syncs both files. The WAL has nothing to do with the Raft log.
+ * Decides when state.db gets a checkpoint, and whether the writer or the worker runs it.
  *
- * The syncs take long on a slow disk. So after `startThread` a worker thread runs the checkpoints, and the writer,
- * which is the thread that applies entries, does not wait. Before that, the writer runs a checkpoint after the batch
- * that makes it due.
+ * The syncs take long on a slow disk. So after `useWorker` the worker runs the checkpoints, and the writer does not
+ * wait. Before that, the writer runs a checkpoint after the batch that makes it due.
  */
 export class StateCheckpoints {
   readonly #file: string;
   readonly #db: Database.Database;
   readonly #error: StickyError;
   readonly #checkpoints: Checkpoints;
-  #hasThread = false;
+  #usesWorker = false;
   /** Started with the first checkpoint. */
   #worker: Worker | null = null;
-  /** Whether the thread is working on a task. */
-  #isBusy = false;
+  /** Whether the worker is working on a task. */
+  #isWorkerBusy = false;
 
   /** `db` is the writer's connection. */
   constructor(file: string, db: Database.Database, error: StickyError) {
@@ -54,46 +55,50 @@ export class StateCheckpoints {
     this.#checkpoints = new Checkpoints(db);
   }
 
-  /** From now on a thread runs the checkpoints. Its errors are thrown by the next call that uses the file. */
-  startThread(): void {
-    this.#hasThread = true;
+  /**
+   * From now on the worker runs the checkpoints. It starts only when the first one is due. Its errors are thrown by the
+   * next call that uses the file.
+   */
+  useWorker(): void {
+    this.#usesWorker = true;
   }
 
   /** Starts a checkpoint if one is due. Call it after each batch. If the disk is full, the pages stay in the WAL. */
-  runIfLong(): void {
-    unlessFull(() => this.#error.attempt(() => this.#runIfLong()), undefined);
+  runIfDue(): void {
+    unlessFull(() => this.#error.attempt(() => this.#runIfDue()), undefined);
   }
 
-  /** Runs a checkpoint on this thread, even if none is due. Throws `full` if state.db cannot grow. */
+  /** Runs a checkpoint on the writer's thread, even if none is due. Throws `full` if state.db cannot grow. */
   run(): void {
     this.#error.attempt(() => this.#checkpoints.run());
   }
 
   /**
-   * Keeps the WAL file at `SHORT_WAL_BYTES`: a longer file wastes disk space, and a shorter one may be unable to grow
-   * for the next writes. Needs the thread. Call it now and then while the disk has little free space.
+   * Call this now and then while the disk has little free space. It keeps the WAL file at `LOW_DISK_WAL_BYTES`: a longer
+   * file wastes disk space, and a shorter one may be unable to grow for the next writes. Does nothing before
+   * `useWorker`.
    */
-  shorten(): void {
-    if (!this.#hasThread || this.#isBusy) return;
+  fitLowDiskSize(): void {
+    if (!this.#usesWorker || this.#isWorkerBusy) return;
     const wal = `${this.#file}-wal`;
-    const bytes = statSync(wal, { throwIfNoEntry: false })?.size ?? SHORT_WAL_BYTES;
-    if (bytes > SHORT_WAL_BYTES) this.#runInThread('truncate');
-    else if (this.#checkpoints.waitingPages >= SHORT_WAL_PAGES) this.#runInThread('checkpoint');
-    else if (bytes < SHORT_WAL_BYTES) reserveFile(wal, SHORT_WAL_BYTES);
+    const bytes = statSync(wal, { throwIfNoEntry: false })?.size ?? LOW_DISK_WAL_BYTES;
+    if (bytes > LOW_DISK_WAL_BYTES) this.#runInWorker('truncate');
+    else if (this.#checkpoints.waitingPages >= LOW_DISK_WAL_PAGES) this.#runInWorker('checkpoint');
+    else if (bytes < LOW_DISK_WAL_BYTES) reserveFile(wal, LOW_DISK_WAL_BYTES);
   }
 
   close(): void {
     void this.#worker?.terminate();
   }
 
-  #runIfLong(): void {
-    if (!this.#hasThread) this.#checkpoints.runBeyond(MAX_STATE_WAL_PAGES);
-    else if (!this.#isBusy && this.#checkpoints.waitingPages >= MAX_STATE_WAL_PAGES)
-      this.#runInThread('checkpoint');
+  #runIfDue(): void {
+    if (!this.#usesWorker) this.#checkpoints.runBeyond(MAX_STATE_WAL_PAGES);
+    else if (!this.#isWorkerBusy && this.#checkpoints.waitingPages >= MAX_STATE_WAL_PAGES)
+      this.#runInWorker('checkpoint');
   }
 
-  #runInThread(task: CheckpointTask): void {
-    this.#isBusy = true;
+  #runInWorker(task: CheckpointTask): void {
+    this.#isWorkerBusy = true;
     this.#worker ??= this.#startWorker();
     this.#worker.postMessage(task);
   }
@@ -101,29 +106,29 @@ export class StateCheckpoints {
   #startWorker(): Worker {
     const worker = startWorker(import.meta.url, 'checkpoint-worker', { workerData: this.#file });
     worker.on('message', (result: JobResult<boolean>) => {
-      if (result.type === 'done') this.#afterThread(result.value);
+      if (result.type === 'done') this.#afterWorker(result.value);
       else this.#noteFailure(new StoreError(result.code, result.message));
     });
     worker.on('error', (error) => this.#noteFailure(error));
-    // The thread must not keep the process alive.
+    // The worker must not keep the process alive.
     worker.unref();
     return worker;
   }
 
   #noteFailure(error: unknown): void {
-    this.#isBusy = false;
+    this.#isWorkerBusy = false;
     // If the disk is full, the next batch tries again.
     if (this.#db.open && !isFull(error)) this.#error.note(error);
   }
 
   /**
-   * Keeps the WAL from growing without end. SQLite restarts the WAL from its beginning only when a write finds all
-   * pages copied. While writes go on, the thread may never achieve that, so the writer must copy the last pages itself.
-   * That is quick if the thread has just copied all others (`isComplete`). Otherwise the writer waits for the thread's
+   * Keeps the WAL from growing without end. SQLite restarts the WAL from its first page only when a write finds all
+   * pages copied. While writes go on, the worker may never achieve that, so the writer must copy the last pages itself.
+   * That is quick if the worker has just copied all others (`isComplete`). Otherwise the writer waits for the worker's
    * next checkpoint, unless the WAL is much too long.
    */
-  #afterThread(isComplete: boolean): void {
-    this.#isBusy = false;
+  #afterWorker(isComplete: boolean): void {
+    this.#isWorkerBusy = false;
     if (!this.#db.open) return;
     this.#checkpoints.noteAttempt();
     const limit = isComplete ? RESTART_WAL_PAGES : FORCED_RESTART_WAL_PAGES;

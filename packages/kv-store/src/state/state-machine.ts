@@ -251,7 +251,7 @@ export class StateMachine {
       const applied = await this.#largeJobs.run<AppliedEntries>({ entry });
       this.#position = this.#readPosition();
       this.#recount();
-      this.#checkpoints.runIfLong();
+      this.#checkpoints.runIfDue();
       return applied;
     });
   }
@@ -307,7 +307,7 @@ export class StateMachine {
 
   /** From now on a worker thread runs the checkpoints, so that no batch waits for their syncs. */
   startCheckpoints(): void {
-    this.#checkpoints.startThread();
+    this.#checkpoints.useWorker();
   }
 
   /** @deprecated Use `moveLog`. This runs a checkpoint whatever the number of pages. */
@@ -328,7 +328,7 @@ export class StateMachine {
    * Keeps the write-ahead log short. Call it now and then while the disk has little space. Needs `startCheckpoints`.
    */
   shortenLog(): void {
-    if (!this.#largeJobs.isRunning) this.#checkpoints.shorten();
+    if (!this.#largeJobs.isRunning) this.#checkpoints.fitLowDiskSize();
   }
 
   close(): void {
@@ -343,7 +343,7 @@ export class StateMachine {
     assert(!this.#largeJobs.isRunning, 'a worker is applying an entry');
     const [position, result] = this.#commit(entries, stopsAtLarge);
     this.#position = position;
-    if (!this.#isInWorker) this.#checkpoints.runIfLong();
+    if (!this.#isInWorker) this.#checkpoints.runIfDue();
     return result;
   }
 

@@ -43,7 +43,7 @@ async function exchange(
         ? cause.message
         : String(cause);
     // A browser does not tell whether it had a connection.
-    return { type: 'failed', reason, cause, mayHaveArrived: true, wasKeptConnection: false };
+    return { type: 'failed', reason, cause, mayHaveArrived: true, wasIdleClose: false };
   }
 }
 

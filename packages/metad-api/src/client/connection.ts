@@ -49,7 +49,7 @@ export interface Attempt {
  * tried again at once. These retries can't go on for ever, because each one uses up a keep-alive connection.
  */
 export function isIdleClose({ result }: Attempt): boolean {
-  return result.type === 'failed' && result.wasKeptConnection;
+  return result.type === 'failed' && result.wasIdleClose;
 }
 
 /** The connections of one client to the nodes. It decides which node is used next. */

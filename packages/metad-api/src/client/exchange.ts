@@ -25,7 +25,9 @@ export interface NodeAnswer {
   readonly type: 'answer';
   readonly status: number;
   readonly headers: http.IncomingHttpHeaders;
+  /** The body, decoded as UTF-8. Empty for a successful download. */
   readonly text: string;
+  /** The body before decoding. Set for every answer except a successful download, which has `body` instead. */
   readonly bytes?: Uint8Array;
   /** The body of a download. The caller must read or destroy it. */
   readonly body?: Readable;
@@ -39,7 +41,7 @@ export interface NoAnswer {
   /** Whether the node may have received the request, and may have done it. */
   readonly mayHaveArrived: boolean;
   /** Whether the node closed an idle keep-alive connection just as it was used again. That is not a failure of the node. */
-  readonly wasKeptConnection: boolean;
+  readonly wasIdleClose: boolean;
 }
 
 /** Any of them aborts the request. Their listeners are removed when it ends. */
@@ -67,13 +69,13 @@ export interface Transport {
 /** Query parameters; those that are undefined or null are left out. */
 export type Query = Readonly<Record<string, string | number | null | undefined>>;
 
-/** Builds the target for a path below `prefix`. Names may contain anything but a slash. */
+/** Builds the request target for a path below `prefix`. It encodes each path segment, and refuses `.` and `..`. */
 export function targetOf(prefix: string, path: string, query: Query = {}): string {
-  const names = path.split('/').filter((name) => name !== '');
-  if (names.some((name) => name === '.' || name === '..')) {
+  const segments = path.split('/').filter((segment) => segment !== '');
+  if (segments.some((segment) => segment === '.' || segment === '..')) {
     throw new MetadError('invalid', `${JSON.stringify(path)} is not a valid path: it contains "." or ".."`);
   }
-  const encoded = names.map((name) => `/${encodeURIComponent(name.toWellFormed())}`).join('');
+  const encoded = segments.map((segment) => `/${encodeURIComponent(segment.toWellFormed())}`).join('');
   return `${prefix}${encoded}` === '' ? `/${searchOf(query)}` : `${prefix}${encoded}${searchOf(query)}`;
 }
 

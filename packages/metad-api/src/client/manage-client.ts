@@ -71,7 +71,8 @@ export interface ErasePreview {
   readonly present: boolean;
   /**
    * The hidden values at or below the path. A value is hidden while there are values below it, as `/a` is while `/a/b`
-   * exists. They are `erased` from feature level 4 on. Absent if there are none, or if the node has release 0.3.0.
+   * exists. `erased` says whether `erase` would remove them too: it does if the cluster's feature level is 4 or higher.
+   * Absent if there are no hidden values, or if the node has release 0.3.0.
    */
   readonly hidden?: { readonly count: number; readonly erased: boolean };
 }
@@ -111,9 +112,12 @@ export class MetadManageClient {
   readonly cluster: ManagedCluster;
   /** Shows what a write would do, without writing. */
   readonly dryRun: DryRuns;
-  /** Delivery: who can read a path, who has asked the metadata ports, and who has been sent a version. */
+  /**
+   * `audience` and `fleet` are the two halves of one feature, delivery, which tracks whether data have reached the
+   * guests. This half says who can read a path, who has asked the metadata ports, and who has been sent a version.
+   */
   readonly audience: Audience;
-  /** Delivery, for many hosts at once: their counts, their states and their last requests. */
+  /** The other half of delivery, for many hosts at once: their counts, their states and their last requests. */
   readonly fleet: Fleet;
   readonly #calls: ManageCalls;
 
@@ -173,8 +177,10 @@ export class MetadManageClient {
   }
 
   /**
-   * Removes the old values at and below a path for good. A boot file counts as `/nodes/HOST/cloud-init/FILE`. The values have
-   * left the files of a node when its `cleared_version` has reached the version of the result.
+   * Removes the old values at and below a path for good. A boot file counts as `/nodes/HOST/cloud-init/FILE`.
+   *
+   * Each node then rewrites its database files in the background, so the bytes stay on its disk for a while. A node has
+   * finished when its `cleared_version` in the list of members has reached the version that this call returns.
    */
   erase(path: string, options: WriteOptions = {}): Promise<WriteResult> {
     return this.#calls.write(
@@ -193,8 +199,8 @@ export class MetadManageClient {
   }
 
   /**
-   * Lists the changes at and below a path, newest first. For the tree `rule`, and for the first name in `mapping`, the
-   * path names a client's address: `/10.0.0.1`.
+   * Lists the changes at and below a path, newest first. In the trees `rule` and `mapping`, the first segment of the
+   * path is a client's address: `/10.0.0.1`, or `/10.0.0.1/node` for one key of its mapping.
    */
   async history(
     path = '/',
@@ -233,7 +239,10 @@ export class MetadManageClient {
     return expectDocument(document, isExplanation, 'an explanation');
   }
 
-  /** Reads a path of the metadata API as the client with this address does. */
+  /**
+   * Reads a path of the metadata API as the client with this address would see it now. This is not the dry run of a
+   * write; for that, see `dryRun`.
+   */
   async preview(
     { ip, path }: { readonly ip: string; readonly path: string },
     { consistency, ...options }: ManageReadOptions = {},
@@ -256,7 +265,10 @@ export class ManagedRules {
     this.#calls = calls;
   }
 
-  /** Reads the rules of these clients. Default: of all clients in `network`, or else in the default network. */
+  /**
+   * Reads the rules of some clients. `hosts` lists their addresses, not names of hosts. Default: all clients in
+   * `network`, or else in the default network.
+   */
   async get({
     hosts,
     network,
@@ -270,8 +282,8 @@ export class ManagedRules {
     readonly version: number;
   }> {
     // An empty parameter means all clients. A comma alone names no client.
-    const names = hosts === undefined ? undefined : nameList(hosts) || ',';
-    const target = targetOf('/v1/rule', '/', { hosts: names, network, consistency });
+    const addresses = hosts === undefined ? undefined : nameList(hosts) || ',';
+    const target = targetOf('/v1/rule', '/', { hosts: addresses, network, consistency });
     const { version, document } = await this.#calls.read(target, options);
     return { rules: expectDocument(document, isRuleSets, 'lists of rules'), version };
   }
@@ -281,7 +293,7 @@ export class ManagedRules {
     return this.#calls.write({ method: 'PUT', target: '/v1/rule', body: rules, condition: onlyIf }, options);
   }
 
-  /** Deletes the rules of these clients. */
+  /** Deletes the rules of some clients. `hosts` lists their addresses, not names of hosts. */
   async delete(
     hosts: readonly string[],
     { onlyIf, ...options }: TreeWriteOptions = {},

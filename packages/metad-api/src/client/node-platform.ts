@@ -96,7 +96,7 @@ function exchange(
         reason: reasonOf(cause),
         cause,
         mayHaveArrived: isConnected,
-        wasKeptConnection: request.reusedSocket && codeOf(cause) === 'ECONNRESET',
+        wasIdleClose: request.reusedSocket && codeOf(cause) === 'ECONNRESET',
       }),
     );
     request.on('response', (incoming) => {
@@ -114,7 +114,7 @@ function exchange(
       collect(incoming, limits.maxResponseBytes).then(resolve, (cause: unknown) => {
         request.destroy();
         const reason = `sent an incomplete answer: ${reasonOf(cause)}`;
-        resolve({ type: 'failed', reason, cause, mayHaveArrived: true, wasKeptConnection: false });
+        resolve({ type: 'failed', reason, cause, mayHaveArrived: true, wasIdleClose: false });
       });
     });
     // With a string as the body, Node.js would encode the bytes of the headers as UTF-8 once more.

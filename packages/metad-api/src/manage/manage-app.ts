@@ -8,9 +8,9 @@ import { clusterTimeOf } from '../replica.ts';
 import type { PortApp } from '../routing/context.ts';
 import { createGuard, type Guard, type GuardOptions } from '../routing/guard.ts';
 import { nodeListener } from '../routing/node-listener.ts';
-import { type ManageParts, problemForm } from './base/common.ts';
+import { type ManageParts, manageErrorFormat } from './base/common.ts';
 import { dataTree } from './commands/data-tree.ts';
-import { MAPPING_DOCUMENTS, mappingTree } from './commands/mapping-tree.ts';
+import { MAPPING_SCHEMAS, mappingTree } from './commands/mapping-tree.ts';
 import { batchRoute } from './routes/batch-route.ts';
 import { clientRoutes } from './routes/client-routes.ts';
 import { credentialRoutes } from './routes/credential-routes.ts';
@@ -33,8 +33,8 @@ import { searchRoutes } from './routes/search-routes.ts';
 import { sessionRoutes } from './routes/session-routes.ts';
 import { treeRoutes } from './routes/tree-routes.ts';
 
-/** The root takes only objects and arrays. Every other path also takes single values. */
-const DATA_DOCUMENTS = {
+/** The schemas of the data tree. Its root takes only objects and arrays. Every path below also takes single values. */
+const DATA_SCHEMAS = {
   root: z.union([z.record(z.string(), z.unknown()), z.array(z.unknown())]),
   below: z.unknown(),
 };
@@ -44,7 +44,10 @@ export interface ManageApp {
   readonly app: PortApp;
   /** Serves the app on a `node:http` server. */
   readonly listener: RequestListener;
-  /** Changes the tokens that requests may have. Empty: none is needed. */
+  /**
+   * Replaces the port's own bearer tokens, each of which allows everything. An empty list switches authentication off,
+   * unless the cluster has stored credentials.
+   */
   setTokens(tokens: readonly string[]): void;
 }
 
@@ -62,15 +65,17 @@ export function createManageApp(options: {
 }): ManageApp {
   const { parts, transfers, observer, metrics, certificateOf } = options;
   const { replica, feed, settings } = parts;
-  const kinds = { data: dataTree(settings), mapping: mappingTree(settings) };
-  const allowedHosts = new Set(settings.allowedHosts);
+  // The data and the mappings are two trees with the same routes. These objects hold what differs between them.
+  const treeKinds = { data: dataTree(settings), mapping: mappingTree(settings) };
+  const allowedHostHeaders = new Set(settings.allowedHosts);
   let tokens = settings.manageTokens;
   const app = createPortApp({
     name: 'manage',
     observer,
     limits: settings,
     transfers,
-    problems: problemForm(feed),
+    // Errors carry the current version, which the change feed knows.
+    problems: manageErrorFormat(feed),
     guard:
       options.guard ??
       createGuard({
@@ -82,12 +87,13 @@ export function createManageApp(options: {
           now: () => clusterTimeOf(replica),
         }),
         certificateOf,
+        // Checks the name in the `Host` header, against DNS rebinding. It must be configured, or be a member's DNS name.
         isOwnName: (name) =>
-          allowedHosts.has(name) || (replica.status().memberHosts?.includes(name) ?? false),
+          allowedHostHeaders.has(name) || (replica.status().memberHosts?.includes(name) ?? false),
       }),
   });
-  treeRoutes(app, kinds.data, DATA_DOCUMENTS, parts);
-  treeRoutes(app, kinds.mapping, MAPPING_DOCUMENTS, parts);
+  treeRoutes(app, treeKinds.data, DATA_SCHEMAS, parts);
+  treeRoutes(app, treeKinds.mapping, MAPPING_SCHEMAS, parts);
   searchRoutes(app, parts);
   ruleRoutes(app, parts);
   rangeRoutes(app, parts);
@@ -95,13 +101,13 @@ export function createManageApp(options: {
   activityRoutes(app, parts);
   stateRoutes(app, parts);
   reportRoutes(app, parts);
-  batchRoute(app, kinds, parts);
+  batchRoute(app, treeKinds, parts);
   clientRoutes(app, parts);
   readerRoutes(app, parts);
   requestRoute(app, parts);
   guestRoute(app, parts);
   rolloutRoute(app, parts);
-  historyRoutes(app, kinds, parts);
+  historyRoutes(app, treeKinds, parts);
   eraseRoutes(app, parts);
   networkRoutes(app, parts);
   sessionRoutes(app, parts);

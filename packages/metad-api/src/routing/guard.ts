@@ -23,7 +23,7 @@ export interface GuardOptions {
    * replaces the other, and none on an open port.
    */
   readonly tokens: () => readonly string[];
-  /** Whether a host name, in lower case, belongs to this node. Not called for IP addresses and `localhost`. */
+  /** Whether the name in a `Host` header, in lower case, is accepted. Not called for IP addresses and `localhost`. */
   readonly isOwnName: (name: string) => boolean;
   /** Returns the owner of the credential in this setting of the state, or null. See `storedCredentials`. */
   readonly findCredential?: (setting: string) => Identity | null;

@@ -14,12 +14,14 @@ export function apiRequestOf(
   {
     target,
     peerAddress,
-    claimantOf = accountOfPeer,
-    answered,
+    accountOf = accountOfPeer,
+    whenAnswered,
   }: Pick<ApiRequest, 'target'> & {
     readonly peerAddress?: string;
-    readonly claimantOf?: BudgetAccountOf;
-    readonly answered?: Promise<unknown> | undefined;
+    /** Finds the budget account (`claimant`) that the request is charged to. Default: that of its address. */
+    readonly accountOf?: BudgetAccountOf;
+    /** Settles when the response is complete. Without it, the listeners of `onDone` are never called. */
+    readonly whenAnswered?: Promise<unknown> | undefined;
   },
 ): ApiRequest {
   const { method, headers, signal } = request;
@@ -30,19 +32,23 @@ export function apiRequestOf(
     socket: null,
     body: webBody(request),
     get claimant() {
-      return claimantOf(this);
+      return accountOf(this);
     },
     header: (name) => headers.get(name) ?? undefined,
+    // "Gone" means that the client has disconnected, which a Web Request reports by aborting its signal.
     onGone(listener) {
       if (signal.aborted) listener();
       else signal.addEventListener('abort', listener, { once: true });
       return () => signal.removeEventListener('abort', listener);
     },
-    onDone: (listener) => void answered?.then(listener, listener),
+    onDone: (listener) => void whenAnswered?.then(listener, listener),
   };
 }
 
-/** The body of a Web Request. */
+/**
+ * Adapts the body of a Web Request. `announced` is the length in bytes that the client has declared, or 0. The body
+ * ends as `brokenOff` if reading it fails, as after a disconnect.
+ */
 export function webBody(request: Pick<Request, 'headers' | 'body'>): BodySource {
   return {
     announced: Number(request.headers.get('content-length') ?? 0),
@@ -58,6 +64,7 @@ export function webBody(request: Pick<Request, 'headers' | 'body'>): BodySource 
   };
 }
 
+/** Returns the request target: the path and the query of the URL. */
 export function targetOf({ url }: Request): string {
   const { pathname, search } = new URL(url);
   return pathname + search;

@@ -5,7 +5,7 @@ import { ADMIN } from '../../src/credentials/credential.ts';
 import { Observer } from '../../src/http/observer.ts';
 import { Transfers } from '../../src/http/transfers.ts';
 import { createRouteApp, route } from '../../src/index.ts';
-import { problemForm } from '../../src/manage/base/common.ts';
+import { manageErrorFormat } from '../../src/manage/base/common.ts';
 import { listening } from '../support/listening.ts';
 import { JSON_TYPE, TestNode } from '../support/test-node.ts';
 
@@ -117,7 +117,7 @@ describe('a route', () => {
     const { listener } = createRouteApp({
       name: 'cluster',
       routes: [one],
-      problems: problemForm({ version: 0 as never }),
+      problems: manageErrorFormat({ version: 0 as never }),
       observer: new Observer({
         onError: (error) => errors.push(error),
         onRequest: ({ status }) => statuses.push(status),

@@ -145,7 +145,7 @@ export async function settle(): Promise<void> {
 /** Sends a request to the metadata API and resolves to its answer. Rejects when the answer is a stream. */
 export function askMetadata(apps: MetadApps, path: string, sent: Sent = {}): Promise<Response> {
   const { promise: answered, resolve, reject } = Promise.withResolvers<Response>();
-  apps.metadata(requestOf(path, sent, { claimantOf: apps.claimants.ofRequest, answered }), {
+  apps.metadata(requestOf(path, sent, { accountOf: apps.claimants.ofRequest, whenAnswered: answered }), {
     answer: (answer, requestId) => resolve(responseOf(answer, requestId, sent)),
     open() {
       reject(new Error(`${path} is a stream`));
@@ -157,7 +157,7 @@ export function askMetadata(apps: MetadApps, path: string, sent: Sent = {}): Pro
 
 function askManage(apps: MetadApps, path: string, sent: Sent): Promise<Response> {
   const { promise: answered, resolve, reject } = Promise.withResolvers<Response>();
-  const http = requestOf(path, { client: '127.0.0.1', ...sent }, { answered });
+  const http = requestOf(path, { client: '127.0.0.1', ...sent }, { whenAnswered: answered });
   const { method = 'GET', headers = {} } = sent;
   Promise.resolve(apps.manage.app.request(urlOf(http), { method, headers }, { http })).then(resolve, reject);
   return answered;
@@ -167,7 +167,7 @@ function askManage(apps: MetadApps, path: string, sent: Sent): Promise<Response>
 export function requestOf(
   path: string,
   sent: Sent,
-  more: { readonly claimantOf?: BudgetAccountOf; readonly answered?: Promise<unknown> } = {},
+  more: { readonly accountOf?: BudgetAccountOf; readonly whenAnswered?: Promise<unknown> } = {},
 ): ApiRequest {
   const { client = '10.1.0.1' } = sent;
   return apiRequestOf(webRequestOf(sent), { target: path, peerAddress: client, ...more });

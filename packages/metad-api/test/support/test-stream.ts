@@ -31,7 +31,7 @@ export class TestStream implements EventSink {
     await new Promise<void>((resolve, reject) => {
       const headers = { ...EVENTS, ...sent.headers };
       node.apps.metadata(
-        requestOf(path, { ...sent, headers, signal }, { claimantOf: node.apps.claimants.ofRequest }),
+        requestOf(path, { ...sent, headers, signal }, { accountOf: node.apps.claimants.ofRequest }),
         {
           answer: ({ status, body }) =>
             reject(new Error(`${path}: ${status} ${body}`, { cause: { status } })),

@@ -8,7 +8,7 @@ import type { SnapshotChannel } from './transport.ts';
 import type { Call, CallOutcome } from './wire/call.ts';
 import type { DigestMark } from './wire/frame.ts';
 import { unresponsive } from './wire/peer-query-call.ts';
-import { type TokenOutcome, unsigned } from './wire/token-call.ts';
+import { signingUnavailable, type TokenOutcome } from './wire/token-call.ts';
 
 /**
  * The transport's view of the links that invited learners (untrusted read replicas) open with this node. `LearnerLinks`
@@ -20,6 +20,7 @@ export interface LearnerAcceptor {
   /** Takes an Upgrade request of the cluster port. Returns false if it is not a learner's. Never throws. */
   take(request: IncomingMessage, socket: Duplex): boolean;
   linkTo(node: NodeId): PeerLink | null;
+  /** Sends the learners this node's hashes of its applied log entries, which nodes compare to find diverged data. */
   sendDigests(marks: readonly DigestMark[]): void;
 }
 
@@ -34,9 +35,10 @@ export abstract class LinkRouting {
 
   send(messages: readonly Message[]): void {
     for (const [to, batch] of groupByReceiver(messages)) {
-      // Messages were dropped, or there is no link. This is reported later, because the caller is inside the consensus
-      // loop, and the report goes to that loop too.
-      if (this.linkTo(to)?.sendMessages(batch) !== 0) queueMicrotask(() => this.dropped(to));
+      // Undefined if there is no link, so that all messages are lost.
+      const droppedCount = this.linkTo(to)?.sendMessages(batch);
+      // A loss is reported later, because the caller is inside the consensus loop, and the report goes to that loop too.
+      if (droppedCount !== 0) queueMicrotask(() => this.dropped(to));
     }
   }
 
@@ -47,8 +49,9 @@ export abstract class LinkRouting {
     );
   }
 
+  /** Asks a voter to sign a guest's identity token (a JWT). */
   signToken(to: NodeId, request: SigningRequest, timeoutMs: number): Promise<TokenOutcome> {
-    return this.linkTo(to)?.signToken(request, timeoutMs) ?? Promise.resolve(unsigned(noLink(to)));
+    return this.linkTo(to)?.signToken(request, timeoutMs) ?? Promise.resolve(signingUnavailable(noLink(to)));
   }
 
   queryPeer(to: NodeId, question: string, timeoutMs: number): Promise<PeerQueryOutcome> {

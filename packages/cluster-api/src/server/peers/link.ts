@@ -23,7 +23,7 @@ import {
 import { messageBytesAtMost } from './wire/message-codec.ts';
 import { unresponsive } from './wire/peer-query-call.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
-import { type TokenOutcome, unsigned } from './wire/token-call.ts';
+import { signingUnavailable, type TokenOutcome } from './wire/token-call.ts';
 
 export type LinkHandlers = Pick<
   PeerHandlers,
@@ -59,7 +59,7 @@ export class PeerLink {
   readonly #socket: Duplex;
   readonly #parser: FrameParser;
   readonly #calls = new OpenCalls<CallOutcome>((message) => ({ type: 'unknown', message }));
-  readonly #tokenCalls = new OpenCalls(unsigned);
+  readonly #tokenCalls = new OpenCalls(signingUnavailable);
   readonly #statusCalls = new OpenCalls<string | null>(() => null);
   readonly #peerQueries = new OpenCalls(unresponsive);
   readonly #closeSignal = new AbortController();
@@ -158,7 +158,7 @@ export class PeerLink {
   signToken(request: SigningRequest, timeoutMs: number): Promise<TokenOutcome> {
     const hasCapacity = this.#tokenCalls.size < this.#options.limits.maxCallsPerLink && this.#hasCapacity(1);
     if (!this.#canSend() || !hasCapacity || this.peer.levels.known < HOSTS_LEVEL)
-      return Promise.resolve(unsigned(`node ${this.peer.node} can't be asked for a token`));
+      return Promise.resolve(signingUnavailable(`node ${this.peer.node} can't be asked for a token`));
     const { id, outcome } = this.#tokenCalls.expect(timeoutMs);
     this.#socket.write(encodeFrame({ type: 'tokenCall', id, request }));
     return outcome;
@@ -441,7 +441,7 @@ export class PeerLink {
     this.#sendOrDrop({
       type: 'tokenAnswer',
       id,
-      outcome: signed ?? unsigned('this node signs no token now'),
+      outcome: signed ?? signingUnavailable('this node signs no token now'),
     });
   }
 

@@ -1,4 +1,4 @@
-// In access rules, an exact name beats `*`, so `allow /roles/web` beats `forbid /roles/*/secret`. To make the
+// In access rules, a literal path segment beats `*`, so `allow /roles/web` beats `forbid /roles/*/secret`. To make the
 // forbidding rule work, metadctl and the console add the derived rule `forbid /roles/web/secret`. A stored rule has no
 // field that could mark it as derived, but the node ignores the order of rules, so the order can serve as the mark: a
 // rule counts as derived if it comes after the rule that it can be derived from. In a rule, `mode` 1 allows and 0
@@ -16,41 +16,42 @@ import { overruledPart } from '@metad/metad-api/internal/access';
 const MAX_DERIVED = 10_000;
 
 /** Returns the rules that the user has written: those that are not derived. */
-export function ownRules(rules: readonly AccessRule[]): AccessRule[] {
-  const partsOf = overruledParts(rules);
+export function withoutDerivedRules(rules: readonly AccessRule[]): AccessRule[] {
+  const overruledPathsOf = overruledPathFinder(rules);
   const derivable = new Set<string>();
   return rules.filter(({ path, mode }) => {
     if (mode === ALLOW) return true;
-    for (const part of partsOf(path)) derivable.add(part);
+    for (const overruled of overruledPathsOf(path)) derivable.add(overruled);
     return !derivable.has(path);
   });
 }
 
-/** Adds the rules that make each forbidding rule work. `ownRules` reverses this. */
+/** Adds the rules that make each forbidding rule work. `withoutDerivedRules` reverses this. */
 export function withDerivedRules(written: readonly AccessRule[]): AccessRule[] {
-  // A derived rule has more exact names than its origin. So if a written rule would look derived, the rules are sorted
-  // with the most exact names first. Then none comes after a rule from which it can be derived.
+  // A derived rule has more literal segments (those other than `*`) than its origin. So if a written rule would look
+  // derived, the rules with the most literal segments go first. Then none comes after a rule from which it can be
+  // derived.
   const rank = ({ path, mode }: AccessRule) =>
-    mode === ALLOW ? Number.MAX_SAFE_INTEGER : segmentsOf(path).filter((name) => name !== '*').length;
+    mode === ALLOW ? Number.MAX_SAFE_INTEGER : segmentsOf(path).filter((segment) => segment !== '*').length;
   const rules =
-    ownRules(written).length === written.length
+    withoutDerivedRules(written).length === written.length
       ? [...written]
       : written.toSorted((a, b) => rank(b) - rank(a));
-  const partsOf = overruledParts(written);
+  const overruledPathsOf = overruledPathFinder(written);
   const paths = new Set(written.map(({ path }) => path));
-  // The loop also visits the rules that it adds, as an allowing rule can beat those too.
+  // The loop also visits the rules that it adds, as an allowing rule can beat an added rule too.
   for (const { path, mode } of rules) {
-    for (const part of mode === ALLOW ? [] : partsOf(path)) {
-      if (paths.has(part) || rules.length >= written.length + MAX_DERIVED) continue;
-      paths.add(part);
-      rules.push({ path: part, mode: FORBID });
+    for (const overruled of mode === ALLOW ? [] : overruledPathsOf(path)) {
+      if (paths.has(overruled) || rules.length >= written.length + MAX_DERIVED) continue;
+      paths.add(overruled);
+      rules.push({ path: overruled, mode: FORBID });
     }
   }
   return rules;
 }
 
 /** Returns a function that lists the paths at which these allowing rules beat a forbidding rule. */
-function overruledParts(rules: readonly AccessRule[]): (forbidden: string) => string[] {
+function overruledPathFinder(rules: readonly AccessRule[]): (forbidden: string) => string[] {
   const allowing = rules.filter(({ mode }) => mode === ALLOW);
   return (forbidden) =>
     forbidden.includes('*')

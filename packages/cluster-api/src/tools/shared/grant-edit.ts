@@ -1,7 +1,7 @@
 import { ALLOW, FORBID } from '@metad/kv-store/internal/host-model';
 import { canonicalPath, isAtOrBelow } from '@metad/kv-store/internal/path';
 import type { AccessRule } from '@metad/metad-api/client';
-import { ownRules, withDerivedRules } from './derived-rules.ts';
+import { withDerivedRules, withoutDerivedRules } from './derived-rules.ts';
 import { type Grant, type Target, targetsOf } from './grant.ts';
 
 /** Sets one key of a mapping. A null target removes the key. */
@@ -11,8 +11,11 @@ export type MappingKeyEdit = readonly [key: string, target: Target | null];
 export interface GrantFlags {
   /** The keys of the mapping to set or remove. */
   readonly path?: readonly MappingKeyEdit[];
+  /** The paths of the data that get an allowing rule. */
   readonly allow?: readonly string[];
+  /** The paths of the data that get a forbidding rule. */
   readonly forbid?: readonly string[];
+  /** The paths whose rules are removed. */
   readonly remove_rule?: readonly string[];
 }
 
@@ -22,36 +25,39 @@ export interface GrantFlags {
  * target that no key has any more loses the allowing rule. The derived rules (see derived-rules.ts) are made anew.
  */
 export function editGrant(grant: Grant, flags: GrantFlags): Grant {
-  const { path = [], allow = [], forbid = [], remove_rule: removed = [] } = flags;
+  const { path: keyEdits = [], allow = [], forbid = [], remove_rule: removedRulePaths = [] } = flags;
   const mapping = new Map(grant.mapping);
-  if ([path, allow, forbid, removed].every(({ length }) => length === 0))
+  if ([keyEdits, allow, forbid, removedRulePaths].every(({ length }) => length === 0))
     return { mapping, rules: grant.rules };
-  for (const [key, target] of path) {
+  for (const [key, target] of keyEdits) {
     for (const present of mapping.keys())
       if (present !== key && isAtOrBelow(present, key)) mapping.delete(present);
     if (target === null) mapping.delete(key);
     else mapping.set(key, target);
   }
-  // Without rules, a client may read the targets of its mapping. The first rule ends that, so the targets then get
-  // rules too.
+  // Without rules, a client may read the targets of its mapping. With any rule, it may read only what the
+  // rules allow. So when the first rule is added, each target gets an allowing rule too.
   if (grant.rules === null && allow.length + forbid.length === 0) return { mapping, rules: null };
   const oldTargets = new Set(targetsOf(grant).map(canonicalPath));
   const newTargets = new Set(targetsOf({ mapping }).map(canonicalPath));
-  const givenTargets = [...new Map(path).values()].flatMap((target) => target ?? []).map(canonicalPath);
-  const current = ownRules(grant.rules ?? [...oldTargets].map((target) => ({ path: target, mode: ALLOW })));
+  const givenTargets = [...new Map(keyEdits).values()].flatMap((target) => target ?? []).map(canonicalPath);
+  const current = withoutDerivedRules(
+    grant.rules ?? [...oldTargets].map((target) => ({ path: target, mode: ALLOW })),
+  );
   const targetsWithoutRule = givenTargets.filter((target) => !current.some((rule) => rule.path === target));
-  const added = new Map<string, AccessRule['mode']>([
+  const addedModes = new Map<string, AccessRule['mode']>([
     ...[...targetsWithoutRule, ...allow].map((allowed) => [allowed, ALLOW] as const),
     ...forbid.map((forbidden) => [forbidden, FORBID] as const),
   ]);
   const allowsRemovedTarget = (rule: AccessRule) =>
     rule.mode === ALLOW && oldTargets.has(rule.path) && !newTargets.has(rule.path);
   const kept = current.filter((rule) =>
-    added.has(rule.path) ? added.get(rule.path) === rule.mode : !allowsRemovedTarget(rule),
+    addedModes.has(rule.path) ? addedModes.get(rule.path) === rule.mode : !allowsRemovedTarget(rule),
   );
-  for (const rule of kept) added.delete(rule.path);
-  const rules = [...kept, ...[...added].map(([to, mode]) => ({ path: to, mode }))];
-  return { mapping, rules: withDerivedRules(rules.filter((rule) => !removed.includes(rule.path))) };
+  // A rule that exists already keeps its position, and is not added a second time.
+  for (const rule of kept) addedModes.delete(rule.path);
+  const rules = [...kept, ...[...addedModes].map(([to, mode]) => ({ path: to, mode }))];
+  return { mapping, rules: withDerivedRules(rules.filter((rule) => !removedRulePaths.includes(rule.path))) };
 }
 
 /** Reads `KEY=PATH`, `KEY=/A,/B` or `KEY=`. Returns null for any other text. */

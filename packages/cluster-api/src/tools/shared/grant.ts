@@ -47,17 +47,17 @@ function toStored(grant: Grant): StoredGrant {
  * Returns the grant that a new address of the host would get in this network. It calls `nextGrant`, which the cluster
  * uses too.
  */
-export function grantForNext(
+export function grantForNewAddress(
   host: {
-    readonly clients: readonly (Grant & { readonly address: string })[];
+    readonly addressGrants: readonly (Grant & { readonly address: string })[];
     readonly record: ManagedHost | null;
   },
   network: string,
 ): Grant {
-  const { clients, record } = host;
+  const { addressGrants, record } = host;
   const grants = {
-    addresses: clients.map((client) => [client.address, toStored(client)] as const),
-    parked: clients.length === 0 && record !== null ? toStored(grantOf(record)) : null,
+    addresses: addressGrants.map((one) => [one.address, toStored(one)] as const),
+    parked: addressGrants.length === 0 && record !== null ? toStored(grantOf(record)) : null,
     next: [...releasedGrantsOf(record)].map(([one, grant]) => [one, toStored(grant)] as const),
   };
   return fromStored(nextGrant(grants, network));

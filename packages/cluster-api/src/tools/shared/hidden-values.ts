@@ -17,21 +17,24 @@ import type { Values } from './values.ts';
 // secret. metadctl and the console therefore look for such values before a write, and delete them too.
 
 /** The part of the data that was read to plan a write. */
-export interface PlanBase {
-  /** The paths that were read. */
+export interface DataAsRead {
+  /** The paths that were read, each with everything below it. */
   readonly roots: readonly string[];
   /** The values at and below the roots. */
   readonly values: Values;
   readonly version: number;
 }
 
-/** The additions to a write that keep hidden values from coming back. */
+/** The hidden values that a write would uncover, and the additions to the write that keep them from coming back. */
 export interface Uncovered {
   /** The branches to delete as a whole. None is below another. */
   readonly branches: readonly string[];
   /** The hidden values that these deletions remove. */
   readonly differences: readonly Difference[];
-  /** The conditions on data outside the roots, on which these additions rely. */
+  /**
+   * The conditions on data outside the roots, on which these additions rely. There are two kinds: `present` for a path
+   * that keeps a hidden value hidden, and `version` for a deleted branch that was not read whole.
+   */
   readonly conditions: readonly BatchCondition[];
   /** One for each hidden value that will come back, because the credential may not delete it. */
   readonly warnings: readonly string[];
@@ -45,46 +48,48 @@ const MAX_WARNINGS = 10;
  * Finds the hidden values that these changes would uncover. A node of release 0.3.0 can't list hidden values. Then each
  * branch that becomes empty is treated as if it had a hidden value.
  *
- * For each such branch with a hidden value, there are three cases:
+ * A branch is at risk if it has a hidden value, and the changes remove all values that were read below it. For each
+ * such branch, there are three cases:
  * - It keeps a value outside the roots. The hidden value stays hidden, and a condition requires that other value.
  * - Otherwise, if the credential may read and write the branch, the whole branch is deleted.
  * - Otherwise the hidden value will come back, which gives a warning.
  */
 export async function findUncovered(
   client: MetadManageClient,
-  { roots, values, version }: PlanBase,
+  { roots, values, version }: DataAsRead,
   changes: readonly Difference[],
   options: ManageReadOptions,
 ): Promise<Uncovered> {
-  const removed = new Set(changes.flatMap(({ place, to }) => (to === null ? [place] : [])));
+  const removed = new Set(changes.flatMap(({ place: path, to }) => (to === null ? [path] : [])));
   const emptied = emptiedBranches(removed, [...values.keys(), ...changes.map(({ place }) => place)]);
-  const changed = branchesAbove(removed);
-  const changedRoots = roots.filter((root) => changed.has(root) || removed.has(root));
+  const aboveRemoved = branchesAbove(removed);
+  const changedRoots = roots.filter((root) => aboveRemoved.has(root) || removed.has(root));
   const hidden = await readHidden(client, changedRoots, options);
   const branchesAtRisk = emptied.filter((branch) => hidden?.has(branch) ?? true);
   const mayAccess = await readRights(client, branchesAtRisk, options);
-  const branches = new Set<string>();
+  const deletedBranches = new Set<string>();
   const conditions: BatchCondition[] = [];
   const warnings: string[] = [];
   for (const branch of branchesAtRisk) {
-    if (findAtOrAbove(branch, branches) !== null) continue;
+    if (findAtOrAbove(branch, deletedBranches) !== null) continue;
     const isInRoots = roots.some((root) => isAtOrBelow(branch, root));
-    const other =
+    const remainingPath =
       isInRoots || !mayAccess('read', branch)
         ? null
         : await findPathOutsideRoots(client, branch, roots, options);
-    if (other !== null) {
-      // Two deletions at once must not each rely on the value that the other one removes.
-      if (hidden !== null) conditions.push({ path: other, present: true });
+    if (remainingPath !== null) {
+      // Without the condition, two concurrent writes could remove /a/x and /a/y, each trusting that the other value
+      // stays. Together they would uncover /a.
+      if (hidden !== null) conditions.push({ path: remainingPath, present: true });
     } else if (mayAccess('read', branch) && mayAccess('write', branch)) {
-      branches.add(branch);
+      deletedBranches.add(branch);
       if (!isInRoots) conditions.push({ path: branch, version });
     } else if (hidden !== null && warnings.length < MAX_WARNINGS) warnings.push(comesBackWarning(branch));
   }
   const differences = [...(hidden ?? [])]
-    .filter(([path]) => findAtOrAbove(path, branches) !== null)
+    .filter(([path]) => findAtOrAbove(path, deletedBranches) !== null)
     .map(([path, from]) => dataDifference(path, { from: from ?? undefined, to: null }));
-  return { branches: [...branches], differences, conditions, warnings, hidden: hidden ?? new Map() };
+  return { branches: [...deletedBranches], differences, conditions, warnings, hidden: hidden ?? new Map() };
 }
 
 /** Returns the branches that have no value left after the removals, highest first. */

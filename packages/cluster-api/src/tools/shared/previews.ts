@@ -24,20 +24,20 @@ export interface BatchPlan {
 const DERIVED_FIELDS = ['networks', 'instanceId', 'tenant'];
 
 /**
- * Returns the changes in a preview that the plan does not list. `planned` has the `place` of each difference in the
- * plan. Of records and files, only side effects are returned, because a plan lists the others itself, under its own
- * labels.
+ * Returns the changes in a preview that the plan does not list. `planned` has the path or label (`place`) of each
+ * difference in the plan. For records (hosts, ranges, networks) and boot files, only side effects are returned: a plan
+ * lists the intended changes itself, under labels that may differ from those of the preview.
  */
 export function unplannedDifferences(
   planned: ReadonlySet<string>,
   { changes, records = [] }: WritePreview,
 ): Difference[] {
-  const derived = records.flatMap(({ kind, path, before, after }) =>
+  const sideEffects = records.flatMap(({ kind, path, before, after }) =>
     kind === 'host' && before && after
       ? recordDifferences(`host ${path}`, derivedFieldsOf(before), derivedFieldsOf(after))
       : [],
   );
-  return [...differencesIn(changes), ...derived, ...departureDifferences(changes, records)].filter(
+  return [...differencesIn(changes), ...sideEffects, ...departureDifferences(changes, records)].filter(
     ({ place }) => !planned.has(place),
   );
 }

@@ -56,6 +56,6 @@ export function deletionOf(path: string): BatchOperation {
  * number of paths.
  */
 export function mergeOf(path: string, differences: readonly Difference[]): BatchOperation {
-  const values = new Map(differences.map(({ place, to }) => [place, String(to)]));
+  const values = new Map(differences.map(({ place: leaf, to }) => [leaf, String(to)]));
   return { put: targetOf('/v1/data', path), value: documentOf(path, values) };
 }

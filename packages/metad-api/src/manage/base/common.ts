@@ -132,7 +132,7 @@ const PROBLEM = contentOf(
  * The error format of the original API. Errors of `/v1` carry the current version. `TreeAnswers` renders the problems that
  * a read of the state finds, with the version of that read.
  */
-export function problemForm(present: { readonly version: Version }): ProblemForm {
+export function manageErrorFormat(present: { readonly version: Version }): ProblemForm {
   return {
     render: (problem, { basePath, form }) =>
       problemAnswer(problem, form, basePath.startsWith('/v1/') ? present.version : null),

@@ -32,7 +32,7 @@ const KEY_VALUE = z
 export const MAPPING = z.record(KEY, KEY_VALUE) satisfies WideSchemaOf<Mapping>;
 
 /** The documents that can be written to the root of the mappings, and below it. */
-export const MAPPING_DOCUMENTS = { root: z.record(z.string(), MAPPING), below: KEY_VALUE };
+export const MAPPING_SCHEMAS = { root: z.record(z.string(), MAPPING), below: KEY_VALUE };
 
 /** The tree of the mappings. Each client address has a tree of keys, whose values are paths of the data. */
 export function mappingTree(limits: LeafLimits, network: NamedNetwork = null): TreeKind {

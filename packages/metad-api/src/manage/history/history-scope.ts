@@ -47,10 +47,10 @@ export function findHistoryLack({ identity, tree = 'data', path }: HistoryReques
  */
 export function readScope(
   { identity, tree, path }: HistoryRequest,
-  kinds: TreeKinds,
+  treeKinds: TreeKinds,
 ): Checked<HistoryScope & { readonly key: string }> {
   const wantedTree = tree ?? (path === ROOT ? null : 'data');
-  const stored = wantedTree === null || path === ROOT ? ok(ROOT) : locate(wantedTree, path, kinds);
+  const stored = wantedTree === null || path === ROOT ? ok(ROOT) : locate(wantedTree, path, treeKinds);
   if (stored.type === 'problem') return stored;
   return ok({
     key: JSON.stringify([wantedTree, stored.value, identity.scopes]),
@@ -72,7 +72,7 @@ export function mayReadChange(
 }
 
 /** Returns the stored path or name. The path of rules and of records is `/NAME`. */
-function locate(tree: Tree, path: string, kinds: TreeKinds): Checked<string> {
+function locate(tree: Tree, path: string, treeKinds: TreeKinds): Checked<string> {
   const name = path.slice(1);
   if (tree === 'host') return ok(name);
   if (tree === 'range') return readRange(name);
@@ -80,7 +80,7 @@ function locate(tree: Tree, path: string, kinds: TreeKinds): Checked<string> {
     return NETWORK_NAME.test(name)
       ? ok(name)
       : refuse(badRequest(`${EXPECTED_NETWORK}, not ${JSON.stringify(name)}`));
-  const stored = tree === 'rule' ? canonicalClient(name) : kinds[tree].locate(path);
+  const stored = tree === 'rule' ? canonicalClient(name) : treeKinds[tree].locate(path);
   if (stored !== null) return ok(stored);
   return refuse(notAClient(null, tree === 'rule' ? name : (segmentsOf(path)[0] ?? '')));
 }

@@ -52,7 +52,7 @@ interface Batch {
 
 /** The inputs for converting the items of one batch: the trees that it can write, and the limits of one write. */
 interface BatchContext extends LeafLimits {
-  readonly kinds: TreeKinds;
+  readonly treeKinds: TreeKinds;
   readonly size: WriteSize;
   /** Whether binding an address may add its network to the host. That needs the scope `rules`. */
   readonly addsNetwork: boolean;
@@ -128,7 +128,7 @@ type ConditionItem = z.infer<typeof CONDITION>;
 type OperationItem = z.infer<typeof OPERATION>;
 
 /** `/v1/batch`: applies several operations as one write, at one version. */
-export function batchRoute(app: PortApp, kinds: TreeKinds, parts: ManageParts): void {
+export function batchRoute(app: PortApp, treeKinds: TreeKinds, parts: ManageParts): void {
   const route = createRoute({
     method: 'post',
     path: '/v1/batch',
@@ -149,7 +149,7 @@ export function batchRoute(app: PortApp, kinds: TreeKinds, parts: ManageParts): 
     addRoute(app, one, async (c) => {
       const context = {
         ...parts.settings,
-        kinds,
+        treeKinds,
         size: new WriteSize(parts.settings),
         addsNetwork: allows(c.var.identity, 'rules'),
       };
@@ -204,9 +204,9 @@ function readCondition(item: ConditionItem, context: BatchContext): Checked<Prec
 }
 
 /** Returns the stored path that a condition is about. */
-function locate(tree: ConditionItem['tree'], path: string, { kinds }: BatchContext): Checked<string> {
+function locate(tree: ConditionItem['tree'], path: string, { treeKinds }: BatchContext): Checked<string> {
   if (tree === 'data' || tree === 'mapping') {
-    const stored = kinds[tree].locate(path);
+    const stored = treeKinds[tree].locate(path);
     return stored === null ? refuse(notAnAddress(segmentsOf(path)[0])) : ok(stored);
   }
   if (tree === 'host')
@@ -235,7 +235,7 @@ function* readOperation(item: OperationItem, context: BatchContext): Steps<Comma
   if (item.patch !== undefined) return refuse(PATCH_ELSEWHERE);
   if (item.delete === undefined && item.value === undefined) return refuse(NO_VALUE);
   if (path === RULES_TARGET) return yield* ruleOperation(item, context);
-  for (const kind of Object.values(context.kinds)) {
+  for (const kind of Object.values(context.treeKinds)) {
     const top = `/v1/${kind.tree}`;
     if (!isAtOrBelow(path, top)) continue;
     const below = path.slice(top.length) || ROOT;

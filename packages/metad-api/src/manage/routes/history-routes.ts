@@ -85,17 +85,17 @@ const DIFF = z.object({
 } satisfies WideShapeOf<Diff>);
 
 /** Routes that list, compare and undo earlier versions. */
-export function historyRoutes(app: PortApp, kinds: TreeKinds, parts: ManageParts): void {
-  historyRoute(app, ['/v1/history', 'getHistoryRoot'], kinds, parts);
-  historyRoute(app, [`/v1/history/${REST}`, 'getHistory'], kinds, parts);
-  diffRoute(app, kinds, parts);
+export function historyRoutes(app: PortApp, treeKinds: TreeKinds, parts: ManageParts): void {
+  historyRoute(app, ['/v1/history', 'getHistoryRoot'], treeKinds, parts);
+  historyRoute(app, [`/v1/history/${REST}`, 'getHistory'], treeKinds, parts);
+  diffRoute(app, treeKinds, parts);
   undoRoute(app, parts);
 }
 
 function historyRoute(
   app: PortApp,
   [routePath, operationId]: readonly [string, string],
-  kinds: TreeKinds,
+  treeKinds: TreeKinds,
   { freshness, trees }: ManageParts,
 ): void {
   const route = createRoute({
@@ -114,7 +114,7 @@ function historyRoute(
     const asked = { identity, tree: query.tree, path };
     const lack = findHistoryLack(asked);
     if (lack !== null && query.partial !== 'true') return respond(c, lack);
-    const scope = readScope(asked, kinds);
+    const scope = readScope(asked, treeKinds);
     if (scope.type === 'problem') return respond(c, scope.problem);
     // A sender that may not read mappings may read only some paths of the data. See `branches` in `history-page.ts`.
     const isLimitedToPaths = findReadLack(identity, 'mapping', ROOT) !== null;
@@ -133,7 +133,7 @@ function historyRoute(
   });
 }
 
-function diffRoute(app: PortApp, kinds: TreeKinds, { freshness, settings, trees }: ManageParts): void {
+function diffRoute(app: PortApp, treeKinds: TreeKinds, { freshness, settings, trees }: ManageParts): void {
   const route = createRoute({
     method: 'get',
     path: '/v1/diff',
@@ -153,7 +153,7 @@ function diffRoute(app: PortApp, kinds: TreeKinds, { freshness, settings, trees 
     if (lack !== null) return respond(c, lack);
     const excess = findPathProblem(path, settings);
     if (excess !== null) return respond(c, excess);
-    const scope = readScope(asked, kinds);
+    const scope = readScope(asked, treeKinds);
     if (scope.type === 'problem') return respond(c, scope.problem);
     const from = versionOf(query.from);
     const to = query.to === undefined ? null : versionOf(query.to);

@@ -34,7 +34,7 @@ export interface ClusterAppDeps extends KvDeps, Omit<JoinDeps, 'hasCredentials'>
   readonly addressOf: (node: number) => string | null;
   /** The cluster's time, by which credentials expire. Null or absent: this node's clock counts. */
   readonly now?: () => number | null;
-  /** Whether a host name in a request is a name of this node. */
+  /** Whether the name in the `Host` header of a request is accepted as a name of this node. */
   readonly isOwnName: (name: string) => boolean;
   /** Called for each answered request. */
   readonly onRequest: (report: RequestReport) => void;

@@ -20,7 +20,7 @@ import type {
   Result,
 } from '@metad/metad-api';
 import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
-import { type TokenOutcome, unsigned } from '../../peers/wire/token-call.ts';
+import { signingUnavailable, type TokenOutcome } from '../../peers/wire/token-call.ts';
 import { ThreadWatch } from '../../process/vitals.ts';
 import type { InvitationTask } from '../routes/invitation-tasks.ts';
 import type { NodeTask } from '../routes/operator-routes.ts';
@@ -46,7 +46,7 @@ export class ChannelReplica implements Replica {
   };
   /** Takes the request of another node for an identity token. */
   onSigningRequest = (_request: SigningRequest, answer: (outcome: TokenOutcome) => void): void =>
-    answer(unsigned('this node signs no tokens'));
+    answer(signingUnavailable('this node signs no tokens'));
   readonly peerQueries = new PeerQueryChannel((message) => this.#post(message));
   readonly #database: StateDatabase;
   readonly #channel: MessagePort;

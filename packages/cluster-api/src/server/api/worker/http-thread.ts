@@ -14,7 +14,7 @@ import { OpenCalls } from '../../peers/open-calls.ts';
 import type { TcpTransport } from '../../peers/tcp-transport.ts';
 import type { CallOutcome } from '../../peers/wire/call.ts';
 import { unresponsive } from '../../peers/wire/peer-query-call.ts';
-import { type TokenOutcome, unsigned } from '../../peers/wire/token-call.ts';
+import { signingUnavailable, type TokenOutcome } from '../../peers/wire/token-call.ts';
 import { HTTP_THREAD_HEAP } from '../../process/heap.ts';
 import { startLogThread } from '../../process/log-output.ts';
 import { ThreadWatch } from '../../process/vitals.ts';
@@ -78,7 +78,7 @@ export class HttpThread {
   readonly #appliedVersion = new AppliedVersion();
   readonly #outbox: Outbox;
   readonly #tasks = new Map<number, AbortController>();
-  readonly #tokenCalls = new OpenCalls(unsigned);
+  readonly #tokenCalls = new OpenCalls(signingUnavailable);
   readonly #peerQueries = new PeerQueryChannel((message) => this.#outbox.post(message));
   #served: ServedNode | null = null;
   #watch: ThreadWatch | null = null;
@@ -155,7 +155,8 @@ export class HttpThread {
 
   /** Lets the thread sign an identity token for another node. */
   signToken(request: SigningRequest): Promise<TokenOutcome> {
-    if (this.#served === null || this.#stopping) return Promise.resolve(unsigned('this node is not serving'));
+    if (this.#served === null || this.#stopping)
+      return Promise.resolve(signingUnavailable('this node is not serving'));
     const { id, outcome } = this.#tokenCalls.expect(TOKEN_TIMEOUT_MS);
     this.#outbox.post({ type: 'signToken', id, request });
     return outcome;

@@ -10,7 +10,7 @@ import { metadSettings, type NodeConfig, staleAfterMs } from '../../config/node-
 import type { TlsConfig } from '../../config/tls.ts';
 import { entryBytesLimit } from '../../config/wire-limits.ts';
 import { Signer } from '../../node/signing/signer.ts';
-import { unsigned } from '../../peers/wire/token-call.ts';
+import { signingUnavailable } from '../../peers/wire/token-call.ts';
 import { auditLog } from '../../process/audit-log.ts';
 import { createLogger, type Logger } from '../../process/logger.ts';
 import { clientNameOf, type ServerTls } from '../../tls/server.ts';
@@ -262,7 +262,7 @@ function startSigner(
   replica.onSigningRequest = (request, answer) => {
     signer.signForPeer(request).then(answer, (error: unknown) => {
       onError(error);
-      answer(unsigned('this node has failed to sign'));
+      answer(signingUnavailable('this node has failed to sign'));
     });
   };
   signer.start();

@@ -13,7 +13,7 @@ import type { SigningRequest } from '@metad/metad-api/internal';
 export type TokenOutcome = Checked<string>;
 
 /** Returns the outcome for a token that this voter could not sign. Another voter may be asked. */
-export function unsigned(message: string): TokenOutcome {
+export function signingUnavailable(message: string): TokenOutcome {
   return { type: 'problem', problem: { reason: 'unavailable', message } };
 }
 

@@ -37,6 +37,7 @@ interface Props {
   readonly title: string;
   /** The label of the button that writes, and the start of the message after the write. */
   readonly words: readonly [action: string, done: string];
+  /** Whether the write removes something. Its button is then styled as dangerous. */
   readonly isRemoval?: boolean;
   /** Reads the present state, and plans the write. The write must have conditions that fail if that state changes. */
   readonly plan: (context: PlanContext) => Promise<Plan>;
@@ -44,7 +45,9 @@ interface Props {
    * The values of those inputs in `children` on which the plan depends. When this text changes, the plan is made again.
    */
   readonly choices?: string;
+  /** More inputs to show in the dialog, such as a checkbox. */
   readonly children?: ComponentChildren;
+  /** Called after a successful write. */
   readonly onDone: () => void;
   readonly onClose: () => void;
 }
@@ -59,25 +62,25 @@ export function Review({ title, words, isRemoval, plan, choices = '', children, 
   // Counts the clicks on "Review again". Each makes a new plan.
   const [round, setRound] = useState(0);
   const key = `${round} ${choices}`;
-  const read = useRead(key, ({ signal }) => previewPlan(plan, { client, signal }), ONCE);
+  const planned = useRead(key, ({ signal }) => previewPlan(plan, { client, signal }), ONCE);
   const write = useWrite(key);
   const send = async () => {
-    if (read.value !== undefined && (await write.send(words[1], read.value.send))) onDone();
+    if (planned.value !== undefined && (await write.send(words[1], planned.value.send))) onDone();
   };
-  const again = (): void => {
+  const reviewAgain = (): void => {
     write.clear();
     setRound(round + 1);
   };
-  const hasConflict = isKind(write.error ?? read.error, 'preconditionFailed');
+  const hasConflict = isKind(write.error ?? planned.error, 'preconditionFailed');
   const action = hasConflict ? (
-    <button type="button" class="primary" onClick={again}>
+    <button type="button" class="primary" onClick={reviewAgain}>
       Review again
     </button>
   ) : (
     <button
       type="button"
       class={isRemoval ? 'danger' : 'primary'}
-      disabled={write.isBusy || !read.value?.differences.length}
+      disabled={write.isBusy || !planned.value?.differences.length}
       onClick={() => void send()}
     >
       {words[0]}
@@ -95,7 +98,7 @@ export function Review({ title, words, isRemoval, plan, choices = '', children, 
         </>
       }
     >
-      <Loaded read={read}>
+      <Loaded read={planned}>
         {({ differences, warnings, preview }) => (
           <>
             {differences.length === 0 ? (
@@ -122,9 +125,9 @@ async function previewPlan(planOf: Props['plan'], context: PlanContext) {
   const preview = await ('batch' in plan
     ? client.dryRun.batch(plan.batch, { signal, reach: true })
     : plan.preview({ signal, reach: true }));
-  const planned = new Set(plan.differences.map(({ place }) => place));
+  const listed = new Set(plan.differences.map(({ place }) => place));
   return {
-    differences: [...plan.differences, ...(preview === null ? [] : unplannedDifferences(planned, preview))],
+    differences: [...plan.differences, ...(preview === null ? [] : unplannedDifferences(listed, preview))],
     warnings: [
       ...new Set([...(plan.warnings ?? []), ...warningsIn(preview)]),
       ...(preview?.truncated ? ['This has more changes than the preview lists.'] : []),

@@ -20,7 +20,7 @@ import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { firstUserData } from './boot-plans.ts';
 import { ADDRESSES_HINT, TAKE_OVER } from './edit-host.tsx';
-import { firstGrantOf, planHost } from './host-plans.ts';
+import { initialGrantOf, planHost } from './host-plans.ts';
 
 const BLANK = { name: '', addresses: '', like: '', keys: '', forbidden: '', userData: '' };
 /**
@@ -67,7 +67,7 @@ function Form({ address, like: linkedLike }: AddHostParameters) {
     .slice(0, MAX_LIST_CHARACTERS)
     .split('\n')
     .flatMap((line) => line.trim() || []);
-  const initial = { like, tenant: tenant.trim(), forbid: paths.map(canonicalPath) };
+  const newHost = { like, tenant: tenant.trim(), forbiddenPaths: paths.map(canonicalPath) };
   const boot = userData === '' ? null : firstUserData(name, userData);
   const leave = (link: string): void => {
     setDraft(null);
@@ -78,9 +78,12 @@ function Form({ address, like: linkedLike }: AddHostParameters) {
       title={`Add ${name}?`}
       words={['Add the host', 'Added the host']}
       plan={(context) =>
-        planHost({ name, base: null, added, removed: [], keys, takesOver, boot, initial }, context)
+        planHost(
+          { name, whenOpened: null, added, removed: [], mappingEdits: keys, takesOver, boot, newHost },
+          context,
+        )
       }
-      choices={initial.tenant}
+      choices={newHost.tenant}
       onDone={() => leave(LINKS.host(name))}
       onClose={close}
     />
@@ -164,7 +167,10 @@ function Form({ address, like: linkedLike }: AddHostParameters) {
               of={grantDifferences(
                 name,
                 NO_GRANT,
-                editGrant(firstGrantOf(name, original ?? null), { path: keys, forbid: initial.forbid }),
+                editGrant(initialGrantOf(name, original ?? null), {
+                  path: keys,
+                  forbid: newHost.forbiddenPaths,
+                }),
               )}
             />
           )}

@@ -11,7 +11,7 @@ export interface FileEdit {
   readonly file: BootFile;
   /** The text when the user began to edit. Null: the file was missing. */
   readonly base: string | null;
-  /** Null removes the file. */
+  /** The user's new text. Null removes the file. */
   readonly text: string | null;
 }
 
@@ -37,6 +37,8 @@ export async function planFile(
     if (state.found) stored.set(one, state.value);
   }
   const bytes = stored.get(file);
+  // A three-way merge: `base` is the text that the user started from, `text` is the user's result, and `theirs` is the
+  // text that is stored now.
   const theirs = bytes && textIn(bytes);
   const from = bytes === undefined ? null : (theirs ?? `(${bytes.length} bytes that are not text)`);
   const merged =
@@ -44,7 +46,7 @@ export async function planFile(
       ? mergeText({ base, mine: text, theirs })
       : null;
   const to = merged?.text ?? text;
-  const others = [...stored].flatMap(([one, content]) =>
+  const otherFiles = [...stored].flatMap(([one, content]) =>
     one === file ? [] : [[one, { base64: base64Of(content) }]],
   );
   const warnings: string[] = [];
@@ -53,17 +55,17 @@ export async function planFile(
       `Somebody else has changed this file meanwhile. ${merged?.overrides === false ? 'Both changes are merged.' : 'Your lines replace some of theirs.'}`,
     );
   // A seed is the older form of boot files: values of the data that the mapping shows at `/self/cloud-init`.
-  if (to !== null && before.clients.some(({ mapping }) => mapping.has('/cloud-init')))
+  if (to !== null && before.addressGrants.some(({ mapping }) => mapping.has('/cloud-init')))
     warnings.push(
       'The host can still read its old seed at /self/cloud-init. Remove that key if the seed has secrets.',
     );
   const boot = {
     differences: from === to ? [] : [{ ...bootFileSubject(name, file), from, to }],
     warnings,
-    cloudInit: Object.fromEntries([...others, ...(to === null ? [] : [[file, to]])]),
+    cloudInit: Object.fromEntries([...otherFiles, ...(to === null ? [] : [[file, to]])]),
     operations: [],
   };
-  return planChange({ before, clients: before.clients, boot });
+  return planChange({ before, addressGrants: before.addressGrants, boot });
 }
 
 function base64Of(bytes: Uint8Array): string {

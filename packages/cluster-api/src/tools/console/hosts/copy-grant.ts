@@ -1,7 +1,7 @@
 import { ALLOW, dataPathOf, FORBID } from '@metad/kv-store/internal/host-model';
 import { canonicalPath, isAtOrBelow, segmentsOf } from '@metad/kv-store/internal/path';
 import type { AccessRule } from '@metad/metad-api/client';
-import { ownRules, withDerivedRules } from '../../shared/derived-rules.ts';
+import { withDerivedRules, withoutDerivedRules } from '../../shared/derived-rules.ts';
 import type { Grant } from '../../shared/grant.ts';
 
 /**
@@ -25,7 +25,7 @@ export function copyGrant(
   );
   if (rules === null) return { mapping: new Map(targets), rules };
   // Derived rules (see shared/derived-rules.ts) are not copied, but made anew at the end.
-  const writtenRules = ownRules(rules);
+  const writtenRules = withoutDerivedRules(rules);
   const copied = writtenRules.map(({ path, mode }) => ({ path: relocate(path), mode }));
   const allowsOriginalData = ({ path, mode }: AccessRule): boolean =>
     mode === ALLOW &&

@@ -14,14 +14,14 @@ import { useDraft } from '../state/drafts.ts';
 import { LINKS, navigate } from '../state/route.ts';
 import { mayAccess } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
-import { type HostBase, planHost, planHostRemoval } from './host-plans.ts';
+import { type HostWhenOpened, planHost, planHostRemoval } from './host-plans.ts';
 
 export const ADDRESSES_HINT = 'Separate several by spaces. Write 10.0.0.13@red for another network.';
 export const TAKE_OVER = 'Take addresses from their present owners';
 
 /** The unsaved form. `addresses` holds the typed addresses, and `keys` the typed mapping. */
 interface Draft {
-  readonly base: HostBase;
+  readonly base: HostWhenOpened;
   readonly addresses: string;
   readonly keys: string;
   readonly takesOver: boolean;
@@ -53,7 +53,9 @@ export function HostEditor({
     <Review
       title={`Change ${shortened(name)}?`}
       words={['Save', 'Saved the host']}
-      plan={(context) => planHost({ name, base, added, removed, keys, takesOver }, context)}
+      plan={(context) =>
+        planHost({ name, whenOpened: base, added, removed, mappingEdits: keys, takesOver }, context)
+      }
       onDone={() => onChange(null)}
       onClose={close}
     />

@@ -1,14 +1,14 @@
 import {
   dataPathOf,
+  defaultGrantWithRule,
   MAX_HOST_ADDRESSES,
   networkNameOf,
-  ruledGrant,
 } from '@metad/kv-store/internal/host-model';
 import type { ManagedHost } from '@metad/metad-api/client';
-import { fromStored, type Grant, grantForNext, grantOf } from '../../shared/grant.ts';
+import { fromStored, type Grant, grantForNewAddress, grantOf } from '../../shared/grant.ts';
 import { editGrant, type MappingKeyEdit } from '../../shared/grant-edit.ts';
 import {
-  type Client,
+  type AddressGrant,
   exists,
   grantsDiffer,
   type Host,
@@ -28,42 +28,52 @@ import { copyGrant } from './copy-grant.ts';
 // Turns the host forms into batches for `Review`. A host is the record of a VM, and each of its addresses has a grant:
 // a mapping with its access rules. This file reads the present state and applies the user's changes to it. The batch
 // itself comes from shared/hosts/host-changes.ts, so the console writes a host in the same way as metadctl.
+//
+// Two states of a host matter. `whenOpened` is the host as the form first showed it, and serves only for warnings.
+// `before` is the host as it is read for the plan, which may include a colleague's later changes.
 
 /** The addresses and the mapping of a host when the user began to edit it. */
-export interface HostBase {
+export interface HostWhenOpened {
   readonly addresses: readonly string[];
   readonly mapping: Grant['mapping'];
 }
 
 /** The fields that only the form of a new host has. */
 export interface NewHostOptions {
-  /** The name of the host whose mapping, rules and session mode are copied. Empty for none. */
+  /** The name of the template: the host whose mapping, rules and session mode are copied. Empty for none. */
   readonly like: string;
+  /** Empty for none. */
   readonly tenant: string;
-  readonly forbid: readonly string[];
+  /** The paths of the data that the host must not read. Each gets a forbidding rule. */
+  readonly forbiddenPaths: readonly string[];
 }
 
 /** The user's changes of a host. They are applied to the host as it is now, so a colleague's other changes stay. */
 export interface HostEdit {
   readonly name: string;
   /** Null for a new host. */
-  readonly base: HostBase | null;
+  readonly whenOpened: HostWhenOpened | null;
   /** The addresses to add, as they were typed. */
   readonly added: readonly string[];
+  /** The addresses to remove, in the cluster's spelling. */
   readonly removed: readonly string[];
-  readonly keys: readonly MappingKeyEdit[];
+  /** The keys of the mapping to set or remove, for all addresses of the host. */
+  readonly mappingEdits: readonly MappingKeyEdit[];
   /** Whether added addresses may be taken from their present owners. */
   readonly takesOver: boolean;
+  /** The change of the host's files for cloud-init, such as the first `user-data`. Null or absent for none. */
   readonly boot?: BootChange | null;
-  /** For a new host. */
-  readonly initial?: NewHostOptions;
+  /** Set only for a new host. */
+  readonly newHost?: NewHostOptions;
 }
 
+/** Reads a host. If it is missing, the result has no record and no addresses. */
 export async function readHost(name: string, { client, signal }: PlanContext): Promise<Host> {
   const state = await client.hosts.get(name, { signal });
   return state.found ? hostOf(state.value, state.version) : missingHost(name);
 }
 
+/** Reads a host. Throws an error for the user if it is missing. */
 export async function readExisting(name: string, context: PlanContext): Promise<Host> {
   const host = await readHost(name, context);
   if (exists(host)) return host;
@@ -73,56 +83,71 @@ export async function readExisting(name: string, context: PlanContext): Promise<
 /**
  * Plans to add or edit a host, like `metadctl host add` and `host edit`. Throws an error for the user if that is
  * impossible.
+ *
+ * An address that stays keeps its grant. An added address starts from the first of these grants that applies:
+ * 1. the grant of the address that it replaces;
+ * 2. for a new host, the initial grant (see `initialGrantOf`);
+ * 3. the grant that the cluster itself would give this host's next address in that network.
+ *
+ * Then the user's changes of the mapping and the rules are applied to every grant.
  */
 export async function planHost(change: HostEdit, context: PlanContext): Promise<BatchPlan> {
-  const { name, keys, boot = null, initial } = change;
-  const isNew = change.base === null;
+  const { name, mappingEdits, boot = null, newHost } = change;
+  const isNew = change.whenOpened === null;
   const before = await (isNew ? readHost : readExisting)(name, context);
   if (isNew && exists(before)) throw new Error('A host with this name exists. Choose another name');
   const { owners, alreadyOwned } = await readOwners(change, context);
-  const original = initial?.like ? await readHost(initial.like, context) : null;
-  if (original?.record === null) throw new Error(`There is no host ${initial?.like} to make this one like`);
-  const edit = (grant: Grant) => editGrant(grant, { path: keys, forbid: initial?.forbid ?? [] });
-  const start = isNew ? firstGrantOf(name, original?.record ?? null) : undefined;
-  const gone = before.clients.filter(
+  const template = newHost?.like ? await readHost(newHost.like, context) : null;
+  if (template?.record === null) throw new Error(`There is no host ${newHost?.like} to make this one like`);
+  const edit = (grant: Grant) =>
+    editGrant(grant, { path: mappingEdits, forbid: newHost?.forbiddenPaths ?? [] });
+  const initialGrant = isNew ? initialGrantOf(name, template?.record ?? null) : undefined;
+  // An address that the user has only spelt differently is both removed and added in the form. It stays.
+  const removed = before.addressGrants.filter(
     ({ address }) => change.removed.includes(address) && !alreadyOwned.has(address),
   );
   // If exactly one address replaces another, it inherits the grant and the position of the replaced address.
-  const [replaced] = gone.length === 1 && owners.size === 1 ? gone : [];
+  const [replaced] = removed.length === 1 && owners.size === 1 ? removed : [];
   const added = [...owners.keys()].map((address) => ({
     address,
-    ...edit(replaced ?? start ?? grantForNext(before, networkNameOf(address))),
+    ...edit(replaced ?? initialGrant ?? grantForNewAddress(before, networkNameOf(address))),
   }));
-  const clients = [
-    ...before.clients.flatMap((one) => {
+  const addressGrants = [
+    ...before.addressGrants.flatMap((one) => {
       if (one === replaced) return added;
-      return gone.includes(one) ? [] : { address: one.address, ...edit(one) };
+      return removed.includes(one) ? [] : { address: one.address, ...edit(one) };
     }),
     ...(replaced === undefined ? added : []),
   ];
+  // The host is in the networks of its addresses, and in those where it still waits for an address. If `networks` is
+  // undefined, the cluster works them out.
   const keptNetworks = added[0] && networksAfterMove(before, added[0].address);
   const networks =
     keptNetworks &&
-    [...new Set([...keptNetworks, ...clients.map(({ address }) => networkNameOf(address))])].sort();
-  const settings = { networks, tenant: initial?.tenant || undefined, session: original?.record.session };
-  const plan = planChange({ before, clients, edit, start, owners, boot, settings });
+    [...new Set([...keptNetworks, ...addressGrants.map(({ address }) => networkNameOf(address))])].sort();
+  const settings = { networks, tenant: newHost?.tenant || undefined, session: template?.record.session };
+  const plan = planChange({ before, addressGrants, edit, initialGrant, owners, boot, settings });
   const warnings = [
-    ...conflictWarnings(change, before, clients),
+    ...conflictWarnings(change, before, addressGrants),
     ...(await newNetworkWarnings([...owners.keys()], context)),
-    ...(grantsDiffer(clients) ? [`The addresses of ${name} differ in their mappings or rules.`] : []),
-    ...(original && grantsDiffer(original.clients)
-      ? [`The addresses of ${original.name} differ. This host is like the first.`]
+    ...(grantsDiffer(addressGrants) ? [`The addresses of ${name} differ in their mappings or rules.`] : []),
+    ...(template && grantsDiffer(template.addressGrants)
+      ? [`The addresses of ${template.name} differ. This host is like the first.`]
       : []),
   ];
-  const batch = { ...plan.batch, if: [...(plan.batch.if ?? []), ...(original?.conditions ?? [])] };
+  // The write also fails if the template has changed since it was copied.
+  const batch = { ...plan.batch, if: [...(plan.batch.if ?? []), ...(template?.conditions ?? [])] };
   return { ...plan, batch, warnings: [...warnings, ...(plan.warnings ?? [])] };
 }
 
-/** Returns the grant with which a new host starts: a copy of the grant of the host `original`, or else the default. */
-export function firstGrantOf(name: string, original: ManagedHost | null): Grant {
-  return original === null
-    ? fromStored(ruledGrant(name))
-    : copyGrant(grantOf(original), { original: original.name, name });
+/**
+ * Returns the grant with which a new host starts: a copy of the grant of the host `template`, or else the default. The
+ * default maps the key `node` to `/nodes/NAME`, and has one rule, which allows that path.
+ */
+export function initialGrantOf(name: string, template: ManagedHost | null): Grant {
+  return template === null
+    ? fromStored(defaultGrantWithRule(name))
+    : copyGrant(grantOf(template), { original: template.name, name });
 }
 
 /**
@@ -130,13 +155,16 @@ export function firstGrantOf(name: string, original: ManagedHost | null): Grant 
  * began.
  */
 function conflictWarnings(
-  { base, added, removed, keys }: HostEdit,
+  { whenOpened, added, removed, mappingEdits }: HostEdit,
   { record }: Host,
-  after: readonly Client[],
+  after: readonly AddressGrant[],
 ): string[] {
-  if (base === null || record === null) return [];
-  const warnings = overrideWarnings(keys, { base: base.mapping, present: grantOf(record).mapping });
-  const hasConflict = String(record.addresses.toSorted()) !== String(base.addresses.toSorted());
+  if (whenOpened === null || record === null) return [];
+  const warnings = overrideWarnings(mappingEdits, {
+    base: whenOpened.mapping,
+    present: grantOf(record).mapping,
+  });
+  const hasConflict = String(record.addresses.toSorted()) !== String(whenOpened.addresses.toSorted());
   if (!hasConflict || added.length + removed.length === 0) return warnings;
   const result = after.map(({ address }) => address).join(', ') || 'none';
   return [
@@ -146,8 +174,9 @@ function conflictWarnings(
 }
 
 /**
- * Reads the present owner of each added address, keyed by the cluster's spelling of the address. `alreadyOwned` has the
- * addresses that this host has already. Throws if an address is taken, unless the user allows a takeover.
+ * Reads the present owner of each added address. `owners` has every address that is new to this host, in the cluster's
+ * spelling; the owner of a free address is an empty `Host`. `alreadyOwned` has the addresses that this host has already.
+ * Throws if an address is taken, unless the user allows a takeover.
  */
 async function readOwners({ name, added, takesOver }: HostEdit, context: PlanContext) {
   if (added.length > MAX_HOST_ADDRESSES)
@@ -189,6 +218,7 @@ export async function planHostRemoval(
   if (!withData) return plan;
   const path = dataPathOf(name);
   const { client, signal } = context;
+  // The page has space for the addresses of the host itself, which are filtered out.
   const { items } = await client.audience.readersPage(path, {
     signal,
     pageSize: MAX_HOST_ADDRESSES + MAX_NAMED_READERS,

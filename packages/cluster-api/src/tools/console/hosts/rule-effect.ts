@@ -2,7 +2,7 @@ import { ALLOW } from '@metad/kv-store/internal/host-model';
 import { isAtOrBelow } from '@metad/kv-store/internal/path';
 import type { AccessRule, MetadManageClient } from '@metad/metad-api/client';
 import { Access } from '@metad/metad-api/internal/access';
-import { ownRules, withDerivedRules } from '../../shared/derived-rules.ts';
+import { withDerivedRules, withoutDerivedRules } from '../../shared/derived-rules.ts';
 import { MAX_VALUES } from '../../shared/explanation.ts';
 import { type Grant, targetsOf } from '../../shared/grant.ts';
 import type { ReadOptions } from '../state/use-read.ts';
@@ -93,9 +93,9 @@ export function mergeRules(
 ): Grant['rules'] {
   if (mine === null) return base === null ? theirs.rules : null;
   const modesOf = (rules: Grant['rules']) =>
-    new Map(ownRules(rulesOf({ ...theirs, rules })).map(({ path, mode }) => [path, mode]));
+    new Map(withoutDerivedRules(rulesOf({ ...theirs, rules })).map(({ path, mode }) => [path, mode]));
   const [old, next] = [modesOf(base), modesOf(mine)];
   const isChangedByMe = ({ path }: AccessRule): boolean => old.get(path) !== next.get(path);
-  const kept = ownRules(rulesOf(theirs)).filter((rule) => !isChangedByMe(rule));
-  return withDerivedRules([...kept, ...ownRules(mine).filter(isChangedByMe)]);
+  const kept = withoutDerivedRules(rulesOf(theirs)).filter((rule) => !isChangedByMe(rule));
+  return withDerivedRules([...kept, ...withoutDerivedRules(mine).filter(isChangedByMe)]);
 }

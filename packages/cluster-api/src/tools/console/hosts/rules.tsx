@@ -3,7 +3,7 @@ import { canonicalPath } from '@metad/kv-store/internal/path';
 import type { AccessRule, ManagedHost, ValueList } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { ownRules } from '../../shared/derived-rules.ts';
+import { withoutDerivedRules } from '../../shared/derived-rules.ts';
 import { MAX_VALUES } from '../../shared/explanation.ts';
 import { type Grant, grantDocument } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
@@ -105,7 +105,7 @@ function RuleList({
 }) {
   if (rules === null) return <p class="padded muted">None, so it may read what its mapping shows.</p>;
   if (rules.length === 0) return <p class="padded muted">The list is empty, so it may read nothing.</p>;
-  const writtenRules = new Set(ownRules(rules));
+  const writtenRules = new Set(withoutDerivedRules(rules));
   return (
     <ol class="rules">
       {rules.map((rule, i) => (

@@ -31,14 +31,14 @@ export interface ActualState {
   /** The version of the first response. A condition with this version also notices changes made during the reading. */
   readonly version: number;
   /**
-   * The paths of the data that were read: the requested roots, and any ancestor of an empty root that holds a value.
-   * New data at that root would hide such a value.
+   * The paths of the data that were read: the requested roots. If a root has no data and one of its ancestors is a
+   * value, that ancestor is listed too: writing /a/b would hide a value at /a, so the plan must know of it.
    */
   readonly roots: ReadonlySet<string>;
   readonly values: ReadonlyMap<string, string>;
   readonly hosts: ReadonlyMap<string, ManagedHost>;
   /** The addresses that have a mapping or rules, but belong to no host. */
-  readonly unnamed: ReadonlyMap<string, UnnamedClient>;
+  readonly addressesWithoutHost: ReadonlyMap<string, UnnamedClient>;
   readonly ranges: ReadonlyMap<string, ManagedRange>;
   readonly networks: ReadonlyMap<string, ManagedNetwork>;
   readonly bootFiles: ReadonlyMap<string, ReadonlyMap<BootFile, Uint8Array>>;
@@ -93,14 +93,18 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
   };
   const readRecords = async () => {
     const hosts = await readByName(scope.hosts, client.hosts.list({ signal }), ({ name }) => name);
-    const unnamed = await readByName(scope.hosts, client.clients.list({ signal }), ({ address }) => address);
+    const addressesWithoutHost = await readByName(
+      scope.hosts,
+      client.clients.list({ signal }),
+      ({ address }) => address,
+    );
     const ranges = await readByName(scope.ranges, client.ranges.list({ signal }), ({ range }) => range);
     const networks = await readByName(scope.networks, client.networks.list({ signal }), ({ name }) => name);
     const bootFiles = await readBootFiles(
       [...hosts.values()].filter(({ name }) => scope.wantsBootFiles(name)),
       session,
     );
-    return { hosts, unnamed, ranges, networks, bootFiles };
+    return { hosts, addressesWithoutHost, ranges, networks, bootFiles };
   };
   try {
     // Data and records (hosts, ranges and networks) are read concurrently: the node builds a page of one kind while
@@ -129,7 +133,7 @@ async function readBootFiles(
   return found;
 }
 
-/** Returns few and small branches that contain all these paths. */
+/** Chooses the branches to read: together they contain all these paths, and there are at most `MAX_ROOTS` of them. */
 export function rootsOf(paths: () => Iterable<string>): string[] {
   const roots = commonBranches(paths(), 2) ?? commonBranches(paths(), 1) ?? [ROOT];
   return roots.filter((root) => !roots.some((other) => other !== root && isAtOrBelow(root, other)));

@@ -93,7 +93,7 @@ export async function apply(
   const {
     changes,
     warnings: previewWarnings,
-    reported,
+    nodeWarnings,
     reachReport,
   } = await previewPlan(plan, desired, flags).catch((error: unknown) => {
     throw explainFailure(error, [], session.signal.aborted);
@@ -113,7 +113,7 @@ export async function apply(
   const results = willWrite ? await writeParts(plan, () => makePlan(desired, options, session), session) : [];
   const versions = results.map(({ version }) => version);
   // The writes repeat the warnings of the preview, so only the new ones are printed.
-  const writeWarnings = joinWarnings(reported, results).slice(reported.length);
+  const writeWarnings = joinWarnings(nodeWarnings, results).slice(nodeWarnings.length);
   warnOf(writeWarnings, session);
   const warnings = [...desired.warnings, ...plan.warnings, ...previewWarnings, ...writeWarnings];
   session.show(

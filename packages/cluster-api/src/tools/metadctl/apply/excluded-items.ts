@@ -22,18 +22,18 @@ const NAMING_KEY = /^\/(?:name|id|user|user_?name|login)$/i;
 export function checkExcludedItems({ data, exclude, locations }: DesiredState, actual: Values): string[] {
   if (exclude.length === 0 || data.lists.size === 0) return [];
   const isExcluded = matcherOf(exclude);
-  const isKept = (path: string) => isExcluded(path) && !data.values.has(path);
-  const itemsWithExcluded = itemsOf(actual, data.lists, isKept);
+  const staysExcluded = (path: string) => isExcluded(path) && !data.values.has(path);
+  const itemsWithExcluded = itemsOf(actual, data.lists, staysExcluded);
   const lists = new Set(itemsWithExcluded.keys());
-  const before = itemsOf(actual, lists, (path) => !isKept(path));
+  const before = itemsOf(actual, lists, (path) => !staysExcluded(path));
   const after = itemsOf(data.values, lists, () => true);
   const warnings: string[] = [];
   for (const [list, items] of itemsWithExcluded) {
-    const old = before.get(list) ?? new Map<string, Item>();
-    const isUnique = uniqueAmong(old.values());
-    for (const [position, kept] of items) {
-      const [from, to] = [old.get(position), after.get(list)?.get(position) ?? NO_ITEM];
-      const value = `${list}/${position}${[...kept.keys()][0]}`;
+    const oldItems = before.get(list) ?? new Map<string, Item>();
+    const isUnique = uniqueAmong(oldItems.values());
+    for (const [position, excludedValues] of items) {
+      const [from, to] = [oldItems.get(position), after.get(list)?.get(position) ?? NO_ITEM];
+      const value = `${list}/${position}${[...excludedValues.keys()][0]}`;
       if (from === undefined) {
         if (to.size > 0) warnings.push(`a new item of ${list} gets the excluded value at ${value}`);
       } else if (!isSameItem(from, to, isUnique))

@@ -27,7 +27,10 @@ export function filesOf(actual: ActualState, exclude: readonly string[]): Folder
   const files: FolderContent = new Map();
   // This file is written first, so that the run after an interrupted export still finds the exclusions.
   if (exclude.length > 0) files.set('exclude.yaml', formatYaml(exclude));
-  const addresses: Entry[] = [...actual.unnamed].map(([address, grant]) => [address, grantFields(grant)]);
+  const addresses: Entry[] = [...actual.addressesWithoutHost].map(([address, grant]) => [
+    address,
+    grantFields(grant),
+  ]);
   const hasFile = fileNamesAmong(actual.hosts.keys());
   const otherHosts: Entry[] = [];
   for (const host of actual.hosts.values()) {
@@ -88,22 +91,22 @@ function inlineFile(bytes: Buffer): unknown {
 }
 
 /**
- * Adds the files for the data below the path `names`. Each branch of the first two levels gets a file. Values, and
- * branches whose names no file can have, stay in the file above.
+ * Adds the files for the data below the path with these `segments`. Each branch of the first two levels gets a file.
+ * Values, and branches whose names no file can have, stay in the file above.
  */
-function addData(files: FolderContent, names: readonly string[], values: readonly Entry<string>[]): void {
-  const base = `/${names.join('/')}`;
+function addData(files: FolderContent, segments: readonly string[], values: readonly Entry<string>[]): void {
+  const base = `/${segments.join('/')}`;
   const valuesOfThisFile: Entry<string>[] = [];
   // The name of the child branch that contains a value. It is '' for a value that is itself a child.
-  const branchOf = ([path]: Entry<string>) => segmentsOf(path).slice(0, -1)[names.length] ?? '';
-  const branches = names.length === 2 ? new Map([['', values]]) : Map.groupBy(values, branchOf);
+  const branchOf = ([path]: Entry<string>) => segmentsOf(path).slice(0, -1)[segments.length] ?? '';
+  const branches = segments.length === 2 ? new Map([['', values]]) : Map.groupBy(values, branchOf);
   const hasFile = fileNamesAmong(branches.keys());
   // The items of a list stay together.
-  const isList = names.length > 0 && values.some(([path]) => segmentsOf(path)[names.length] === '0');
+  const isList = segments.length > 0 && values.some(([path]) => segmentsOf(path)[segments.length] === '0');
   for (const [name, below] of branches)
-    if (hasFile(name) && !(isList && /^\d+$/.test(name))) addData(files, [...names, name], below);
+    if (hasFile(name) && !(isList && /^\d+$/.test(name))) addData(files, [...segments, name], below);
     else for (const value of below) valuesOfThisFile.push(value);
-  addChunks(files, ['data', ...names].join('/'), valuesOfThisFile, (some) => {
+  addChunks(files, ['data', ...segments].join('/'), valuesOfThisFile, (some) => {
     const tree = treeOf(base, some);
     // A file with only some of a branch's values must not be written as a list: `apply` replaces a list whole, and
     // would remove the other values.

@@ -10,25 +10,43 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import type { ActualState } from './actual-state.ts';
 import { checkExcludedItems } from './excluded-items.ts';
-import { ONE_PART, PHASE, type Step, unchanged } from './steps.ts';
+import { PART_LIMITS, PHASE, type Step, unchanged } from './steps.ts';
 
-// Plans the changes of the data tree for `metadctl apply`. The changes are grouped by their anchor: a branch above
-// them, such as /nodes/web-1. Each group becomes one or more steps, whose condition is that the anchor is unchanged.
+// Plans the changes of the data tree for `metadctl apply`, in three stages:
+// 1. `compare` sorts the values into those to write, to remove and to keep.
+// 2. `stepsByAnchor` groups the changes by their anchor: a branch above them, such as /nodes/web-1.
+// 3. `stepsOf` turns each group into steps. A step is a list of operations that are always written together, on the
+//    condition that the anchor is unchanged. (steps.ts later packs the steps into parts, and each part is one write.)
+//
+// An example with `--prune /nodes`. All paths are below the anchor /nodes/web-1, and `dns` is a list:
+//
+//   path           cluster   files   kind
+//   role           web       db      written
+//   dns/0          a         a       kept
+//   dns/1          b         -       replaced, because the files state a list as a whole
+//   old/x, old/y   1, 2      -       pruned
+//
+// This gives two steps. The first deletes `old`, the highest branch in which nothing stays. The second deletes `dns/1`
+// and writes `role`.
 //
 // A hidden value is a value at a path that also has values below it. Reads show only the branch, and the value
 // reappears when the branch becomes empty. So a plan that empties a branch also deletes its hidden values.
+//
+// In this file, the `place` of a `Difference` is always the path of a value.
 
 /** The changes at and below one path, such as the data of one host. */
 interface ChangeGroup {
-  /** Removals that `--prune` asks for. No new value takes their place, so they can be written first. */
+  /** Removals that `--prune` asks for. No new value depends on them, so they can be written first. */
   readonly pruned: Difference[];
   /** Removals of values that are in the way of new ones, and of the items that a list in the files no longer has. */
   readonly replaced: Difference[];
+  /** Values that are new or changed. */
   readonly written: Difference[];
-  /** The paths of the existing values that are not removed. */
+  /** The paths of the existing values that are not removed, including those that are overwritten. */
   readonly kept: string[];
 }
 
+/** The maximum number of delete operations in one step. */
 const MAX_STEP_DELETIONS = 500;
 
 /** The changes of the whole tree, with the hidden values that its removals would uncover. */
@@ -37,8 +55,9 @@ interface AllChanges extends ChangeGroup {
 }
 
 /**
- * Compares the desired data with the actual data. Returns a function that divides the changes into steps, by anchor. An
- * anchor has `depth` segments, if the data and the branches that were read allow that.
+ * Compares the desired data with the actual data. Returns a function that divides the changes into steps, by anchor.
+ * `depth` is the usual number of segments in an anchor: 2 for /nodes/web-1, 1 for /nodes. `stepsByAnchor` lists the
+ * exceptions. `prune` has the paths of `--prune`.
  */
 export async function planData(
   desired: DesiredState,
@@ -48,19 +67,20 @@ export async function planData(
 ): Promise<(depth: number) => Map<string, Step[]>> {
   checkExcludedItems(desired, actual.values).forEach(warn);
   const changes = compare(desired, actual, prune);
-  for (const { place } of changes.pruned) desired.expectRead(`/data${place}`, place);
+  // A value must not be pruned only because the file that would state it is empty or was skipped.
+  for (const { place: path } of changes.pruned) desired.expectSafeToPrune(`/data${path}`, path);
   const { values, branches, lists } = desired.data;
-  const isStated = (path: string) =>
+  const isInFiles = (path: string) =>
     path === ROOT ? values.size + lists.size > 0 : values.has(path) || branches.has(path) || lists.has(path);
   for (const path of prune)
-    if (!isStated(path) && changes.pruned.some(({ place }) => isAtOrBelow(place, path)))
+    if (!isInFiles(path) && changes.pruned.some(({ place }) => isAtOrBelow(place, path)))
       warn(`the files have no data at ${path}, so --prune removes all values there`);
   const differences = [...changes.pruned, ...changes.replaced, ...changes.written];
   const uncovered = await findUncovered(client, { ...actual, roots: [...actual.roots] }, differences, {
     signal,
   });
   uncovered.warnings.forEach(warn);
-  return (depth) => divide({ ...changes, uncovered }, desired, actual, depth);
+  return (depth) => stepsByAnchor({ ...changes, uncovered }, desired, actual, depth);
 }
 
 /**
@@ -77,43 +97,56 @@ function compare(desired: DesiredState, actual: ActualState, prune: readonly str
   const all: ChangeGroup = { pruned: [], replaced: [], written: [], kept: [] };
   for (const [path, to] of values) {
     const from = actual.values.get(path) ?? null;
-    if (from !== to && from !== desired.untrimmed.get(path))
+    // The cells of a CSV table are trimmed. A stored value that equals the untrimmed cell needs no write either.
+    if (from !== to && from !== desired.untrimmedCells.get(path))
       all.written.push(dataDifference(path, { from, to }));
   }
   const isExcluded = matcherOf(desired.exclude);
   for (const [path, from] of actual.values) {
-    const { value, list } = values.has(path) ? NOTHING_ABOVE : findAbove(path, desired);
+    const { valuePath, hasList } = values.has(path) ? NOTHING_ABOVE : findAbove(path, desired);
     const isRemovable = !values.has(path) && !isExcluded(path);
     const isPruned = isRemovable && prune.some((root) => isAtOrBelow(path, root));
     const isReplaced =
-      branches.has(path) || (isRemovable && (list || lists.has(path))) || (isPruned && value !== null);
+      branches.has(path) || (isRemovable && (hasList || lists.has(path))) || (isPruned && valuePath !== null);
     if (isReplaced || isPruned)
       all[isReplaced ? 'replaced' : 'pruned'].push(dataDifference(path, { from, to: null }));
-    else if (value !== null) throw branchInTheWay(desired, value, isRemovable);
+    else if (valuePath !== null) throw branchInTheWay(desired, valuePath, isRemovable);
     else all.kept.push(path);
   }
   return all;
 }
 
-/** Groups the changes by anchor, and turns each group into steps. */
-function divide(
+/**
+ * Groups the changes by anchor, and turns each group into steps. The anchor of a path is its ancestor with `depth`
+ * segments, with these exceptions:
+ * - A higher ancestor is the anchor if it is a value or a list, or if it is deleted whole to remove hidden values. Its
+ *   changes depend on each other, and must stay in one group.
+ * - If only a deeper branch was read from the cluster, that branch is the anchor, because the plan knows nothing of the
+ *   data around it.
+ * - If no ancestor qualifies, the path is its own anchor.
+ */
+function stepsByAnchor(
   changes: AllChanges,
   { data: { values, lists } }: DesiredState,
   actual: ActualState,
   depth: number,
 ): Map<string, Step[]> {
   const { hidden, branches, conditions } = changes.uncovered;
-  const emptied = new Set(branches);
+  const deletedWhole = new Set(branches);
   const isValueOrList = (path: string) =>
     values.has(path) || lists.has(path) || actual.values.has(path) || hidden.has(path);
-  // The anchor is the highest ancestor that fits, or else the path itself. An ancestor fits if it is deleted as a whole
-  // to remove hidden values. It also fits if it was read, and has `depth` segments or is a value or a list.
+  // Visits the ancestors from the top down. `actual.roots` has the branches that were read, with all below them.
   const anchorOf = (path: string): string => {
-    let wasAboveRead = actual.roots.has(ROOT);
-    for (let end = path.indexOf('/', 1), names = 1; end > 0; end = path.indexOf('/', end + 1), names += 1) {
-      const above = path.slice(0, end);
-      wasAboveRead ||= actual.roots.has(above);
-      if (emptied.has(above) || (wasAboveRead && (names >= depth || isValueOrList(above)))) return above;
+    let isInReadBranch = actual.roots.has(ROOT);
+    for (
+      let end = path.indexOf('/', 1), segments = 1;
+      end > 0;
+      end = path.indexOf('/', end + 1), segments += 1
+    ) {
+      const ancestor = path.slice(0, end);
+      isInReadBranch ||= actual.roots.has(ancestor);
+      if (deletedWhole.has(ancestor) || (isInReadBranch && (segments >= depth || isValueOrList(ancestor))))
+        return ancestor;
     }
     return path;
   };
@@ -127,31 +160,32 @@ function divide(
   for (const kind of ['written', 'pruned', 'replaced'] as const)
     for (const difference of changes[kind]) groupOf(difference.place)[kind].push(difference);
   for (const path of groups.size === 0 ? [] : changes.kept) groups.get(anchorOf(path))?.kept.push(path);
-  // Only the conditions that a value outside the read branches still exists are needed here. The steps have their own
-  // conditions for the branches that they delete.
-  const guards = conditions.filter((condition) => 'present' in condition);
+  // `findUncovered` gives two kinds of conditions. "This path is still present" names data that were not read, and that
+  // keep a hidden value hidden; every step gets these. "This deleted branch is unchanged" can be dropped, because the
+  // condition on the anchor covers that branch.
+  const presenceConditions = conditions.filter((condition) => 'present' in condition);
   const hiddenNotRewritten = new Map([...hidden].filter(([path]) => !values.has(path)));
   return new Map(
     [...groups].map(([anchor, group]) => [
       anchor,
-      stepsOf(anchor, group, { hidden: hiddenNotRewritten, guards }),
+      stepsOf(anchor, group, { hidden: hiddenNotRewritten, presenceConditions }),
     ]),
   );
 }
 
-const NOTHING_ABOVE = { value: null, list: false };
+const NOTHING_ABOVE = { valuePath: null, hasList: false };
 
-/** Looks above a path in the desired data. Returns the path of a value there, and whether there is a list. */
+/** Returns the highest ancestor of a path at which the files have a value, and whether they have a list at any. */
 function findAbove(
   path: string,
   { data }: DesiredState,
-): { readonly value: string | null; readonly list: boolean } {
-  let [value, list]: [string | null, boolean] = [null, false];
+): { readonly valuePath: string | null; readonly hasList: boolean } {
+  let [valuePath, hasList]: [string | null, boolean] = [null, false];
   for (let up = parentOf(path); up !== null; up = parentOf(up)) {
-    if (data.values.has(up)) value = up;
-    list ||= data.lists.has(up);
+    if (data.values.has(up)) valuePath = up;
+    hasList ||= data.lists.has(up);
   }
-  return { value, list };
+  return { valuePath, hasList };
 }
 
 function branchInTheWay({ locations }: DesiredState, path: string, isRemovable: boolean): CommandError {
@@ -164,11 +198,17 @@ function branchInTheWay({ locations }: DesiredState, path: string, isRemovable: 
   );
 }
 
-/** Returns the steps of one anchor in their order: prune, remove the replaced values, and write. */
+/**
+ * Returns the steps of one anchor in their order: prune, remove the replaced values, and write. The condition of each
+ * step describes the anchor as the earlier steps leave it, so it requires an absent anchor if pruning leaves nothing.
+ */
 function stepsOf(
   anchor: string,
   { pruned, replaced, written, kept }: ChangeGroup,
-  { hidden, guards }: { readonly hidden: HiddenValues; readonly guards: readonly BatchCondition[] },
+  {
+    hidden,
+    presenceConditions,
+  }: { readonly hidden: HiddenValues; readonly presenceConditions: readonly BatchCondition[] },
 ): Step[] {
   const steps: Step[] = [];
   const add = (phase: Step['phase'], anchorExists: boolean, { differences, operations }: StepContent) =>
@@ -176,51 +216,58 @@ function stepsOf(
       phase,
       differences,
       operations,
-      conditions: [unchanged('data', anchor, anchorExists), ...guards],
+      conditions: [unchanged('data', anchor, anchorExists), ...presenceConditions],
     });
   const afterPruning = [...kept, ...replaced.map(({ place }) => place)];
-  for (const piece of deletions(anchor, pruned, afterPruning, hidden)) add(PHASE.removal, true, piece);
-  const removals = deletions(anchor, replaced, kept, hidden);
-  const merges = chunksOf(written).map((differences) => ({
+  for (const content of deletionSteps(anchor, pruned, afterPruning, hidden))
+    add(PHASE.removal, true, content);
+  const removals = deletionSteps(anchor, replaced, kept, hidden);
+  const merges = splitBySize(written).map((differences) => ({
     differences,
     operations: [mergeOf(anchor, differences)],
   }));
   // The last removal shares a step with the first write, so that no client sees a list half replaced.
-  const [last, first] = [removals.pop(), merges.shift()];
-  for (const piece of removals) add(PHASE.data, true, piece);
-  if (last !== undefined || first !== undefined)
+  const [lastRemoval, firstMerge] = [removals.pop(), merges.shift()];
+  for (const content of removals) add(PHASE.data, true, content);
+  if (lastRemoval !== undefined || firstMerge !== undefined)
     add(PHASE.data, afterPruning.length > 0, {
-      differences: [...(last?.differences ?? []), ...(first?.differences ?? [])],
-      operations: [...(last?.operations ?? []), ...(first?.operations ?? [])],
+      differences: [...(lastRemoval?.differences ?? []), ...(firstMerge?.differences ?? [])],
+      operations: [...(lastRemoval?.operations ?? []), ...(firstMerge?.operations ?? [])],
     });
-  for (const piece of merges) add(PHASE.data, true, piece);
+  for (const content of merges) add(PHASE.data, true, content);
   return steps;
 }
 
 type StepContent = Pick<Step, 'differences' | 'operations'>;
 
-/** Deletes the highest branches in which nothing stays. That also removes the values that these branches hide. */
-function deletions(
+/**
+ * Returns the contents of the steps that remove these values. They delete the highest branches in which nothing stays,
+ * up to the anchor. That also removes the values that these branches hide.
+ */
+function deletionSteps(
   anchor: string,
   removed: readonly Difference[],
   staying: readonly string[],
   hidden: HiddenValues,
 ): StepContent[] {
   if (removed.length === 0) return [];
-  const needed = branchesAbove(staying);
-  const topOf = ({ place }: Difference): string => {
-    let top = place;
-    while (top !== anchor && !needed.has(parentOf(top) ?? ROOT)) top = parentOf(top) ?? anchor;
+  const stayingBranches = branchesAbove(staying);
+  const highestEmptiedAt = ({ place: path }: Difference): string => {
+    let top = path;
+    while (top !== anchor && !stayingBranches.has(parentOf(top) ?? ROOT)) top = parentOf(top) ?? anchor;
     return top;
   };
-  const tops = [...Map.groupBy(removed, topOf)];
-  const pieces: StepContent[] = [];
-  for (let at = 0; at < tops.length; at += MAX_STEP_DELETIONS) {
-    const some = tops.slice(at, at + MAX_STEP_DELETIONS);
-    const differences = some.flatMap(([top, shown]) => [...hiddenAbove(shown, top, hidden), ...shown]);
-    pieces.push({ differences, operations: some.map(([top]) => deletionOf(top)) });
+  const removalsByBranch = [...Map.groupBy(removed, highestEmptiedAt)];
+  const contents: StepContent[] = [];
+  for (let at = 0; at < removalsByBranch.length; at += MAX_STEP_DELETIONS) {
+    const some = removalsByBranch.slice(at, at + MAX_STEP_DELETIONS);
+    const differences = some.flatMap(([branch, removals]) => [
+      ...hiddenAbove(removals, branch, hidden),
+      ...removals,
+    ]);
+    contents.push({ differences, operations: some.map(([branch]) => deletionOf(branch)) });
   }
-  return pieces;
+  return contents;
 }
 
 /** Returns the removals of the values that `removed` hides, at and below `top`. */
@@ -230,18 +277,19 @@ function hiddenAbove(removed: readonly Difference[], top: string, hidden: Hidden
     .map((path) => dataDifference(path, { from: hidden.get(path) ?? undefined, to: null }));
 }
 
-/** Splits new values into chunks that each fit one write of a plan. */
-function chunksOf(written: readonly Difference[]): Difference[][] {
-  const chunks: Difference[][] = [];
+/** Splits new values into one list for each step, so that no step exceeds the size limits of a write. */
+function splitBySize(written: readonly Difference[]): Difference[][] {
+  const perStep: Difference[][] = [];
+  // Starts above the limit, so that the first value opens the first list.
   let bytes = Number.POSITIVE_INFINITY;
   for (const difference of written) {
     const size = Buffer.byteLength(difference.place) + Buffer.byteLength(JSON.stringify(difference.to));
-    if (bytes + size > ONE_PART.bytes || chunks.at(-1)?.length === ONE_PART.values) {
-      chunks.push([]);
+    if (bytes + size > PART_LIMITS.bytes || perStep.at(-1)?.length === PART_LIMITS.values) {
+      perStep.push([]);
       bytes = 0;
     }
     bytes += size;
-    chunks.at(-1)?.push(difference);
+    perStep.at(-1)?.push(difference);
   }
-  return chunks;
+  return perStep;
 }

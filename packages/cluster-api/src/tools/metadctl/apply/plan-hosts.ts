@@ -3,8 +3,15 @@ import { FORBID, networkNameOf, unruledGrant } from '@metad/kv-store/internal/ho
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { PrefixSet } from '@metad/metad-api/internal';
 import { bootFileSubject, differencesBetween } from '../../shared/differences.ts';
-import { fromStored, type Grant, grantForNext, grantOf, isEmpty, NO_GRANT } from '../../shared/grant.ts';
-import { type Client, firstGrant, type Host, hostOf, nameIn } from '../../shared/hosts/host.ts';
+import {
+  fromStored,
+  type Grant,
+  grantForNewAddress,
+  grantOf,
+  isEmpty,
+  NO_GRANT,
+} from '../../shared/grant.ts';
+import { type AddressGrant, firstGrant, type Host, hostOf, nameIn } from '../../shared/hosts/host.ts';
 import { type BootChange, planChange, planRemoval } from '../../shared/hosts/host-changes.ts';
 import { targetOf } from '../../shared/values.ts';
 import {
@@ -22,7 +29,7 @@ import type { ActualState } from './actual-state.ts';
 import { PHASE, type Step, unchanged, VERSION_PLACEHOLDER } from './steps.ts';
 
 // A host is the record of a virtual or physical machine. Each of its addresses has a grant: a mapping with its access
-// rules. An address with its grant is a `Client`. A host "releases" an address when it gives it up.
+// rules. An address with its grant is an `AddressGrant`. A host "releases" an address when it gives it up.
 
 export interface HostOptions {
   /** The networks whose hosts and addresses are removed if the files omit them. */
@@ -65,18 +72,24 @@ export class HostPlanner {
     if (this.#refusals.length > 0) throw refusalOf(this.#refusals, EXIT.failed);
   }
 
+  /**
+   * Returns the steps that remove the pruned hosts and addresses, then one step for each changed host, then those for
+   * single addresses. Throws a CommandError with all refusals.
+   */
   plan(): Step[] {
     const { hosts, addresses } = this.#desired;
     const steps: Step[] = [];
     for (const host of this.#actual.hosts.values())
       if (this.#isPruned(host)) {
-        this.#desired.expectRead(`/hosts/${host.name}`, `the host ${host.name}`);
+        this.#desired.expectSafeToPrune(`/hosts/${host.name}`, `the host ${host.name}`);
         steps.push(stepOf(PHASE.removal, planRemoval(hostOf(host, VERSION_PLACEHOLDER))));
       }
-    for (const address of this.#actual.unnamed.keys())
+    for (const address of this.#actual.addressesWithoutHost.keys())
       if (this.#isPrunedAddress(address)) {
-        this.#desired.expectRead(`/addresses/${address}`, `the mapping and rules of ${address}`);
-        steps.push(stepOf(PHASE.removal, planChange({ before: this.#addressAsHost(address), clients: [] })));
+        this.#desired.expectSafeToPrune(`/addresses/${address}`, `the mapping and rules of ${address}`);
+        steps.push(
+          stepOf(PHASE.removal, planChange({ before: this.#addressAsHost(address), addressGrants: [] })),
+        );
       }
     for (const [name, host] of hosts) {
       const step = this.#isUnchanged(name, host) ? null : this.#planHost(name, host);
@@ -113,8 +126,10 @@ export class HostPlanner {
     }
   }
 
+  /** Whether `--prune` removes the host: the files omit it, and `--prune` names all its networks. */
   #isPruned({ name, networks, addresses }: ManagedHost): boolean {
-    // A mapping whose key `node` leads to /nodes/NAME makes a host, which the files need not list.
+    // A mapping whose key `node` leads to /nodes/NAME creates the host NAME. So the files keep a host without listing
+    // it if they list one of its addresses, and that address keeps such a mapping.
     const isImplied = (address: string): boolean => {
       const wanted = this.#desiredOwners.has(address) ? undefined : this.#desired.addresses.get(address);
       return wanted !== undefined && (wanted.mapping === undefined || nameIn(wanted.mapping) === name);
@@ -127,12 +142,13 @@ export class HostPlanner {
     return networks.length > 0 && networks.every((network) => this.#options.prune.has(network));
   }
 
+  /** Whether `--prune` removes the grant of an address that has no host. */
   #isPrunedAddress(address: string): boolean {
     const { addresses, isTable } = this.#desired;
     return !isTable && !addresses.has(address) && this.#areAllPruned([networkNameOf(address)]);
   }
 
-  /** Whether the plan takes the address from its present host anyway. */
+  /** Whether the present host gives the address up: it is pruned, or the files list its addresses without this one. */
   #isReleased(address: string, owner: ManagedHost): boolean {
     return (
       this.#isPruned(owner) || this.#desired.hosts.get(owner.name)?.addresses?.includes(address) === false
@@ -144,13 +160,22 @@ export class HostPlanner {
    */
   #addressAsHost(address: string): Host {
     const owner = this.#actualOwners.get(address);
-    const found = owner === undefined ? this.#actual.unnamed.get(address) : (owner.differs[address] ?? owner);
+    const found =
+      owner === undefined
+        ? this.#actual.addressesWithoutHost.get(address)
+        : (owner.differs[address] ?? owner);
     const grant = found === undefined ? NO_GRANT : grantOf(found);
     const conditions = [
       unchanged('mapping', `/${address}`, grant.mapping.size > 0),
       unchanged('rule', `/${address}`, grant.rules !== null),
     ];
-    return { name: null, clients: [{ address, ...grant }], record: null, isLegacyCluster: false, conditions };
+    return {
+      name: null,
+      addressGrants: [{ address, ...grant }],
+      record: null,
+      isLegacyCluster: false,
+      conditions,
+    };
   }
 
   /** Plans the grant of an address that the files list on its own. Returns null if the step of a host covers it. */
@@ -160,10 +185,12 @@ export class HostPlanner {
     if (this.#desiredOwners.has(address) || (owner && !isReleased && this.#desired.hosts.has(owner.name)))
       return null;
     const found = this.#addressAsHost(address);
-    const before = isReleased ? { ...found, clients: [{ address, ...NO_GRANT }], conditions: [] } : found;
+    const before = isReleased
+      ? { ...found, addressGrants: [{ address, ...NO_GRANT }], conditions: [] }
+      : found;
     const grant = mergeGrant(firstGrant(before), this.#desired.addresses.get(address));
-    const phase = isEmpty(firstGrant(before)) && !forbids(grant) ? PHASE.addition : PHASE.access;
-    return stepOf(phase, planChange({ before, clients: [{ address, ...grant }] }));
+    const phase = isEmpty(firstGrant(before)) && !forbidsAnything(grant) ? PHASE.addition : PHASE.access;
+    return stepOf(phase, planChange({ before, addressGrants: [{ address, ...grant }] }));
   }
 
   /**
@@ -176,7 +203,7 @@ export class HostPlanner {
       addresses !== undefined &&
       addresses.length > 0 &&
       addresses.join() === record?.addresses.join() &&
-      Object.values(others).every((part) => part === undefined) &&
+      Object.values(others).every((field) => field === undefined) &&
       !addresses.some((address) => this.#desired.addresses.has(address)) &&
       !this.#areAllPruned(record.networks)
     );
@@ -189,12 +216,12 @@ export class HostPlanner {
       ? hostOf(record, VERSION_PLACEHOLDER)
       : {
           name,
-          clients: [],
+          addressGrants: [],
           record,
           isLegacyCluster: false,
           conditions: [unchanged('host', `/${name}`, false)],
         };
-    const start = record ? undefined : fromStored(unruledGrant(name));
+    const initialGrant = record ? undefined : fromStored(unruledGrant(name));
     const edit = (grant: Grant) => mergeGrant(grant, wanted);
     const staysWithHost = (address: string) =>
       !this.#desiredOwners.has(address) && !this.#desired.sharedAddresses.has(address);
@@ -202,14 +229,14 @@ export class HostPlanner {
     // Each address starts from its present grant, or from the default of a new host, or from the grant that the cluster
     // would give the host's next address. The files' entry for the host overrides that, and then their entry for the
     // address.
-    const clients = addresses.map((address) => {
-      const actual =
-        before.clients.find((one) => one.address === address) ??
-        start ??
-        grantForNext(before, networkNameOf(address));
+    const addressGrants = addresses.map((address) => {
+      const unedited =
+        before.addressGrants.find((one) => one.address === address) ??
+        initialGrant ??
+        grantForNewAddress(before, networkNameOf(address));
       return {
         address,
-        ...mergeGrant(edit(actual), this.#desired.addresses.get(address)),
+        ...mergeGrant(edit(unedited), this.#desired.addresses.get(address)),
       };
     });
     const { owners, releases } = this.#takeAddresses(name, addresses);
@@ -224,9 +251,9 @@ export class HostPlanner {
     const id = boot === null ? instanceId : wanted.settings?.instanceId;
     const plan = planChange({
       before,
-      clients,
+      addressGrants,
       edit,
-      start,
+      initialGrant,
       owners,
       boot,
       settings: { ...settings, ...(!setsIdSeparately && { instanceId: id }) },
@@ -235,7 +262,7 @@ export class HostPlanner {
       ? [{ patch: targetOf('/v1/hosts', `/${name}`), value: { instanceId } }]
       : [];
     const onlyAdds =
-      record === null && owners.size === 0 && releases.length === 0 && !this.#restrictsRange(clients);
+      record === null && owners.size === 0 && releases.length === 0 && !this.#restrictsRange(addressGrants);
     return {
       phase: onlyAdds ? PHASE.addition : PHASE.access,
       differences: record
@@ -246,7 +273,7 @@ export class HostPlanner {
           ],
       conditions: plan.batch.if ?? [],
       operations: [...releases, ...plan.batch.do, ...idPatch],
-      ...(onlyAdds && { creates: name }),
+      ...(onlyAdds && { createdHost: name }),
     };
   }
 
@@ -296,13 +323,15 @@ export class HostPlanner {
    * serves the address without the host's rules. So the host must be written before new data, or the address could read
    * them through the range.
    */
-  #restrictsRange(clients: readonly Client[]): boolean {
-    return clients.some((client) => forbids(client) && this.#isInAnyRange(client.address));
+  #restrictsRange(addressGrants: readonly AddressGrant[]): boolean {
+    return addressGrants.some((one) => forbidsAnything(one) && this.#isInAnyRange(one.address));
   }
 
   /**
-   * Finds the addresses that the host gets from another owner. Returns the operations that release those which the
-   * owner loses anyway, and the owners of those that `--take-over` takes. Refuses any other such address.
+   * Finds the addresses that the host gets from another owner. There are three cases:
+   * - The files take the address from its owner anyway. `releases` gets the operation that frees it.
+   * - Otherwise, with `--take-over`, `owners` gets the present owner.
+   * - Otherwise the address is refused.
    */
   #takeAddresses(name: string, addresses: readonly string[]) {
     const owners = new Map<string, Host>();
@@ -310,7 +339,10 @@ export class HostPlanner {
     for (const address of addresses) {
       const owner = this.#actualOwners.get(address);
       if (owner?.name === name) continue;
-      if (owner === undefined && (!this.#actual.unnamed.has(address) || this.#isPrunedAddress(address)))
+      if (
+        owner === undefined &&
+        (!this.#actual.addressesWithoutHost.has(address) || this.#isPrunedAddress(address))
+      )
         continue;
       // The release is harmless if an earlier part of the plan has already freed the address.
       if (owner !== undefined && this.#isReleased(address, owner))
@@ -336,15 +368,16 @@ export class HostPlanner {
     const actual = summaries(this.#actual.bootFiles.get(name) ?? []);
     const differences = differencesBetween(actual, summaries(files), (file) => bootFileSubject(name, file));
     if (differences.length === 0) return null;
-    for (const { place, to } of differences)
+    for (const { place: label, to } of differences)
       if (to === null && cloudInit === undefined)
-        this.#desired.expectRead(`/${CLOUD_INIT}/${name}`, `the ${place}`);
+        this.#desired.expectSafeToPrune(`/${CLOUD_INIT}/${name}`, `the ${label}`);
     const encoded = files.map(([file, bytes]) => [file, { base64: bytes.toString('base64') }]);
     return { differences, cloudInit: Object.fromEntries(encoded), operations: [], warnings: [] };
   }
 }
 
-function forbids({ rules }: Grant): boolean {
+/** Whether the rules deny anything: by a forbidding rule, or by an empty list, which allows nothing. */
+function forbidsAnything({ rules }: Grant): boolean {
   return rules !== null && (rules.length === 0 || rules.some(({ mode }) => mode === FORBID));
 }
 
@@ -377,6 +410,7 @@ function changedSettings(
   };
 }
 
+/** Makes a step of a write that was planned as a batch of its own. */
 export function stepOf(phase: Step['phase'], { differences, batch }: PlannedWrite): Step {
   return { phase, differences, conditions: batch.if ?? [], operations: batch.do };
 }

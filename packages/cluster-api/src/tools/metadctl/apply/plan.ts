@@ -11,9 +11,9 @@ import { planData } from './plan-data.ts';
 import { HostPlanner, stepOf } from './plan-hosts.ts';
 import {
   batchOf,
+  conditionAfterPart,
   fitsOneWrite,
-  followsPart,
-  joined,
+  joinSteps,
   PHASE,
   partsOf,
   type Step,
@@ -27,6 +27,7 @@ import {
 export interface PlanOptions {
   /** Paths of the data and names of networks, in which everything is removed that the files omit. */
   readonly prune: readonly string[];
+  /** `--take-over`: whether a host may get an address that has another owner, or move to another network. */
   readonly takesOver: boolean;
 }
 
@@ -57,6 +58,7 @@ export interface Part {
 export type RefusedStep = Pick<Step, 'differences' | 'subject'>;
 
 export interface Plan {
+  /** The version at which the cluster was read for this plan. */
   readonly version: number;
   readonly parts: readonly Part[];
   readonly warnings: readonly string[];
@@ -72,7 +74,7 @@ export async function makePlan(
 ): Promise<Plan> {
   const { data, hosts, addresses, ranges, networks, isTable } = desired;
   expectUsableSessions(desired);
-  const paths = options.prune.filter((one) => one.startsWith('/'));
+  const prunedPaths = options.prune.filter((one) => one.startsWith('/'));
   const prunedNetworks = new Set(options.prune.filter((one) => !one.startsWith('/')));
   // A table lists only hosts, so it prunes neither the ranges nor the settings of a network.
   const fullyPrunedNetworks = isTable ? new Set<string>() : prunedNetworks;
@@ -80,7 +82,7 @@ export async function makePlan(
     roots: rootsOf(function* () {
       yield* data.values.keys();
       yield* data.lists;
-      yield* paths;
+      yield* prunedPaths;
     }),
     hosts: hosts.size + addresses.size + prunedNetworks.size > 0,
     ranges: ranges.size + fullyPrunedNetworks.size > 0,
@@ -90,19 +92,19 @@ export async function makePlan(
   };
   const actual = await readActualState(scope, session);
   const planner = new HostPlanner(desired, actual, { prune: prunedNetworks, takesOver: options.takesOver });
-  const records = [...planner.plan(), ...planRanges(desired, actual, fullyPrunedNetworks)];
-  const dataAt = await planData(desired, actual, paths, session);
-  const stepsAt = (depth: number) => withData(records, dataAt(depth));
+  const recordSteps = [...planner.plan(), ...planRanges(desired, actual, fullyPrunedNetworks)];
+  const dataStepsAt = await planData(desired, actual, prunedPaths, session);
+  const stepsAt = (depth: number) => mergeSteps(recordSteps, dataStepsAt(depth));
   // The changes of the data are grouped by branches with two segments, such as /nodes/web-1.
   let steps = stepsAt(2);
   // Groups of whole top-level branches, such as /nodes, need fewer operations and conditions, which may let the plan
   // fit one write.
-  if (!fitsOneWrite(steps) && fitsOneWrite(records)) {
-    const coarse = stepsAt(1);
-    if (fitsOneWrite(coarse)) steps = coarse;
+  if (!fitsOneWrite(steps) && fitsOneWrite(recordSteps)) {
+    const coarseSteps = stepsAt(1);
+    if (fitsOneWrite(coarseSteps)) steps = coarseSteps;
   }
   const batches = partsOf(steps).map((part, i, all) =>
-    batchPart(part, session, followsPart(all[i - 1] ?? [])),
+    batchPart(part, session, conditionAfterPart(all[i - 1] ?? [])),
   );
   const { written, removed } = planNetworks(desired, actual, fullyPrunedNetworks, session);
   return {
@@ -113,12 +115,13 @@ export async function makePlan(
 }
 
 /**
- * Makes one batch of the steps. `order` is a condition that holds once the previous part is written; see `followsPart`.
+ * Makes one batch of the steps. `afterPrevious` is a condition that holds once the previous part is written; see
+ * `conditionAfterPart`.
  */
 function batchPart(
   steps: readonly Step[],
   session: ManageSession,
-  order: BatchCondition | null = null,
+  afterPrevious: BatchCondition | null = null,
 ): Part {
   const { client, signal } = session;
   const send = (version: number, ...more: BatchCondition[]) => {
@@ -128,12 +131,12 @@ function batchPart(
   return {
     differences: steps.flatMap((step) => step.differences),
     send,
-    ...(order !== null && { sendEarly: (version) => send(version, order) }),
+    ...(afterPrevious !== null && { sendEarly: (version) => send(version, afterPrevious) }),
     preview: (reach) =>
       client.dryRun.batch({ do: steps.flatMap((step) => step.operations) }, { signal, reach, brief: true }),
     split(position) {
-      const owners = steps.flatMap((step) => step.operations.map(() => step));
-      const refused = (steps.length === 1 ? steps[0] : owners[position ?? -1]) ?? null;
+      const stepByOperation = steps.flatMap((step) => step.operations.map(() => step));
+      const refused = (steps.length === 1 ? steps[0] : stepByOperation[position ?? -1]) ?? null;
       const others = steps.filter((step) => step !== refused);
       return { refused, rest: refused === null || others.length === 0 ? null : batchPart(others, session) };
     },
@@ -163,12 +166,12 @@ function expectUsableSessions({ hosts, networks, locations }: DesiredState): voi
  * Merges the steps of the records and of the data. A new host shares a step with its data, so that it never reads an
  * empty `/self`.
  */
-function withData(records: readonly Step[], data: Map<string, Step[]>): Step[] {
-  const steps = records.map((step) => {
-    const path = step.creates === undefined ? '' : dataPathOf(step.creates);
+function mergeSteps(recordSteps: readonly Step[], data: Map<string, Step[]>): Step[] {
+  const steps = recordSteps.map((step) => {
+    const path = step.createdHost === undefined ? '' : dataPathOf(step.createdHost);
     const stepsOfHostData = data.get(path);
     const last = stepsOfHostData?.at(-1)?.phase === PHASE.data ? stepsOfHostData.pop() : undefined;
-    return last === undefined ? step : joined(step, last);
+    return last === undefined ? step : joinSteps(step, last);
   });
   return [...[...data.values()].flat(), ...steps];
 }
@@ -180,14 +183,14 @@ function planRanges(desired: DesiredState, actual: ActualState, prune: ReadonlyS
     ...ranges.keys(),
     ...[...actual.ranges.keys()].filter((one) => prune.has(networkNameOf(one))),
   ]);
-  // A longer prefix can restrict some addresses of a shorter one. It comes first, so that a new shorter prefix does not
-  // serve those addresses between two writes.
-  const bitsOf = (range: string) => Number(range.split(/[/@]/)[1]);
+  // A longer prefix can restrict some addresses of a shorter one. It comes first: if a new 10.0.0.0/16 were written
+  // before a stricter 10.0.8.0/24, it would serve the addresses of the /24 between the two writes.
+  const prefixLengthOf = (range: string) => Number(range.split(/[/@]/)[1]);
   return [...names]
-    .sort((a, b) => bitsOf(b) - bitsOf(a))
+    .sort((a, b) => prefixLengthOf(b) - prefixLengthOf(a))
     .flatMap((range) => {
       const [found, wanted] = [actual.ranges.get(range), ranges.get(range)];
-      if (wanted === undefined) desired.expectRead(`/ranges/${range}`, `the range ${range}`);
+      if (wanted === undefined) desired.expectSafeToPrune(`/ranges/${range}`, `the range ${range}`);
       const grant = found === undefined ? null : grantOf(found);
       const plan = planRange(
         { range, grant, version: VERSION_PLACEHOLDER },
@@ -202,7 +205,7 @@ function planRanges(desired: DesiredState, actual: ActualState, prune: ReadonlyS
     });
 }
 
-/** A batch can't contain the settings of networks, so each is a write of its own. */
+/** A batch can't contain the settings of networks, so each network is a write of its own. */
 function planNetworks(
   desired: DesiredState,
   actual: ActualState,
@@ -217,7 +220,7 @@ function planNetworks(
     const after = { ...before, ...wanted };
     const differences = networkDifferences(name, found ? before : null, wanted ? after : null);
     if (differences.length === 0) continue;
-    if (wanted === undefined) desired.expectRead(`/networks/${name}`, `the settings of ${name}`);
+    if (wanted === undefined) desired.expectSafeToPrune(`/networks/${name}`, `the settings of ${name}`);
     const split = () => ({ refused: { differences, subject: `networks/${name}` }, rest: null });
     const options = (version: number) => ({ onlyIf: found ? { version } : ('absent' as const), signal });
     const preview = (reach?: boolean) =>

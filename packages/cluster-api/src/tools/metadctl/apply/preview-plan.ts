@@ -19,14 +19,14 @@ export interface PlanPreview {
   readonly changes: readonly Difference[];
   readonly warnings: readonly string[];
   /** The warnings exactly as the node worded them. The writes return them again, and they must not be printed twice. */
-  readonly reported: readonly string[];
+  readonly nodeWarnings: readonly string[];
   /** Which guests the plan affects, and how their access changes. */
   readonly reachReport: ReachReport;
 }
 
 /**
- * Lets the cluster preview each part of a plan, and returns all changes and warnings. Throws one CommandError that
- * lists the refusals, each with its source location in the files.
+ * Lets the cluster preview each part of a plan, and returns all changes and warnings. A part is one write. Throws one
+ * CommandError that lists the refusals, each with its source location in the files.
  */
 export async function previewPlan(
   plan: Plan,
@@ -34,11 +34,12 @@ export async function previewPlan(
   flags: WriteFlags,
 ): Promise<PlanPreview> {
   const { parts } = plan;
-  const boot = checkBootFiles(desired, plan);
+  const bootFindings = checkBootFiles(desired, plan);
   const changes = parts.flatMap((part) => part.differences);
-  let listedPlaces: Set<string> | undefined;
-  const reported = new Set<string>();
-  const runner = new PreviewRunner(desired.locations, flags, boot.refusals);
+  // The path or label of each change so far. It is built only if a preview lists changes.
+  let listedLabels: Set<string> | undefined;
+  const nodeWarnings = new Set<string>();
+  const runner = new PreviewRunner(desired.locations, flags, bootFindings.refusals);
   let reachReport: ReachReport = {};
   const show = partProgress('checking');
   let nextPreview: Promise<WritePreview | null> | undefined;
@@ -47,25 +48,28 @@ export async function previewPlan(
       if (runner.hasTooManyRefusals) break;
       show(i, parts.length);
       // Sends the next part early, so that the node can parse it while it previews the current part.
-      const [asking, next] = [nextPreview ?? runner.ask(part), parts[i + 1]];
+      const [pendingPreview, next] = [nextPreview ?? runner.ask(part), parts[i + 1]];
       nextPreview = next && markHandled(runner.ask(next));
-      const { preview, warnings } = await runner.run(part, asking, { isFirst: i === 0 });
+      const { preview, warnings } = await runner.run(part, pendingPreview, { isFirst: i === 0 });
       reachReport = joinReachReports(reachReport, preview ?? {});
-      for (const warning of withoutFilledTargets(preview ?? { warnings }, desired)) reported.add(warning);
-      if (flags.dry_run && preview?.undo === false) reported.add(NO_UNDO);
+      for (const warning of withoutFilledTargets(preview ?? { warnings }, desired)) nodeWarnings.add(warning);
+      if (flags.dry_run && preview?.undo === false) nodeWarnings.add(NO_UNDO);
       if (preview === null || preview.changes.length + (preview.records?.length ?? 0) === 0) continue;
-      listedPlaces ??= new Set(changes.map(({ place }) => place));
-      for (const change of unplannedDifferences(listedPlaces, preview)) {
+      listedLabels ??= new Set(changes.map(({ place }) => place));
+      for (const change of unplannedDifferences(listedLabels, preview)) {
         changes.push(change);
-        listedPlaces.add(change.place);
+        listedLabels.add(change.place);
       }
     }
   } finally {
     hideProgress();
   }
   if (runner.refusals.size > 0) throw refusalOf([...runner.refusals].map(printable), runner.exitCode);
-  const warnings = [...boot.warnings, ...[...reported].filter((warning) => !boot.covers(warning))];
-  return { changes, warnings, reported: [...reported], reachReport };
+  const warnings = [
+    ...bootFindings.warnings,
+    ...[...nodeWarnings].filter((warning) => !bootFindings.covers(warning)),
+  ];
+  return { changes, warnings, nodeWarnings: [...nodeWarnings], reachReport };
 }
 
 const MAX_EFFECTS = 20;
@@ -81,8 +85,8 @@ function joinReachReports(one: ReachReport, other: ReachReport): ReachReport {
 }
 
 /**
- * Drops the warnings about empty mapping targets that the plan fills. The node previews each part alone on the present
- * state, so it does not see the data of the other parts.
+ * Drops the warnings that a mapping leads to a path without data, if the plan writes data there. The node previews each
+ * part alone on the present state, so it does not see the data of the other parts.
  */
 function withoutFilledTargets(warned: Warned, { data }: DesiredState): string[] {
   const isFilled = (target: string) => [...data.values.keys()].some((path) => isAtOrBelow(path, target));
@@ -115,6 +119,7 @@ class PreviewRunner {
     return this.#refusedPreviews > MAX_REFUSALS;
   }
 
+  /** Sends the preview of a part. It also asks which guests the part affects, in a dry run or without `--yes`. */
   ask(part: Part): Promise<WritePreview | null> {
     return part.preview(this.#flags.dry_run || !this.#flags.yes);
   }
@@ -125,11 +130,11 @@ class PreviewRunner {
    */
   async run(
     part: Part,
-    asking: Promise<WritePreview | null>,
+    pendingPreview: Promise<WritePreview | null>,
     { isFirst }: { readonly isFirst: boolean },
   ): Promise<PreviewResult> {
     try {
-      return await awaitPreview(asking, this.#flags);
+      return await awaitPreview(pendingPreview, this.#flags);
     } catch (error) {
       const status = statusOf(error);
       if (!(error instanceof Error) || ![400, 409, 413].includes(Number(status))) throw error;
@@ -155,10 +160,10 @@ function locate(error: Error, { differences, subject }: RefusedStep, locations: 
   const reason = withoutOperation(error);
   const { path, file: name } = detailsOf(error) ?? {};
   const written = differences.filter(({ to }) => to !== null);
-  for (const { kind, place, file } of written) {
+  for (const { kind, place: valuePath, file } of written) {
     if (file !== undefined && file.name === name)
       return locations.locateFile({ folder: `${CLOUD_INIT}/${file.host}`, name }, reason);
-    if (kind === 'data' && place === path) return locations.locate(place, reason);
+    if (kind === 'data' && valuePath === path) return locations.locate(valuePath, reason);
   }
   if (subject !== undefined) return locations.locate(subject, reason);
   // Data are refused only for their size, so the largest value is the likeliest cause.

@@ -8,6 +8,9 @@ import type { Difference } from '../../shared/differences.ts';
  * The order in which steps are written: removals, changes of mappings and rules (`access`), data, and last the new
  * hosts and addresses that restrict nobody. If a plan stops midway, this order exposes nothing. No client reads new
  * data while it still has its old rules, and no client's new rules show it data that were to be removed.
+ *
+ * A new host restricts nobody if it takes no address from another owner, and forbids nothing to an address that a range
+ * serves so far.
  */
 export const PHASE = { removal: 0, access: 1, data: 2, addition: 3 } as const;
 
@@ -20,8 +23,8 @@ export interface Step {
    * none.
    */
   readonly subject?: string;
-  /** The name of the host that the step creates. Set only if the new host restricts nobody. */
-  readonly creates?: string;
+  /** The name of the host that the step creates. Set only in the phase `addition`. */
+  readonly createdHost?: string;
   /** The conditions describe the state after the earlier steps. `batchOf` fills in their versions. */
   readonly conditions: readonly BatchCondition[];
   readonly operations: readonly (BatchOperation | BatchPatch)[];
@@ -39,23 +42,27 @@ export const VERSION_PLACEHOLDER = 0;
 /** The maximum number of conditions in a batch, and of operations. */
 const MAX_ITEMS = 1000;
 /** The limits for a plan that is a single write: the default limits of a node, with a margin for the conditions. */
-const ONE_WRITE: WriteLimits = { conditions: MAX_ITEMS, values: 100_000, bytes: 7 * 1024 * 1024 };
+const SINGLE_WRITE_LIMITS: WriteLimits = { conditions: MAX_ITEMS, values: 100_000, bytes: 7 * 1024 * 1024 };
 /**
  * The limits for each part of a larger plan. A part is small enough not to delay other writers, and leaves one
- * condition free for `followsPart`.
+ * condition free for `conditionAfterPart`.
  */
-export const ONE_PART: WriteLimits = { conditions: MAX_ITEMS - 1, values: 20_000, bytes: 2 * 1024 * 1024 };
+export const PART_LIMITS: WriteLimits = { conditions: MAX_ITEMS - 1, values: 20_000, bytes: 2 * 1024 * 1024 };
 
 export function fitsOneWrite(steps: readonly Step[]): boolean {
-  return steps.length <= MAX_ITEMS && pack(steps, ONE_WRITE).length <= 1;
+  return steps.length <= MAX_ITEMS && pack(steps, SINGLE_WRITE_LIMITS).length <= 1;
 }
 
 /** Orders the steps, and divides them into writes. */
 export function partsOf(steps: readonly Step[]): Step[][] {
   const ordered = steps.toSorted((a, b) => a.phase - b.phase);
-  return pack(ordered, fitsOneWrite(steps) ? ONE_WRITE : ONE_PART);
+  return pack(ordered, fitsOneWrite(steps) ? SINGLE_WRITE_LIMITS : PART_LIMITS);
 }
 
+/**
+ * Fills one part after another with the steps, in their order. `limits`, `needed` and `used` each hold four amounts:
+ * conditions, operations, written values and bytes.
+ */
 function pack(steps: readonly Step[], budget: WriteLimits): Step[][] {
   const limits = [budget.conditions, MAX_ITEMS, budget.values, budget.bytes];
   const parts: Step[][] = [];
@@ -64,8 +71,8 @@ function pack(steps: readonly Step[], budget: WriteLimits): Step[][] {
     const { conditions, operations, differences } = step;
     // The log entry stores each value with its full path, and the node lets an entry be twice as large as a request. So
     // the paths count half.
-    const paths = differences.reduce((sum, { place }) => sum + place.length, 0);
-    const bytes = Buffer.byteLength(JSON.stringify([conditions, operations])) + paths / 2;
+    const pathBytes = differences.reduce((sum, { place: path }) => sum + path.length, 0);
+    const bytes = Buffer.byteLength(JSON.stringify([conditions, operations])) + pathBytes / 2;
     const needed = [
       conditions.length,
       operations.length,
@@ -103,8 +110,8 @@ export function batchOf(part: readonly Step[], version: number): Batch<BatchOper
  * Returns null unless the part only adds. Another writer could create that host, and the next part could then be
  * written first. That is harmless after a part that only adds, but not after one that restricts access.
  */
-export function followsPart(part: readonly Step[]): BatchCondition | null {
-  const host = part.findLast(({ creates }) => creates !== undefined)?.creates;
+export function conditionAfterPart(part: readonly Step[]): BatchCondition | null {
+  const host = part.findLast(({ createdHost }) => createdHost !== undefined)?.createdHost;
   if (host === undefined || part.some(({ phase }) => phase !== PHASE.addition)) return null;
   return { tree: 'host', path: `/${host}`, present: true };
 }
@@ -118,7 +125,8 @@ export function unchanged(
   return exists ? { tree, path, version: VERSION_PLACEHOLDER } : { tree, path, absent: true };
 }
 
-export function joined(first: Step, second: Step): Step {
+/** Makes one step of two. It has the phase and the subject of the first. */
+export function joinSteps(first: Step, second: Step): Step {
   return {
     ...first,
     differences: [...first.differences, ...second.differences],

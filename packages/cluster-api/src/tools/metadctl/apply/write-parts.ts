@@ -13,8 +13,8 @@ const MAX_ATTEMPTS = 5;
 type Outcome = PromiseSettledResult<WriteResult>;
 
 /**
- * Writes the parts of a plan in order. Where the plan allows it, the next part is sent while the node still writes the
- * previous one.
+ * Writes the parts of a plan in order. Each part is one atomic write. Where the plan allows it, the next part is sent
+ * while the node still writes the previous one.
  *
  * Each part has the condition that its paths are unchanged since the plan was made. That can fail (412) without a real
  * conflict: somebody has changed a neighbouring value, or the cluster's history no longer reaches back that far. So the
@@ -28,21 +28,21 @@ export async function writeParts(
   const results: WriteResult[] = [];
   const show = partProgress('writing');
   let { version } = approved;
-  let left = approved.parts;
+  let remaining = approved.parts;
   let nextSending: Promise<Outcome> | undefined;
   try {
-    for (let attempts = 0; left[0] !== undefined; ) {
-      show(results.length, results.length + left.length);
+    for (let attempts = 0; remaining[0] !== undefined; ) {
+      show(results.length, results.length + remaining.length);
       const wasSentEarly = nextSending !== undefined;
-      const sending = nextSending ?? outcomeOf(left[0].send(version));
-      nextSending = left[1]?.sendEarly && outcomeOf(left[1].sendEarly(version));
+      const sending = nextSending ?? outcomeOf(remaining[0].send(version));
+      nextSending = remaining[1]?.sendEarly && outcomeOf(remaining[1].sendEarly(version));
       const outcome = await sending;
       if (outcome.status === 'fulfilled') {
         results.push(outcome.value);
         // If this write got the very next version, nobody else has written in between. The rest of the plan is then
         // also true for this version.
         if (outcome.value.version === version + 1) version += 1;
-        [left, attempts] = [left.slice(1), 0];
+        [remaining, attempts] = [remaining.slice(1), 0];
         continue;
       }
       const next = await nextSending;
@@ -54,7 +54,7 @@ export async function writeParts(
       const plan = ++attempts < MAX_ATTEMPTS ? await replan() : null;
       if (plan === null || !hasOnlyApprovedChanges(plan, approved))
         throw new CommandError('somebody else has changed a part of the plan meanwhile', EXIT.conflict);
-      [version, left] = [plan.version, plan.parts];
+      [version, remaining] = [plan.version, plan.parts];
     }
     return results;
   } catch (error) {
@@ -71,13 +71,15 @@ async function outcomeOf(writing: Promise<WriteResult>): Promise<Outcome> {
 
 /** Whether each change of `plan` is also a change of `approved`. */
 function hasOnlyApprovedChanges(plan: Plan, approved: Plan): boolean {
-  const seen = Map.groupBy(
+  const approvedByLabel = Map.groupBy(
     approved.parts.flatMap((part) => part.differences),
     ({ place }) => place,
   );
   const textOf = ({ from, to }: Difference) => JSON.stringify([from, to]);
   return plan.parts.every(({ differences }) =>
-    differences.every((one) => seen.get(one.place)?.some((other) => textOf(other) === textOf(one))),
+    differences.every((one) =>
+      approvedByLabel.get(one.place)?.some((other) => textOf(other) === textOf(one)),
+    ),
   );
 }
 

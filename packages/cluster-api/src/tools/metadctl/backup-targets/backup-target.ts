@@ -20,11 +20,12 @@ export interface TargetFile {
 export interface BackupTarget {
   /** An absolute path or a URL. It ends in `/`. */
   readonly location: string;
-  /** Lists the files whose names start with `beginning`. */
-  list(beginning: string): Promise<TargetFile[]>;
+  /** Lists the files whose names start with `namePrefix`. */
+  list(namePrefix: string): Promise<TargetFile[]>;
   /**
-   * Stores a file, and resolves to its size. The file appears completely and durably, or not at all. Voters rely on
-   * that when they back up to one target without a lock.
+   * Stores a file, and resolves to its size. The file appears completely and durably, or not at all. So several
+   * metadctl processes can back up to one target without a lock, as they do when a timer runs one on each voter's
+   * machine.
    */
   store(name: string, content: AsyncIterable<Uint8Array>): Promise<number>;
   /** A missing file is no error. */

@@ -40,9 +40,9 @@ export class Bucket implements BackupTarget {
     this.#server = { settings: readS3Settings(bucket, process.env), signal };
   }
 
-  async list(beginning: string): Promise<TargetFile[]> {
+  async list(namePrefix: string): Promise<TargetFile[]> {
     const failure = `cannot list ${this.location}`;
-    const first = { 'list-type': '2', prefix: this.#prefix + beginning, delimiter: '/' };
+    const first = { 'list-type': '2', prefix: this.#prefix + namePrefix, delimiter: '/' };
     const files: TargetFile[] = [];
     let query: Readonly<Record<string, string>> = first;
     for (let pages = 0; pages < MAX_PAGES; pages += 1) {
@@ -60,14 +60,14 @@ export class Bucket implements BackupTarget {
     );
   }
 
-  #filesIn(page: string, beginning: string): TargetFile[] {
+  #filesIn(page: string, keyPrefix: string): TargetFile[] {
     return page
       .split('<Contents>')
       .slice(1)
       .flatMap((item) => {
         const [key = ''] = textsIn(item, 'Key');
         const name = key.slice(this.#prefix.length);
-        const isDirectChild = key.startsWith(beginning) && !name.includes('/');
+        const isDirectChild = key.startsWith(keyPrefix) && !name.includes('/');
         return isDirectChild ? [{ name, bytes: Number(textsIn(item, 'Size')[0] ?? 0) }] : [];
       });
   }

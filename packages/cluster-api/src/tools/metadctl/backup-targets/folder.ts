@@ -24,10 +24,10 @@ export class Folder implements BackupTarget {
     createDirectory(resolve(this.location), 'the folder');
   }
 
-  list(beginning: string): Promise<TargetFile[]> {
+  list(namePrefix: string): Promise<TargetFile[]> {
     const read = async () =>
       (await readdir(this.location))
-        .filter((name) => name.startsWith(beginning))
+        .filter((name) => name.startsWith(namePrefix))
         .flatMap((name) => {
           // A backup that runs on another machine may have pruned the file meanwhile.
           const stats = statSync(this.location + name, { throwIfNoEntry: false });

@@ -22,7 +22,7 @@ export interface StoredBackup extends TargetFile {
 /** Stands for the id of a cluster that has none. */
 export const UNKNOWN_CLUSTER = 'unknown';
 
-const BEGINNING = 'metad-';
+const NAME_PREFIX = 'metad-';
 const NAME =
   /^metad-([\w-]{1,64})-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-v(\d{1,16})-[\da-f]{8}(-local)?\.backup\.gz(\.age)?$/;
 
@@ -42,7 +42,7 @@ export function backupNameOf(
   { time, isLocal, isEncrypted }: Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted'>,
 ): string {
   const stamp = new Date(time).toISOString().replace(/[-:]|\.\d+/g, '');
-  const stem = `${BEGINNING}${cluster ?? UNKNOWN_CLUSTER}-${stamp}-v${version}-${checksum.slice(0, 8)}`;
+  const stem = `${NAME_PREFIX}${cluster ?? UNKNOWN_CLUSTER}-${stamp}-v${version}-${checksum.slice(0, 8)}`;
   return `${stem}${isLocal ? '-local' : ''}.backup.gz${isEncrypted ? '.age' : ''}`;
 }
 
@@ -66,7 +66,7 @@ export async function listBackups(
   target: Pick<BackupTarget, 'list'>,
   cluster?: string,
 ): Promise<StoredBackup[]> {
-  const files = await target.list(cluster === undefined ? BEGINNING : `${BEGINNING}${cluster}-`);
+  const files = await target.list(cluster === undefined ? NAME_PREFIX : `${NAME_PREFIX}${cluster}-`);
   return files
     .flatMap((file) => parseBackupName(file) ?? [])
     .filter((backup) => cluster === undefined || backup.cluster === cluster)

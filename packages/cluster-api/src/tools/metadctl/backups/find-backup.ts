@@ -10,20 +10,22 @@ import type { ProgramOptions } from '../framework/manage-command.ts';
 import { decrypterFor } from './age-encryption.ts';
 import { isFuture, listBackups, newestOf, parseBackupName, type StoredBackup } from './catalogue.ts';
 
-// Resolves the arguments of `restore`, `verify` and `backups`. An argument names either one backup, or a backup target
-// (a folder or an S3 prefix). For `restore` and `verify`, a target stands for its newest backup.
+// Resolves the arguments of `restore`, `verify` and `backups`. A source is such an argument, as the user typed it. It
+// names either one backup, or a backup target: a folder or an S3 prefix to which `metadctl backup` writes. For `restore`
+// and `verify`, a target stands for its newest backup. The result is a `BackupInput`, which says how to read one backup.
 
 /** The flags of the commands that read backups. */
 export interface BackupSourceFlags {
-  /** Files with private keys of age. */
+  /** `--identity`: the files with the private keys that decrypt backups, in the format of the encryption tool `age`. */
   readonly identity?: readonly string[];
-  /** The id of a cluster, or its beginning. */
+  /** The id of a cluster, or a prefix of the id. */
   readonly cluster?: string;
 }
 
-/** A URL that ends like this names an object. Any other names a prefix. */
+/** A URL that ends like this names one S3 object. Any other URL names a prefix. */
 export const OBJECT_URL = /^(.+:\/\/.+\/)([^/]+\.(?:backup|gz|age))$/;
 
+/** Returns the backup target at a URL or a path. */
 export function targetAt(text: string, { interruption }: Pick<ProgramOptions, 'interruption'>): BackupTarget {
   return isUrl(text) ? new Bucket(text, interruption()) : new Folder(text);
 }
@@ -47,8 +49,8 @@ export function isBackupFolder(path: string, { identity, cluster }: BackupSource
   }
 }
 
-/** Reads the private keys, and returns a function that finds the backup which an argument stands for. */
-export async function inputFinder(
+/** Reads the private keys, and returns a function that finds the backup which a source stands for. */
+export async function backupFinder(
   sources: readonly string[],
   { identity = [], cluster }: BackupSourceFlags,
   options: ProgramOptions,
@@ -82,9 +84,9 @@ export async function inputFinder(
   };
 }
 
-/** Returns the backups of the clusters whose ids start with `beginning`. */
-export function ofCluster(backups: readonly StoredBackup[], beginning = ''): StoredBackup[] {
-  return backups.filter(({ cluster }) => cluster.startsWith(beginning.toLowerCase()));
+/** Returns the backups of the clusters whose ids start with `idPrefix`. */
+export function ofCluster(backups: readonly StoredBackup[], idPrefix = ''): StoredBackup[] {
+  return backups.filter(({ cluster }) => cluster.startsWith(idPrefix.toLowerCase()));
 }
 
 const MAX_LISTED_CLUSTERS = 10;

@@ -2,7 +2,7 @@ import type { NodeId } from '@metad/raft-core';
 import { inputName } from '../../../common/backup-streams/backup-input.ts';
 import { ONE_RESTORE_ADVICE, restoreFrom } from '../../../server/for-tools.ts';
 import type { ProgramOptions } from '../framework/manage-command.ts';
-import { type BackupSourceFlags, inputFinder } from './find-backup.ts';
+import { type BackupSourceFlags, backupFinder } from './find-backup.ts';
 
 export interface RestoreFlags extends BackupSourceFlags {
   readonly data_dir: string;
@@ -15,8 +15,8 @@ export interface RestoreFlags extends BackupSourceFlags {
 export async function restore(source: string, flags: RestoreFlags, options: ProgramOptions): Promise<void> {
   const { data_dir, id, advertise_cluster, keep_sessions } = flags;
   const { print } = options;
-  const findInput = await inputFinder([source], flags, options);
-  const input = await findInput(source);
+  const findBackup = await backupFinder([source], flags, options);
+  const input = await findBackup(source);
   const restored = await restoreFrom(input, {
     dataDir: data_dir,
     node: id,

@@ -14,7 +14,7 @@ import {
   formatMembers,
   table,
 } from './describe-content.ts';
-import { type BackupSourceFlags, inputFinder, isBackupFolder } from './find-backup.ts';
+import { type BackupSourceFlags, backupFinder, isBackupFolder } from './find-backup.ts';
 
 /**
  * Reads backups or one data directory completely, and prints what they contain. Several backups must be of the same cluster
@@ -26,11 +26,11 @@ export async function verify(
   options: ProgramOptions,
 ): Promise<void> {
   const { print } = options;
-  const findInput = await inputFinder(paths, flags, options);
+  const findBackup = await backupFinder(paths, flags, options);
   const backups: VerifiedBackup[] = [];
   for (const path of paths) {
     if (!isDirectory(path) || isBackupFolder(path, flags)) {
-      const input = await findInput(path);
+      const input = await findBackup(path);
       const report = { name: inputName(input.path), isCompared: paths.length > 1, print };
       backups.push(await withBackupFile(input, (file) => verifyFile(file, report)));
     } else if (paths.length === 1) verifyDirectory(path, print);

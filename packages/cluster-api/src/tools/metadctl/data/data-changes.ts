@@ -59,9 +59,13 @@ export function planBlindWrite(path: string, values: Values): PlannedWrite {
 type Session = Pick<ManageSession, 'client' | 'signal'>;
 
 /**
- * Plans one batch for all changes. The batch also deletes the values that it would hide or uncover. A batch that
- * removes something fails if the content has changed since it was read. `requiresUnchanged` gives that condition to any
- * other batch, too.
+ * Plans one batch for all changes. `content` is the data that were read at a path which contains all changes.
+ *
+ * The batch also deletes the values that it would hide ("cover") or uncover. Adding /a/b deletes an existing value at
+ * /a. Removing the last value below /a deletes a hidden value at /a.
+ *
+ * A batch that removes something fails if the content has changed since it was read. With `requiresUnchanged`, a batch
+ * that only adds or changes values fails then, too.
  */
 export async function planChanges(
   changes: readonly PathChange[],
@@ -91,7 +95,8 @@ export async function planChanges(
     warnings: uncovered.warnings,
     batch: {
       if: [...(needsCondition ? [{ path, version }] : []), ...covered.conditions, ...uncovered.conditions],
-      do: operations.length <= MAX_OPERATIONS ? operations : rewrite(content, differences, deleted),
+      do:
+        operations.length <= MAX_OPERATIONS ? operations : replaceWholeContent(content, differences, deleted),
     },
   };
 }
@@ -102,27 +107,28 @@ async function findCovered(
   { path, values }: Content,
   { client, signal }: Session,
 ) {
-  const earlier = values.size > 0 ? values : await valueAbove(client, path, signal);
+  // If the path has no content, a value at one of its ancestors may be in the way. That value needs its own condition.
+  const existing = values.size > 0 ? values : await valueAbove(client, path, signal);
   const { version } = client;
   const removed = new Set(changes.filter(({ to }) => to === null).map(({ place }) => place));
   const added = changes.filter(({ from }) => from === null).map(({ place }) => place);
-  const covered = [...branchesAbove(added)].filter((above) => earlier.has(above) && !removed.has(above));
+  const covered = [...branchesAbove(added)].filter((above) => existing.has(above) && !removed.has(above));
   return {
-    differences: covered.map((above) => dataDifference(above, { from: earlier.get(above), to: null })),
+    differences: covered.map((above) => dataDifference(above, { from: existing.get(above), to: null })),
     conditions: values.size > 0 ? [] : covered.map((above) => ({ path: above, version })),
   };
 }
 
 /** Replaces the whole content at once, for changes that would need more operations than a batch allows. */
-function rewrite(
+function replaceWholeContent(
   { path, values }: Content,
   differences: readonly Difference[],
   deleted: readonly string[],
 ): BatchOperation[] {
   const after = new Map(values);
-  for (const { place, to } of differences) {
-    if (to === null) after.delete(place);
-    else after.set(place, String(to));
+  for (const { place: leaf, to } of differences) {
+    if (to === null) after.delete(leaf);
+    else after.set(leaf, String(to));
   }
   const above = deleted.filter((branch) => !isAtOrBelow(branch, path));
   return [...above.map(deletionOf), replacementOf({ path, after })];

@@ -58,7 +58,7 @@ export class DesiredState {
   /** The addresses that a table lists for several machines. None of the table's hosts gets them. */
   readonly sharedAddresses = new Set<string>();
   /** By path: the text of a cell before it was trimmed. If the cluster has this value, it already matches the table. */
-  readonly untrimmed = new Map<string, string>();
+  readonly untrimmedCells = new Map<string, string>();
   /** By address: the source location (`FILE:LINE`) of a skipped row that lists it. */
   readonly leftOut = new Map<string, string>();
   /**
@@ -68,15 +68,15 @@ export class DesiredState {
   readonly unread = new Map<string, string>();
 
   /**
-   * Guards a removal by `--prune`. Throws a CommandError if `part` may be missing only because its file is empty or was
-   * skipped. `what` names the removed thing in the message.
+   * Guards a removal by `--prune`. Throws a CommandError if the files may lack `statePath` (a key as in `unread`) only
+   * because its file is empty or was skipped. `label` names the removed thing in the message.
    */
-  expectRead(part: string, what: string): void {
-    for (let up = this.unread.size === 0 ? null : part; up !== null; up = parentOf(up))
+  expectSafeToPrune(statePath: string, label: string): void {
+    for (let up = this.unread.size === 0 ? null : statePath; up !== null; up = parentOf(up))
       if (this.unread.has(up))
         throw new CommandError(
           printable(
-            `${this.unread.get(up)}, so --prune would remove ${what}; correct that, or move it away if the removal is meant`,
+            `${this.unread.get(up)}, so --prune would remove ${label}; correct that, or move it away if the removal is meant`,
           ),
           EXIT.conflict,
         );

@@ -228,7 +228,7 @@ class RowReader {
   }
 
   #addData(name: string, { line, cells }: Row): void {
-    const { data, untrimmed, locations } = this.#desired;
+    const { data, untrimmedCells, locations } = this.#desired;
     for (const at of this.#columns.data) {
       const cell = cells[at] ?? '';
       const value = cellText(cell);
@@ -236,7 +236,7 @@ class RowReader {
       if (value === '' || data.values.get(path) === value) continue;
       const problem = data.set(path, value);
       if (problem !== null) this.#fail(line, problem);
-      if (unescapeFormula(cell) !== value) untrimmed.set(path, unescapeFormula(cell));
+      if (unescapeFormula(cell) !== value) untrimmedCells.set(path, unescapeFormula(cell));
       if (DITTO.test(value))
         this.#warn(
           'have a ditto mark',

@@ -60,8 +60,8 @@ export function contentText(content: Content | undefined): string {
 /** Returns " below BRANCH" for the deepest branch that contains all differences, or an empty text if there is none. */
 function describeCommonBranch(differences: readonly Difference[]): string {
   let branch = differences[0]?.place ?? '';
-  for (const { place } of differences)
-    while (branch !== '' && !place.startsWith(`${branch}/`))
+  for (const { place: path } of differences)
+    while (branch !== '' && !path.startsWith(`${branch}/`))
       branch = branch.slice(0, Math.max(0, branch.lastIndexOf('/')));
   return branch.includes('/') ? ` below ${printable(branch)}` : '';
 }

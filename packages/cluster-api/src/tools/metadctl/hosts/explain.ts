@@ -10,7 +10,7 @@ import {
   reasonOf,
 } from '../../shared/explanation.ts';
 import { type Grant, grantOf, isEmpty, targetsOf } from '../../shared/grant.ts';
-import { type Client, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
+import { type AddressGrant, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import {
@@ -33,9 +33,9 @@ export function explainCommand(options: ProgramOptions): Command {
     .argument('[path]', 'Path that the host reads. Default: everything that it may see')
     .action((name: string, path: string | undefined, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {
-        const { host, clients } = expectAddress(await selectHost(name, session));
+        const { host, addressGrants } = expectAddress(await selectHost(name, session));
         const views: ClientView[] = [];
-        for (const one of clients) views.push(await readView(host, one, path, session));
+        for (const one of addressGrants) views.push(await readView(host, one, path, session));
         if (session.output === 'value') for (const view of views) warnOfRefusals(view, session);
         session.show(
           views.flatMap(({ explanations }) => explanations),
@@ -66,14 +66,15 @@ export async function addressToAsk(text: string, session: ManageSession): Promis
 async function findAddress(text: string, session: ManageSession): Promise<string | undefined> {
   const address = canonicalClient(text);
   if (address !== null && !address.includes('@')) return address;
-  const { clients } = expectAddress(await selectHost(text, session));
-  const first = clients[0]?.address;
-  if (grantsDiffer(clients)) session.warn(`the addresses of ${text} differ; this is what ${first} sees`);
+  const { addressGrants } = expectAddress(await selectHost(text, session));
+  const first = addressGrants[0]?.address;
+  if (grantsDiffer(addressGrants))
+    session.warn(`the addresses of ${text} differ; this is what ${first} sees`);
   return first;
 }
 
 function expectAddress(selected: SelectedHost): SelectedHost {
-  if (selected.clients.length > 0) return selected;
+  if (selected.addressGrants.length > 0) return selected;
   const name = printable(selected.host.name ?? '');
   throw new CommandError(
     `${name} has no address; give it one with metadctl host add ${name} ADDRESS`,
@@ -95,16 +96,16 @@ interface ClientView {
 
 async function readView(
   { name }: Host,
-  hostClient: Client,
+  addressGrant: AddressGrant,
   path: string | undefined,
   { client, signal }: ManageSession,
 ): Promise<ClientView> {
   const ask = (at: string) =>
-    client.explain({ ip: hostClient.address, path: at, limit: MAX_VALUES }, { signal });
+    client.explain({ ip: addressGrant.address, path: at, limit: MAX_VALUES }, { signal });
   const first = await ask(path ?? '/self');
   const { range = null } = first;
   const rangeState = range === null ? null : await client.ranges.get(range, { signal });
-  const grant = rangeState?.found ? grantOf(rangeState.value) : hostClient;
+  const grant = rangeState?.found ? grantOf(rangeState.value) : addressGrant;
   const allowed = allowedOutsideSelf(grant);
   const explanations = [first];
   for (const one of path === undefined ? allowed : []) {
@@ -115,7 +116,7 @@ async function readView(
   }
   const coversAll = [...targetsOf(grant), ...allowed].includes('/');
   const hidesRest = path === undefined && !coversAll;
-  return { name, address: hostClient.address, range, grant, explanations, hidesRest };
+  return { name, address: addressGrant.address, range, grant, explanations, hidesRest };
 }
 
 function visiblePaths({ explanations }: ClientView): string[] {

@@ -2,7 +2,7 @@ import type { HostListOptions } from '@metad/metad-api/client';
 import { canonicalClient } from '@metad/metad-api/internal';
 import type { Grant, Target } from '../../shared/grant.ts';
 import {
-  type Client,
+  type AddressGrant,
   exists,
   type Host,
   hostOf,
@@ -16,16 +16,16 @@ import { needsUpgrade, nullBelowLevel3 } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
 // Finds the host that a command's argument refers to: by its name, its id or one of its addresses. A host is the
-// cluster's record of a machine. A `Client` is an address with its grant (its mapping and access rules). Below feature
-// level 3 there are no host records, so a host is put together from the mappings that lead to /nodes/NAME.
+// cluster's record of a machine. An `AddressGrant` is an address with its grant (its mapping and access rules). Below
+// feature level 3 there are no host records, so a host is put together from the mappings that lead to /nodes/NAME.
 
 /**
- * The host that an argument refers to. If the argument was an address, `clients` has only that address. Otherwise it
- * has all addresses of the host.
+ * The host that an argument refers to. If the argument was an address, `addressGrants` has only that address. Otherwise
+ * it has all addresses of the host.
  */
 export interface SelectedHost {
   readonly host: Host;
-  readonly clients: readonly Client[];
+  readonly addressGrants: readonly AddressGrant[];
   readonly isByAddress: boolean;
 }
 
@@ -36,13 +36,17 @@ export async function selectHost(text: string, session: ManageSession): Promise<
   const address = canonicalClient(text);
   if (address !== null) {
     const host = await readOwner(address, session);
-    return { host, clients: host.clients.filter((one) => one.address === address), isByAddress: true };
+    return {
+      host,
+      addressGrants: host.addressGrants.filter((one) => one.address === address),
+      isByAddress: true,
+    };
   }
   const hostByName = await readHost(text, session);
   // The ids that the cluster gives to hosts start with `h-`.
   const mayBeId = !exists(hostByName) && !hostByName.isLegacyCluster && text.startsWith('h-');
   const host = mayBeId ? await findHost({ id: text }, session) : hostByName;
-  if (host !== null && exists(host)) return { host, clients: host.clients, isByAddress: false };
+  if (host !== null && exists(host)) return { host, addressGrants: host.addressGrants, isByAddress: false };
   throw new CommandError(
     `no host is called "${printable(text)}"; metadctl host list shows all hosts`,
     EXIT.notFound,
@@ -97,7 +101,7 @@ async function readHostBelowLevel3(name: string, session: ManageSession): Promis
       parts.push(await readAddressWithoutHost(address, { isLegacyCluster: true }, session));
   return {
     name,
-    clients: parts.flatMap(({ clients }) => clients),
+    addressGrants: parts.flatMap(({ addressGrants }) => addressGrants),
     record: null,
     isLegacyCluster: true,
     conditions: parts.flatMap(({ conditions }) => conditions),

@@ -1,6 +1,6 @@
-import { networkNameOf, ruledGrant } from '@metad/kv-store/internal/host-model';
+import { defaultGrantWithRule, networkNameOf } from '@metad/kv-store/internal/host-model';
 import type { Command } from 'commander';
-import { fromStored, type Grant, grantForNext, isEmpty } from '../../shared/grant.ts';
+import { fromStored, type Grant, grantForNewAddress, isEmpty } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
 import { firstGrant, grantsDiffer, type Host, waitingNetworks } from '../../shared/hosts/host.ts';
 import { planChange } from '../../shared/hosts/host-changes.ts';
@@ -51,38 +51,38 @@ async function planAddition(
   const before = await readHost(name, session);
   expectUsable(flags, before);
   expectSameTenant(flags, before);
-  const hostHasAddress = (address: string) => before.clients.some((client) => client.address === address);
+  const hostHasAddress = (address: string) => before.addressGrants.some((one) => one.address === address);
   const newAddresses = addresses.filter((address) => !flags.take_over || !hostHasAddress(address));
   const owners = await readOwners(newAddresses, flags, session);
   // A grant is the mapping and the access rules of an address. The flags change the grants of all addresses.
   const edit = (grant: Grant) => editGrant(withSeedKey(grant, before, files), flags);
   // A host without any grant starts with the default: it may read its own data. Otherwise a new address starts with the
   // grant that the cluster would give it.
-  const hasNoGrant = before.clients.length === 0 && isEmpty(firstGrant(before));
-  const start = hasNoGrant ? fromStored(ruledGrant(name)) : undefined;
-  const clients = [
-    ...before.clients.map((client) => ({ address: client.address, ...edit(client) })),
+  const hasNoGrant = before.addressGrants.length === 0 && isEmpty(firstGrant(before));
+  const initialGrant = hasNoGrant ? fromStored(defaultGrantWithRule(name)) : undefined;
+  const addressGrants = [
+    ...before.addressGrants.map((one) => ({ address: one.address, ...edit(one) })),
     ...newAddresses.map((address) => ({
       address,
-      ...edit(start ?? grantForNext(before, networkNameOf(address))),
+      ...edit(initialGrant ?? grantForNewAddress(before, networkNameOf(address))),
     })),
   ];
   // A host can be in a network in which it has no address yet, and wait for a DHCP hook there. A write of addresses
   // would remove it from such networks, unless the write lists them.
   const statesNetworks =
     flags.network !== undefined ||
-    (newAddresses.length > 0 && waitingNetworks(before, before.clients).length > 0);
+    (newAddresses.length > 0 && waitingNetworks(before, before.addressGrants).length > 0);
   const network = statesNetworks && [...(flags.network ?? []), ...(before.record?.networks ?? [])];
   const plan = planChange({
     before,
-    clients,
+    addressGrants,
     edit,
-    start,
+    initialGrant,
     owners,
-    settings: settingsOf({ ...flags, ...(network && { network }) }, clients, before),
+    settings: settingsOf({ ...flags, ...(network && { network }) }, addressGrants, before),
     boot: await planBoot(before, files, session),
   });
-  if (!grantsDiffer(clients)) return plan;
+  if (!grantsDiffer(addressGrants)) return plan;
   const warning = `the addresses of ${name} differ, and a new one sees only what all others in its network see; see metadctl host show ${name}`;
   return { ...plan, warnings: [...(plan.warnings ?? []), warning] };
 }

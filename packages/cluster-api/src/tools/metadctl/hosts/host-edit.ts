@@ -1,8 +1,8 @@
 import { networkNameOf } from '@metad/kv-store/internal';
 import { type Command, Option } from 'commander';
-import { type Grant, grantForNext } from '../../shared/grant.ts';
+import { type Grant, grantForNewAddress } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
-import { type Client, grantsDiffer, networksAfterMove } from '../../shared/hosts/host.ts';
+import { type AddressGrant, grantsDiffer, networksAfterMove } from '../../shared/hosts/host.ts';
 import { planChange } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { parseAddress } from '../framework/argument-parsers.ts';
@@ -54,23 +54,23 @@ async function planEdit(
   const copiedGrant = grantToCopy(selected, flags.like);
   const edit = (grant: Grant) => editGrant(withSeedKey(copiedGrant ?? grant, before, files), flags);
   const address = newAddress(selected, flags.address);
-  const clients: Client[] = before.clients.map((client) =>
-    selected.clients.includes(client)
-      ? { address: address ?? client.address, ...edit(client) }
-      : { address: client.address, ...withSeedKey(client, before, files) },
+  const addressGrants: AddressGrant[] = before.addressGrants.map((one) =>
+    selected.addressGrants.includes(one)
+      ? { address: address ?? one.address, ...edit(one) }
+      : { address: one.address, ...withSeedKey(one, before, files) },
   );
-  if (clients.length === 0 && address !== null)
-    clients.push({ address, ...edit(grantForNext(before, networkNameOf(address))) });
+  if (addressGrants.length === 0 && address !== null)
+    addressGrants.push({ address, ...edit(grantForNewAddress(before, networkNameOf(address))) });
   const network = flags.network ?? (address === null ? undefined : networksAfterMove(before, address));
   const plan = planChange({
     before,
-    clients,
+    addressGrants,
     edit: selected.isByAddress ? undefined : edit,
     owners: await readOwners(address === null ? [] : [address], flags, session),
-    settings: settingsOf({ ...flags, ...(network && { network }) }, clients, before),
+    settings: settingsOf({ ...flags, ...(network && { network }) }, addressGrants, before),
     boot: await planBoot(before, files, session),
   });
-  if (!grantsDiffer(clients)) return plan;
+  if (!grantsDiffer(addressGrants)) return plan;
   const name = printable(before.name ?? '');
   return {
     ...plan,
@@ -80,20 +80,20 @@ async function planEdit(
 
 /** Returns the grant (the mapping and rules) of the address in `--like`, or undefined without that flag. */
 function grantToCopy({ host }: SelectedHost, address: string | undefined): Grant | undefined {
-  const copiedGrant = host.clients.find((client) => client.address === address);
+  const copiedGrant = host.addressGrants.find((one) => one.address === address);
   if (address === undefined || copiedGrant !== undefined) return copiedGrant;
   throw new CommandError(`--like: ${address} is not an address of this host`, EXIT.usage);
 }
 
 /** Checks `--address`, and returns the new address. Null if the address stays. */
-function newAddress({ host, clients }: SelectedHost, address: string | undefined): string | null {
+function newAddress({ host, addressGrants }: SelectedHost, address: string | undefined): string | null {
   if (address === undefined) return null;
-  if (clients.length > 1)
+  if (addressGrants.length > 1)
     throw new CommandError(
       `--address: ${printable(host.name ?? '')} has several addresses; name one of them instead`,
       EXIT.usage,
     );
-  if (address === clients[0]?.address) return null;
-  if (!host.clients.some((client) => client.address === address)) return address;
+  if (address === addressGrants[0]?.address) return null;
+  if (!host.addressGrants.some((one) => one.address === address)) return address;
   throw new CommandError(`--address: the host has ${address} already`, EXIT.conflict);
 }

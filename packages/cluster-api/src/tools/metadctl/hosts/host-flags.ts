@@ -2,7 +2,7 @@ import { MAX_HOST_ADDRESSES, networkNameOf } from '@metad/kv-store/internal';
 import type { ManagedHost, SessionMode } from '@metad/metad-api/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { GrantFlags } from '../../shared/grant-edit.ts';
-import { type Client, exists, type Host } from '../../shared/hosts/host.ts';
+import { type AddressGrant, exists, type Host } from '../../shared/hosts/host.ts';
 import type { Settings } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { collect, parseNetwork } from '../framework/argument-parsers.ts';
@@ -92,12 +92,16 @@ function identityOf(
 }
 
 /**
- * Turns the flags into the settings of a host. `clients` are its addresses after the change, and the host is always in
- * their networks.
+ * Turns the flags into the settings of a host. `addressGrants` are its addresses after the change, and the host is
+ * always in their networks.
  */
-export function settingsOf(flags: HostFlags, clients: readonly Client[], { record }: Host): Settings {
+export function settingsOf(
+  flags: HostFlags,
+  addressGrants: readonly AddressGrant[],
+  { record }: Host,
+): Settings {
   const { instance_id: instanceId, tenant, session, network } = flags;
-  const networksOfAddresses = clients.map(({ address }) => networkNameOf(address));
+  const networksOfAddresses = addressGrants.map(({ address }) => networkNameOf(address));
   const networks = network && [...new Set([...network, ...networksOfAddresses])].sort();
   return {
     instanceId,
@@ -112,7 +116,7 @@ export function settingsOf(flags: HostFlags, clients: readonly Client[], { recor
  * Throws a CommandError if a flag needs a host record and there can be none: below feature level 3, or for an address
  * without a host.
  */
-export function expectUsable(flags: HostFlags, { name, isLegacyCluster, clients }: Host): void {
+export function expectUsable(flags: HostFlags, { name, isLegacyCluster, addressGrants }: Host): void {
   const flag = (
     [
       'instance_id',
@@ -129,7 +133,7 @@ export function expectUsable(flags: HostFlags, { name, isLegacyCluster, clients 
   if (isLegacyCluster && hasLayers(flags)) throw needsUpgrade('--path with layers');
   const unusable = flag ?? (flags.cloud_init === undefined ? undefined : 'cloud_init');
   if (name !== null || unusable === undefined) return;
-  const address = clients[0]?.address;
+  const address = addressGrants[0]?.address;
   throw new CommandError(
     `--${unusable}: ${address} belongs to no host; make one with metadctl host add NAME ${address} --take-over`,
     EXIT.usage,

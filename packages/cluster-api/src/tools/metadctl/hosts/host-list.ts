@@ -2,7 +2,7 @@ import { canonicalPath } from '@metad/kv-store';
 import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { grantOf } from '../../shared/grant.ts';
-import { type Client, firstGrant, type Host, hostOf, nameIn } from '../../shared/hosts/host.ts';
+import { type AddressGrant, firstGrant, type Host, hostOf, nameIn } from '../../shared/hosts/host.ts';
 import { printable } from '../../shared/text.ts';
 import { collect, parseNetwork } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
@@ -93,10 +93,10 @@ async function printerFor(flags: ListFlags, session: ManageSession) {
     // A CSV table lists all addresses of a host, even with `--network`, because `apply` would release those that it
     // omits.
     const networkFilter = format === 'csv' ? undefined : network;
-    const listed = ({ name, clients }: Host) =>
+    const listed = ({ name, addressGrants }: Host) =>
       name === null
         ? []
-        : [{ name, addresses: inNetwork(clients, networkFilter).map(({ address }) => address) }];
+        : [{ name, addresses: inNetwork(addressGrants, networkFilter).map(({ address }) => address) }];
     return { add: (hosts: readonly Host[]) => printer.add(hosts.flatMap(listed)), end: printer.end };
   }
   if (column !== undefined) throw new CommandError('--column needs --format', EXIT.usage);
@@ -121,9 +121,9 @@ async function readPage(
   const { prefix, network, instance_id: instanceId } = flags;
   if (list === 'clients') {
     const page = await client.clients.page({ cursor, pageSize, signal });
-    const clients = page.items.map((item) => ({ address: item.address, ...grantOf(item) }));
+    const addressGrants = page.items.map((item) => ({ address: item.address, ...grantOf(item) }));
     return {
-      hosts: inNetwork(clients, network).map((one) => singleAddressHost(null, one)),
+      hosts: inNetwork(addressGrants, network).map((one) => singleAddressHost(null, one)),
       next: page.cursor === null ? null : { list, cursor: page.cursor },
     };
   }
@@ -150,8 +150,8 @@ async function readHostsBelowLevel3(flags: ListFlags, session: ManageSession): P
   const mappings = await readMappings(session);
   const { rules } = await session.client.rules.get({ signal: session.signal });
   const { compare } = new Intl.Collator('en', { numeric: true });
-  const orderOf = ({ name, clients }: Host) =>
-    `${name === null ? 1 : 0} ${name ?? ''} ${clients[0]?.address}`;
+  const orderOf = ({ name, addressGrants }: Host) =>
+    `${name === null ? 1 : 0} ${name ?? ''} ${addressGrants[0]?.address}`;
   return [...new Set([...mappings.keys(), ...Object.keys(rules)])]
     .map((address) => {
       const mapping = mappings.get(address) ?? new Map<string, string>();
@@ -161,25 +161,28 @@ async function readHostsBelowLevel3(flags: ListFlags, session: ManageSession): P
     .sort((a, b) => compare(orderOf(a), orderOf(b)));
 }
 
-function singleAddressHost(name: string | null, client: Client): Host {
-  return { name, clients: [client], record: null, isLegacyCluster: false, conditions: [] };
+function singleAddressHost(name: string | null, grant: AddressGrant): Host {
+  return { name, addressGrants: [grant], record: null, isLegacyCluster: false, conditions: [] };
 }
 
-function inNetwork(clients: readonly Client[], network: string | undefined): readonly Client[] {
-  return clients.filter(({ address }) => network === undefined || networkNameOf(address) === network);
+function inNetwork(
+  addressGrants: readonly AddressGrant[],
+  network: string | undefined,
+): readonly AddressGrant[] {
+  return addressGrants.filter(({ address }) => network === undefined || networkNameOf(address) === network);
 }
 
 /** Returns one list entry for each address of a host, or a single entry if it has no address. */
 function entriesOf(host: Host, { network }: ListFlags) {
-  const clients = inNetwork(host.clients, network);
-  return documentsOf(host, clients).map((document, at) => {
-    const client = clients[at];
+  const addressGrants = inNetwork(host.addressGrants, network);
+  return documentsOf(host, addressGrants).map((document, at) => {
+    const grant = addressGrants[at];
     const cells = [
       printable(host.name ?? '-'),
-      client?.address ?? '-',
-      ...grantCells(client ?? firstGrant(host)),
+      grant?.address ?? '-',
+      ...grantCells(grant ?? firstGrant(host)),
     ];
-    return { document, cells, value: client?.address ?? null };
+    return { document, cells, value: grant?.address ?? null };
   });
 }
 

@@ -40,8 +40,8 @@ async function planOf(
   session: ManageSession,
 ): Promise<PlannedWrite> {
   const { host } = selected;
-  const clients = host.clients.filter((client) => !selected.clients.includes(client));
-  const plan = clients.length === 0 ? planRemoval(host) : planChange({ before: host, clients });
+  const addressGrants = host.addressGrants.filter((one) => !selected.addressGrants.includes(one));
+  const plan = addressGrants.length === 0 ? planRemoval(host) : planChange({ before: host, addressGrants });
   if (!data) return plan;
   if (host.name === null)
     throw new CommandError('--data: this client has no data at /nodes/NAME', EXIT.usage);
@@ -63,16 +63,16 @@ async function planOf(
  */
 async function expectNoReaders(
   name: string,
-  { host, clients }: SelectedHost,
+  { host, addressGrants }: SelectedHost,
   session: ManageSession,
 ): Promise<void> {
-  const readers = (host.isLegacyCluster ? await readHost(name, session) : host).clients.map(
+  const readers = (host.isLegacyCluster ? await readHost(name, session) : host).addressGrants.map(
     (one) => one.address,
   );
   if (!host.isLegacyCluster)
     for await (const unnamed of session.client.clients.list({ signal: session.signal }))
       if (nameIn(grantOf(unnamed).mapping) === name) readers.push(unnamed.address);
-  const others = readers.filter((address) => !clients.some((client) => client.address === address));
+  const others = readers.filter((address) => !addressGrants.some((one) => one.address === address));
   if (others.length === 0) return;
   const list = others.slice(0, MAX_NAMED_READERS).join(', ');
   throw new CommandError(`--data: ${list} still reads the data of ${printable(name)}`, EXIT.conflict);

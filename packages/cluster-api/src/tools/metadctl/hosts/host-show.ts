@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { releasedGrantsOf } from '../../shared/grant.ts';
-import { type Client, firstGrant, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
+import { type AddressGrant, firstGrant, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
 import { identityFields } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import {
@@ -20,10 +20,10 @@ export function showCommand(options: ProgramOptions): Command {
     .argument(...HOST_ARGUMENT)
     .action((text: string, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {
-        const { host, clients } = await selectExistingHost(text, session);
+        const { host, addressGrants } = await selectExistingHost(text, session);
         const warnings = await readWarnings(host, session);
         const last = await readLastRequest(host, session);
-        const documents = documentsOf(host, clients).map((one) => ({
+        const documents = documentsOf(host, addressGrants).map((one) => ({
           ...one,
           ...(last && { lastRequest: last.request }),
           ...(warnings.length > 0 && { warnings }),
@@ -31,7 +31,7 @@ export function showCommand(options: ProgramOptions): Command {
         session.show(documents, {
           table: () =>
             [formatHost(host, last), ...warnings.map((one) => `warning: ${printable(one)}`)].join('\n'),
-          value: () => clients.map(({ address }) => address).join('\n'),
+          value: () => addressGrants.map(({ address }) => address).join('\n'),
         });
       }),
     );
@@ -48,9 +48,10 @@ async function readWarnings({ record }: Host, { client, signal }: ManageSession)
 }
 
 /**
- * Returns the JSON output of a host: one document for each of `clients`, or one without an address if there is none.
+ * Returns the JSON output of a host: one document for each of `addressGrants`, or one without an address if there is
+ * none.
  */
-export function documentsOf(host: Host, clients: readonly Client[]): object[] {
+export function documentsOf(host: Host, addressGrants: readonly AddressGrant[]): object[] {
   const { name, record } = host;
   const recordFields = record && {
     id: record.id,
@@ -68,15 +69,15 @@ export function documentsOf(host: Host, clients: readonly Client[]): object[] {
       ),
     }),
   };
-  if (clients.length === 0)
+  if (addressGrants.length === 0)
     return [{ name, address: null, ...shownGrant(firstGrant(host)), ...recordFields }];
-  return clients.map((client) => ({ name, address: client.address, ...shownGrant(client), ...recordFields }));
+  return addressGrants.map((one) => ({ name, address: one.address, ...shownGrant(one), ...recordFields }));
 }
 
 function formatHost(host: Host, last: LastRequest | null): string {
-  const { clients } = host;
+  const { addressGrants } = host;
   const name = printable(host.name ?? '-');
-  const title = `${name}  ${clients.map(({ address }) => address).join(' ') || '(no address)'}`;
+  const title = `${name}  ${addressGrants.map(({ address }) => address).join(' ') || '(no address)'}`;
   // A host remembers the grant (mapping and rules) of an address that it has released. Its next address in that network
   // gets no more access than that.
   const next = [...releasedGrantsOf(host.record)].flatMap(([network, grant]) => [
@@ -84,12 +85,12 @@ function formatHost(host: Host, last: LastRequest | null): string {
     `the next address in ${network}, at most`,
     ...formatGrant(grant),
   ]);
-  if (!grantsDiffer(clients))
+  if (!grantsDiffer(addressGrants))
     return [title, ...formatGrant(firstGrant(host)), ...formatRecord(host, last), ...next].join('\n');
   return [
     title,
     ...formatRecord(host, last),
-    ...clients.flatMap((client) => ['', client.address, ...formatGrant(client)]),
+    ...addressGrants.flatMap((one) => ['', one.address, ...formatGrant(one)]),
     ...next,
     '',
     `The addresses differ. To make them equal, run metadctl host edit ${name} --like ADDRESS.`,

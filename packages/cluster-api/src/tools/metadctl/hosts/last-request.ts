@@ -22,12 +22,12 @@ export interface LastRequest {
  * addresses and no record, as below feature level 3.
  */
 export async function readLastRequest(
-  { record, clients }: Host,
+  { record, addressGrants }: Host,
   session: ManageSession,
 ): Promise<LastRequest | null> {
   const { client, signal } = session;
-  if (record === null && clients.length > 1) return null;
-  const who = record === null ? { address: clients[0]?.address } : { host: record.name };
+  if (record === null && addressGrants.length > 1) return null;
+  const who = record === null ? { address: addressGrants[0]?.address } : { host: record.name };
   try {
     const {
       requests,

@@ -21,11 +21,11 @@ export async function complete(program: Command, words: readonly string[]): Prom
   const { command, operands, pendingOption } = locate(program, earlier);
   const candidates = (): readonly string[] | Promise<readonly string[]> => {
     if (pendingOption !== null) {
-      const stored = storedNames(/<(.*)>/.exec(pendingOption.flags)?.[1], current, earlier);
+      const fromCluster = clusterCandidates(/<(.*)>/.exec(pendingOption.flags)?.[1], current, earlier);
       return (
         pendingOption.argChoices ??
-        stored ??
-        namesFor(pendingOption.long === '--context' ? 'context' : pendingOption.flags)
+        fromCluster ??
+        localCandidates(pendingOption.long === '--context' ? 'context' : pendingOption.flags)
       );
     }
     const help = command.createHelp();
@@ -36,10 +36,10 @@ export async function complete(program: Command, words: readonly string[]): Prom
     if (argument === undefined) return [];
     const kind = argument.name().toLowerCase();
     if (argument.argChoices !== undefined || !takesEndpoints(command))
-      return argument.argChoices ?? namesFor(kind);
+      return argument.argChoices ?? localCandidates(kind);
     return kind === 'path'
-      ? pathsFrom(current, earlier)
-      : (storedNames(kind, current, earlier) ?? namesFor(kind));
+      ? pathCandidates(current, earlier)
+      : (clusterCandidates(kind, current, earlier) ?? localCandidates(kind));
   };
   const found = await candidates();
   return found[0] === FILES ? found : found.filter((word) => word.startsWith(current));
@@ -77,20 +77,23 @@ function takesEndpoints({ options }: Command): boolean {
   return options.some(({ long }) => long === '--endpoints');
 }
 
-/** Returns the local candidates for an argument or an option, by its name: the contexts, `:files`, or nothing. */
-function namesFor(description: string): readonly string[] {
-  if (/^context$/i.test(description)) return [...new ContextFile().contexts.keys()];
-  return /path|file|dir|folder/i.test(description) ? [FILES] : [];
+/**
+ * Returns the candidates that need no cluster: the names of metadctl's contexts (saved connections), `:files`, or
+ * nothing. `syntax` is the name of an argument or the flags of an option, such as `folder` or `--cert <path>`.
+ */
+function localCandidates(syntax: string): readonly string[] {
+  if (/^context$/i.test(syntax)) return [...new ContextFile().contexts.keys()];
+  return /path|file|dir|folder/i.test(syntax) ? [FILES] : [];
 }
 
 /** Asks the cluster for its hosts, ranges or networks. Null for any other kind of value. */
-function storedNames(
+function clusterCandidates(
   kind: string | undefined,
   prefix: string,
   earlier: readonly string[],
 ): Promise<readonly string[]> | null {
   if (kind !== 'host' && kind !== 'range' && kind !== 'network') return null;
-  return ask(earlier, async ({ client, signal }) => {
+  return readFromCluster(earlier, async ({ client, signal }) => {
     const options = { pageSize: MAX_NAMES, consistency: 'local', signal } as const;
     if (kind === 'range') return (await client.ranges.page(options)).items.map(({ range }) => range);
     const page = await (kind === 'host'
@@ -102,10 +105,10 @@ function storedNames(
 }
 
 /** Asks the cluster for the names that continue a path. */
-function pathsFrom(current: string, earlier: readonly string[]): Promise<readonly string[]> {
+function pathCandidates(current: string, earlier: readonly string[]): Promise<readonly string[]> {
   const end = current.lastIndexOf('/') + 1;
   const parent = current.slice(0, end) || '/';
-  return ask(earlier, async ({ client, signal }) => {
+  return readFromCluster(earlier, async ({ client, signal }) => {
     const found: string[] = [];
     const options = { prefix: current.slice(end), consistency: 'local', signal } as const;
     for await (const name of client.data.names(parent, options))
@@ -114,13 +117,17 @@ function pathsFrom(current: string, earlier: readonly string[]): Promise<readonl
   });
 }
 
-/** Runs `read` against the cluster that the earlier words of the command line, the variables or the context name. */
-async function ask(
+/**
+ * Connects to the cluster that the finished command would use, and runs `read`. That cluster is chosen by flags among
+ * the earlier words, by environment variables, or by the current context.
+ */
+async function readFromCluster(
   earlier: readonly string[],
   read: (session: ManageSession) => Promise<readonly string[]>,
 ): Promise<readonly string[]> {
   let found: readonly string[] = [];
   const signal = AbortSignal.timeout(TIME_LIMIT_MS);
+  // This command is never registered. It only parses the connection flags as a real command would, and ignores the rest.
   await manageCommand('names', '')
     .allowUnknownOption()
     .allowExcessArguments()

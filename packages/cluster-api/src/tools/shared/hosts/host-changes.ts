@@ -13,37 +13,41 @@ import {
 } from '../grant.ts';
 import type { BatchPlan } from '../previews.ts';
 import { targetOf } from '../values.ts';
-import { type Client, firstGrant, grantsDiffer, type Host, waitingNetworks } from './host.ts';
+import { type AddressGrant, firstGrant, grantsDiffer, type Host, waitingNetworks } from './host.ts';
 
 // Plans the change of a host, for metadctl and the console alike. A host is the record of a VM. Each of its addresses
 // has a grant: a mapping with its access rules. The caller reads the host and says which addresses and grants it shall
 // have. The plan is one conditional batch, with the differences to show before it is sent.
 //
-// A host also keeps grants for future addresses: one while it has no address at all, and in `next` those of addresses
-// that it has released, by network.
+// A host also keeps grants for future addresses. While it has no address at all, it keeps one grant for its next
+// address. And when it gives up ("releases") an address, the field `next` of its record keeps the grant of that address
+// for the next address in the same network. A host "awaits an address" if it has none, or none in one of its networks.
 
 /** The settings of a host, which all its addresses share. An omitted setting stays unchanged. */
 export type Settings = Pick<HostPatch, 'instanceId' | 'tenant' | 'session' | 'networks' | 'identity'>;
 
-/** New boot files, and the changes of the data that go with them. */
+/** New boot files (cloud-init's `user-data` and the like), and the changes of the data that go with them. */
 export interface BootChange {
   readonly differences: readonly Difference[];
   readonly warnings: readonly string[];
+  /** All boot files of the host after the change, by name. Absent if they stay as they are. */
   readonly cloudInit?: JsonValue;
+  /** The writes of the data, for the same batch. */
   readonly operations: readonly BatchOperation[];
 }
 
 export interface HostChange {
+  /** The host as it was read for this plan. */
   readonly before: Host;
   /** All addresses after the change, each with its new grant. */
-  readonly clients: readonly Client[];
+  readonly addressGrants: readonly AddressGrant[];
   /**
    * The change of the grant, if it is meant for the whole host. It then also applies to the grants that the host keeps
    * for future addresses. Absent if only single addresses change.
    */
   readonly edit?: ((grant: Grant) => Grant) | undefined;
   /** The grant of a new host, before `edit` is applied. */
-  readonly start?: Grant | undefined;
+  readonly initialGrant?: Grant | undefined;
   /** The present owner of each new address. An address with an owner is taken over. */
   readonly owners?: ReadonlyMap<string, Host>;
   readonly settings?: Settings;
@@ -55,10 +59,10 @@ export function planChange(change: HostChange): BatchPlan {
   const { before, owners = new Map<string, Host>(), boot } = change;
   const { name, isLegacyCluster } = before;
   const operations =
-    name === null || isLegacyCluster ? clientOperations(change) : hostOperations(name, change);
+    name === null || isLegacyCluster ? addressOperations(change) : hostOperations(name, change);
   return {
     differences: [
-      ...clientDifferences(change),
+      ...addressDifferences(change),
       ...releasedGrantDifferences(change),
       ...settingDifferences(change),
       ...(boot?.differences ?? []),
@@ -74,12 +78,12 @@ export function planChange(change: HostChange): BatchPlan {
 /** Plans to remove a host. The write fails if the host has changed since it was read. */
 export function planRemoval(host: Host): BatchPlan {
   const { record, conditions } = host;
-  if (record === null) return planChange({ before: host, clients: [] });
+  if (record === null) return planChange({ before: host, addressGrants: [] });
   const { name, instanceId, tenant, session, identity, files } = record;
   return {
     differences: [
-      ...clientDifferences({ before: host, clients: [], edit: () => NO_GRANT }),
-      ...releasedGrantDifferences({ before: host, clients: [], edit: () => NO_GRANT }),
+      ...addressDifferences({ before: host, addressGrants: [], edit: () => NO_GRANT }),
+      ...releasedGrantDifferences({ before: host, addressGrants: [], edit: () => NO_GRANT }),
       ...recordDifferences(
         `host ${name}`,
         { instanceId, tenant, session, ...identityFields(identity), files },
@@ -95,39 +99,39 @@ export function planRemoval(host: Host): BatchPlan {
  * set.
  */
 function hostOperations(name: string, change: HostChange): (BatchOperation | BatchPatch)[] {
-  const { before, clients, owners, settings, boot } = change;
-  const addresses = clients.map(({ address }) => address);
-  const hasNewAddresses = addresses.join() !== before.clients.map(({ address }) => address).join();
+  const { before, addressGrants, owners, settings, boot } = change;
+  const addresses = addressGrants.map(({ address }) => address);
+  const changesAddresses = addresses.join() !== before.addressGrants.map(({ address }) => address).join();
   const isNew = before.record === null;
   const hostGrant = hostWideGrant(change);
   const next = [...editedReleasedGrants(change)].filter(
     ([network, grant]) => !isSame(grant, hostGrant ?? releasedGrantsOf(before.record).get(network) ?? grant),
   );
-  const parts = {
+  const fields = {
     ...settings,
-    ...((isNew || hasNewAddresses) && { addresses }),
-    // A new host gets `unruledGrant` by default, so that grant need not be sent.
+    ...((isNew || changesAddresses) && { addresses }),
+    // The cluster gives a new host `unruledGrant` (its own data, and no rules), so that grant need not be sent.
     ...(hostGrant &&
       !(isNew && isSame(hostGrant, fromStored(unruledGrant(name)))) &&
       grantDocument(hostGrant)),
     ...(next.length > 0 && {
-      next: Object.fromEntries(next.map(([one, grant]) => [one, grantDocument(grant)])),
+      next: Object.fromEntries(next.map(([network, grant]) => [network, grantDocument(grant)])),
     }),
-    ...([...(owners?.keys() ?? [])].some((address) => ownerOf(address, change)) && { takeOver: true }),
+    ...([...(owners?.keys() ?? [])].some((address) => formerOwnerOf(address, change)) && { takeOver: true }),
     cloudInit: boot?.cloudInit,
   };
-  const value = Object.fromEntries(Object.entries(parts).filter(([, part]) => part !== undefined));
+  const value = Object.fromEntries(Object.entries(fields).filter(([, field]) => field !== undefined));
   const target = targetOf('/v1/hosts', `/${name}`);
   const write = isNew
     ? { put: target, value: value as JsonValue }
     : { patch: target, value: value as JsonValue };
   return [
     write,
-    ...clients.flatMap((client) => {
-      const present = hostGrant ?? presentGrant(client.address, before);
-      if (present !== undefined && isSame(present, client)) return [];
+    ...addressGrants.flatMap((addressGrant) => {
+      const present = hostGrant ?? presentGrant(addressGrant.address, before);
+      if (present !== undefined && isSame(present, addressGrant)) return [];
       // An address that loses both its mapping and its rules would be released. An empty list of rules keeps it.
-      return grantOperations(isEmpty(client) ? { ...client, rules: [] } : client, present);
+      return grantOperations(isEmpty(addressGrant) ? { ...addressGrant, rules: [] } : addressGrant, present);
     }),
   ];
 }
@@ -140,35 +144,37 @@ function hostOperations(name: string, change: HostChange): (BatchOperation | Bat
  *   the grants that differ from it.
  */
 function hostWideGrant(change: HostChange): Grant | null {
-  const { before, clients, edit } = change;
+  const { before, addressGrants, edit } = change;
   const edited = editedGrant(change);
   const isGrantEdited = before.record === null || !isSame(edited, firstGrant(before));
-  const awaitsAddress = clients.length === 0 || waitingNetworks(before, clients).length > 0;
+  const awaitsAddress = addressGrants.length === 0 || waitingNetworks(before, addressGrants).length > 0;
   // A grant for the whole host would also apply to its future addresses. The change of a single address must not reach
-  // the future ones.
+  // the future addresses.
   if (edit === undefined && awaitsAddress) return null;
-  const next = editedReleasedGrants(change);
-  if (grantsDiffer([...(clients.length === 0 ? [edited] : clients), ...next.values()]))
+  const released = editedReleasedGrants(change);
+  if (grantsDiffer([...(addressGrants.length === 0 ? [edited] : addressGrants), ...released.values()]))
     return awaitsAddress && isGrantEdited ? edited : null;
-  const isChanged = (client: Client) => !isSame(client, presentGrant(client.address, before) ?? NO_GRANT);
+  const isChanged = (addressGrant: AddressGrant) =>
+    !isSame(addressGrant, presentGrant(addressGrant.address, before) ?? NO_GRANT);
   const changesGrant =
-    clients.length === 0 ? isGrantEdited : before.record === null || clients.some(isChanged);
-  return changesGrant || releasedGrantDifferences(change).length > 0 ? (clients[0] ?? edited) : null;
+    addressGrants.length === 0 ? isGrantEdited : before.record === null || addressGrants.some(isChanged);
+  return changesGrant || releasedGrantDifferences(change).length > 0 ? (addressGrants[0] ?? edited) : null;
 }
 
-function editedGrant({ before, start = firstGrant(before), edit }: HostChange): Grant {
-  return edit?.(start) ?? start;
+/** Returns the grant of the host as a whole after `edit`: its initial grant if it is new, or else its first grant. */
+function editedGrant({ before, initialGrant = firstGrant(before), edit }: HostChange): Grant {
+  return edit?.(initialGrant) ?? initialGrant;
 }
 
 /**
  * Returns the grants of the released addresses after the change, by network. A new address uses up the grant of its
  * network.
  */
-function editedReleasedGrants({ before, clients, edit }: HostChange): Map<string, Grant> {
-  const next = releasedGrantsOf(before.record);
-  for (const { address } of clients)
-    if (presentGrant(address, before) === undefined) next.delete(networkNameOf(address));
-  return new Map([...next].map(([network, grant]) => [network, edit?.(grant) ?? grant]));
+function editedReleasedGrants({ before, addressGrants, edit }: HostChange): Map<string, Grant> {
+  const released = releasedGrantsOf(before.record);
+  for (const { address } of addressGrants)
+    if (presentGrant(address, before) === undefined) released.delete(networkNameOf(address));
+  return new Map([...released].map(([network, grant]) => [network, edit?.(grant) ?? grant]));
 }
 
 /** Returns the differences in the grants of the released addresses. */
@@ -183,25 +189,27 @@ function releasedGrantDifferences(change: HostChange): Difference[] {
  * Writes the mapping and rules of each address directly. This is for addresses without a host, and for all addresses
  * below feature level 3, where the cluster has no records of hosts.
  */
-function clientOperations({ before, clients }: HostChange): BatchOperation[] {
-  const gone = before.clients.filter(({ address }) => !clients.some((one) => one.address === address));
-  return [...gone.map(({ address }) => ({ address, ...NO_GRANT })), ...clients].flatMap((client) =>
-    grantOperations(client, presentGrant(client.address, before)),
+function addressOperations({ before, addressGrants }: HostChange): BatchOperation[] {
+  const gone = before.addressGrants.filter(
+    ({ address }) => !addressGrants.some((one) => one.address === address),
+  );
+  return [...gone.map(({ address }) => ({ address, ...NO_GRANT })), ...addressGrants].flatMap(
+    (addressGrant) => grantOperations(addressGrant, presentGrant(addressGrant.address, before)),
   );
 }
 
-function presentGrant(address: string, { clients }: Host): Grant | undefined {
-  return clients.find((client) => client.address === address);
+function presentGrant(address: string, { addressGrants }: Host): Grant | undefined {
+  return addressGrants.find((one) => one.address === address);
 }
 
-/** Writes the mapping and the rules of an address, each only if it changes. Without `present`, it writes both. */
-function grantOperations(client: Client, present: Grant | undefined): BatchOperation[] {
-  const { address } = client;
-  const { mapping, rules } = grantDocument(client);
+/** Writes the mapping and the rules of an address, each only if it changes. Writes both if `present` is undefined. */
+function grantOperations(addressGrant: AddressGrant, present: Grant | undefined): BatchOperation[] {
+  const { address } = addressGrant;
+  const { mapping, rules } = grantDocument(addressGrant);
   const target = targetOf('/v1/mapping', `/${address}`);
   const operations: BatchOperation[] = [];
-  if (present === undefined || !isSame(present, { ...present, mapping: client.mapping }))
-    operations.push(client.mapping.size === 0 ? { delete: target } : { post: target, value: mapping });
+  if (present === undefined || !isSame(present, { ...present, mapping: addressGrant.mapping }))
+    operations.push(addressGrant.mapping.size === 0 ? { delete: target } : { post: target, value: mapping });
   if (present === undefined || !isSame(present, { ...present, rules }))
     operations.push(
       rules === null
@@ -211,27 +219,28 @@ function grantOperations(client: Client, present: Grant | undefined): BatchOpera
   return operations;
 }
 
-/** The name of the host that loses this address, or a text for a client without one. Null if it is free. */
-function ownerOf(address: string, { owners }: HostChange): string | null {
+/** The name of the host that loses this address, or "(no host)" if only a grant exists. Null if it is free. */
+function formerOwnerOf(address: string, { owners }: HostChange): string | null {
   const owner = owners?.get(address);
   if (owner === undefined) return null;
-  return owner.record?.name ?? (owner.clients.every(isEmpty) ? null : '(no host)');
+  return owner.record?.name ?? (owner.addressGrants.every(isEmpty) ? null : '(no host)');
 }
 
 /**
- * Returns the differences in the grant and the owner of each address. For a host without any, those of its own grant.
+ * Returns the differences in the grant and the owner of each address. For a host without addresses,
+ * returns the differences in the grant that it keeps for its next address.
  */
-function clientDifferences(change: HostChange): Difference[] {
-  const { before, clients, owners } = change;
-  const addresses = new Set([...before.clients, ...clients].map(({ address }) => address));
+function addressDifferences(change: HostChange): Difference[] {
+  const { before, addressGrants, owners } = change;
+  const addresses = new Set([...before.addressGrants, ...addressGrants].map(({ address }) => address));
   if (addresses.size === 0)
     return grantDifferences(before.name ?? '', firstGrant(before), editedGrant(change));
   return [...addresses].flatMap((address) => {
     const owner = owners?.get(address);
-    const after = clients.find((client) => client.address === address);
+    const after = addressGrants.find((one) => one.address === address);
     const present = presentGrant(address, owner ?? before) ?? NO_GRANT;
     const changes = grantDifferences(address, present, after ?? NO_GRANT);
-    const formerOwner = ownerOf(address, change);
+    const formerOwner = formerOwnerOf(address, change);
     const from = owner === undefined ? before.name : formerOwner;
     const to = after === undefined ? null : before.name;
     // Usually the differences of its mapping show that an address comes or goes. The owner gets a line of its own only

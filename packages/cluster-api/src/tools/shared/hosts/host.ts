@@ -3,47 +3,50 @@ import type { BatchCondition, ManagedHost, MetadManageClient } from '@metad/meta
 import { type Grant, grantOf, isEmpty, isSame, NO_GRANT } from '../grant.ts';
 
 /** An address, with its grant: the mapping and the access rules that decide what it sees. */
-export interface Client extends Grant {
+export interface AddressGrant extends Grant {
   readonly address: string;
 }
 
 /**
  * A host (the record of a VM), or an address that belongs to no host, as it was read before a change. It may be
- * missing: then it has no record, and no client with a mapping or rules.
+ * missing: then it has no record, and no address with a mapping or rules.
  */
 export interface Host {
   /** Null for an address that belongs to no host. */
   readonly name: string | null;
-  readonly clients: readonly Client[];
+  /** The host's addresses in their order, each with its grant. */
+  readonly addressGrants: readonly AddressGrant[];
   /** The host as the API returns it. Null if it is missing or has no name, and below feature level 3. */
   readonly record: ManagedHost | null;
   /**
    * Whether the cluster is below feature level 3, and so has no records of hosts. The key `node` of a mapping then
-   * gives a client its name.
+   * gives an address its host name.
    */
   readonly isLegacyCluster: boolean;
   /** Batch conditions that hold while the host is unchanged. Below feature level 3, they don't cover its rules. */
   readonly conditions: readonly BatchCondition[];
 }
 
+/** Stands for a host that does not exist. Its condition holds while nobody creates the host. */
 export function missingHost(name: string): Host {
   const conditions = [{ tree: 'host', path: `/${name}`, absent: true }] as const;
-  return { name, clients: [], record: null, isLegacyCluster: false, conditions };
+  return { name, addressGrants: [], record: null, isLegacyCluster: false, conditions };
 }
 
+/** Converts a record of the API. `version` is the version at which it was read, for the condition. */
 export function hostOf(record: ManagedHost, version: number): Host {
   const { name, addresses, differs } = record;
   return {
     name,
-    clients: addresses.map((address) => ({ address, ...grantOf(differs[address] ?? record) })),
+    addressGrants: addresses.map((address) => ({ address, ...grantOf(differs[address] ?? record) })),
     record,
     isLegacyCluster: false,
     conditions: [{ tree: 'host', path: `/${name}`, version }],
   };
 }
 
-export function exists({ record, clients }: Host): boolean {
-  return record !== null || !clients.every(isEmpty);
+export function exists({ record, addressGrants }: Host): boolean {
+  return record !== null || !addressGrants.every(isEmpty);
 }
 
 /** Whether these grants are not all equal. */
@@ -54,26 +57,26 @@ export function grantsDiffer(grants: readonly Grant[]): boolean {
 /**
  * Returns the grant of the host's first address, or else its parked grant: the one that it keeps for its next address.
  */
-export function firstGrant({ clients, record }: Host): Grant {
-  return clients[0] ?? (record === null ? NO_GRANT : grantOf(record));
+export function firstGrant({ addressGrants, record }: Host): Grant {
+  return addressGrants[0] ?? (record === null ? NO_GRANT : grantOf(record));
 }
 
 /**
  * Returns the networks of a host in which it has none of these addresses. The host waits for an address in each of
  * them, which a DHCP hook may bind.
  */
-export function waitingNetworks({ record }: Host, clients: readonly Client[]): string[] {
-  const used = new Set(clients.map(({ address }) => networkNameOf(address)));
+export function waitingNetworks({ record }: Host, addressGrants: readonly AddressGrant[]): string[] {
+  const used = new Set(addressGrants.map(({ address }) => networkNameOf(address)));
   return record?.networks.filter((network) => !used.has(network)) ?? [];
 }
 
 /**
- * Returns the networks that a host keeps, besides those of its addresses, when it gets `address`. Undefined leaves that
- * to the cluster.
+ * Returns the networks that a host keeps, besides those of its addresses, when it gets `address`. Undefined means that
+ * the write names no networks, and the cluster chooses them.
  */
 export function networksAfterMove(host: Host, address: string): readonly string[] | undefined {
-  const waiting = waitingNetworks(host, host.clients);
-  if (host.clients.length > 0) return waiting.length > 0 ? waiting : undefined;
+  const waiting = waitingNetworks(host, host.addressGrants);
+  if (host.addressGrants.length > 0) return waiting.length > 0 ? waiting : undefined;
   // A host without addresses that moves to another network must leave its old one. Below feature level 4, the cluster
   // would keep the old network, whose DHCP hook could then bind the host again.
   return waiting.length === 1 && waiting[0] !== networkNameOf(address) ? [] : undefined;
@@ -100,7 +103,7 @@ export async function readAddressWithoutHost(
       ...(grant.rules ? { version: rulesRead.version } : { absent: true }),
     });
   const name = isLegacyCluster ? nameIn(grant.mapping) : null;
-  return { name, clients: [{ address, ...grant }], record: null, isLegacyCluster, conditions };
+  return { name, addressGrants: [{ address, ...grant }], record: null, isLegacyCluster, conditions };
 }
 
 /** Returns the host name that a mapping implies: `web-1` if the key `node` leads to `/nodes/web-1`. */
