@@ -12,7 +12,7 @@ import { isAdded } from '../routing/add-route.ts';
 import type { PortContext, PortEnv, PortOptions } from '../routing/context.ts';
 import type { Endpoints } from '../routing/endpoints.ts';
 import { spellHeaders } from '../routing/header-case.ts';
-import { apiRequestOf, targetOf } from '../routing/web-exchange.ts';
+import { apiRequestOf, targetOf } from '../routing/web-request-adapter.ts';
 
 /** The number of middlewares before every route: `observe` and `admit`. */
 const OWN_MIDDLEWARES = 2;
@@ -32,7 +32,7 @@ export function observe(port: PortOptions, endpoints: Endpoints): MiddlewareHand
   return async (c, next) => {
     const ended = c.env?.http === undefined ? Promise.withResolvers<void>() : undefined;
     const http =
-      c.env?.http ?? apiRequestOf(c.req.raw, { target: targetOf(c.req.raw), answered: ended?.promise });
+      c.env?.http ?? apiRequestOf(c.req.raw, { target: targetOf(c.req.raw), whenAnswered: ended?.promise });
     setVariables(c, http, port, endpoints);
     try {
       await next();
