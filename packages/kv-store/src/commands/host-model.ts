@@ -49,7 +49,7 @@ export function hostShownBy({ mapping }: Pick<Grant, 'mapping'>): string | null 
  * The first grant of a host from the API or `metadctl apply`. It has no rules, so each key that is added later is
  * readable.
  */
-export function unruledGrant(name: string): Grant {
+export function defaultGrantWithoutRules(name: string): Grant {
   return { mapping: [['/node', dataPathOf(name)]], rules: null };
 }
 
@@ -58,7 +58,7 @@ export function unruledGrant(name: string): Grant {
  * later is readable only with another rule. These tools add that rule.
  */
 export function defaultGrantWithRule(name: string): Grant {
-  return { ...unruledGrant(name), rules: [{ path: dataPathOf(name), mode: ALLOW }] };
+  return { ...defaultGrantWithoutRules(name), rules: [{ path: dataPathOf(name), mode: ALLOW }] };
 }
 
 /** All grants of a host. There is at least one. */

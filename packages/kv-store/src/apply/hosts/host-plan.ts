@@ -2,7 +2,13 @@ import { unreachable } from '@metad/raft-core';
 import type { ContentCommand, WriteCommand } from '../../commands/command.ts';
 import { isRegistryCommand } from '../../commands/command-table.ts';
 import { NEXT_GRANTS_LEVEL } from '../../commands/feature-level.ts';
-import { type HostGrants, NO_GRANT, narrowest, nextGrant, unruledGrant } from '../../commands/host-model.ts';
+import {
+  defaultGrantWithoutRules,
+  type HostGrants,
+  NO_GRANT,
+  narrowest,
+  nextGrant,
+} from '../../commands/host-model.ts';
 import {
   CLIENT_MODE_SETTING,
   DEFAULT_NETWORK,
@@ -112,7 +118,7 @@ export class HostPlan {
     const { name, addresses } = command;
     const found = this.#hosts.host(name);
     if (found === null && !command.creates) return { cause: 'noHost', host: name, address: '' };
-    const host = found ?? { ...this.#hosts.newLife(), parked: unruledGrant(name) };
+    const host = found ?? { ...this.#hosts.newLife(), parked: defaultGrantWithoutRules(name) };
     // A host that moves out of a network must not be bound there again by that network's DHCP hook.
     const networksToLeave = new Set(addresses?.length ? host.addresses.map(networkNameOf) : []);
     if (this.#keepsNextGrants)

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { FORBID, networkNameOf, unruledGrant } from '@metad/kv-store/internal/host-model';
+import { defaultGrantWithoutRules, FORBID, networkNameOf } from '@metad/kv-store/internal/host-model';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { PrefixSet } from '@metad/metad-api/internal';
 import { bootFileSubject, differencesBetween } from '../../shared/differences.ts';
@@ -221,7 +221,7 @@ export class HostPlanner {
           isLegacyCluster: false,
           conditions: [unchanged('host', `/${name}`, false)],
         };
-    const initialGrant = record ? undefined : fromStored(unruledGrant(name));
+    const initialGrant = record ? undefined : fromStored(defaultGrantWithoutRules(name));
     const edit = (grant: Grant) => mergeGrant(grant, wanted);
     const staysWithHost = (address: string) =>
       !this.#desiredOwners.has(address) && !this.#desired.sharedAddresses.has(address);

@@ -1,4 +1,4 @@
-import { networkNameOf, unruledGrant } from '@metad/kv-store/internal/host-model';
+import { defaultGrantWithoutRules, networkNameOf } from '@metad/kv-store/internal/host-model';
 import type { BatchOperation, BatchPatch, HostPatch, JsonValue } from '@metad/metad-api/client';
 import { type Difference, recordDifferences } from '../differences.ts';
 import {
@@ -110,9 +110,9 @@ function hostOperations(name: string, change: HostChange): (BatchOperation | Bat
   const fields = {
     ...settings,
     ...((isNew || changesAddresses) && { addresses }),
-    // The cluster gives a new host `unruledGrant` (its own data, and no rules), so that grant need not be sent.
+    // The cluster gives a new host `defaultGrantWithoutRules` (its own data, and no rules), so that grant need not be sent.
     ...(hostGrant &&
-      !(isNew && isSame(hostGrant, fromStored(unruledGrant(name)))) &&
+      !(isNew && isSame(hostGrant, fromStored(defaultGrantWithoutRules(name)))) &&
       grantDocument(hostGrant)),
     ...(next.length > 0 && {
       next: Object.fromEntries(next.map(([network, grant]) => [network, grantDocument(grant)])),
