@@ -134,8 +134,8 @@ describe('merged text', () => {
     ['the same change', 'a\nb\nc\n', 'A\nb\nc\n', 'A\nb\nC\n', 'A\nb\nC\n', false],
     ['one line', 'a\nb\nc\n', 'mine\nb\nc\n', 'theirs\nb\nC\n', 'mine\nb\nC\n', true],
     ['an insertion among removed lines', 'a\nb\nc\n', 'c\n', 'a\nx\nb\nc\n', 'c\n', true],
-  ] as const)('%s', ([, base, mine, theirs, text, overrides]) => {
-    expect(mergeText({ base, mine, theirs })).toEqual({ text, overrides });
+  ] as const)('%s', ([, base, mine, theirs, text, overwritesTheirLines]) => {
+    expect(mergeText({ base, mine, theirs })).toEqual({ text, overwritesTheirLines });
   });
 
   test('names the values in which my change replaces theirs', () => {

@@ -15,7 +15,7 @@ export const MAX_STEP_CHARACTERS = 64 * 1024;
 /**
  * The fixed cost of one database query, expressed as a number of leaves. The leaves that it returns count in addition.
  */
-export const QUERY_COST_LEAVES = 4;
+export const QUERY_COST = 4;
 
 /** A read may take this many steps in its first turn: about 2000 leaves, or a few milliseconds including rendering. */
 export const MAX_STEPS_AT_ONCE = 4;

@@ -320,7 +320,7 @@ export class CommandApplier {
         : makeVersion((recording) => this.#execute(plan, recording, hosts !== null));
     }
     const [undo] = operations;
-    const effect = this.#undo.withKept(undo.version, () => {
+    const effect = this.#undo.withOldValues(undo.version, () => {
       const checked = this.#conflicts.check(undo, before, write);
       if ('cause' in checked || checked.type !== 'clear') return refused(checked);
       return makeVersion((recording) => this.#restore(undo, checked, hosts, recording));

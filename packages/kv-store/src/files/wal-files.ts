@@ -33,7 +33,8 @@ export function rewriteWal(file: string, db: Database.Database): void {
 }
 
 /**
- * The length of the used part of a write-ahead log. The rest of the file is older than its last restart, or reserved.
+ * The length of the used part of a write-ahead log. The rest of the file has stale frames from before SQLite last reset
+ * the log, or is preallocated space.
  */
 function usedWalBytes(db: Database.Database): number {
   const [row] = db.prepare<[], WalRow>('PRAGMA wal_checkpoint(NOOP)').raw().all();
@@ -85,14 +86,14 @@ function appendZeros(handle: number, from: number, to: number): boolean {
   }
 }
 
-/** The size of an index for a write-ahead log of 32 × 4096 pages, which is longer than it ever gets. */
+/** 32 index blocks of 32 KiB. Each covers 4096 frames, so together they cover more than our write-ahead logs ever hold. */
 const INDEX_BYTES = 32 * 32 * 1024;
 /** The header of the index is never overwritten: SQLite has already written it, and readers change it at any time. */
 const INDEX_HEADER_BYTES = 1024;
 
 /**
  * Allocates the disk space that the index of a write-ahead log (FILE-shm) may need. SQLite maps this file into memory,
- * but allocates only a part of each page. On a file system with smaller blocks, the next access on a full disk would
+ * but allocates only a part of each memory page. On a file system with smaller blocks, the next access on a full disk would
  * end the process with SIGBUS. Only the writer of the database may call this, and only between two writes.
  *
  * Returns a file handle. Close it after the database: closing it releases this process's locks on the index.

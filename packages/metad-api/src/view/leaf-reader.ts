@@ -1,5 +1,5 @@
 import { type Leaf, ROOT, type StateView, type TreeName } from '@metad/kv-store';
-import { MAX_STEP_CHARACTERS, QUERY_COST_LEAVES, StepMeter, type Steps } from '../steps.ts';
+import { MAX_STEP_CHARACTERS, QUERY_COST, StepMeter, type Steps } from '../steps.ts';
 
 /** The maximum size of one answer, or of one page of it. */
 export interface ReadLimits {
@@ -89,7 +89,7 @@ export class LeafReader {
         if (!this.#countValue(value)) break;
         taken.push([as === null ? leaf : as + leaf.slice(start), value]);
       }
-      if (this.#meter.shouldYieldAfter(QUERY_COST_LEAVES + page.length, characters)) yield;
+      if (this.#meter.shouldYieldAfter(QUERY_COST + page.length, characters)) yield;
       if (isFound || page.length < limit) return taken;
       const last = page.at(-1)?.[0] ?? path;
       const skippedBranch = takes === null || takes(last) ? null : closedBranch?.(last);

@@ -1,6 +1,6 @@
 import { type Change, type StateView, type Version, version } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
-import { QUERY_COST_LEAVES } from '../steps.ts';
+import { QUERY_COST } from '../steps.ts';
 import { type ClientProfile, type ClientProfiles, NO_PROFILE, profileAt } from '../view/client-profiles.ts';
 import { dependsOn } from '../view/scope.ts';
 import type { ChangeFeed } from './change-feed.ts';
@@ -30,7 +30,7 @@ interface QueryInView extends WaitQuery {
 }
 
 /** The cost of one comparison besides the compared leaves, in leaves. Most of it is reading the rules and the mapping. */
-const LEAVES_PER_COMPARISON = 4 * QUERY_COST_LEAVES;
+const LEAVES_PER_COMPARISON = 4 * QUERY_COST;
 
 /** Under steady writes the state may stay ahead of the feed. Undecided waits end after this time without a comparison. */
 const MAX_UNDECIDED_MS = 1000;

@@ -9,7 +9,7 @@ import { reachesQuorum } from '../node/consensus/members.ts';
 import type { Node } from '../node/consensus/node.ts';
 import type { DiskWatch } from '../node/disk/disk-watch.ts';
 import { admitPeer } from '../node/membership/admit-peer.ts';
-import { setBackMessage } from '../node/membership/data-directory.ts';
+import { diskRollbackMessage } from '../node/membership/data-directory.ts';
 import type { OwnIdentity } from '../node/membership/identity.ts';
 import type { ConsensusMetrics } from '../node/metrics/consensus-metrics.ts';
 import type { Snapshots } from '../node/snapshots/snapshots.ts';
@@ -137,7 +137,7 @@ export class PeerGate {
     if (loss === null) return admission;
     // Quarantine is final, and anyone can connect to this port. So only a peer that this node has dialled at a member's
     // address can cause it.
-    if (direction === 'dialled') quarantine.enterSoon(setBackMessage(node.id, loss));
+    if (direction === 'dialled') quarantine.enterSoon(diskRollbackMessage(node.id, loss));
     return { type: 'refused', reason: `node ${node.id} can't take part, because ${loss}`, without: null };
   }
 }

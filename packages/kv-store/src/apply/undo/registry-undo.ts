@@ -31,7 +31,7 @@ interface HostLife {
 
 /**
  * The part of an undo that concerns records (hosts with their boot files, address ranges, networks) and the owners of
- * addresses. "The version" is always the version that is undone. Must run inside `Undo.withKept`.
+ * addresses. "The version" is always the version that is undone. Must run inside `Undo.withOldValues`.
  *
  * An undo never takes an address from a host that got it later. From `NEXT_GRANTS_LEVEL` on, it does give back an
  * address that the version itself moved to another host, if that host is unchanged since. It never gives a mapping or

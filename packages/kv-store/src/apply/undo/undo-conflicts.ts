@@ -34,7 +34,7 @@ export interface UndoAreas {
  * Finds the reasons to refuse an undo: later writes changed the same paths, or newer rules or mappings could show the
  * restored data. The sender can override both. "The version" is always the version that is undone, and the table `kept`
  * has its old values. Reads the present rows in the smallest branch (the area) that has all restored values, and not
- * each restored value, as there may be a million. Must run inside `Undo.withKept`.
+ * each restored value, as there may be a million. Must run inside `Undo.withOldValues`.
  */
 export class UndoConflicts {
   readonly #db: Database.Database;

@@ -18,10 +18,11 @@ export class Undo {
   }
 
   /**
-   * Runs `act` while the table `kept` has the old values of the version. For a version that removed nothing, they are
-   * copied there from the history. Returns null if the values are not known any more.
+   * Runs `act` while the table `kept` has the old values of the version. A version that removed something has stored
+   * them there. For any other version, they are copied from the history, and deleted after `act`.
+   * Returns null if the values are not known any more.
    */
-  withKept<T>(version: Version, act: () => T): T | null {
+  withOldValues<T>(version: Version, act: () => T): T | null {
     const { expired, changes, add, removeAll } = this.#statements;
     // 1: expired or erased. 0: `kept` has the values. Undefined: only the history can have them.
     const isExpired = expired.get(version);
@@ -38,14 +39,14 @@ export class Undo {
 
   /** Commands that restore the values of one tree, in parts of limited size. */
   *treeCommands(version: Version, tree: TreeName): Generator<readonly TreeCommand[]> {
-    for (let after = ''; ; ) {
+    for (let lastPath = ''; ; ) {
       const created: string[] = [];
       const leaves: Leaf[] = [];
       let bytes = 0;
-      for (const [path, before] of this.#statements.valuesAfter.iterate(version, tree, after)) {
+      for (const [path, before] of this.#statements.valuesAfter.iterate(version, tree, lastPath)) {
         if (before === null) created.push(path);
         else leaves.push([path, before]);
-        after = path;
+        lastPath = path;
         bytes += before?.length ?? 0;
         if (created.length + leaves.length >= this.#limits.rows || bytes > this.#limits.bytes) break;
       }

@@ -20,10 +20,10 @@ const PAGE_GUESTS = 1500;
  * lost their mapping and rules. Their cursors are this number plus a serial number of their own.
  */
 const UNREGISTERED_FROM = 2 ** 40;
-/** The work of writing one guest, of classifying it again from the state, and of skipping it, in leaves. */
-const GUEST_LEAVES = 1;
-const CLASSIFYING_LEAVES = 16;
-const SKIPPED_LEAVES = 0.02;
+/** The work of writing one guest, of classifying it again from the state, and of skipping it, in the unit of `StepMeter`. */
+const GUEST_COST = 1;
+const CLASSIFYING_COST = 16;
+const SKIPPED_COST = 0.02;
 
 const GUEST = z.tuple([
   NAME, // client
@@ -59,7 +59,7 @@ export function* listGuests(from: number, log: RequestLog, statuses: GuestStatus
   };
   for (const { client, serial, revision } of from < UNREGISTERED_FROM ? log.records() : []) {
     if (serial < from) {
-      if (meter.shouldYieldAfter(SKIPPED_LEAVES)) yield;
+      if (meter.shouldYieldAfter(SKIPPED_COST)) yield;
       continue;
     }
     if (guests.length === PAGE_GUESTS) return { guests, next: serial };
@@ -67,14 +67,14 @@ export function* listGuests(from: number, log: RequestLog, statuses: GuestStatus
     const now = log.now();
     if (record?.category.type === 'registered')
       add(client, { servedAt: record.lastServed(now), refusal: record.refusal }, record.hasFailed, now);
-    if (meter.shouldYieldAfter(record?.revision === revision ? GUEST_LEAVES : CLASSIFYING_LEAVES)) yield;
+    if (meter.shouldYieldAfter(record?.revision === revision ? GUEST_COST : CLASSIFYING_COST)) yield;
   }
   for (const { client, serial, until, servedAt, refusal } of statuses.unregistered()) {
     const cursor = UNREGISTERED_FROM + serial;
     const isWanted = cursor >= from && until > log.now();
     if (isWanted && guests.length === PAGE_GUESTS) return { guests, next: cursor };
     if (isWanted) add(client, { servedAt, refusal }, false, log.now());
-    if (meter.shouldYieldAfter(isWanted ? GUEST_LEAVES : SKIPPED_LEAVES)) yield;
+    if (meter.shouldYieldAfter(isWanted ? GUEST_COST : SKIPPED_COST)) yield;
   }
   return { guests, next: null };
 }

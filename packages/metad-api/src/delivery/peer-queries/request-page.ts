@@ -140,7 +140,7 @@ export function* writeRequestPage(query: RequestQuery, log: RequestLog, version:
 }
 
 /** The work of writing one record. The unit is the time to read one leaf of the data: see `StepMeter`. */
-const RECORD_LEAVES = 4;
+const RECORD_COST = 4;
 
 /**
  * Adds the records that a query asks for. Returns the cursor of the next page, or null if all have fitted. For
@@ -158,14 +158,14 @@ function* fill(page: Page, query: RequestQuery, log: RequestLog): Steps<number |
       // are logged under the proxy's address.
       const hasAsked = record !== null && (record.size > 0 || record.forgotten !== null);
       if (hasAsked && !page.maybeAdd(record)) return at;
-      if (meter.shouldYieldAfter(RECORD_LEAVES)) yield;
+      if (meter.shouldYieldAfter(RECORD_COST)) yield;
     }
     for (const [i, machine] of query.machines?.entries() ?? []) {
       const at = query.clients.length + i;
       // A page may end between the records of one machine. The next page then repeats some, which does no harm.
       for (const record of at < cursor ? [] : log.former.of(machine)) {
         if (!page.maybeAdd(record, { machine })) return at;
-        if (meter.shouldYieldAfter(RECORD_LEAVES)) yield;
+        if (meter.shouldYieldAfter(RECORD_COST)) yield;
       }
     }
     return null;
@@ -173,7 +173,7 @@ function* fill(page: Page, query: RequestQuery, log: RequestLog): Steps<number |
   for (const { client, serial } of log.records()) {
     const record = serial < cursor ? null : log.find(client);
     if (record !== null && record.category.type !== 'registered' && !page.maybeAdd(record)) return serial;
-    if (meter.shouldYieldAfter(record === null ? 0.1 : RECORD_LEAVES)) yield;
+    if (meter.shouldYieldAfter(record === null ? 0.1 : RECORD_COST)) yield;
   }
   return null;
 }

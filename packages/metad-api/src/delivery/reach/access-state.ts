@@ -4,7 +4,7 @@ import { NO_GRANT } from '@metad/kv-store/internal/host-model';
 import { addressOf, inNetwork } from '../../http/client-name.ts';
 import { prefixLengthOf } from '../../http/prefix-set.ts';
 import { readPolicy, type SessionPolicy } from '../../sessions/policy.ts';
-import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST, type Steps } from '../../steps.ts';
 import { findRange } from '../../view/ranges.ts';
 import { Admission } from '../scan/admission.ts';
 import type { Scan } from '../scan/scans.ts';
@@ -56,7 +56,7 @@ export class AccessState {
       if (kind === 'host' || kind === 'file') after.#records.set(`${kind} ${path}`, text);
       if (kind === 'file' && text !== null) after.#newFiles.add(path.slice(0, path.indexOf('/')));
       if (kind === 'host' && text !== null) after.changedInstances.set(JSON.parse(text).instanceId, path);
-      if (meter.shouldYieldAfter(kind === 'host' ? QUERY_COST_LEAVES : 1)) yield;
+      if (meter.shouldYieldAfter(kind === 'host' ? QUERY_COST : 1)) yield;
     }
     // An address may leave one host and join another, and the changes come in any order. So first release all
     // addresses.
@@ -67,7 +67,7 @@ export class AccessState {
     }
     for (const change of preview.access) {
       after.#applyChange(change);
-      if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
+      if (meter.shouldYieldAfter(QUERY_COST)) yield;
     }
     return { before, after };
   }

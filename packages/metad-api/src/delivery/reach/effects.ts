@@ -6,7 +6,7 @@ import type { Steps } from '../../steps.ts';
 import { Access } from '../../view/access.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
 import { profileOfGrant } from '../readers/candidates.ts';
-import { PROFILE_LEAVES, type Scan } from '../scan/scans.ts';
+import { PROFILE_LOAD_COST, type Scan } from '../scan/scans.ts';
 import type { BeforeAndAfter } from './access-state.ts';
 import { grantsDiffer } from './reached-clients.ts';
 
@@ -52,7 +52,7 @@ export function* findEffects(scan: Scan, states: BeforeAndAfter, { access }: Pre
         if ([gains, losses].some(({ count, exact }) => count > 0 || !exact))
           effects.push({ ...who, gains, losses });
       }
-      if (scan.meter.shouldYieldAfter(PROFILE_LEAVES)) yield;
+      if (scan.meter.shouldYieldAfter(PROFILE_LOAD_COST)) yield;
     }
   }
   return { effects, effectsTruncated: false };

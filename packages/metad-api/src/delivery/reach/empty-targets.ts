@@ -1,7 +1,7 @@
 import { isAtOrBelow } from '@metad/kv-store';
 import type { AccessChange, Grant, HostAccess, Preview } from '@metad/kv-store/internal';
 import { dataPathOf, hostShownBy, mappedPaths } from '@metad/kv-store/internal/host-model';
-import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST, type Steps } from '../../steps.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';
 import type { Scan } from '../scan/scans.ts';
@@ -32,7 +32,7 @@ export function* findEmptyTargets(scan: Scan, { access, changes, isTruncated }: 
       yield* reader.read({ tree: 'data', path, as: null, takes: null, until });
       if (!isFilled && empty.push(path) === MAX_TARGETS) return empty;
     }
-    if (scan.meter.shouldYieldAfter(4 * QUERY_COST_LEAVES)) yield;
+    if (scan.meter.shouldYieldAfter(4 * QUERY_COST)) yield;
   }
   return empty;
 }

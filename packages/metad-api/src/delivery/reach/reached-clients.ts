@@ -6,7 +6,7 @@ import {
   type RecordPage,
 } from '@metad/kv-store/internal';
 import { isSameGrant } from '@metad/kv-store/internal/host-model';
-import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST, type Steps } from '../../steps.ts';
 import { Candidates } from '../readers/candidates.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';
 import type { Guest } from '../scan/admission.ts';
@@ -35,7 +35,7 @@ export class ReachedClients {
       if (change.type === 'host' && this.#isNoticed(change)) this.hosts.add(change.name);
       if (change.type === 'client' && grantsDiffer(change.before, change.after)) this.#addClient(change.name);
       if (change.type === 'range' && grantsDiffer(change.before, change.after)) this.ranges.add(change.name);
-      if (this.#scan.meter.shouldYieldAfter(4 * QUERY_COST_LEAVES)) yield;
+      if (this.#scan.meter.shouldYieldAfter(4 * QUERY_COST)) yield;
     }
     for (const { kind, path } of changes)
       if (kind === 'file') this.hosts.add(path.slice(0, path.indexOf('/')));
@@ -71,7 +71,7 @@ export class ReachedClients {
       const hasNoHost = before.hostOf(client) === null && after.hostOf(client) === null;
       const hasOtherSettings = hasNoHost && this.#hasOtherSettings({ client, host: null });
       if (hasOtherSettings && before.grantSourceOf(client) !== null) this.addresses.add(client);
-      if (this.#scan.meter.shouldYieldAfter(8 * QUERY_COST_LEAVES)) yield;
+      if (this.#scan.meter.shouldYieldAfter(8 * QUERY_COST)) yield;
     }
   }
 
@@ -99,7 +99,7 @@ export class ReachedClients {
 
   *#addReader(client: string): Steps<boolean> {
     this.#addClient(client);
-    if (this.#scan.meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
+    if (this.#scan.meter.shouldYieldAfter(QUERY_COST)) yield;
     return true;
   }
 
@@ -164,7 +164,7 @@ export class ReachedClients {
       const page = read({ after, limit: PAGE_NAMES });
       for (const name of page) {
         visit(name);
-        if (meter.shouldYieldAfter(4 * QUERY_COST_LEAVES)) yield;
+        if (meter.shouldYieldAfter(4 * QUERY_COST)) yield;
       }
       after = page[PAGE_NAMES - 1];
     }

@@ -1,9 +1,9 @@
 import { canonicalClient } from '../../http/client-name.ts';
 import { quote } from '../../render/quote.ts';
-import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST, type Steps } from '../../steps.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { MAX_CLIENTS_PER_QUERY } from '../peer-queries/peer-query.ts';
-import { awaited, PROFILE_LEAVES, type Scan, type Work } from '../scan/scans.ts';
+import { awaited, PROFILE_LOAD_COST, type Scan, type Work } from '../scan/scans.ts';
 import type { BeforeAndAfter } from './access-state.ts';
 import type { ReachedClients } from './reached-clients.ts';
 import { findNewRefusal, mayRefuseByTokenOrProxy, mayRefuseClient, mayRefuseRange } from './refusals.ts';
@@ -23,7 +23,8 @@ export class RefusedGuests {
   readonly #scan: Scan;
   readonly #states: BeforeAndAfter;
   readonly #clusterRequests: ClusterRequests;
-  readonly #since = Date.now() - RECENT_HOURS * 3_600_000;
+  /** Requests before this time, in ms since 1970, don't count. */
+  readonly #cutoffTime = Date.now() - RECENT_HOURS * 3_600_000;
   readonly #guests = new Set<string>();
   /** The number of refused guests by reason. Each guest counts for only one reason. */
   readonly #reasons = new Map<string, { count: number; readonly example: string }>();
@@ -56,7 +57,7 @@ export class RefusedGuests {
     const ranges = new Set<string>();
     for (const range of reached.ranges) {
       if (mayRefuseRange(this.#states, range)) ranges.add(range);
-      if (this.#scan.meter.shouldYieldAfter(4 * PROFILE_LEAVES)) yield;
+      if (this.#scan.meter.shouldYieldAfter(4 * PROFILE_LOAD_COST)) yield;
     }
     if (ranges.size > 0) yield* this.#checkRanges(ranges);
     if (clients.length + ranges.size > 0) this.#noteLosses(ranges);
@@ -85,12 +86,12 @@ export class RefusedGuests {
     const clients = new Set([...after.changedClients.keys(), ...addresses]);
     for (const host of hosts) {
       for (const client of before.host(host)?.addresses ?? []) clients.add(client);
-      if (meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
+      if (meter.shouldYieldAfter(2 * QUERY_COST)) yield;
     }
     const atRisk: string[] = [];
     for (const client of clients) {
       if (mayRefuseClient(this.#states, client)) atRisk.push(client);
-      if (meter.shouldYieldAfter(PROFILE_LEAVES)) yield;
+      if (meter.shouldYieldAfter(PROFILE_LOAD_COST)) yield;
     }
     return atRisk;
   }
@@ -102,14 +103,14 @@ export class RefusedGuests {
   *#checkRanges(ranges: ReadonlySet<string>): Work<void> {
     const { before, after } = this.#states;
     for (const [client, known] of yield* awaited(this.#clusterRequests.ofUnregistered())) {
-      // The name may come from an invited learner (an untrusted read replica), so it can be any text.
+      // The client's address may come from an invited learner (an untrusted read replica), so it can be any text.
       const isValidName = canonicalClient(client) === client;
       if (
         isValidName &&
         [before, after].some((state) => ranges.has(state.grantSourceOf(client)?.range ?? ''))
       )
         yield* this.#checkClient(client, known);
-      if (this.#scan.meter.shouldYieldAfter(4 * PROFILE_LEAVES)) yield;
+      if (this.#scan.meter.shouldYieldAfter(4 * PROFILE_LOAD_COST)) yield;
     }
   }
 
@@ -117,28 +118,30 @@ export class RefusedGuests {
   *#checkClient(client: string, known: SeenClient | undefined): Steps<void> {
     if (known === undefined) return;
     const { view, meter } = this.#scan;
-    if (meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
-    const { host = null, since = 0 } = view.registry().binding(client) ?? {};
+    if (meter.shouldYieldAfter(2 * QUERY_COST)) yield;
+    const { host = null, since: boundAt = 0 } = view.registry().binding(client) ?? {};
     const guest = host ?? client;
     if (this.#guests.has(guest)) return;
-    for (const request of this.#latestAdmitted(known, since)) {
-      if (meter.shouldYieldAfter(4 * PROFILE_LEAVES)) yield;
+    for (const request of this.#latestAdmitted(known, boundAt)) {
+      if (meter.shouldYieldAfter(4 * PROFILE_LOAD_COST)) yield;
       const reason = findNewRefusal(this.#states, request);
       if (reason !== null) return this.#add(guest, reason, request);
       if (request.tokenAndProxy === null && mayRefuseByTokenOrProxy(this.#states, { client, host }))
         this.#gaps.add(`node ${request.node} runs a release that does not record tokens and proxies`);
     }
-    const lost = known.forgotten.find(({ time, isOnlyBoot }) => time >= this.#since && !isOnlyBoot);
+    // A node keeps only a few paths for each client. Dropped boot paths are no gap: every boot asks for more than that.
+    const lost = known.forgotten.find(({ time, isOnlyBoot }) => time >= this.#cutoffTime && !isOnlyBoot);
     if (lost !== undefined) this.#gaps.add(`a guest has asked for more paths than node ${lost.node} keeps`);
   }
 
   /**
    * Returns the latest request for each path, if it was admitted. Older ones don't count: a guest that has begun to
    * send session tokens may still have requests without a token in the logs of other nodes. Nor do the requests of an
-   * earlier owner of the address, from before the version `boundAt`.
+   * earlier owner of the address, from before the version `boundAt`. `open` is the number of long polls and streams that
+   * are still open for the path; such a request always counts.
    */
   #latestAdmitted({ requests }: SeenClient, boundAt: number): SeenRequest[] {
-    const isRecent = ({ open, time }: SeenRequest) => open > 0 || time >= this.#since;
+    const isRecent = ({ open, time }: SeenRequest) => open > 0 || time >= this.#cutoffTime;
     const isOfPresentOwner = ({ open, version, wasRegistered }: SeenRequest) =>
       open > 0 || version >= boundAt || !wasRegistered;
     const latest = new Map<string, SeenRequest>();
@@ -164,7 +167,7 @@ export class RefusedGuests {
   #noteLosses(ranges: ReadonlySet<string>): void {
     for (const { id, failureReason, loss } of this.#clusterRequests.nodes) {
       if (failureReason !== null) this.#gaps.add(`node ${id} has not answered`);
-      else if (loss === null || loss.time < this.#since) continue;
+      else if (loss === null || loss.time < this.#cutoffTime) continue;
       else if (loss.cause === 'removal') this.#gaps.add('a node was removed from the cluster');
       else
         this.#gaps.add(
@@ -172,7 +175,7 @@ export class RefusedGuests {
         );
     }
     for (const range of ranges) {
-      const overflowedNode = this.#clusterRequests.findOverflow(range, this.#since);
+      const overflowedNode = this.#clusterRequests.findOverflow(range, this.#cutoffTime);
       if (overflowedNode !== undefined)
         this.#gaps.add(`node ${overflowedNode.id} has no room for more addresses`);
     }

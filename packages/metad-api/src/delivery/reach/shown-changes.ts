@@ -1,6 +1,6 @@
 import { isUndo, type Operations, parentOf, ROOT } from '@metad/kv-store';
 import type { Preview } from '@metad/kv-store/internal';
-import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST, type Steps } from '../../steps.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
 import { MAX_CHANGED_NAMES } from '../readers/changed-leaves.ts';
 import type { Scan } from '../scan/scans.ts';
@@ -22,7 +22,7 @@ export function* findShownChanges(scan: Scan, preview: Preview, operations: Oper
     const paths = [...written.keys(), ...unlistedPaths];
     for (const branch of ancestors) {
       if (view.value('data', branch) !== undefined) paths.push(branch);
-      if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
+      if (meter.shouldYieldAfter(QUERY_COST)) yield;
     }
     return paths;
   }
@@ -40,7 +40,7 @@ export function* findShownChanges(scan: Scan, preview: Preview, operations: Oper
       !ancestorsOfNewValues.has(path) &&
       !(yield* hasRowBelow(scan, path, (row) => !written.has(row)));
     if ((wasShown ? before : null) !== (isShown ? after : null)) paths.push(path);
-    if (meter.shouldYieldAfter(QUERY_COST_LEAVES, before?.length ?? 0)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST, before?.length ?? 0)) yield;
   }
   return paths;
 }
@@ -60,7 +60,7 @@ function* branchesAbove({ meter }: Scan, paths: Iterable<string>): Steps<Set<str
 function* hasRowBelow({ view, meter }: Scan, path: string, counts: (row: string) => boolean): Steps<boolean> {
   for (let after = `${path}/`; ; ) {
     const [row = '', value = ''] = view.values('data', { after, limit: 1 })[0] ?? [];
-    if (meter.shouldYieldAfter(QUERY_COST_LEAVES, value.length)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST, value.length)) yield;
     if (!row.startsWith(`${path}/`)) return false;
     if (counts(row)) return true;
     after = row;

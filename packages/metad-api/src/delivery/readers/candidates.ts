@@ -2,7 +2,7 @@ import { type AccessMode, canonicalPath, isAtOrBelow, parentOf, ROOT } from '@me
 import { type ClientKind, type Grant, type HostRecord, targetsOf } from '@metad/kv-store/internal';
 import { ALLOW } from '@metad/kv-store/internal/host-model';
 import { BoundedCache } from '../../bounded-cache.ts';
-import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST, type Steps } from '../../steps.ts';
 import { Access } from '../../view/access.ts';
 import { type ClientProfile, compileProfile } from '../../view/client-profiles.ts';
 import { readMapping } from '../../view/mapping.ts';
@@ -40,9 +40,9 @@ type GrantItems = readonly (string | readonly [path: string, mode: AccessMode])[
 /** A page of this size fills about one step. */
 const PAGE_CLIENTS = 128;
 const PAGE_HOSTS = 1024;
-/** The work of reading a client's text, and of compiling one path, in leaves. */
-const TEXT_LEAVES = 4;
-const PATH_LEAVES = 2;
+/** The work of reading a client's text, and of compiling one path, in the unit of `StepMeter`. */
+const TEXT_COST = 4;
+const PATH_COST = 2;
 const MAX_KNOWN_CHARACTERS = 256 * 1024;
 
 /**
@@ -82,7 +82,7 @@ export class Candidates {
           (items.every(allowsWholeBranch) || (yield* this.#isAllowed(items)));
         const goesOn = visit(client, isCandidate);
         if (goesOn !== true && !(yield* resolveBoolean(goesOn))) return;
-        if (meter.shouldYieldAfter(TEXT_LEAVES + items.length / 2)) yield;
+        if (meter.shouldYieldAfter(TEXT_COST + items.length / 2)) yield;
       }
       last = page[PAGE_CLIENTS - 1]?.[0];
     }
@@ -107,7 +107,7 @@ export class Candidates {
             profiles.push(profile);
         }
         if (!(yield* resolveBoolean(visit(name, profiles)))) return;
-        if (meter.shouldYieldAfter(8 * QUERY_COST_LEAVES)) yield;
+        if (meter.shouldYieldAfter(8 * QUERY_COST)) yield;
       }
       last = page.last;
       if (meter.shouldYieldAfter(PAGE_HOSTS)) yield;
@@ -121,7 +121,7 @@ export class Candidates {
       const page = view.registry().names('range', { after: last, limit: PAGE_CLIENTS });
       for (const range of page) {
         const profile = profileOfGrant(view.registry().range(range) ?? null, { range });
-        if (meter.shouldYieldAfter(4 * QUERY_COST_LEAVES)) yield;
+        if (meter.shouldYieldAfter(4 * QUERY_COST)) yield;
         if (profile.access === null || !(yield* resolveBoolean(this.#selection.mayBeAllowed(profile.access))))
           continue;
         if (!(yield* resolveBoolean(visit(range, profile)))) return;
@@ -148,7 +148,7 @@ export class Candidates {
     const targets = items.flatMap((item) =>
       typeof item === 'string' ? targetsOf(item).map(canonicalPath) : [],
     );
-    if (this.#scan.meter.shouldYieldAfter(PATH_LEAVES * items.length)) yield;
+    if (this.#scan.meter.shouldYieldAfter(PATH_COST * items.length)) yield;
     const access = rules.length > 0 ? Access.ofRules(rules) : Access.ofTargets(targets);
     const isAllowed = yield* resolveBoolean(this.#selection.mayBeAllowed(access));
     this.#allowedByItems.set(text, isAllowed, text.length);

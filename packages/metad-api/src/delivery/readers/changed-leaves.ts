@@ -1,6 +1,6 @@
 import { ROOT } from '@metad/kv-store';
 import { sorted } from '../../sort.ts';
-import { QUERY_COST_LEAVES, type StepMeter, type Steps } from '../../steps.ts';
+import { QUERY_COST, type StepMeter, type Steps } from '../../steps.ts';
 import type { Access } from '../../view/access.ts';
 import type { DataSelection } from './candidates.ts';
 
@@ -65,7 +65,7 @@ export class ChangedLeaves implements DataSelection {
     for (const searched of access.searchPaths(branch)) {
       for (const leaf of this.within(searched)) {
         if (access.allows(leaf) && (matches?.(leaf) ?? true)) return true;
-        if (this.#meter.shouldYieldAfter(matches === undefined ? 1 : 2 * QUERY_COST_LEAVES)) yield;
+        if (this.#meter.shouldYieldAfter(matches === undefined ? 1 : 2 * QUERY_COST)) yield;
       }
     }
     return false;

@@ -1,14 +1,14 @@
 import { isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store';
 import type { RegistryView } from '@metad/kv-store/internal';
 import type { Reader } from '../../client/delivery.ts';
-import { MAX_STEP_LEAVES, QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
+import { MAX_STEP_LEAVES, QUERY_COST, type Steps } from '../../steps.ts';
 import { bootOf, bootPathOf } from '../../view/boot-files.ts';
 import { type ClientProfile, NO_PROFILE } from '../../view/client-profiles.ts';
 import { Layers } from '../../view/layers.ts';
 import { LeafReader, METADATA_LIMITS } from '../../view/leaf-reader.ts';
 import { type MappedKey, relativeTo, SELF } from '../../view/mapping.ts';
 import { readableLeaves } from '../../view/readable-leaves.ts';
-import { PROFILE_LEAVES, type Scan } from '../scan/scans.ts';
+import { PROFILE_LOAD_COST, type Scan } from '../scan/scans.ts';
 import { Candidates, overlaps, selectionAt } from './candidates.ts';
 
 // A reader of a path is an address, a host or a range that can see a value at or below that path. `/v1/readers` lists
@@ -116,7 +116,7 @@ type Visibility = Omit<Reader, 'host' | 'address' | 'range'>;
 /** Returns how a client sees the path: by which value, keys, rule and boot files. Null if it sees nothing there. */
 function* findVisibility(scan: Scan, profile: ClientProfile, path: string): Steps<Visibility | null> {
   const { access, mapping, boot, hasRules } = profile;
-  if (scan.meter.shouldYieldAfter(PROFILE_LEAVES)) yield;
+  if (scan.meter.shouldYieldAfter(PROFILE_LOAD_COST)) yield;
   const files = (boot?.files ?? []).map(({ name }) => name);
   const bootFiles = files.filter((name) => isAtOrBelow(`${bootPathOf(boot?.host ?? '')}/${name}`, path));
   // Data can also be read by their own paths. Only the data at `/self` can't, if the client has a mapping that takes
@@ -146,7 +146,7 @@ function* firstLeaf(
   };
   const reader = new LeafReader(view, METADATA_LIMITS);
   yield* readableLeaves(reader, access, { ...source, as: '', until });
-  if (meter.shouldYieldAfter(QUERY_COST_LEAVES + reader.steps * MAX_STEP_LEAVES)) yield;
+  if (meter.shouldYieldAfter(QUERY_COST + reader.steps * MAX_STEP_LEAVES)) yield;
   return found;
 }
 
@@ -173,7 +173,7 @@ function* firstShownBy(
     });
     const layers = new Layers(new LeafReader(scan.view, METADATA_LIMITS), profile.access, targets);
     for (const [leaf] of leaves) {
-      if (scan.meter.shouldYieldAfter(2 * PROFILE_LEAVES)) yield;
+      if (scan.meter.shouldYieldAfter(2 * PROFILE_LOAD_COST)) yield;
       if (reader.isOverLimit || !(yield* layers.shadows({ layer, path: relativeTo(leaf, target) })))
         return leaf;
     }

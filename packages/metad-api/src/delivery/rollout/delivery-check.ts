@@ -6,7 +6,7 @@ import { scopeOf } from '../../view/scope.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { overlaps } from '../readers/candidates.ts';
 import { MAX_EARLIER_VERSIONS } from '../request-log/client-record.ts';
-import { PROFILE_LEAVES } from '../scan/scans.ts';
+import { PROFILE_LOAD_COST } from '../scan/scans.ts';
 import type { ComparedRequest } from './compared-request.ts';
 import { clientsOf, type Machine, successorOf } from './machine.ts';
 import { isDocument, type Past, type PastRequest } from './past.ts';
@@ -146,7 +146,7 @@ export class DeliveryCheck {
       !transition.isUntouchedSince(request)
     )
       return false;
-    if (this.#past.scan.meter.shouldYieldAfter(PROFILE_LEAVES)) yield;
+    if (this.#past.scan.meter.shouldYieldAfter(PROFILE_LOAD_COST)) yield;
     const scopes = this.#allResponses()
       .filter(({ profile, path }) => profile === request.after && !isDocument(profile, path))
       .map(({ profile, path }) => scopeOf(profile, path));
@@ -171,7 +171,7 @@ export class DeliveryCheck {
 
   /** Finds a difference in the answer for `path` that none of the responses shows. Returns null if all were sent. */
   *#findMiss(client: string, path: string, responses: readonly SentResponse[]): Steps<MissedChange | null> {
-    if (this.#past.scan.meter.shouldYieldAfter(PROFILE_LEAVES)) yield;
+    if (this.#past.scan.meter.shouldYieldAfter(PROFILE_LOAD_COST)) yield;
     for (const wholeCase of this.#casesOf(client, path)) {
       const { request, transition } = wholeCase;
       // Most versions change only data, and most hosts repeat their request. Then one response covers the whole

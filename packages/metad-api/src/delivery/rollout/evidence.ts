@@ -1,5 +1,5 @@
 import { version as versionOf } from '@metad/kv-store';
-import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST, type Steps } from '../../steps.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { machineOf } from '../request-log/former-records.ts';
 import { CUT } from '../request-log/recorder.ts';
@@ -144,7 +144,7 @@ export class Evidence {
       const page = view.effects().endedHosts(last, PAGE_VERSIONS);
       for (const [, { id }] of page.hosts) ids.add(id);
       last = page.last;
-      if (meter.shouldYieldAfter(2 * PAGE_VERSIONS + QUERY_COST_LEAVES * page.hosts.length)) yield;
+      if (meter.shouldYieldAfter(2 * PAGE_VERSIONS + QUERY_COST * page.hosts.length)) yield;
     }
     return ids;
   }

@@ -1,6 +1,6 @@
 import { type Leaf, parentOf, ROOT } from '@metad/kv-store';
 import { compareUtf8, sorted } from '../../sort.ts';
-import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST, type Steps } from '../../steps.ts';
 import { indexAfter, withEarlierValues } from '../../view/earlier-data.ts';
 import type { LeafPages } from '../../view/leaf-reader.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';
@@ -142,7 +142,7 @@ function* affectedPaths(
     for (let up = parentOf(path); up !== null && up !== ROOT && !seenAncestors.has(up); up = parentOf(up)) {
       seenAncestors.add(up);
       if (rows.has(up) || view.value('data', up) !== undefined) paths.add(up);
-      if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
+      if (meter.shouldYieldAfter(QUERY_COST)) yield;
     }
     if (meter.shouldYieldAfter(1)) yield;
   }

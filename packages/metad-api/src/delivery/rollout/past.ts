@@ -1,6 +1,6 @@
 import { isAtOrBelow, ROOT, type Version } from '@metad/kv-store';
 import type { ReadResult } from '../../render/read-result.ts';
-import { MAX_STEP_LEAVES, QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
+import { MAX_STEP_LEAVES, QUERY_COST, type Steps } from '../../steps.ts';
 import type { ClientProfile } from '../../view/client-profiles.ts';
 import { bootAt, seedPath } from '../../view/cloud-init.ts';
 import { UNKNOWN_VALUE } from '../../view/earlier-data.ts';
@@ -10,7 +10,7 @@ import { SELF } from '../../view/mapping.ts';
 import { readMetadata } from '../../view/metadata-read.ts';
 import { scopeOf } from '../../view/scope.ts';
 import { layerPositionsOf } from '../../wait/shadowed-changes.ts';
-import { PROFILE_LEAVES, type Scan } from '../scan/scans.ts';
+import { PROFILE_LOAD_COST, type Scan } from '../scan/scans.ts';
 import { PastData } from './past-data.ts';
 import { PastProfiles } from './past-profiles.ts';
 import { type Moment, Timeline } from './timeline.ts';
@@ -62,7 +62,7 @@ export class Past {
   *read({ path, profile, moment }: PastRequest): Steps<ReadResult | null> {
     const reader = new LeafReader(this.data.pagesAt(moment), COMPARED_LIMITS);
     const found = yield* readMetadata(reader, profile, path);
-    if (this.scan.meter.shouldYieldAfter(PROFILE_LEAVES + reader.steps * MAX_STEP_LEAVES)) yield;
+    if (this.scan.meter.shouldYieldAfter(PROFILE_LOAD_COST + reader.steps * MAX_STEP_LEAVES)) yield;
     return reader.isOverLimit ? null : found;
   }
 
@@ -71,7 +71,7 @@ export class Past {
     const boot = bootAt(request.profile, request.path);
     if (boot === null) return this.#textOf(yield* this.read(request), JSON.stringify);
     const text = this.profiles.readDocument(boot, request.path);
-    if (this.scan.meter.shouldYieldAfter(4 * PROFILE_LEAVES, text?.length ?? 0)) yield;
+    if (this.scan.meter.shouldYieldAfter(4 * PROFILE_LOAD_COST, text?.length ?? 0)) yield;
     return text;
   }
 
@@ -86,7 +86,7 @@ export class Past {
     if (!isAtOrBelow(path, request.path)) return undefined;
     if (isAtOrBelow(path, SELF) && (request.path !== ROOT || profile.mapping !== null))
       return this.#textOf(yield* this.read({ ...request, path }), () => null);
-    if (this.scan.meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
+    if (this.scan.meter.shouldYieldAfter(2 * QUERY_COST)) yield;
     return profile.access?.allows(path) ? this.data.valueAt(path, moment) : null;
   }
 
@@ -97,12 +97,12 @@ export class Past {
   *showsLeaf({ path, profile, moment }: PastRequest, leaf: string): Steps<boolean> {
     if (isDocument(profile, path)) return false;
     const scope = scopeOf(profile, path);
-    if (this.scan.meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
+    if (this.scan.meter.shouldYieldAfter(QUERY_COST)) yield;
     if (scope.shows(leaf) || !scope.merges(leaf)) return scope.shows(leaf);
     for (const { targets, below } of scope.layered) {
       const layers = this.layersAt(moment, profile, targets);
       for (const position of layerPositionsOf([leaf], targets)) {
-        if (this.scan.meter.shouldYieldAfter(2 * PROFILE_LEAVES)) yield;
+        if (this.scan.meter.shouldYieldAfter(2 * PROFILE_LOAD_COST)) yield;
         if (isAtOrBelow(position.path, below) && !(yield* layers.shadows(position))) return true;
       }
     }

@@ -1,7 +1,7 @@
 import { ROOT } from '@metad/kv-store';
 import { type Binding, networkNameOf } from '@metad/kv-store/internal';
 import type { AppliedState, RolloutHost } from '../../client/delivery.ts';
-import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST, type Steps } from '../../steps.ts';
 import { findRange } from '../../view/ranges.ts';
 import type { ClusterRequests, SeenClient } from '../peer-queries/cluster-requests.ts';
 import { MAX_CLIENTS_PER_QUERY } from '../peer-queries/peer-query.ts';
@@ -9,7 +9,7 @@ import { Candidates, selectionAt } from '../readers/candidates.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';
 import { UNIDENTIFIED } from '../request-log/client-record.ts';
 import { isRegistered } from '../request-log/request-log.ts';
-import { awaited, PROFILE_LEAVES, type Scan, type Work } from '../scan/scans.ts';
+import { awaited, PROFILE_LOAD_COST, type Scan, type Work } from '../scan/scans.ts';
 import { AdmissionCheck } from './admission-check.ts';
 import { AppliedCheck, type AppliedResult } from './applied-check.ts';
 import { DeliveryCheck } from './delivery-check.ts';
@@ -152,7 +152,7 @@ export class Rollout {
     const machines: Machine[] = [];
     for (const subject of subjects) {
       machines.push(this.#machineOf(subject));
-      if (this.#scan.meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
+      if (this.#scan.meter.shouldYieldAfter(2 * QUERY_COST)) yield;
     }
     const answers = evidence.query(machines);
     // The scan may be abandoned before it waits for the answers. A rejection must not be unhandled then.
@@ -184,7 +184,7 @@ export class Rollout {
       const binding = view.registry().binding(client);
       if (binding !== undefined) addHost(binding.host).clients.set(client, binding);
       else subjects.set(client, { name: null, clients: new Map([[client, undefined]]) });
-      if (meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
+      if (meter.shouldYieldAfter(2 * QUERY_COST)) yield;
       return true;
     }
     const changesRanges = [...timeline.rows('range').values()].some((changes) =>
@@ -198,7 +198,7 @@ export class Rollout {
         isRegistered(view, client) || findRange(view.registry(), client) !== null;
       if ((isChangedByVersion || this.#mayChangeData || changesRanges) && isServed())
         yield* addClient(client);
-      if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
+      if (meter.shouldYieldAfter(QUERY_COST)) yield;
     }
     // Then the hosts whose record or boot files have changed. Such a host may have released an address through which
     // the version concerned it. The present addresses would not lead to that host, so it is added by its name.
@@ -206,7 +206,7 @@ export class Rollout {
     for (const [name, isChangedByVersion] of profiles.hosts) {
       if ((isChangedByVersion || mayConcernFormerAddress) && view.registry().row('host', name) !== undefined)
         addHost(name);
-      if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
+      if (meter.shouldYieldAfter(QUERY_COST)) yield;
     }
     const admissionCheck = this.#admissionCheck;
     for (const name of admissionCheck.hosts)
@@ -264,7 +264,7 @@ export class Rollout {
     const networks = new Set([...ranges].map(networkNameOf));
     const seen = yield* awaited(this.#clusterRequests.ofUnregistered());
     for (const client of seen.keys()) {
-      if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
+      if (meter.shouldYieldAfter(QUERY_COST)) yield;
       if (client.startsWith(UNIDENTIFIED) || !networks.has(networkNameOf(client))) continue;
       if (isRegistered(view, client) || checked.has(client)) continue;
       const machine = { name: null, host: null, clients: new Map([[client, undefined]]) };
@@ -273,7 +273,7 @@ export class Rollout {
       const range = [present, before, this.#change.asWritten.after]
         .map((moment) => profiles.profileAt(machine, client, moment).range)
         .find((name) => name !== undefined);
-      if (meter.shouldYieldAfter(4 * PROFILE_LEAVES)) yield;
+      if (meter.shouldYieldAfter(4 * PROFILE_LOAD_COST)) yield;
       if (range !== undefined) yield* this.#classify(machine, { evidence, seen, range });
     }
     for (const range of ranges) {

@@ -1,6 +1,6 @@
 import type { Version } from '@metad/kv-store';
 import { type ChangeKind, ERASED } from '@metad/kv-store/internal';
-import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST, type Steps } from '../../steps.ts';
 import { UNKNOWN_VALUE } from '../../view/earlier-data.ts';
 import { resolveBoolean } from '../readers/candidates.ts';
 import { MAX_CHANGED_NAMES } from '../readers/changed-leaves.ts';
@@ -164,7 +164,7 @@ function* readPriors(
     for (const prior of page) priors.push(prior);
     capacity.names -= page.length;
     capacity.characters -= size;
-    if (meter.shouldYieldAfter(QUERY_COST_LEAVES + page.length, size)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST + page.length, size)) yield;
     return priors.length <= MAX_CHANGED_NAMES && capacity.names >= 0 && capacity.characters >= 0;
   }
   // The history lists the old values of a small version. Those of a large one are read in pages below, which have the

@@ -1,12 +1,12 @@
 import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store';
 import { BoundedCache } from '../../bounded-cache.ts';
 import { isSameResult, type ReadResult } from '../../render/read-result.ts';
-import { QUERY_COST_LEAVES, type Steps } from '../../steps.ts';
+import { QUERY_COST, type Steps } from '../../steps.ts';
 import { type MappedSource, relativeTo, SELF } from '../../view/mapping.ts';
 import { onlySourceOf, scopeOf, sourcesOf } from '../../view/scope.ts';
 import { type DataChanges, ProfileComparison } from '../../wait/profile-comparison.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';
-import { PROFILE_LEAVES } from '../scan/scans.ts';
+import { PROFILE_LOAD_COST } from '../scan/scans.ts';
 import { type ComparedRequest, keysOf, split } from './compared-request.ts';
 import { isDocument, type Past, type PastRequest } from './past.ts';
 import type { Moment } from './timeline.ts';
@@ -80,7 +80,7 @@ export class Transition implements DataChanges {
       if (change !== null) paths.push(path);
       if (change !== null && data.changedLater.has(path)) overwrittenPaths.push(path);
       if (change?.existed === false) appeared.add(path);
-      if (scan.meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
+      if (scan.meter.shouldYieldAfter(2 * QUERY_COST)) yield;
     }
     const leaves = yield* ChangedLeaves.of(paths, scan.meter);
     const overwritten = yield* ChangedLeaves.of(overwrittenPaths, scan.meter);
@@ -106,7 +106,7 @@ export class Transition implements DataChanges {
     const { timeline } = this.#past;
     if (timeline.hasUnknownChanges) return true;
     const result = this.#comparison.compare({ path, before, after, since: timeline.version });
-    this.#comparison.count(2 * QUERY_COST_LEAVES);
+    this.#comparison.count(2 * QUERY_COST);
     if (this.#comparison.isStepFull) {
       this.#comparison = this.#newComparison();
       yield;
@@ -144,7 +144,7 @@ export class Transition implements DataChanges {
     // Without layers each changed leaf is a difference, so the size of the answer does not matter.
     for (const branch of after.access?.searchPaths(target) ?? []) {
       for (const leaf of (sentAt ? this.overwritten : this.leaves).within(branch)) {
-        if (scan.meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
+        if (scan.meter.shouldYieldAfter(2 * QUERY_COST)) yield;
         if (!after.access?.allows(leaf) || (path === ROOT && after.mapping && isAtOrBelow(leaf, SELF)))
           continue;
         const [shownAt, value] = [joinPath(path, relativeTo(leaf, target)), data.valueAt(leaf, this.after)];
@@ -173,7 +173,7 @@ export class Transition implements DataChanges {
     for (const moment of [this.before, this.after, sentAt]) {
       const found = yield* this.#past.layersAt(moment, part.after, targets).overlaysTo(below);
       overlays.add(found.map(({ first }) => first).join());
-      if (scan.meter.shouldYieldAfter(PROFILE_LEAVES)) yield;
+      if (scan.meter.shouldYieldAfter(PROFILE_LOAD_COST)) yield;
     }
     if (overlays.size > 1) return null;
     const names = new Set<string>();
@@ -238,7 +238,7 @@ export class Transition implements DataChanges {
         value ?? oldValues.get(below),
       );
       differences.push({ type: 'value', path: shownAt, value, leaf });
-      if (past.scan.meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
+      if (past.scan.meter.shouldYieldAfter(2 * QUERY_COST)) yield;
     }
     return differences.length > 0 || isSameResult(oldAnswer, newAnswer)
       ? differences

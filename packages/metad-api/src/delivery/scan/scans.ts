@@ -25,8 +25,8 @@ export function* awaited<T>(promise: Promise<T>): Work<T> {
  * size is enough for hosts with equal mappings and rules to share one profile.
  */
 const MAX_PROFILES = 256;
-/** The work of loading a profile, in leaves. */
-export const PROFILE_LEAVES = 32;
+/** The work of loading a profile, in the unit of `StepMeter`. */
+export const PROFILE_LOAD_COST = 32;
 
 /** The context of one scan: its read transaction, the meter of its work, and its cache of profiles. */
 export class Scan {

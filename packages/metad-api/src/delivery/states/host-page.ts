@@ -3,7 +3,7 @@ import type { HostRecord } from '@metad/kv-store/internal';
 import type { RosterOptions } from '../../client/delivery-states.ts';
 import { canonicalClient } from '../../http/client-name.ts';
 import { compareUtf8 } from '../../sort.ts';
-import { QUERY_COST_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import type { GuestStates } from './guest-states.ts';
 import { addressesIn, type NamedHost, readStep } from './host-scan.ts';
 import { orderOf, type SortKey, sortKeyOf } from './order.ts';
@@ -81,7 +81,7 @@ export function* findRows(
   for (const name of readByName) {
     const host = view.registry().host(name);
     if (host !== undefined) take([name, host]);
-    if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST)) yield;
   }
   for (let from = isStoredOrder ? (after?.[1] ?? '') : ''; shortlist === null; yield) {
     const step = readStep(view, from, { text: search.text, tenant });
@@ -113,7 +113,7 @@ function* findShortlist(
   for (const address of addresses) {
     const name = registry.binding(address)?.host;
     if (name !== undefined) names.push(name);
-    if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST)) yield;
   }
   return names;
 }

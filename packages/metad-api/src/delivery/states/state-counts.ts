@@ -4,7 +4,7 @@ import type { FleetStates, StateCounts } from '../../client/delivery-states.ts';
 import { MAX_NETWORKS } from '../../hosts/networks.ts';
 import { NETWORK_NAME } from '../../http/client-name.ts';
 import { compareUtf8, sorted } from '../../sort.ts';
-import { QUERY_COST_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { GuestStates, HostStatus } from './guest-states.ts';
 import { addressesIn, readStep } from './host-scan.ts';
@@ -72,7 +72,7 @@ function* countWithoutHost(
 ): Steps<FleetStates['withoutHost']> {
   const [meter, counts] = [new StepMeter(), new Map<string, number>()];
   for (const address of states.lockedOutAddresses()) {
-    if (meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
+    if (meter.shouldYieldAfter(2 * QUERY_COST)) yield;
     if (feed.read((view) => view.registry().binding(address)) !== undefined) continue;
     // The address may come from an invited learner (an untrusted read replica), so check the name of its network.
     const network = networkNameOf(address);

@@ -14,7 +14,7 @@ import type { Problem } from '../../http/problem.ts';
 import { type Document, isScalar, record } from '../../render/document.ts';
 import { writeJson } from '../../render/json-writer.ts';
 import type { WideShapeOf } from '../../routing/client-types.ts';
-import { MAX_STEP_LEAVES, QUERY_COST_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { MAX_STEP_LEAVES, QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import { recordDocument } from './records.ts';
 
 // The common parts of history pages, diffs and reads of earlier versions. The history stores only the values that each
@@ -41,7 +41,7 @@ export function* visitChangesAfter(
     if (version <= since) return null;
     // Without this change, the state before it can't be reconstructed.
     if (changes === null) return tooLargeToKeep(version, since);
-    if (meter.shouldYieldAfter(QUERY_COST_LEAVES)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST)) yield;
     for (const change of changes) {
       visit(version, change);
       if (meter.shouldYieldAfter(1, charactersIn(change))) yield;
@@ -174,7 +174,7 @@ export function priorDocument(kind: ChangedPath['kind'], before: string | null):
  * hashed and its size is unknown until it is read.
  */
 export function costOf({ kind }: ChangedPath): number {
-  return kind === 'file' ? MAX_STEP_LEAVES : QUERY_COST_LEAVES;
+  return kind === 'file' ? MAX_STEP_LEAVES : QUERY_COST;
 }
 
 const LAYERS = z.array(z.string()).optional().describe('The mapping target as a list, if it has layers');

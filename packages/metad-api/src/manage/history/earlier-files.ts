@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { type HistoryEntry, type StateView, type Version, version as versionOf } from '@metad/kv-store';
 import { type Checked, ok } from '../../http/problem.ts';
-import { QUERY_COST_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import { charactersIn } from './changes.ts';
 
 /**
@@ -23,7 +23,7 @@ export function* findEarlierFile(
       const bytes = Buffer.from(change.before, 'base64');
       if (!change.isErased && hash('sha256', bytes) === sha256) return ok(bytes);
     }
-    if (meter.shouldYieldAfter(QUERY_COST_LEAVES + (entry.changes?.length ?? 0), characters)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST + (entry.changes?.length ?? 0), characters)) yield;
     before = versionOf(entry.version - 1);
   }
 }

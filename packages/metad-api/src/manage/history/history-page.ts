@@ -8,7 +8,7 @@ import {
 } from '@metad/kv-store';
 import { type Checked, ok } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
-import { QUERY_COST_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import {
   ChangeList,
   charactersIn,
@@ -55,8 +55,7 @@ export function* readHistoryPage(view: StateView, query: HistoryQuery): Steps<Ch
   const meter = new StepMeter();
   for (const entry of entriesWithUndoable(view)) {
     const hasUnknownChanges = entry.changes === null && entry.version <= newest;
-    if (hasUnknownChanges && meter.shouldYieldAfter(QUERY_COST_LEAVES * (2 + (branches?.length ?? 0)), 0))
-      yield;
+    if (hasUnknownChanges && meter.shouldYieldAfter(QUERY_COST * (2 + (branches?.length ?? 0)), 0)) yield;
     // Versions of other authors are added without being listed. The values that they replaced are the results of older
     // changes that are listed.
     const isByOtherAuthor = !entry.author.toLowerCase().includes(query.author);
@@ -64,7 +63,7 @@ export function* readHistoryPage(view: StateView, query: HistoryQuery): Steps<Ch
       break;
     const changes = entry.changes ?? [];
     const characters = changes.reduce((sum, change) => sum + charactersIn(change), 0);
-    if (meter.shouldYieldAfter(QUERY_COST_LEAVES + changes.length, characters)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST + changes.length, characters)) yield;
   }
   return ok(yield* page.document(view));
 }
@@ -174,7 +173,7 @@ function* entryDocument(
   if (changes === null) {
     values.cutOff();
     const within = isUndoable ? changedBranches(view, version, branches) : [];
-    if (meter.shouldYieldAfter(QUERY_COST_LEAVES * (2 + (branches?.length ?? 0)), 0)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST * (2 + (branches?.length ?? 0)), 0)) yield;
     return record({
       ...head,
       changed: null,

@@ -9,7 +9,7 @@ import {
 } from '@metad/kv-store';
 import { type Checked, ok, type Problem, refuse, tooLarge } from '../../http/problem.ts';
 import { compareUtf8, sorted } from '../../sort.ts';
-import { QUERY_COST_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import { LeafReader, type ReadLimits } from '../../view/leaf-reader.ts';
 import { erasedFrom, PastValues, visitChangesAfter } from './changes.ts';
 
@@ -72,7 +72,7 @@ function* pastValues(
       visited.add(above);
       const unchangedValue = past.get(at.tree, above) === undefined ? view.value(at.tree, above) : undefined;
       if (unchangedValue !== undefined) values.set(above, unchangedValue);
-      if (meter.shouldYieldAfter(QUERY_COST_LEAVES, unchangedValue?.length ?? 0)) yield;
+      if (meter.shouldYieldAfter(QUERY_COST, unchangedValue?.length ?? 0)) yield;
     }
   }
   return values;

@@ -17,7 +17,7 @@ import { grantDocument, nextDocument } from '../../render/grant-document.ts';
 import type { NoExtras, WideShapeOf } from '../../routing/client-types.ts';
 import type { ShapeOf } from '../../routing/schemas.ts';
 import { MODE } from '../../sessions/policy.ts';
-import { QUERY_COST_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
 import { GRANT, NAMED_GRANT, NEXT_GRANTS } from '../commands/grant.ts';
 import { noSuchHost } from './conflicts.ts';
@@ -125,7 +125,7 @@ export class HostReader {
   *#count(grant: Grant | null): Steps<void> {
     const { length } = JSON.stringify(grant);
     this.#characters += length;
-    if (this.#meter.shouldYieldAfter(3 * QUERY_COST_LEAVES, length)) yield;
+    if (this.#meter.shouldYieldAfter(3 * QUERY_COST, length)) yield;
   }
 }
 

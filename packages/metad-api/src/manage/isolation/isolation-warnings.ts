@@ -14,8 +14,8 @@ import { describeOwner, describeRead, describeReader } from './warning-texts.ts'
 import { WideReaders } from './wide-readers.ts';
 
 const MAX_WARNINGS = 10;
-/** The cost of checking one grant, in the unit of `StepMeter`: leaves. */
-const GRANT_LEAVES = 16;
+/** The cost of checking one grant, in the unit of `StepMeter`. */
+const GRANT_COST = 16;
 
 const UNCHECKED =
   'the old values of this write are not kept, so nothing has checked whom it shows more; see metadctl explain';
@@ -76,7 +76,7 @@ export class IsolationWarnings {
         change,
         all.filter(({ hosts }) => hosts.length > 0),
       );
-      if (meter.shouldYieldAfter(GRANT_LEAVES * all.length)) yield;
+      if (meter.shouldYieldAfter(GRANT_COST * all.length)) yield;
     }
     const gained = new Map([...gains.values()].flat().map((gain) => [gain.reader.name, gain]));
     const warnings = new Set<string>();
@@ -97,7 +97,7 @@ export class IsolationWarnings {
       for (const warning of found) warnings.add(warning);
       if (warnings.size > MAX_WARNINGS)
         return [...[...warnings].slice(0, MAX_WARNINGS), 'this write shows more than these warnings say'];
-      if (meter.shouldYieldAfter(GRANT_LEAVES * (1 + gainsOfChange.length))) yield;
+      if (meter.shouldYieldAfter(GRANT_COST * (1 + gainsOfChange.length))) yield;
     }
     return [...warnings];
   }

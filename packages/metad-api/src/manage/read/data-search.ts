@@ -1,12 +1,6 @@
 import { isAtOrBelow, type Leaf, ROOT, type StateView } from '@metad/kv-store';
 import { Matcher } from '../../client/search-match.ts';
-import {
-  MAX_STEP_CHARACTERS,
-  MAX_STEP_LEAVES,
-  QUERY_COST_LEAVES,
-  StepMeter,
-  type Steps,
-} from '../../steps.ts';
+import { MAX_STEP_CHARACTERS, MAX_STEP_LEAVES, QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import { type LeafPages, LeafReader } from '../../view/leaf-reader.ts';
 
 // The paged reads behind `/v1/names`, `/v1/search` and `/v1/hidden`. A value is hidden if there are values below its
@@ -72,7 +66,7 @@ export function* readNames(
     if (last === null || name !== nameOf(last)) items.push(name);
     characters += name.length;
     last = leaf;
-    if (meter.shouldYieldAfter(2 * QUERY_COST_LEAVES, value.length)) yield;
+    if (meter.shouldYieldAfter(2 * QUERY_COST, value.length)) yield;
   }
   return { items, last: null };
 }

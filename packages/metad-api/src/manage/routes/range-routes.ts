@@ -15,7 +15,7 @@ import { checkDocument, findOtherName } from '../../routing/invalid.ts';
 import type { JsonValue } from '../../routing/json-body.ts';
 import { respond } from '../../routing/respond.ts';
 import { jsonBody, jsonDescribedBy, needs, queryOf, response } from '../../routing/schemas.ts';
-import { inTurns, MAX_STEP_LEAVES, QUERY_COST_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { inTurns, MAX_STEP_LEAVES, QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import {
   answerDocument,
   cursorOf,
@@ -221,7 +221,7 @@ function* listRanges(
       ranges.push(rangeDocument(name, stored));
       characters += stored.length;
       after = name;
-      if (meter.shouldYieldAfter(QUERY_COST_LEAVES, stored.length)) yield;
+      if (meter.shouldYieldAfter(QUERY_COST, stored.length)) yield;
     }
     if (names.length < MAX_STEP_LEAVES) return ok(record({ ranges, cursor: null }));
     after = names.at(-1) ?? after;

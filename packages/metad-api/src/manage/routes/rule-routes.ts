@@ -14,7 +14,7 @@ import type { PortApp, PortContext, Result } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
 import { jsonBody, jsonDescribedBy, NAMES, needs, queryOf, response } from '../../routing/schemas.ts';
 import { compareUtf8 } from '../../sort.ts';
-import { inTurns, QUERY_COST_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { inTurns, QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import type { ReadLimits } from '../../view/leaf-reader.ts';
 import type { NamedChange } from '../../wait/change-window.ts';
 import { contentOf, FORMAT_QUERY, type ManageParts, READ_QUERY } from '../base/common.ts';
@@ -181,7 +181,7 @@ function* takeRules(
   let bytes = 0;
   for (const [client, rules] of stored) {
     const characters = rules.reduce((sum, { path }) => sum + path.length, client.length);
-    if (meter.shouldYieldAfter(QUERY_COST_LEAVES + rules.length, characters)) yield;
+    if (meter.shouldYieldAfter(QUERY_COST + rules.length, characters)) yield;
     if (!takes(client)) continue;
     count += Math.max(1, rules.length);
     bytes += characters;

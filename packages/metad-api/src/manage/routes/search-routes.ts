@@ -8,7 +8,7 @@ import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp, PortContext } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
 import { needs, queryOf, REST, response, type ShapeOf } from '../../routing/schemas.ts';
-import { QUERY_COST_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import {
   answerDocument,
   cursorOf,
@@ -150,7 +150,7 @@ function* hiddenAmong(view: StateView, paths: readonly string[]): Steps<string[]
   const hidden: string[] = [];
   for (const path of paths) {
     if (isHidden(view, path)) hidden.push(path);
-    if (meter.shouldYieldAfter(2 * QUERY_COST_LEAVES)) yield;
+    if (meter.shouldYieldAfter(2 * QUERY_COST)) yield;
   }
   return hidden;
 }

@@ -15,8 +15,8 @@ export interface WriteReview {
   readonly isUndoBlocked: boolean;
 }
 
-/** The cost of reading one change of access, in the unit of `StepMeter`: leaves. */
-const CHANGE_LEAVES = 16;
+/** The cost of reading one change of access, in the unit of `StepMeter`. */
+const CHANGE_COST = 16;
 
 /** Replaces the isolation warnings for a sender that may not read hosts and rules. */
 const SHOWS_MORE =
@@ -82,7 +82,7 @@ function* collect(view: StateView, { version, author, operations }: Written): St
   if (effects.author(version) !== author) return changes;
   for (const change of effects.accessChangesBy(operations, version)) {
     if (change !== undefined) changes.push(change);
-    if (meter.shouldYieldAfter(CHANGE_LEAVES)) yield;
+    if (meter.shouldYieldAfter(CHANGE_COST)) yield;
   }
   return changes;
 }

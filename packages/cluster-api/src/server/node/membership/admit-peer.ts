@@ -24,7 +24,7 @@ export function admitPeer(self: NodeIdentity, peer: PeerIdentity, known: KnownMe
   if (!isExpectedInstance(peer, { instance: record?.instance, membership: logId })) {
     return refuse(
       `node ${peer.node} has another data directory than the one that joined this cluster: ${replaceAdvice(peer.node)}`,
-      membershipWithout(self, peer, known),
+      findRemovalProof(self, peer, known),
     );
   }
   if (record || compareLogId(peer.membership, logId) > 0) return { type: 'admitted' };
@@ -32,12 +32,12 @@ export function admitPeer(self: NodeIdentity, peer: PeerIdentity, known: KnownMe
     return refuse(`node ${peer.node} is not a member of this cluster yet; add it with metadctl member add`);
   return refuse(
     `node ${peer.node} is not a member of this cluster, or was removed; to add it, ${addAdvice(peer.node)}`,
-    membershipWithout(self, peer, known),
+    findRemovalProof(self, peer, known),
   );
 }
 
 /** Returns the committed membership that proves the removal of a peer, or null when this node knows none. */
-function membershipWithout(
+function findRemovalProof(
   self: NodeIdentity,
   peer: PeerIdentity,
   { committedMembership: { logId, membership } }: KnownMemberships,

@@ -27,8 +27,8 @@ export function quarantineMessage(node: NodeId, reason: string): string {
   return `quarantined, because ${reason}. Stop it and rebuild it: ${replaceAdvice(node)}`;
 }
 
-/** The quarantine message for a disk that was set back in time. `loss` describes what it has lost. */
-export function setBackMessage(node: NodeId, loss: string): string {
+/** The quarantine message for a disk that was reverted to an older state, such as a VM snapshot. `loss` describes what it has lost. */
+export function diskRollbackMessage(node: NodeId, loss: string): string {
   return `${quarantineMessage(node, loss)}. ${MAJORITY_ADVICE}`;
 }
 

@@ -13,7 +13,7 @@ interface Hunk {
 export interface MergedText {
   readonly text: string;
   /** Whether both sides changed the same lines differently. The user's lines have then replaced the colleague's. */
-  readonly overrides: boolean;
+  readonly overwritesTheirLines: boolean;
 }
 
 /**
@@ -34,7 +34,7 @@ export function mergeText(texts: Readonly<Record<'base' | 'mine' | 'theirs', str
   }
   return {
     text: (text + base.slice(at).join('')).slice(0, -1),
-    overrides: lost.some((their) => !mine.some((my) => isSame(my, their))),
+    overwritesTheirLines: lost.some((their) => !mine.some((my) => isSame(my, their))),
   };
 }
 

@@ -124,7 +124,7 @@ export function mergeValues({
       const existsInAllThree = old !== undefined && my !== undefined && their !== undefined;
       const lines = existsInAllThree ? mergeText({ base: old, mine: my, theirs: their }) : null;
       value = lines?.text ?? my;
-      if (lines?.overrides ?? true) overridden.push(path);
+      if (lines?.overwritesTheirLines ?? true) overridden.push(path);
     }
     if (value !== undefined && merged.set(path, value) !== null)
       return { values: mine, overridden: paths.filter(isTheirChange) };

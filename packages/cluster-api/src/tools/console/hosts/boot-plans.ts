@@ -52,9 +52,9 @@ export async function planFile(
   const warnings: string[] = [];
   if (text !== null && from !== base)
     warnings.push(
-      `Somebody else has changed this file meanwhile. ${merged?.overrides === false ? 'Both changes are merged.' : 'Your lines replace some of theirs.'}`,
+      `Somebody else has changed this file meanwhile. ${merged?.overwritesTheirLines === false ? 'Both changes are merged.' : 'Your lines replace some of theirs.'}`,
     );
-  // A seed is the older form of boot files: values of the data that the mapping shows at `/self/cloud-init`.
+  // Older hosts keep their cloud-init files (a seed) in the data tree, and map them to `/self/cloud-init`.
   if (to !== null && before.addressGrants.some(({ mapping }) => mapping.has('/cloud-init')))
     warnings.push(
       'The host can still read its old seed at /self/cloud-init. Remove that key if the seed has secrets.',

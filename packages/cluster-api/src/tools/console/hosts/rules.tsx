@@ -223,6 +223,7 @@ function Editor({
           />
         )}
         {canSave && address !== undefined && <Preview address={address} before={grant} after={after} />}
+        {/* Other addresses, or released ones that may come back, have other mappings or rules than the first. */}
         {(Object.keys(host.differs).length > 0 || host.next !== undefined) && (
           <Notice
             tone="warn"

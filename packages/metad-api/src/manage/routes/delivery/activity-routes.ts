@@ -13,7 +13,7 @@ import type { PortApp } from '../../../routing/context.ts';
 import { respond } from '../../../routing/respond.ts';
 import { needs, queryOf, response, type ShapeOf } from '../../../routing/schemas.ts';
 import { compareUtf8, sorted } from '../../../sort.ts';
-import { inTurns, QUERY_COST_LEAVES, StepMeter, type Steps } from '../../../steps.ts';
+import { inTurns, QUERY_COST, StepMeter, type Steps } from '../../../steps.ts';
 import {
   answerDocument,
   documentContent,
@@ -161,7 +161,7 @@ function* countNames(
   for (let total = 0, after: string | undefined; ; ) {
     const { count, last } = view.registry().span(kind, { prefix, after, limit: NAMES_PER_QUERY.counted });
     total += count;
-    if (meter.shouldYieldAfter(2 * QUERY_COST_LEAVES + count / NAMES_PER_LEAF)) yield;
+    if (meter.shouldYieldAfter(2 * QUERY_COST + count / NAMES_PER_LEAF)) yield;
     if (last === null || count < NAMES_PER_QUERY.counted) return total;
     after = last;
   }
@@ -192,7 +192,7 @@ function* listActivity(
   const listed: HostActivity[] = [];
   for (const host of hosts) {
     listed.push(feed.read((view) => activityOf(view, host, seen)));
-    if (meter.shouldYieldAfter(QUERY_COST_LEAVES * (2 + host.addresses.length + host.networks.length))) yield;
+    if (meter.shouldYieldAfter(QUERY_COST * (2 + host.addresses.length + host.networks.length))) yield;
   }
   return listed;
 }

@@ -121,8 +121,8 @@ export function requestRoute(app: PortApp, parts: ManageParts): void {
   });
 }
 
-/** The work of looking up the owner or the range of an address, in leaves. */
-const LOOKUP_LEAVES = 32;
+/** The work of looking up the owner or the range of an address, in the unit of `StepMeter`. */
+const LOOKUP_COST = 32;
 
 function* listRequests(
   seen: ReadonlyMap<string, SeenClient>,
@@ -135,7 +135,7 @@ function* listRequests(
   const meter = new StepMeter();
   const requests: GuestRequest[] = [];
   for (const request of yield* sorted(all, newestFirst)) {
-    if (meter.shouldYieldAfter(LOOKUP_LEAVES)) yield;
+    if (meter.shouldYieldAfter(LOOKUP_COST)) yield;
     // `ofNobody` asks for addresses without a host, a mapping, rules or a range. A member that lags may list an address
     // that has got one of these since.
     if (ofNobody && feed.read((view) => hasOwner(view, request.client))) continue;
