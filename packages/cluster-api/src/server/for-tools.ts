@@ -3,7 +3,7 @@
 // Flags that mean the same in metadctl as in metad.
 export { readTokenFile } from './config/secrets.ts';
 export { SETTINGS } from './config/settings.ts';
-// `restore` and `check` work on a data directory, without a running node.
+// `restore` and `verify` work on a data directory, without a running node.
 export {
   ONE_RESTORE_ADVICE,
   QUARANTINE_FILE,
