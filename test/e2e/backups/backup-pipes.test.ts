@@ -1,7 +1,10 @@
 import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
@@ -133,14 +136,46 @@ test.each(['backup', 'verify'])(
   },
 );
 
-test.each(['verify f', 'backup - 1<>f'])(
-  '%s has a private copy, and stops while the pipe stalls',
-  async (command) => {
-    const running = startShell(`mkfifo f; exec metadctl ${command}`);
-    const entries = () => readdirSync(temporary, { recursive: true, encoding: 'utf8' });
-    await waitUntil(() => entries().length === 2, 'a temporary copy');
-    expect(entries().map((name) => statSync(join(temporary, name)).mode & 0o777)).toEqual([0o700, 0o600]);
-    expect(await running.end('SIGTERM')).toMatchObject({ code: 1 });
-    expect(running.log).toBe('metadctl: interrupted\n');
-  },
-);
+const temporaryEntries = () => readdirSync(temporary, { recursive: true, encoding: 'utf8' });
+
+async function expectPrivateCopy(): Promise<void> {
+  await waitUntil(() => temporaryEntries().length === 2, 'a temporary copy');
+  const modes = temporaryEntries().map((name) => statSync(join(temporary, name)).mode & 0o777);
+  expect(modes).toEqual([0o700, 0o600]);
+}
+
+async function expectInterruption(running: ScriptProcess): Promise<void> {
+  expect(await running.end('SIGTERM')).toMatchObject({ code: 1 });
+  expect(running.log).toBe('metadctl: interrupted\n');
+}
+
+test('verify has a private copy, and stops while the pipe stalls', async () => {
+  const running = startShell('mkfifo f; exec metadctl verify f');
+  await expectPrivateCopy();
+  await expectInterruption(running);
+});
+
+test('backup has a private copy, and stops while the pipe stalls', async () => {
+  // The copy has a name only until it is verified. So a proxy holds back the second half of the download.
+  const released = Promise.withResolvers<void>();
+  async function* holdSecondHalf(chunks: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
+    let bytes = 0;
+    for await (const chunk of chunks) {
+      if (bytes > whole.length / 2) await released.promise;
+      bytes += chunk.length;
+      yield chunk;
+    }
+  }
+  await using proxy = createServer((client) => {
+    const node = connect(cluster.node(1).ports.manage, '127.0.0.1');
+    pipeline(client, node, holdSecondHalf, client, () => undefined);
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  const { port } = proxy.address() as AddressInfo;
+
+  const running = startShell(`mkfifo f; METADCTL_ENDPOINTS=127.0.0.1:${port} exec metadctl backup - 1<>f`);
+  await expectPrivateCopy();
+  released.resolve();
+  await waitUntil(() => temporaryEntries().length === 0, 'the copy to be verified and unlinked');
+  await expectInterruption(running);
+});
