@@ -4,7 +4,7 @@ import { StepMeter, type Steps } from '../../steps.ts';
 import type { GuestStatusTracker } from '../request-log/guest-status.ts';
 import { type GuestStatus, NEVER } from '../request-log/refusal.ts';
 import type { RequestLog } from '../request-log/request-log.ts';
-import { parseJson } from './parse-json.ts';
+import { parseWithSchema } from './parse-json.ts';
 import { COUNT, NAME } from './peer-query.ts';
 
 // The answer to another member's query of the kind `guests`: when this node last served and refused each registered
@@ -38,7 +38,7 @@ export type GuestPage = z.output<typeof ANSWER>;
 
 /** Returns null if the text is no valid page of guests. */
 export function readGuestPage(text: string): GuestPage | null {
-  return parseJson(ANSWER, text);
+  return parseWithSchema(ANSWER, text);
 }
 
 /** Returns the page of this node's guests that begins at the cursor `from`. */

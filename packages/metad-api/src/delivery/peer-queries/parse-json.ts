@@ -4,7 +4,7 @@ import type { z } from 'zod';
  * Parses untrusted JSON, such as a peer query or its answer. Returns null if it is malformed or does not match the
  * schema.
  */
-export function parseJson<T>(schema: z.ZodType<T>, text: string): T | null {
+export function parseWithSchema<T>(schema: z.ZodType<T>, text: string): T | null {
   try {
     return schema.safeParse(JSON.parse(text)).data ?? null;
   } catch {

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { parseJson } from './parse-json.ts';
+import { parseWithSchema } from './parse-json.ts';
 
 // A peer query asks another member of the cluster about its request log, which only that member has. This file has the
 // queries as they travel between nodes. Each is a JSON object with a `kind`. Its answer is one page, also JSON: see
@@ -58,7 +58,7 @@ export function writeQuery(query: PeerQuery): string {
 
 /** Parses a query of this release or an older one. Returns null if it is malformed, or of an unknown kind. */
 export function readQuery(text: string): PeerQuery | null {
-  return parseJson(RECEIVED_QUERY, text);
+  return parseWithSchema(RECEIVED_QUERY, text);
 }
 
 /**

@@ -12,7 +12,7 @@ import {
 import { REQUEST_LIMITS } from '../request-log/quota.ts';
 import { MAX_TEXT_CHARACTERS } from '../request-log/recorder.ts';
 import type { RequestLog } from '../request-log/request-log.ts';
-import { parseJson } from './parse-json.ts';
+import { parseWithSchema } from './parse-json.ts';
 import { COUNT, MACHINE, MAX_LATEST, NAME, type RequestQuery } from './peer-query.ts';
 
 // Each node logs only the requests that it has served, so it asks the other members for theirs: a *peer query*. This
@@ -121,7 +121,7 @@ const COMPILED_ANSWER = z.compile(ANSWER);
 
 /** Returns null if the text is no valid page of requests. */
 export function readRequestPage(text: string): RequestPage | null {
-  return parseJson(COMPILED_ANSWER, text);
+  return parseWithSchema(COMPILED_ANSWER, text);
 }
 
 /** Returns the text of the page that answers a query. `version` is that of this node's state. */

@@ -14,7 +14,7 @@ import {
   type StateCounts,
 } from '../../../client/delivery-states.ts';
 import type { ManagedHost } from '../../../client/managed-hosts.ts';
-import { parseJson } from '../../../delivery/peer-queries/parse-json.ts';
+import { parseWithSchema } from '../../../delivery/peer-queries/parse-json.ts';
 import { GuestStates } from '../../../delivery/states/guest-states.ts';
 import { findRows, type HostListQuery, needsStates } from '../../../delivery/states/host-page.ts';
 import { addressesIn } from '../../../delivery/states/host-scan.ts';
@@ -131,7 +131,10 @@ const HOST_LIST = createRoute({
         limit: LIMIT.optional(),
         cursor: z
           .string()
-          .refine((cursor) => parseJson(SORT_KEY, nameIn(cursor)) !== null, 'expected the cursor of a page')
+          .refine(
+            (cursor) => parseWithSchema(SORT_KEY, nameIn(cursor)) !== null,
+            'expected the cursor of a page',
+          )
           .optional(),
         ...READ_QUERY,
       }),
@@ -175,7 +178,7 @@ export function stateRoutes(app: PortApp, parts: ManageParts): void {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
     const { search, network, tenant, state, sort, order, limit, cursor } = c.req.valid('query');
-    const after = cursor === undefined ? null : parseJson(SORT_KEY, nameIn(cursor));
+    const after = cursor === undefined ? null : parseWithSchema(SORT_KEY, nameIn(cursor));
     const query: HostListQuery = {
       search,
       network,
