@@ -1,4 +1,4 @@
-import { createWriteStream, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -51,9 +51,12 @@ export function isDirectory(path: string): boolean {
   }
 }
 
-/** Writes and syncs a new file that only this user can read. */
-export function writePrivately(file: string, content: AsyncIterable<Uint8Array>): Promise<void> {
-  return pipeline(content, createWriteStream(file, { flags: 'wx', mode: 0o600, flush: true }));
+/** Writes and syncs a new file that only this user can read. After a failure, the caller removes the file. */
+export async function writePrivately(file: string, content: AsyncIterable<Uint8Array>): Promise<void> {
+  // Opened first. A stream that opens the file by itself may create it after `content` has failed, and so after the
+  // caller has looked for it.
+  const handle = await open(file, 'wx', 0o600);
+  await pipeline(content, handle.createWriteStream({ flush: true }));
 }
 
 export async function syncFolder(folder: string): Promise<void> {
