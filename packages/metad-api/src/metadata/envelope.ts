@@ -2,6 +2,7 @@ import type { Answer, Body } from '../http/answer.ts';
 import { ENVELOPE_HEADER } from '../http/headers.ts';
 import { CONTENT_TYPE } from '../http/negotiate.ts';
 import { badOption, type Checked, ok, refuse, STATUS_OF } from '../http/problem.ts';
+import type { EnvelopeNotes } from '../read/cache-notes.ts';
 
 const NO_ENVELOPE = ok(false);
 const END = '}';
@@ -18,14 +19,14 @@ export function readEnvelope(query: URLSearchParams | null): Checked<boolean> {
 }
 
 /**
- * Wraps a JSON answer or a 404 in `{version, stale, value}`, and returns other answers unchanged. The body is not
- * copied.
+ * Wraps a JSON answer or a 404 in `{version, stale, access, value}`, and returns other answers unchanged. The body is
+ * not copied. `access` is null for a 404 that no grant decides, such as that of the favicon.
  */
-export function inEnvelope(answer: Answer, stale: boolean): Answer {
+export function inEnvelope(answer: Answer, stale: boolean, access: EnvelopeNotes['access']): Answer {
   const { status, version, headers } = answer;
   const isMissing = status === STATUS_OF.notFound;
   if (version === null || (status !== 200 && !isMissing)) return answer;
-  const start = `{"version":${version},"stale":${stale},"value":`;
+  const start = `{"version":${version},"stale":${stale},${access ? `"access":"${access}",` : ''}"value":`;
   const [value, bytes]: [Body, number] = isMissing ? ['null', 4] : [answer.body, answer.length];
   return {
     status,

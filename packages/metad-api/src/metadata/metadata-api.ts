@@ -89,6 +89,7 @@ interface MetadataParts {
 /** A read with options or conditions. */
 interface Read extends Question, WaitQuery {
   readonly reply: Reply;
+  readonly hasEnvelope: boolean;
   readonly isEmbedded: boolean;
   /** The version that the client already has, from `If-None-Match`. `any` for `*`; null for none. */
   readonly etagVersion: ReturnType<typeof heldVersion>;
@@ -180,10 +181,11 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const query = target.type === 'ok' ? target.value.query : null;
     const isRead = request.method === 'GET' || request.method === 'HEAD';
     const envelope = readEnvelope(query !== null && isRead && !prefersEvents(accept) ? query : null);
-    const isEmbedded = envelope.type === 'ok' && envelope.value;
-    const format = isEmbedded ? 'json' : negotiate(accept);
+    const hasEnvelope = envelope.type === 'ok' && envelope.value;
+    const format = hasEnvelope ? 'json' : negotiate(accept);
     const form = { format, pretty: isPretty(query) };
-    reply.hasEnvelope = isEmbedded;
+    reply.hasEnvelope = hasEnvelope;
+    if (caller.refusal) reply.access = 'none';
     reply.addressTo(caller, form);
     if (target.type === 'ok') reply.path = target.value.path;
     // An unknown instance (`NOT_FOUND`) may keep a long poll or a stream open until it is registered.
@@ -205,7 +207,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (prefersEvents(accept)) return this.#openStream({ client, path, namedBy, form }, query, reply);
     if (query !== null || hasConditions(request)) {
       const etagVersion = heldVersion(request, format);
-      return this.#answerWithOptions({ client, path, namedBy, form, isEmbedded, reply, etagVersion }, query);
+      const read = { client, path, namedBy, form, hasEnvelope, isEmbedded: hasEnvelope, reply, etagVersion };
+      return this.#answerWithOptions(read, query);
     }
     const problem = this.#freshness.findProblem();
     return problem === null
@@ -312,7 +315,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
   /** Holds the read until its answer may have changed. Returns an answer only when the read can't be held. */
   async #wait(read: Read, query: URLSearchParams): Promise<Answer | null> {
     const { settings, feed, waits } = this.#parts;
-    const { client, path, namedBy, form, isEmbedded, reply, etagVersion } = read;
+    const { client, path, namedBy, form, hasEnvelope, isEmbedded, reply, etagVersion } = read;
     const { request } = reply;
     const timeoutMs = readTimeoutMs(query, settings);
     if (timeoutMs.type === 'problem') return this.#problem(timeoutMs.problem, form);
@@ -341,6 +344,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
         path,
         namedBy,
         form,
+        hasEnvelope,
         isEmbedded,
         reply,
         etagVersion,

@@ -19,6 +19,7 @@ import {
 import { readPreviousVersion } from '../http/query-options.ts';
 import type { Transfers } from '../http/transfers.ts';
 import { IDENTITY_PATH } from '../identity/token-claims.ts';
+import type { EnvelopeNotes } from '../read/cache-notes.ts';
 import { problemAnswer } from '../render/render.ts';
 import type { OpenPermits } from '../sessions/open-permits.ts';
 import { PERMIT_ENDED, type Permit, type PermitEnd, type Sessions } from '../sessions/sessions.ts';
@@ -47,7 +48,7 @@ export interface ReplyContext {
  * needs a new session token, or at a handover: when its address gets another owner. The request is then withdrawn: it
  * gets a refusal instead.
  */
-export class Reply implements TrackedRequest {
+export class Reply implements TrackedRequest, EnvelopeNotes {
   readonly request: ApiRequest;
   caller: Caller | null = null;
   path: string | null = null;
@@ -67,6 +68,8 @@ export class Reply implements TrackedRequest {
    */
   isLinearizable = false;
   hasEnvelope = false;
+  /** For the envelope. Whatever makes the answer sets it, so that both are of one version. */
+  access: EnvelopeNotes['access'] = null;
   #form: Form = PLAIN_TEXT;
   #isForNeutron = false;
   #hasBegun = false;
@@ -216,7 +219,9 @@ export class Reply implements TrackedRequest {
   #refusal(end: PermitEnd): Answer {
     const { version } = this.#context.feed;
     if (end === 'tokenNeeded') return errorAnswer(PERMIT_ENDED, version);
-    if (isHeldRoute(this.#route)) return problemAnswer(MISSING, this.#form, this.#versionBeforeHandover);
+    const isHeld = isHeldRoute(this.#route);
+    this.access = isHeld ? 'changed' : 'none';
+    if (isHeld) return problemAnswer(MISSING, this.#form, this.#versionBeforeHandover);
     // The response to any other read must be true at its version. So it is a 404 only if the sender certainly sees
     // nothing at that version. Otherwise the client must repeat the request.
     const emptyAt = this.#context.sessions.findVersionWithoutData(this.request);
@@ -253,7 +258,7 @@ export class Reply implements TrackedRequest {
         status: answer.status,
       });
     const fields = fieldsFor(this.request);
-    const sent = this.hasEnvelope ? inEnvelope(answer, fields.includes(STALE_HEADER)) : answer;
+    const sent = this.hasEnvelope ? inEnvelope(answer, fields.includes(STALE_HEADER), this.access) : answer;
     this.#writer.answer(withFields(sent, fields), this.#exchange.requestId);
     this.#hasBegun = true;
     this.#context.recorder.noteAnswer(this, admitted, end !== null || this.#isWithdrawn);

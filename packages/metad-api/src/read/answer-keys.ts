@@ -7,7 +7,7 @@ import type { ClientProfile } from '../view/client-profiles.ts';
 import { bootAt } from '../view/cloud-init.ts';
 import { belowSelf, findMapped, type MappedKey, type MappedSource, SELF } from '../view/mapping.ts';
 import { onlySourceOf } from '../view/scope.ts';
-import type { CacheNotes } from './cache-notes.ts';
+import type { CacheNotes, EnvelopeNotes } from './cache-notes.ts';
 
 /** A read of the metadata API. */
 export interface Question {
@@ -20,8 +20,8 @@ export interface Question {
    * for a boot file.
    */
   readonly isEmbedded?: boolean;
-  /** The cache writes its notes for the request log into this object. */
-  readonly reply?: CacheNotes;
+  /** The read writes its notes for the request log and the envelope into this object. */
+  readonly reply?: CacheNotes & EnvelopeNotes;
 }
 
 /** A question without its client: the path and the form of the answer. */

@@ -11,6 +11,7 @@ import type { Steps } from '../steps.ts';
 import { fileDocument, readBootFile } from '../view/boot-files.ts';
 import { type ClientProfile, type ClientProfiles, profileAt } from '../view/client-profiles.ts';
 import { bootAt } from '../view/cloud-init.ts';
+import { guestAccessOf } from '../view/guest-access.ts';
 import { LeafReader, METADATA_LIMITS, type ReadLimits } from '../view/leaf-reader.ts';
 import { SELF } from '../view/mapping.ts';
 import { readGroup, readMetadata } from '../view/metadata-read.ts';
@@ -113,7 +114,10 @@ export class Answers {
   answer(question: Question, requester: Requester): Answer | Promise<Answer> {
     const { version } = this.#feed;
     const fragments = this.#cachedFragments(question, version);
-    if (fragments === undefined) {
+    if (
+      fragments === undefined ||
+      (question.reply?.hasEnvelope && !this.#noteKnownAccess(question, version))
+    ) {
       this.#misses += 1;
       return this.#trees.answer(
         (view, newest) => this.#ask(question, view, newest),
@@ -141,6 +145,21 @@ export class Answers {
     return this.#cache.fragmentsOf(question.client, question, version);
   }
 
+  /**
+   * Notes the access for the envelope of a cached answer. Returns false if the profile is not cached. Both must then be
+   * read in one transaction, because the state may already be newer than `version`.
+   */
+  #noteKnownAccess(question: Question, version: Version): boolean {
+    const { client, path } = question;
+    if (client === null) return false;
+    const at = { version, changesKnownTo: this.#feed.publishedVersion };
+    const profile = isAtOrBelow(path, SELF)
+      ? this.#profiles.knownForSelf(client, at)
+      : this.#profiles.known(client, at);
+    if (profile !== null) noteAccess(question, profile);
+    return profile !== null;
+  }
+
   #ask(question: Question, view: StateView, version: Version): TreeQuestion {
     const { client, path } = question;
     const at = { view, version, changesKnownTo: this.#feed.publishedVersion };
@@ -148,6 +167,8 @@ export class Answers {
       client !== null && isAtOrBelow(path, SELF)
         ? this.#profiles.forSelf(view, client, at)
         : profileAt(this.#profiles, client, at);
+    // A read that restarts asks again, so the last note is the one of the answer's version.
+    noteAccess(question, profile);
     return new UncachedRead(question, {
       view,
       version,
@@ -214,6 +235,10 @@ class UncachedRead implements TreeQuestion {
     );
     return this.#assembler.whole(content, this.form, version);
   }
+}
+
+function noteAccess({ reply, path }: Question, profile: ClientProfile): void {
+  if (reply?.hasEnvelope) reply.access = guestAccessOf(profile, path);
 }
 
 function cacheAnswer(

@@ -1,3 +1,5 @@
+import type { GuestAccess } from '../view/guest-access.ts';
+
 /**
  * A slot in a client's cached answer, in which the request log keeps its entry for the reads of that answer. In a large
  * fleet, searching the log for that entry would cause about seven CPU cache misses, a seventh of the cost of a cached
@@ -13,4 +15,11 @@ export interface CacheNotes {
   bookmark: Bookmark | null;
   /** The answer has not changed since this version of the state. */
   sameSince: number | null;
+}
+
+/** What a read tells the envelope of its request. Requests without an envelope are told nothing. */
+export interface EnvelopeNotes {
+  readonly hasEnvelope: boolean;
+  /** The client's access at the version of the answer. `changed` is for the 404 that ends a long poll at a handover. */
+  access: GuestAccess | 'changed' | null;
 }

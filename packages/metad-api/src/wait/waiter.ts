@@ -19,6 +19,8 @@ export interface WaitQuery {
   readonly path: string;
   /** Set if a write can make the same request identify another client. See `Caller.namedBy`. */
   readonly namedBy?: Caller['namedBy'];
+  /** An envelope shows the client's access (see `guestAccessOf`), so a change of the access is a change of the answer. */
+  readonly hasEnvelope?: boolean;
 }
 
 export interface WaitOptions {
@@ -87,6 +89,10 @@ export class Waiter implements Indexed<Waiter>, Timed {
 
   get namedBy(): Caller['namedBy'] {
     return this.#query.namedBy;
+  }
+
+  get hasEnvelope(): boolean {
+    return this.#query.hasEnvelope === true;
   }
 
   notify(end: WaitEnd): void {

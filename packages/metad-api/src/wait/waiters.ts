@@ -2,6 +2,7 @@ import { type Change, type StateView, type Version, version } from '@metad/kv-st
 import { networkNameOf } from '@metad/kv-store/internal';
 import { QUERY_COST } from '../steps.ts';
 import { type ClientProfile, type ClientProfiles, NO_PROFILE, profileAt } from '../view/client-profiles.ts';
+import { guestAccessOf } from '../view/guest-access.ts';
 import { dependsOn } from '../view/scope.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import type { NamedChange } from './change-window.ts';
@@ -21,12 +22,15 @@ interface InitialCheck {
   readonly result: ComparisonResult;
 }
 
+interface QueryWithProfile extends WaitQuery {
+  readonly profile: ClientProfile;
+}
+
 /** A query within one read transaction. */
-interface QueryInView extends WaitQuery {
+interface QueryInView extends QueryWithProfile {
   readonly view: StateView;
   readonly version: Version;
   readonly since: Version;
-  readonly profile: ClientProfile;
 }
 
 /** The cost of one comparison besides the compared leaves, in leaves. Most of it is reading the rules and the mapping. */
@@ -148,7 +152,7 @@ export class Waiters {
   }
 
   #checkInView(
-    { client, path, namedBy }: WaitQuery,
+    { client, path, namedBy, hasEnvelope = false }: WaitQuery,
     since: Version,
     at: { readonly view: StateView; readonly version: Version },
   ): InitialCheck {
@@ -156,7 +160,7 @@ export class Waiters {
     const changesKnownTo = this.#feed.publishedVersion;
     const profile = profileAt(this.#profiles, client, { ...at, changesKnownTo });
     const result = this.#feed.covers(since)
-      ? this.#compareSince({ ...at, since, client, path, namedBy, profile })
+      ? this.#compareSince({ ...at, since, client, path, namedBy, hasEnvelope, profile })
       : 'changed';
     return { profile, version, since, result };
   }
@@ -166,7 +170,7 @@ export class Waiters {
     const { since, path, profile, view, version } = query;
     if (mayFollowHandover(query, since, { view, feed: this.#feed })) return 'changed';
     const before = this.#mayHaveNewProfile(query, since) ? this.#profileBefore(query) : profile;
-    if (before === null) return 'changed';
+    if (before === null || hasOtherAccess(query, { before, after: profile })) return 'changed';
     const comparison = new ProfileComparison(view, publishedChanges(this.#feed, version));
     const result = comparison.compare({ path, since, before, after: profile });
     // An unpublished change may have given the sender another client name. That change need not list the new name, so
@@ -177,17 +181,15 @@ export class Waiters {
   }
 
   /** Whether a change published after `since` may have given the client another profile, as far as its path is concerned. */
-  #mayHaveNewProfile(
-    { client, path, profile }: WaitQuery & { readonly profile: ClientProfile },
-    since: Version,
-  ): boolean {
+  #mayHaveNewProfile(query: QueryWithProfile, since: Version): boolean {
+    const { client, profile } = query;
     if (client === null || !this.#feed.latest.concernsClient(client, profile, since)) return false;
     return this.#feed.someChangeAfter(
       since,
       (change) =>
         change.type !== 'data' &&
         change.hosts.includes(change.type === 'network' ? networkNameOf(client) : client) &&
-        dependsOn(change.type, profile, path),
+        mayAlterAnswer(change.type, query),
     );
   }
 
@@ -231,7 +233,7 @@ export class Waiters {
   #onClientChange(waiters: readonly Waiter[], change: Exclude<NamedChange, { type: 'data' }>): void {
     for (const waiter of waiters) {
       if (change.version <= waiter.since) continue;
-      const matters = dependsOn(change.type, waiter.profile, waiter.path);
+      const matters = mayAlterAnswer(change.type, waiter);
       if (change.version > waiter.profileFirstReadAt) {
         if (matters) this.#markUndecided(waiter, version(change.version - 1));
         continue;
@@ -278,7 +280,8 @@ export class Waiters {
           since < waiter.profileFirstReadAt &&
           (this.#mayHaveNewProfile(waiter, since) ||
             mayFollowHandover(waiter, since, { view, feed: this.#feed }));
-        if (!this.#feed.covers(since) || isProfileTooNew || comparison.compare(views) !== 'same')
+        const isUnknown = !this.#feed.covers(since) || isProfileTooNew;
+        if (isUnknown || hasOtherAccess(waiter, views) || comparison.compare(views) !== 'same')
           this.#endAsChanged(waiter);
         else this.#keepWaiting(waiter, profile);
         comparison.count(LEAVES_PER_COMPARISON);
@@ -346,6 +349,23 @@ export class Waiters {
     this.#isNotifying = this.#batches.length > 0;
     if (this.#isNotifying) setImmediate(() => this.#notifyBatch());
   }
+}
+
+/** Whether a change of this type, to the client or to its network, can alter the answer. */
+function mayAlterAnswer(
+  change: Exclude<NamedChange['type'], 'data'>,
+  { profile, path, hasEnvelope }: QueryWithProfile,
+): boolean {
+  // The access in an envelope depends on the mapping at every path.
+  return (hasEnvelope === true && change === 'mapping') || dependsOn(change, profile, path);
+}
+
+/** Whether the answer has an envelope, and the two profiles give it different access. */
+function hasOtherAccess(
+  { path, hasEnvelope }: WaitQuery,
+  { before, after }: { readonly before: ClientProfile; readonly after: ClientProfile },
+): boolean {
+  return hasEnvelope === true && guestAccessOf(before, path) !== guestAccessOf(after, path);
 }
 
 /**

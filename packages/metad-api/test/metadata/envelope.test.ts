@@ -24,11 +24,12 @@ async function startNode(): Promise<TestNode> {
 
 async function opened(response: Response): Promise<unknown> {
   const text = await response.text();
-  const { version, stale, value, ...rest } = JSON.parse(text);
+  const { version, stale, access, value, ...rest } = JSON.parse(text);
   expect(response.headers.get('content-type')).toMatch(/^application\/json/);
   expect(response.headers.get('x-metad-envelope')).toBe('true');
   expect(Number(response.headers.get('content-length'))).toBe(Buffer.byteLength(text));
   expect([version, stale, rest]).toEqual([versionOf(response), response.headers.has('x-metad-stale'), {}]);
+  expect(access).toMatch(/^(?:own|none)$/);
   return value;
 }
 
@@ -96,7 +97,7 @@ test('a long poll ends with the change, and with the version of a deletion', asy
   const version = await node.write('DELETE', '/v1/data/app/motd');
   expect([(await held.response).status, await held.json()]).toEqual([
     404,
-    { version, stale: false, value: null },
+    { version, stale: false, access: 'own', value: null },
   ]);
 });
 

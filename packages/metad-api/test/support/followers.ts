@@ -11,12 +11,20 @@ export type Kind = (typeof KINDS)[number];
 /** More requests of one follower between two checks are a loop. */
 const MAX_REQUESTS = 50;
 
+interface Envelope {
+  readonly version: number;
+  readonly access: string;
+  readonly value: unknown;
+}
+
 interface Follower {
   readonly kind: Kind;
   readonly path: string;
   readonly sent: Sent;
   /** The contents that it has believed, oldest first. Null: missing. */
   readonly seen: unknown[];
+  /** The last `access` that a follower of envelopes has seen. */
+  access?: string;
   requests: number;
   /** Brings `seen` up to date, if it does not follow by itself. */
   look?: () => Promise<void>;
@@ -79,6 +87,9 @@ export class Followers {
       if (isRefusal(plain)) continue;
       await follower.look?.();
       expect(seen.at(-1), `${kind} of ${JSON.stringify(sent)} at ${path}`).toEqual(await contentOf(plain));
+      if (kind !== 'envelope') continue;
+      const { access } = await envelopeOf(await this.#ask(follower, `${path}?envelope=true`));
+      expect(follower.access, `access of ${JSON.stringify(sent)} at ${path}`).toBe(access);
     }
   }
 
@@ -122,9 +133,10 @@ export class Followers {
       const response = await this.#ask(follower, `${follower.path}?envelope=true${wait}`, { accept: '*/*' });
       if (isRefusal(response)) await this.#restIfRefused(follower);
       if (response.status !== 200 && response.status !== 404) continue;
-      const { version, value } = (await response.json()) as { version: number; value: unknown };
+      const { version, access, value } = await envelopeOf(response);
       expect(version).toBe(versionOf(response));
       follower.seen.push(value);
+      follower.access = access;
       wait = `&wait=true&timeout=600&prev_version=${version}`;
     }
   }
@@ -225,6 +237,10 @@ export class Followers {
     const token = issued.ok ? { 'x-metad-token': await issued.text() } : {};
     return { ...sent, headers: { ...more, ...sent.headers, ...token }, signal: this.#stopped.signal };
   }
+}
+
+export function envelopeOf(response: Response): Promise<Envelope> {
+  return response.json() as Promise<Envelope>;
 }
 
 function isRefusal({ status }: { readonly status: number }): boolean {

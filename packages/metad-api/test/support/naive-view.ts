@@ -11,6 +11,8 @@ type Node = string | Tree | undefined;
 export interface NaiveView {
   /** The body of a read as JSON, parsed. Of the paths of cloud-init, only `/latest/user-data` is known. */
   at(path: string): unknown;
+  /** The member `access` of an envelope. */
+  accessAt(path: string): string;
   /** Whether the client's host has boot files. */
   readonly hasFiles: boolean;
 }
@@ -51,7 +53,23 @@ export function naiveView(view: StateView, client: string, isTraced = false): Na
     if (keys.length > 0) return find({ ...root, self }, path);
     return rules === null || path.startsWith('/self') ? undefined : find(root, path);
   };
-  return { at: (path) => at(path) ?? NOT_FOUND, hasFiles };
+  const accessAt = (path: string): string => {
+    if (hasFiles && path.startsWith('/latest')) return 'own';
+    if (keys.length === 0 && rules === null) return hasFiles ? 'forbidden' : 'none';
+    const unmapped = path.startsWith('/self') ? [] : ['/'];
+    const targets = keys.length > 0 ? keys.flatMap(([, to]) => to) : unmapped;
+    if (!targets.some((target) => allowsSomeLeaf(allowed, target))) return 'forbidden';
+    return isKnown ? 'own' : 'range';
+  };
+  return { at: (path) => at(path) ?? NOT_FOUND, accessAt, hasFiles };
+}
+
+/** Whether any leaf at or below `target` could be read. It tries the most general leaf that each rule matches there. */
+function allowsSomeLeaf(rules: readonly AccessRule[], target: string): boolean {
+  return rules.some(({ path }) => {
+    const below = namesOf(path).slice(namesOf(target).length);
+    return allows(rules, [target, ...below.map((name) => (name === '*' ? 'unnamed' : name))].join('/'));
+  });
 }
 
 export function naiveRange(view: StateView, client: string): string | null {

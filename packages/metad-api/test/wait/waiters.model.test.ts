@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { isLong } from '../../../../test/effort.ts';
 import { createMetadApps } from '../../src/metad-apps.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../src/settings.ts';
-import { Followers, KINDS } from '../support/followers.ts';
+import { envelopeOf, Followers, KINDS } from '../support/followers.ts';
 import { InProcessReplica } from '../support/in-process-replica.ts';
 import { naiveView } from '../support/naive-view.ts';
 import { withNetworks } from '../support/network-clients.ts';
@@ -20,6 +20,8 @@ interface Asking {
   readonly back: number;
   /** Whether the client of the stream reads nothing until the end. */
   readonly isSlow: boolean;
+  /** For a long poll or a revalidation. The access is then part of what the client sees. */
+  readonly hasEnvelope: boolean;
 }
 
 type Step =
@@ -40,6 +42,7 @@ function stepsIn({ command, clients, queries }: World): fc.Arbitrary<Step[]> {
     query: fc.constantFrom(...queries),
     back: fc.nat({ max: 4 }),
     isSlow: fc.boolean(),
+    hasEnvelope: fc.boolean(),
   });
   const other = fc.record({ type: fc.constantFrom('beat', 'holdBack', 'publish', 'publish') });
   return fc.array(fc.oneof(apply, ask, ask, other), { minLength: 1, maxLength: 30, size: 'max' });
@@ -50,6 +53,7 @@ interface Moment {
   readonly version: number;
   at(query: string): unknown;
   traced(query: string): unknown;
+  accessAt(query: string): string;
   readonly hasFiles: boolean;
   readonly leaseId: string | undefined;
 }
@@ -184,7 +188,7 @@ class Run {
   }
 
   async #ask(step: Asking): Promise<void> {
-    const { type, client, query, back } = step;
+    const { type, client, query, back, hasEnvelope } = step;
     const [seen] = (this.#history.get(client) ?? []).filter(({ version }) => version > 0).slice(-1 - back);
     if (seen === undefined) return;
     const asked = { ...step, seen, opened: this.#at(client) };
@@ -195,33 +199,40 @@ class Run {
       this.#streams.set(asked, stream);
     } else if (type === 'wait') {
       this.#waits.set(asked, null);
-      const url = `${query}?wait=true&timeout=600&prev_version=${seen.version}`;
+      const url = `${query}?envelope=${hasEnvelope}&wait=true&timeout=600&prev_version=${seen.version}`;
       void this.#get(client, url).then((response) => this.#waits.set(asked, response));
     } else if (!this.#isHeldBack) {
-      const response = await this.#get(client, query, { 'if-none-match': `"${seen.version}"` });
+      const url = hasEnvelope ? `${query}?envelope=true` : query;
+      const response = await this.#get(client, url, { 'if-none-match': `"${seen.version}"` });
       if (response.status !== 404) await this.#checkWait(asked, response.status === 304 ? null : response);
     }
   }
 
   async #checkWait(asked: Asked, response: Response | null): Promise<void> {
-    const { client, query, seen, opened } = asked;
+    const { client, query, seen, opened, hasEnvelope } = asked;
+    const accessAt = (moment: Moment) => (hasEnvelope ? moment.accessAt(query) : null);
     if (response === null) {
+      expect(accessAt(this.#at(client)), client + query).toBe(accessAt(seen));
       expect(this.#at(client).at(query), client + query).toEqual(seen.at(query));
       expectSameOwner(opened, this.#at(client));
       expect(this.#followsHandover(asked)).toBe(false);
       return;
     }
-    if (response.status === 404 && this.#mayHaveNewOwner(asked)) return;
+    const envelope = hasEnvelope ? await envelopeOf(response) : null;
+    if (envelope?.access === 'changed') return expect(this.#mayHaveNewOwner(asked)).toBe(true);
+    if (envelope === null && response.status === 404 && this.#mayHaveNewOwner(asked)) return;
     const moment = this.#at(client, versionOf(response));
     expectSameOwner(opened, moment);
-    await checkBody(response, moment, query);
+    if (envelope === null) await checkBody(response, moment, query);
+    else expect([envelope.access, envelope.value ?? NOT_FOUND]).toEqual([accessAt(moment), moment.at(query)]);
     // A handover is a change, whatever the views are: the client may have got the 404 that ends a request.
     if (this.#followsHandover(asked)) return;
     if (this.#isExcused(asked)) return;
+    const traced = (one: Moment) => [one.traced(query), accessAt(one)];
     const later = this.#after(client, seen)
       .filter(({ version }) => version <= moment.version)
-      .map(({ traced }) => traced(query));
-    expect(later, client + query).not.toEqual(later.map(() => seen.traced(query)));
+      .map(traced);
+    expect(later, client + query).not.toEqual(later.map(() => traced(seen)));
   }
 
   #isExcused({ client, query, seen }: Asked): boolean {
