@@ -1,8 +1,9 @@
-import { joinPath, ROOT } from '@metad/kv-store';
+import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { isSameGrant, NO_GRANT, narrowest } from '@metad/kv-store/internal/host-model';
 import { isSourcePath } from '../../view/cloud-init.ts';
-import { belowSelf, findMapped } from '../../view/mapping.ts';
+import { guestAccessOf } from '../../view/guest-access.ts';
+import { belowSelf, findMapped, SELF } from '../../view/mapping.ts';
 import { sourcesOf } from '../../view/scope.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { profileOfGrant } from '../readers/candidates.ts';
@@ -69,7 +70,7 @@ function isNarrowed(before: GrantSource | null, after: GrantSource | null): bool
 
 /** Returns the reason why the write would refuse a request that the present state admits, or null if it would not. */
 export function findNewRefusal({ before, after }: BeforeAndAfter, request: SeenRequest): string | null {
-  const { client, tokenAndProxy, status } = request;
+  const { client, tokenAndProxy, status, claims } = request;
   const guest = { client, host: before.hostOf(client) };
   if (findRefusal(before, guest, request) !== null) return null;
   const next =
@@ -77,13 +78,14 @@ export function findNewRefusal({ before, after }: BeforeAndAfter, request: SeenR
       ? resolveNeutronInstance({ before, after }, guest)
       : { client, host: after.hostOf(client) };
   if (typeof next === 'string') return next;
+  // An agent that claims versions follows a missing path too, so its 404 is no refusal.
   const isServed =
-    isRead(request) && status !== 404 && explainHiddenPath(before, guest, request.path) === null;
+    isRead(request) &&
+    (status !== 404 || claims !== null) &&
+    explainHiddenPath(before, guest, request) === null;
   // A guest that gets 404 today loses nothing if a mapping key or a rule goes away, so a hidden path counts only for a
   // guest that is served. A refusal because of its token, its proxy or its host always counts.
-  return (
-    findRefusal(after, next, request) ?? (isServed ? explainHiddenPath(after, next, request.path) : null)
-  );
+  return findRefusal(after, next, request) ?? (isServed ? explainHiddenPath(after, next, request) : null);
 }
 
 function isRead({ method }: SeenRequest): boolean {
@@ -112,18 +114,23 @@ function findRefusal(state: AccessState, guest: Guest, request: SeenRequest): st
  * Returns the reason why the client's mapping and rules hide everything at this path, or null if some data may be
  * visible.
  */
-function explainHiddenPath(state: AccessState, { client, host }: Guest, path: string): string | null {
+function explainHiddenPath(
+  state: AccessState,
+  { client, host }: Guest,
+  { path, claims }: SeenRequest,
+): string | null {
   if (isSourcePath(path) && state.hasBootFiles(host)) return null;
   const { grant, ...origin } = state.grantSourceOf(client) ?? { grant: NO_GRANT };
   const profile = profileOfGrant(grant, origin);
   const { access, mapping } = profile;
   if (access === null) return 'the host has neither a mapping nor rules';
   // The root and the groups of mapping keys below `/self` are answered even if they are empty.
-  if (
-    path === ROOT ||
-    (`${path}/`.startsWith('/self/') && findMapped(mapping, belowSelf(path)).type === 'group')
-  )
-    return null;
+  const isAlwaysAnswered =
+    path === ROOT || (isAtOrBelow(path, SELF) && findMapped(mapping, belowSelf(path)).type === 'group');
+  // An agent, which claims versions, stops following all its paths when its envelope says `forbidden`.
+  if ((isAlwaysAnswered || claims !== null) && guestAccessOf(profile, path) === 'forbidden')
+    return mapping === null ? 'no rule allows the path' : 'the rules allow nothing of the mapping';
+  if (isAlwaysAnswered) return null;
   const sources = sourcesOf(profile, path).flatMap(({ targets, below }) =>
     targets.map((target) => joinPath(target, below)),
   );

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { isLong } from '../../../../../test/effort.ts';
 import type { WritePreview } from '../../../src/client/dry-runs.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../../src/settings.ts';
+import { envelopeOf } from '../../support/followers.ts';
 import { ObservedNode } from '../../support/observed-nodes.ts';
 import { NEUTRON_SECRET, viaNeutron, viaProxy } from '../../support/tenant-node.ts';
 import { JSON_TYPE, type Sent } from '../../support/test-node.ts';
@@ -143,8 +144,11 @@ async function answersOf(node: ObservedNode, { client, usesToken, proxy, paths }
   const headers = issued?.ok ? { 'x-metad-token': await issued.text() } : {};
   const answers: (string | null)[] = [];
   for (const path of paths) {
-    const response = await ask(path, 'GET', headers);
-    answers.push(response.ok ? await response.text() : null);
+    const response = await ask(`${path}?envelope=true`, 'GET', headers);
+    const { access, value = null } = response.ok ? await envelopeOf(response) : {};
+    // These two paths are answered even if the guest may read nothing of its mapping.
+    const isLockedOut = access === 'forbidden' && ['/', '/self'].includes(path);
+    answers.push(value === null || isLockedOut ? null : JSON.stringify(value));
   }
   return answers;
 }

@@ -74,6 +74,26 @@ test('a preview warns of the guests that asked lately and would be refused, and 
   ]);
 });
 
+test.for([
+  { path: '/self', rule: '/role/web', refused: 1 },
+  { path: '/', rule: '/role/web', refused: 1 },
+  { path: '/self', rule: '/roles/web/none', refused: 0 },
+  { path: '/tenants', rule: '/tenants', refused: 0 },
+  { path: '/tenants?applied=1', rule: '/tenants', refused: 1 },
+  { path: '/self/role/none?applied=1', rule: '/role/web', refused: 1 },
+])('the only rule "allow $rule" refuses $refused readers of $path', async ({ path, rule, refused }) => {
+  const node = await shop();
+  const allow = (...paths: string[]) => ({ rules: paths.map((one) => ({ path: one, mode: 1 })) });
+  const version = await node.write('PATCH', '/v1/hosts/plain', allow('/roles', '/tenants'));
+  await readAs(node, '10.0.0.1', path.replace('applied=1', `applied=${version}`));
+  const warning =
+    /^1 guest .* would be refused: the rules allow nothing of the mapping \(for example plain, /;
+  expect(await batch(node, { patch: '/v1/hosts/plain', value: allow(rule) })).toMatchObject({
+    reach: { hosts: 1, refused },
+    warnings: refused === 0 ? [] : [expect.stringMatching(warning)],
+  });
+});
+
 test('the removal of boot files refuses a guest that has read them', async () => {
   const node = await shop();
   await node.write('PATCH', '/v1/hosts/plain', { cloudInit: { 'user-data': '#cloud-config\n{}' } });
