@@ -9,6 +9,8 @@ import { ScriptProcess } from '../../harness/script-process.ts';
 export class Guest {
   readonly folder: string;
   readonly address: string;
+  /** Gets each piece of text that the agent sends to a node. */
+  onSent: ((text: string) => void) | null = null;
   readonly #servers: net.Server[] = [];
   readonly #nodes: string[] = [];
   #agent: ScriptProcess | null = null;
@@ -53,6 +55,7 @@ export class Guest {
       const server = net.createServer((inner) => {
         const outer = net.connect({ host: '127.0.0.1', port, localAddress: this.address, noDelay: true });
         inner.setNoDelay().pipe(outer).pipe(inner);
+        inner.on('data', (bytes) => this.onSent?.(bytes.toString()));
         inner.on('error', () => outer.destroy()).on('close', () => outer.destroy());
         outer.on('error', () => inner.resetAndDestroy());
       });
