@@ -7,72 +7,136 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
+	"reflect"
 	"slices"
-	"sync"
 	"time"
 
 	"metad/integrations/agent/config"
+	"metad/integrations/agent/state"
 	"metad/integrations/client"
 )
 
-// How often the agent reads the other paths after a change, before it waits again.
-const maxCatchUps = 3
-
-// Agent runs the resources of one configuration.
+// Agent runs the resources of one configuration. One goroutine does all of its work. Others only wait for a long poll,
+// or for a reload command.
 type Agent struct {
 	settings config.Settings
 	client   *client.Client
 	log      *slog.Logger
 	// Gets the differences of a dry run.
 	out     io.Writer
-	reloads dueReloads
-	// Between the attempts at a file.
-	backoff client.Backoff
+	hangups <-chan os.Signal
+	timing  timing
+
+	dueReloads, stoppedReloads, staged *state.Markers
+	registration                       *state.Registration
+	locks                              locks
+
+	folder config.Folder
+	// Reads conf.d again.
+	loading task
 	// In the order of their resource files.
 	targets []*target
+	// One for each distinct command, in the order of their first targets.
+	reloads []*reload
 	// One for each watched path.
 	sources []*source
+
+	// Gets each reload whose command has ended.
+	ended chan endedReload
+	// Whether further reloads and retries wait for a reload that is not slow yet.
+	isWaitingForTurn bool
+	// Counts the replaced files and the successful reloads. Each may help a task that has failed before it.
+	progress int
+	// Whether the staged copies of earlier runs are gone.
+	isTidy bool
+	// The last outcome. It stays while the next version is being applied.
+	claims  claims
+	promise *promise
+}
+
+// Tests have other values.
+type timing struct {
+	// Between the attempts at a task.
+	backoff client.Backoff
+	// How long a reload keeps the next one waiting.
+	slowReload time.Duration
+	// How long a stop waits for a reload.
+	stopWait time.Duration
 }
 
 // New reads and checks all resources. It changes no file, and sends no request.
 func New(settings config.Settings, nodes *client.Client, log *slog.Logger, out io.Writer) (*Agent, error) {
 	a := &Agent{
-		settings: settings,
-		client:   nodes,
-		log:      log,
-		out:      out,
-		reloads:  dueReloads{folder: settings.StateDir, known: map[string]bool{}},
-		backoff:  client.Backoff{First: time.Second, Max: time.Minute},
+		settings:       settings,
+		client:         nodes,
+		log:            log,
+		out:            out,
+		timing:         timing{client.Backoff{First: time.Second, Max: time.Minute}, 3 * time.Second, 5 * time.Second},
+		dueReloads:     state.DueReloads(settings.StateDir),
+		stoppedReloads: state.StoppedReloads(settings.StateDir),
+		staged:         state.Staged(settings.StateDir),
+		registration:   state.NewRegistration(settings.StateDir),
+		locks:          locks{Locks: state.NewLocks(settings.StateDir), log: log, isOff: settings.DryRun},
+		ended:          make(chan endedReload),
 	}
-	if err := a.load(); err != nil {
+	folder, err := config.LoadFolder(settings)
+	if err != nil {
 		return nil, err
 	}
 	for _, name := range settings.Ignored {
 		log.Warn("ignoring an unknown setting of the config file", "setting", name)
 	}
-	for _, t := range a.targets {
-		for _, name := range t.Ignored {
-			log.Warn("ignoring an unknown setting", "file", t.Name, "setting", name)
-		}
-	}
+	a.use(folder)
 	if len(a.targets) == 0 {
 		log.Warn("conf.d has no resource files", "confdir", settings.ConfDir)
 	}
 	return a, nil
 }
 
-// load keeps the sources, because they know which versions were seen.
-func (a *Agent) load() error {
-	resources, err := config.LoadResources(a.settings)
+// renewAll makes the agent read conf.d again, and compare every file.
+func (a *Agent) renewAll() {
+	a.loading.isDue = true
+	for _, t := range a.targets {
+		t.renew()
+	}
+}
+
+// load reads conf.d again, and then the paths that are new.
+func (a *Agent) load(ctx context.Context) {
+	folder, err := config.LoadFolder(a.settings)
 	if err != nil {
-		return err
+		a.log.Error("keeping the previous resources", "error", err)
+		// The version is incomplete only if it may have changed the resources.
+		if !slices.ContainsFunc(a.folder.Resources, a.folder.IsWrittenBy) {
+			err = nil
+		}
+		a.finish(&a.loading, failedAt(client.Render, err))
+		return
 	}
 	known := a.sources
-	a.targets, a.sources = nil, nil
-	for _, resource := range resources {
-		t := &target{Resource: resource, agent: a, isOutdated: true}
+	a.use(folder)
+	a.read(ctx, slices.DeleteFunc(slices.Clone(a.sources), func(s *source) bool { return slices.Contains(known, s) }))
+}
+
+// use keeps the unchanged targets, the reloads that may be running, and the sources, which know the versions that were seen.
+func (a *Agent) use(folder config.Folder) {
+	for _, name := range folder.LinkedFolders {
+		if !slices.Contains(a.folder.LinkedFolders, name) {
+			a.log.Warn("skipping a symbolic link to a folder, as confd does; link its resource files instead", "link", name)
+		}
+	}
+	if folder.Broken != nil {
+		a.log.Error("skipping a resource file that another resource has written", "error", folder.Broken)
+	}
+	a.finish(&a.loading, failedAt(client.Render, folder.Broken))
+	targets, sources := a.targets, a.sources
+	a.folder, a.targets, a.sources = folder, nil, nil
+	for _, resource := range folder.Resources {
+		t := a.targetFor(resource, targets)
+		t.sources = nil
 		for _, path := range watchedPaths(resource) {
-			s := cmp.Or(findSource(a.sources, path), findSource(known, path), &source{agent: a, path: path, watch: a.client.Watch(path)})
+			s := cmp.Or(findSource(a.sources, path), findSource(sources, path), &source{agent: a, path: path, watch: a.client.Watch(path)})
 			t.sources = append(t.sources, s)
 			if !slices.Contains(a.sources, s) {
 				a.sources = append(a.sources, s)
@@ -80,162 +144,26 @@ func (a *Agent) load() error {
 		}
 		a.targets = append(a.targets, t)
 	}
-	return nil
+	a.groupReloads()
 }
 
-// Run returns when the context ends. Only with Settings.Once does it end by itself, or return an error.
-func (a *Agent) Run(ctx context.Context) error {
-	switch {
-	case a.settings.Once:
-		return a.runOnce(ctx)
-	case a.settings.Watch:
-		a.follow(ctx)
-	default:
-		a.runAtIntervals(ctx)
+func (a *Agent) targetFor(resource config.Resource, known []*target) *target {
+	t := &target{Resource: resource, agent: a}
+	t.renew()
+	if i := slices.IndexFunc(known, func(other *target) bool { return other.Name == resource.Name }); i >= 0 {
+		if reflect.DeepEqual(known[i].Resource, resource) {
+			return known[i]
+		}
+		t.replacements = known[i].replacements
 	}
-	return nil
-}
-
-func (a *Agent) runOnce(ctx context.Context) error {
-	deadline := time.Now().Add(a.settings.RetryFor)
-	for ctx.Err() == nil {
-		a.round(ctx)
-		isWaiting := slices.ContainsFunc(a.targets, func(t *target) bool { return t.failure.lacksMetadata() })
-		if !isWaiting || !time.Now().Before(deadline) {
-			break
-		}
-		client.Sleep(ctx, min(a.backoff.After(1), time.Until(deadline)))
+	// An earlier promise does not cover this resource.
+	a.promise = nil
+	for _, name := range t.Ignored {
+		a.log.Warn("ignoring an unknown setting", "file", t.Name, "setting", name)
 	}
-	a.report(ctx)
-	failed := slices.DeleteFunc(slices.Clone(a.targets), func(t *target) bool { return t.failure == nil && !t.isOutdated })
-	if len(failed) > 0 {
-		return fmt.Errorf("%d of %d files are not applied; the first is %s", len(failed), len(a.targets), failed[0].Dest)
+	if t.DecimalMode != "" {
+		a.log.Warn("a mode without a leading zero is decimal, as in confd", "file", t.Name,
+			"mode", t.DecimalMode, "gives", fmt.Sprintf("%04o", *t.Mode), "write", `mode = "0`+t.DecimalMode+`"`)
 	}
-	return nil
-}
-
-func (a *Agent) runAtIntervals(ctx context.Context) {
-	for failures := 0; ctx.Err() == nil; {
-		a.round(ctx)
-		a.report(ctx)
-		pause := time.Duration(a.settings.IntervalSeconds) * time.Second
-		if slices.ContainsFunc(a.targets, func(t *target) bool { return t.failure != nil || t.hasProblem() }) {
-			failures++
-			pause = min(pause, a.backoff.After(failures))
-		} else {
-			failures = 0
-		}
-		client.Sleep(ctx, pause)
-		// Another run may have written newer files meanwhile.
-		for _, s := range a.sources {
-			s.wasCurrent = false
-		}
-		// Like confd, read the resource files again before each round.
-		if err := a.load(); err != nil {
-			a.log.Error("keeping the previous resources", "error", err)
-			for _, t := range a.targets {
-				t.isOutdated = true
-			}
-		}
-	}
-}
-
-// follow applies each change until the context ends.
-func (a *Agent) follow(ctx context.Context) {
-	if len(a.sources) == 0 {
-		<-ctx.Done()
-	}
-	a.round(ctx)
-	retries, retryAt := 0, time.Time{}
-	for ctx.Err() == nil {
-		if !slices.ContainsFunc(a.targets, (*target).needsRetry) {
-			retries, retryAt = 0, time.Time{}
-		} else if retryAt.IsZero() {
-			retryAt = time.Now().Add(a.backoff.After(retries + 1))
-		}
-		a.wait(ctx, cmp.Or(retryAt, time.Now().Add(time.Hour)))
-		if a.takeNews() {
-			retries = 0
-			if soon := time.Now().Add(a.backoff.After(1)); soon.Before(retryAt) {
-				retryAt = soon
-			}
-		}
-		if !retryAt.IsZero() && !time.Now().Before(retryAt) {
-			retries, retryAt = retries+1, time.Time{}
-			for _, t := range a.targets {
-				t.isOutdated = t.isOutdated || t.needsRetry()
-			}
-		}
-		a.apply(ctx)
-	}
-}
-
-// wait holds a long poll for each path, until one of them needs attention.
-func (a *Agent) wait(ctx context.Context, until time.Time) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	claims, behind := a.claims(), a.behind()
-	each(a.sources, func(s *source) {
-		defer cancel()
-		// For these, any answer may allow a claim.
-		s.wait(ctx, claims[s], until, claims[s].Version == 0 || slices.Contains(behind, s))
-	})
-}
-
-// round reads each path, and then handles the files.
-func (a *Agent) round(ctx context.Context) {
-	a.read(ctx, a.sources)
-	a.apply(ctx)
-}
-
-func (a *Agent) read(ctx context.Context, sources []*source) {
-	each(sources, func(s *source) {
-		if state, err := s.watch.Read(ctx, client.Claim{}); ctx.Err() == nil {
-			s.accept(state, err)
-		}
-	})
-	a.takeNews()
-}
-
-// apply handles the files in their order. A change at one path may also show at the others, so it then reads those.
-func (a *Agent) apply(ctx context.Context) {
-	for reads := 0; ctx.Err() == nil; reads++ {
-		for _, t := range a.targets {
-			if t.isOutdated && ctx.Err() == nil {
-				t.sync(ctx)
-			}
-		}
-		behind := slices.DeleteFunc(a.behind(), func(s *source) bool { return s.problem != "" })
-		if len(behind) == 0 || reads == maxCatchUps {
-			return
-		}
-		a.read(ctx, behind)
-	}
-}
-
-// behind returns the paths that were last read before another one changed.
-func (a *Agent) behind() []*source {
-	return slices.DeleteFunc(slices.Clone(a.sources), func(s *source) bool { return !slices.ContainsFunc(a.sources, s.isBehind) })
-}
-
-// takeNews marks the targets whose sources have news, and returns whether there were any.
-func (a *Agent) takeNews() (hasNews bool) {
-	for _, t := range a.targets {
-		for _, s := range t.sources {
-			t.isOutdated = t.isOutdated || s.hasChanged || (s.hasRecovered && t.failure.lacksMetadata())
-		}
-	}
-	for _, s := range a.sources {
-		hasNews = hasNews || s.hasNews()
-		s.hasChanged, s.hasRecovered = false, false
-	}
-	return hasNews
-}
-
-func each(sources []*source, work func(*source)) {
-	var group sync.WaitGroup
-	for _, s := range sources {
-		group.Go(func() { work(s) })
-	}
-	group.Wait()
+	return t
 }

@@ -119,12 +119,13 @@ func TestRunsAReloadThatAnotherRunHasLeftDue(t *testing.T) {
 	g := newGuest(t, selfAt(1, `{"x":"1"}`))
 	g.resource("a", showX, `reload_cmd = "test ! -e broken && cat out/a >> reloads"`)
 	a := g.agent()
-	a.round(t.Context())
+	a.settings.Once = true
+	g.must(a.Run(t.Context(), nil))
 	g.write("broken", "")
 	g.node.Set(selfAt(2, `{"x":"2"}`))
 	g.mustFail(g.once())
 	g.must(os.Remove("broken"))
-	a.round(t.Context())
+	g.must(a.Run(t.Context(), nil))
 	g.expectFile("reloads", "12")
 }
 

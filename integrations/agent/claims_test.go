@@ -45,17 +45,18 @@ func TestAChangeIsNotClaimedWhileAnotherPathIsBehind(t *testing.T) {
 	g.resource("a", showX)
 	g.resourceAt("/role", "b", showX)
 	a := g.agent()
-	a.round(t.Context())
+	a.read(t.Context(), a.sources)
+	a.apply(t.Context())
 	self, role := a.sources[0], a.sources[1]
 	g.node.Set(twoPathsAt(2, "new"))
 	a.read(t.Context(), []*source{self})
-	a.targets[0].sync(t.Context())
-	if claims := a.claims(); claims[self].Version != 0 || claims[role] != (client.Claim{Version: 1}) {
-		t.Fatalf("claims %v", claims)
+	a.targets[0].finish(nil)
+	if a.updateClaims(); a.claims[self].Version != 0 || a.claims[role] != (client.Claim{Version: 1}) {
+		t.Fatalf("claims %v", a.claims)
 	}
 	a.apply(t.Context())
 	g.expectFile("out/b", "new")
-	if claim := a.claims()[self]; claim != (client.Claim{Version: 2}) {
+	if claim := a.claims[self]; claim != (client.Claim{Version: 2}) {
 		t.Fatalf("claims %v", claim)
 	}
 }

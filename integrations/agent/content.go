@@ -3,9 +3,6 @@ package agent
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
-	"fmt"
-	"maps"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -18,8 +15,6 @@ import (
 )
 
 const self = "/self"
-
-var errMissing = errors.New("the node has no metadata for this machine")
 
 // The documents of cloud-init. The answer for a path above one does not contain it.
 var documentPaths = regexp.MustCompile(`^/(latest|\d{4}-\d\d-\d\d|openstack|nocloud)(/|$)`)
@@ -71,25 +66,9 @@ func (s snapshot) at(key string) any {
 	return tree[path.Base(key)]
 }
 
-// findMissing names a watched path that has no value.
-func (s snapshot) findMissing() error {
-	for _, watched := range slices.Sorted(maps.Keys(s)) {
-		if s[watched] == nil {
-			return fmt.Errorf("%w at %s", errMissing, watched)
-		}
-	}
-	return nil
-}
-
 // contentOf returns the bytes that the destination should have.
 func contentOf(r config.Resource, s snapshot) ([]byte, error) {
-	if slices.ContainsFunc(r.Keys, func(key string) bool { return isWithin(key, self) }) && s.at(self) == nil {
-		return nil, fmt.Errorf("%w at %s", errMissing, self)
-	}
 	if r.Src == "" {
-		if err := s.findMissing(); err != nil {
-			return nil, err
-		}
 		return encode(s.at(r.Keys[0]))
 	}
 	store := render.Store{}

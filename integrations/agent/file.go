@@ -65,13 +65,17 @@ func (f file) stage(dest string) (staged string, err error) {
 
 func (f file) writeAndClose(out *os.File) error {
 	defer out.Close()
+	return f.write(out)
+}
+
+func (f file) write(out *os.File) error {
 	if err := out.Chown(f.uid, f.gid); err != nil {
 		return err
 	}
 	if err := out.Chmod(f.mode); err != nil {
 		return err
 	}
-	if _, err := out.Write(f.content); err != nil {
+	if _, err := out.WriteAt(f.content, 0); err != nil {
 		return err
 	}
 	if err := out.Truncate(int64(len(f.content))); err != nil {
@@ -80,35 +84,51 @@ func (f file) writeAndClose(out *os.File) error {
 	return out.Sync()
 }
 
-func (f file) install(staged, dest string) error {
+// install leaves the old content if it fails.
+func (f file) install(staged, dest string, old *file) error {
 	err := os.Rename(staged, dest)
-	if errors.Is(err, syscall.EBUSY) {
+	if errors.Is(err, syscall.EBUSY) && old != nil {
 		// The destination is a mount point, as in a container. It can only be overwritten.
-		out, err := os.OpenFile(dest, os.O_WRONLY, 0)
-		if err != nil {
-			return err
-		}
-		return f.writeAndClose(out)
+		return f.overwrite(dest, *old)
 	}
-	if err != nil {
-		return err
-	}
-	return syncFolder(filepath.Dir(dest))
+	return err
 }
 
-func syncFolder(name string) error {
-	folder, err := os.Open(name)
+func (f file) overwrite(dest string, old file) error {
+	out, err := os.OpenFile(dest, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}
-	defer folder.Close()
-	// Some file systems can't sync a folder.
-	if err := folder.Sync(); !errors.Is(err, syscall.EINVAL) {
-		return err
+	defer out.Close()
+	// The file grows first, so that a full disk shows before an old byte is lost. The filler is no secret, because the
+	// file still has its old mode.
+	if size := len(old.content); len(f.content) > size {
+		_, err := out.WriteAt(bytes.Repeat([]byte("\n"), len(f.content)-size), int64(size))
+		if err == nil {
+			err = out.Sync()
+		}
+		if err != nil {
+			return errors.Join(err, out.Truncate(int64(size)))
+		}
+	}
+	if err := f.write(out); err != nil {
+		// The content comes back by itself, because the owner or the mode may be what has failed.
+		_, writeErr := out.WriteAt(old.content, 0)
+		return errors.Join(err, writeErr, out.Truncate(int64(len(old.content))), old.write(out))
 	}
 	return nil
 }
 
-func rejectedName(dest string) string {
-	return filepath.Join(filepath.Dir(dest), "."+filepath.Base(dest)+".rejected")
+// fingerprint changes whenever a file is written or replaced. That of a missing file is zero.
+type fingerprint struct {
+	inode          uint64
+	size, modified int64
+}
+
+func fingerprintOf(name string) fingerprint {
+	stat, err := os.Stat(name)
+	if err != nil {
+		return fingerprint{}
+	}
+	return fingerprint{stat.Sys().(*syscall.Stat_t).Ino, stat.Size(), stat.ModTime().UnixNano()}
 }

@@ -19,7 +19,7 @@ func TestWritesTheBytesThatConfdWrites(t *testing.T) {
 			for _, target := range a.targets {
 				target.Dest = filepath.Base(target.Dest)
 			}
-			g.must(a.Run(t.Context()))
+			g.must(a.Run(t.Context(), nil))
 			files, err := os.ReadDir(golden + "/want")
 			g.must(err)
 			for _, file := range files {

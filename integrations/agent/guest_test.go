@@ -22,6 +22,7 @@ type guest struct {
 	node     *fakenode.Node
 	settings config.Settings
 	out      bytes.Buffer
+	hangups  chan os.Signal
 }
 
 func selfAt(version uint64, value string) fakenode.State {
@@ -31,7 +32,7 @@ func selfAt(version uint64, value string) fakenode.State {
 func newGuest(t *testing.T, state fakenode.State) *guest {
 	t.Chdir(t.TempDir())
 	settings := config.Settings{ConfDir: ".", StateDir: "state", CommandTimeout: time.Minute, IntervalSeconds: 600}
-	return &guest{T: t, node: fakenode.Start(t, state), settings: settings}
+	return &guest{T: t, node: fakenode.Start(t, state), settings: settings, hangups: make(chan os.Signal, 1)}
 }
 
 func (g *guest) write(name, content string) {
@@ -59,14 +60,14 @@ func (g *guest) agent() *Agent {
 	g.Cleanup(nodes.Close)
 	a, err := New(g.settings, nodes, slog.New(slog.NewTextHandler(g.Output(), nil)), &g.out)
 	g.must(err)
-	a.backoff = quick
+	a.timing.backoff = quick
 	return a
 }
 
 func (g *guest) once() error {
 	a := g.agent()
 	a.settings.Once = true
-	return a.Run(g.Context())
+	return a.Run(g.Context(), nil)
 }
 
 func (g *guest) start() (stop func()) {
@@ -75,7 +76,7 @@ func (g *guest) start() (stop func()) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		_ = a.Run(ctx)
+		_ = a.Run(ctx, g.hangups)
 	}()
 	stop = func() { cancel(); <-done }
 	g.Cleanup(stop)

@@ -1,51 +1,218 @@
 package agent
 
 import (
-	"crypto/sha256"
+	"context"
 	"errors"
-	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"metad/integrations/agent/command"
+	"metad/integrations/agent/state"
+	"metad/integrations/client"
 )
 
-// dueReloads knows the destinations that were replaced and not reloaded yet. Each has a file in the folder, so it is
-// known after a restart. If the folder fails, it is still known until then.
-type dueReloads struct {
-	folder string
-	// By destination: whether its reload is due. This wins over the folder.
-	known map[string]bool
+// reload is one distinct reload command, with the targets that have it.
+type reload struct {
+	task
+	line    string
+	targets []*target
+	// Whether this run has locked the targets. Outside of Agent.updateFiles, the command then waits for its turn, or runs.
+	isReserved bool
+	lock       *os.File
+	// Zero unless the command runs.
+	startedAt time.Time
 }
 
-func (d *dueReloads) has(dest string) bool {
-	if isDue, isKnown := d.known[dest]; isKnown {
-		return isDue
-	}
-	_, err := os.Stat(d.marker(dest))
-	return err == nil
+type endedReload struct {
+	*reload
+	// The destinations that the command was run for.
+	dests []string
+	// Whether the command is probably one that restarts the agent.
+	mayRestart bool
+	err        error
 }
 
-func (d *dueReloads) add(dest string) error {
-	d.known[dest] = true
-	if err := os.MkdirAll(d.folder, 0o700); err != nil {
-		return err
-	}
-	if err := os.WriteFile(d.marker(dest), []byte(dest+"\n"), 0o600); err != nil {
-		return err
-	}
-	return syncFolder(d.folder)
+func (r *reload) isActive() bool  { return r.isReserved }
+func (r *reload) isRunning() bool { return r != nil && !r.startedAt.IsZero() }
+func (r *reload) isQueued() bool  { return r.isReserved && !r.isRunning() }
+
+func (r *reload) release() {
+	state.Release(r.lock)
+	r.isReserved, r.lock, r.startedAt = false, nil, time.Time{}
 }
 
-func (d *dueReloads) remove(dest string) error {
-	if err := os.Remove(d.marker(dest)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		d.known[dest] = false
-		return err
+// groupReloads gives the targets their reloads. A running one stays until it ends, even without a target.
+func (a *Agent) groupReloads() {
+	known := a.reloads
+	a.reloads = nil
+	for _, r := range known {
+		r.targets = nil
+		if r.isQueued() {
+			// Its lock may not cover the new targets.
+			r.release()
+			r.isDue = true
+		}
 	}
-	// Another run may leave a reload due.
-	delete(d.known, dest)
-	return nil
+	for _, t := range a.targets {
+		if t.reload = nil; t.ReloadCmd == "" || a.settings.DryRun {
+			continue
+		}
+		i := slices.IndexFunc(known, func(r *reload) bool { return r.line == t.ReloadCmd })
+		if i < 0 {
+			i, known = len(known), append(known, &reload{line: t.ReloadCmd})
+		}
+		if t.reload = known[i]; t.reload.targets == nil {
+			a.reloads = append(a.reloads, t.reload)
+		}
+		t.reload.targets = append(t.reload.targets, t)
+	}
+	a.reloads = append(a.reloads, slices.DeleteFunc(known, func(r *reload) bool { return r.targets != nil || !r.isRunning() })...)
 }
 
-func (d *dueReloads) marker(dest string) string {
-	return filepath.Join(d.folder, fmt.Sprintf("reload-%x", sha256.Sum256([]byte(dest))))
+// reserve returns false while another run, or a command of an earlier one, has the reload of the target.
+func (a *Agent) reserve(t *target) bool {
+	r := t.reload
+	if r == nil || r.isRunning() {
+		return true
+	}
+	if !a.maybeLock(r) {
+		return false
+	}
+	r.hasSecondTry = r.hasSecondTry || t.hasSecondTry
+	return true
+}
+
+func (a *Agent) maybeLock(r *reload) bool {
+	if !r.isReserved {
+		r.lock, r.isReserved = a.locks.take(state.Reloading, realDests(r.targets))
+	}
+	return r.isReserved
+}
+
+// queueReloads keeps the reservations of the reloads that have a replaced file, whichever version or run has replaced it.
+func (a *Agent) queueReloads() {
+	for _, r := range a.reloads {
+		if r.isDue {
+			a.maybeLock(r)
+		}
+		if r.isQueued() && a.replacedTargets(r) == nil {
+			r.release()
+			a.finish(&r.task, nil)
+		}
+	}
+}
+
+func (a *Agent) replacedTargets(r *reload) (replaced []*target) {
+	for _, t := range r.targets {
+		if a.dueReloads.Has(t.Dest) {
+			replaced = append(replaced, t)
+		}
+	}
+	return replaced
+}
+
+// nextTurn returns when the running reloads stop holding up the others. Reloads run one after the other, because one
+// may need an earlier one. But none waits long for one that may hang, and not at all for one that hung last time.
+func (a *Agent) nextTurn() (turn time.Time) {
+	for _, r := range a.reloads {
+		if slowAt := r.startedAt.Add(a.timing.slowReload); r.isRunning() && !r.hasTimedOut() && slowAt.After(turn) {
+			turn = slowAt
+		}
+	}
+	return turn
+}
+
+// isInReloads tells whether a reload waits for its turn, or is expected to end soon.
+func (a *Agent) isInReloads() bool {
+	return slices.ContainsFunc(a.reloads, (*reload).isQueued) || time.Now().Before(a.nextTurn())
+}
+
+func (a *Agent) startReloads(ctx context.Context) {
+	for _, r := range a.reloads {
+		if r.isQueued() && ctx.Err() == nil && !time.Now().Before(a.nextTurn()) {
+			a.start(ctx, r)
+		}
+	}
+}
+
+func (a *Agent) start(ctx context.Context, r *reload) {
+	ended := endedReload{reload: r, mayRestart: strings.Contains(r.line, "metad-agent")}
+	run := command.Command{Line: r.line, Limit: a.settings.CommandTimeout, StopWait: a.timing.stopWait, Lock: r.lock}
+	for _, t := range a.replacedTargets(r) {
+		ended.dests, run.Markers = append(ended.dests, t.Dest), append(run.Markers, a.dueReloads.File(t.Dest))
+		ended.mayRestart = ended.mayRestart || a.folder.IsWrittenBy(t.Resource)
+	}
+	if ended.dests == nil {
+		r.release()
+		a.finish(&r.task, nil)
+		return
+	}
+	if ended.mayRestart {
+		run.StopWait /= 5
+	}
+	r.startedAt, r.isDue = time.Now(), false
+	go func() {
+		ended.err = run.Run(ctx)
+		a.ended <- ended
+	}()
+}
+
+func (a *Agent) endReload(ended endedReload) {
+	r, about := ended.reload, []any{"dest", ended.dests[0], "files", len(ended.dests)}
+	if errors.Is(ended.err, command.ErrLeftRunning) {
+		a.log.Info("the reload goes on without the agent", about...)
+		// The command keeps the lock, so the next run waits for its outcome.
+		r.lock.Close()
+		r.lock, r.startedAt = nil, time.Time{}
+		return
+	}
+	defer r.release()
+	if errors.Is(ended.err, command.ErrStopped) && a.hasCausedStop(ended) {
+		ended.err = nil
+	}
+	if ended.err == nil {
+		a.progress++
+		a.log.Info("reloaded", about...)
+		for _, dest := range ended.dests {
+			a.clearReload(dest)
+		}
+	}
+	a.finish(&r.task, failedAt(client.Reload, ended.err))
+	a.notePromised(r)
+	if ended.err != nil {
+		a.logFailure(&r.task, about...)
+	}
+	if r.targets == nil {
+		a.reloads = slices.DeleteFunc(a.reloads, func(other *reload) bool { return other == r })
+	}
+}
+
+// hasCausedStop judges a command that was stopped together with the agent, as by a service manager that signals all
+// processes of a service. An innocent one must stay due, but one that restarts the agent would then do so for ever.
+func (a *Agent) hasCausedStop(ended endedReload) bool {
+	if ended.mayRestart || a.stoppedReloads.Has(ended.dests[0]) {
+		return true
+	}
+	_ = a.stoppedReloads.Add(ended.dests[0])
+	return false
+}
+
+func (a *Agent) clearReload(dest string) {
+	_ = a.stoppedReloads.Remove(dest)
+	if err := a.dueReloads.Remove(dest); err != nil {
+		a.log.Warn("a restart may repeat this reload", "dest", dest, "error", err)
+	}
+}
+
+// leaveReloads waits for the running reloads, and leaves the queued ones to the next run.
+func (a *Agent) leaveReloads() {
+	for slices.ContainsFunc(a.reloads, (*reload).isRunning) {
+		a.endReload(<-a.ended)
+	}
+	for _, r := range a.reloads {
+		r.isDue = r.isDue || r.isQueued()
+		r.release()
+	}
 }

@@ -4,10 +4,14 @@ import (
 	"context"
 	"reflect"
 	"slices"
+	"sync"
 	"time"
 
 	"metad/integrations/client"
 )
+
+// How often the agent reads the other paths after a change, before it goes on.
+const maxCatchUps = 3
 
 // source is a watched path.
 type source struct {
@@ -21,8 +25,8 @@ type source struct {
 	changedAt uint64
 	// Whether a current node has answered. From then on, no state is older than the files.
 	wasCurrent bool
-	// The news that the targets have not got yet: another value, and the first answer of a current node.
-	hasChanged, hasRecovered bool
+	// The news that the targets have not got yet: another value or access, the first answer of a current node, and a new cluster.
+	hasChanged, hasRecovered, hasGoneBack bool
 	// The last error of the nodes, so that an outage does not fill the log.
 	problem string
 }
@@ -64,7 +68,13 @@ func (s *source) accept(state client.State, err error) {
 		s.agent.log.Info("a node answers again", "path", s.path, "version", state.Version)
 	}
 	isChange := !s.hasState || !reflect.DeepEqual(state.Value, s.state.Value)
+	// During an upgrade, the same answer from an older node must not end a lock-out.
+	if !isChange && state.Access == "" {
+		state.Access = s.state.Access
+	}
+	isChange = isChange || state.Access != s.state.Access
 	// A new cluster has lower versions.
+	s.hasGoneBack = s.hasGoneBack || state.Version < s.state.Version
 	if isChange || state.Version < s.changedAt {
 		s.changedAt = state.Version
 	}
@@ -80,4 +90,64 @@ func (s *source) hasNews() bool {
 // isBehind tells whether this path was last read before the other one changed.
 func (s *source) isBehind(other *source) bool {
 	return s.state.Version < other.changedAt
+}
+
+// read asks for the state of these paths.
+func (a *Agent) read(ctx context.Context, sources []*source) {
+	each(sources, func(s *source) {
+		if state, err := s.watch.Read(ctx, client.Claim{}); ctx.Err() == nil {
+			s.accept(state, err)
+		}
+	})
+	a.takeNews()
+}
+
+// catchUp reads the paths that a change at another one may concern too, so that all files get the same version.
+func (a *Agent) catchUp(ctx context.Context) {
+	for range maxCatchUps {
+		a.read(ctx, slices.DeleteFunc(a.behind(), func(s *source) bool { return s.problem != "" }))
+	}
+}
+
+// readAgain gets states that are at least as new as those of every other run. If it fails, no existing file is replaced.
+func (a *Agent) readAgain(ctx context.Context) {
+	for _, s := range a.sources {
+		s.watch.Doubt()
+		s.wasCurrent = false
+	}
+	a.read(ctx, a.sources)
+	a.catchUp(ctx)
+}
+
+// behind returns the paths that were last read before another one changed.
+func (a *Agent) behind() []*source {
+	return slices.DeleteFunc(slices.Clone(a.sources), func(s *source) bool { return !slices.ContainsFunc(a.sources, s.isBehind) })
+}
+
+// takeNews marks the targets whose sources have news, and returns whether there were any.
+func (a *Agent) takeNews() (hasNews bool) {
+	for _, t := range a.targets {
+		if slices.ContainsFunc(t.sources, func(s *source) bool { return s.hasChanged || (s.hasRecovered && t.failure.isKept()) }) {
+			t.renew()
+		}
+	}
+	for _, s := range a.sources {
+		if s.hasGoneBack {
+			a.claims, a.promise = nil, nil
+		}
+		if s.hasChanged {
+			a.noteAccess(s.state.Access)
+		}
+		hasNews = hasNews || s.hasNews()
+		s.hasChanged, s.hasRecovered, s.hasGoneBack = false, false, false
+	}
+	return hasNews
+}
+
+func each(sources []*source, work func(*source)) {
+	var group sync.WaitGroup
+	for _, s := range sources {
+		group.Go(func() { work(s) })
+	}
+	group.Wait()
 }

@@ -4,47 +4,59 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 
+	"metad/integrations/agent/command"
 	"metad/integrations/agent/config"
+	"metad/integrations/agent/state"
 	"metad/integrations/client"
 )
 
+// How often one version may replace a file, because other resources change its template or its resource file.
+const maxReplacements = 10
+
 var (
-	errNoAnswer = errors.New("no node has answered")
-	errStale    = errors.New("no current node has answered yet, and the file may be newer")
+	errNoAnswer = keptError{errors.New("no node has answered")}
+	errStale    = keptError{errors.New("no current node has answered yet, and the file may be newer")}
+	errCycle    = keptError{fmt.Errorf("one version has replaced it %d times; resources write each other in a cycle", maxReplacements)}
 )
 
 // target keeps the destination of one resource up to date.
 type target struct {
 	config.Resource
+	task
 	agent   *Agent
 	sources []*source
-	// Whether another attempt is due.
-	isOutdated bool
-	// Of the last attempt. Nil: applied.
+	// Nil without a command.
+	reload *reload
+	// The destination, when it was last known to be no newer than the states.
+	seen fingerprint
+	// Since the last news.
+	replacements int
+}
+
+// change is a file that differs from the destination.
+type change struct {
+	// Nil: the destination is missing.
+	old    *file
+	wanted file
+	// The outcome if the file is installed.
 	failure *failure
 }
 
-type failure struct {
-	// Empty if the agent did not try to apply an answer.
-	step client.Step
-	err  error
+// renew is called for news.
+func (t *target) renew() {
+	t.isDue, t.hasSecondTry, t.replacements = true, true, 0
 }
 
-// lacksMetadata tells that only another answer can help.
-func (f *failure) lacksMetadata() bool {
-	return f != nil && (f.step == "" || errors.Is(f.err, errMissing))
-}
-
-func (t *target) needsRetry() bool {
-	return t.failure != nil && (!t.failure.lacksMetadata() || t.isReloadDue())
-}
-
-func (t *target) hasProblem() bool {
-	return slices.ContainsFunc(t.sources, func(s *source) bool { return s.problem != "" })
+// lacksMetadata tells that a later answer may well help, as when a machine boots before it is registered.
+func (t *target) lacksMetadata() bool {
+	isEmpty := slices.ContainsFunc(t.sources, func(s *source) bool { return s.state.Value == nil })
+	return t.failure != nil && t.failure.err != errCycle && (t.failure.isKept() || (t.failure.step == client.Render && isEmpty))
 }
 
 func (t *target) version() (version uint64) {
@@ -54,53 +66,52 @@ func (t *target) version() (version uint64) {
 	return version
 }
 
-func (t *target) sync(ctx context.Context) {
-	t.isOutdated = false
-	updated := t.update(ctx)
-	// A reload that is due from an earlier version does not depend on this one.
-	reloaded := t.reload(ctx)
-	t.failure = cmp.Or(updated, reloaded)
-	for _, f := range []*failure{updated, reloaded} {
-		switch {
-		case f == nil || ctx.Err() != nil || errors.Is(f.err, errNoAnswer):
-		case f.lacksMetadata():
-			t.agent.log.Warn("keeping the file", "dest", t.Dest, "reason", f.err)
-		default:
-			t.agent.log.Error(string(f.step)+" failed", "dest", t.Dest, "version", t.version(), "error", f.err)
-		}
+func (t *target) finish(f *failure) {
+	t.agent.finish(&t.task, f)
+	switch {
+	case f == nil || f.err == errNoAnswer:
+	case f.isKept():
+		t.agent.log.Warn("keeping the file", "dest", t.Dest, "reason", f.err)
+	default:
+		t.agent.logFailure(&t.task, "dest", t.Dest, "version", t.version())
 	}
 }
 
-func (t *target) update(ctx context.Context) *failure {
+// plan renders the file, and changes nothing. Without a change and a failure, the destination is right.
+func (t *target) plan() (*change, *failure) {
 	values, wasCurrent := snapshot{}, true
 	for _, s := range t.sources {
 		if !s.hasState {
-			return &failure{err: errNoAnswer}
+			return nil, &failure{err: errNoAnswer}
 		}
 		values[s.path], wasCurrent = s.state.Value, wasCurrent && s.wasCurrent
 	}
-	content, renderErr := contentOf(t.Resource, values)
-	missing := values.findMissing()
-	old, readErr := readDestination(t.Dest)
-	wanted := t.fileWith(content, old)
-	switch {
-	case readErr != nil:
-		return &failure{client.Install, readErr}
-	case renderErr == nil && wanted.equals(old):
-		t.agent.log.Debug("the file is up to date", "dest", t.Dest, "version", t.version())
-		return nil
-	case old != nil && !wasCurrent:
-		return &failure{err: errStale}
-	// A 404 may mean that the machine is not registered. Like confd, use the template's defaults, but only for a new file.
-	case missing != nil && (old != nil || renderErr != nil):
-		return &failure{client.Render, missing}
-	case renderErr != nil:
-		return &failure{client.Render, renderErr}
-	case t.agent.settings.DryRun:
-		_, err := io.WriteString(t.agent.out, difference(t.Dest, old, wanted))
-		return failedAt(client.Install, err)
+	old, err := readDestination(t.Dest)
+	if err != nil {
+		return nil, &failure{client.Install, err}
 	}
-	return t.replace(ctx, wanted)
+	content, renderErr := contentOf(t.Resource, values)
+	c := &change{old: old, wanted: t.fileWith(content, old)}
+	lockOut := t.lockOut()
+	doubt := cmp.Or(lockOut, t.possibleLockOut(values))
+	isUsable := renderErr == nil && (doubt == nil || ((lockOut == nil || lockOut == errUnknown) && t.mayUseDefaults(values)))
+	switch {
+	case isUsable && lockOut == nil && c.wanted.equals(old):
+		t.agent.log.Debug("the file is up to date", "dest", t.Dest, "version", t.version())
+		t.seen = fingerprintOf(t.Dest)
+		return nil, nil
+	case old != nil && !wasCurrent:
+		return nil, &failure{err: errStale}
+	case doubt != nil && (old != nil || !isUsable):
+		return nil, &failure{client.Render, keptError{doubt}}
+	case renderErr != nil:
+		return nil, &failure{client.Render, renderErr}
+	case t.replacements >= maxReplacements:
+		return nil, &failure{client.Render, errCycle}
+	case lockOut != nil:
+		c.failure = &failure{client.Render, keptError{lockOut}}
+	}
+	return c, nil
 }
 
 func (t *target) fileWith(content []byte, old *file) file {
@@ -113,66 +124,64 @@ func (t *target) fileWith(content []byte, old *file) file {
 	return wanted
 }
 
-func (t *target) replace(ctx context.Context, wanted file) *failure {
-	staged, err := wanted.stage(t.Dest)
+// mayBeNewer tells whether another run may have handled the destination with a later version than that of the states.
+// That run may have found nothing to change, so the file proves nothing. Only a watching agent may trust an untouched
+// file, because it will get the later version at once.
+func (t *target) mayBeNewer(c *change) bool {
+	settings := t.agent.settings
+	return c.old != nil && !settings.DryRun && (settings.Once || !settings.Watch || t.seen != fingerprintOf(t.Dest))
+}
+
+func (t *target) replace(ctx context.Context, c *change) *failure {
+	a := t.agent
+	if a.settings.DryRun {
+		_, err := io.WriteString(a.out, difference(t.Dest, c.old, c.wanted))
+		return cmp.Or(failedAt(client.Install, err), c.failure)
+	}
+	defer func() { t.seen = fingerprintOf(t.Dest) }()
+	// Without the marker, the next start still finds the copy, unless the resource has gone.
+	_ = a.staged.Add(t.Dest)
+	defer a.staged.Remove(t.Dest)
+	staged, err := c.wanted.stage(t.Dest)
 	if err != nil {
 		return &failure{client.Install, err}
 	}
+	defer os.Remove(staged)
 	if err := t.check(ctx, staged); err != nil {
-		t.discard(staged)
+		// A failed check is tried again and again, so there is only one such file.
+		if kept := hiddenName(t.Dest) + rejectedSuffix; a.settings.KeepStageFile && os.Rename(staged, kept) == nil {
+			a.log.Info("keeping the staged file", "file", kept)
+		}
 		return &failure{client.Check, err}
 	}
-	defer os.Remove(staged)
-	// This comes first: after a crash, the file alone does not tell whether it was reloaded.
-	if t.ReloadCmd != "" {
-		if err := t.agent.reloads.add(t.Dest); err != nil {
-			t.agent.log.Warn("a restart would forget this reload; pass a writable -state-dir", "dest", t.Dest, "error", err)
-		}
-	}
-	if err := wanted.install(staged, t.Dest); err != nil {
-		return &failure{client.Install, err}
-	}
-	t.agent.log.Info("the file has been updated", "dest", t.Dest, "version", t.version())
-	return nil
-}
-
-// discard keeps at most one file for each destination, because a failed check is tried again and again.
-func (t *target) discard(staged string) {
-	defer os.Remove(staged)
-	if kept := rejectedName(t.Dest); t.agent.settings.KeepStageFile && os.Rename(staged, kept) == nil {
-		t.agent.log.Info("keeping the staged file", "file", kept)
-	}
+	return cmp.Or(failedAt(client.Install, t.install(staged, c)), c.failure)
 }
 
 func (t *target) check(ctx context.Context, staged string) error {
-	command, err := t.CheckCommand(staged)
-	if err != nil || command == "" {
+	line, err := t.CheckCommand(staged)
+	if err != nil || line == "" {
 		return err
 	}
-	return runCommand(ctx, command, t.agent.settings.CommandTimeout)
+	return command.Command{Line: line, Limit: t.agent.settings.CommandTimeout}.Run(ctx)
 }
 
-func (t *target) isReloadDue() bool {
-	return t.ReloadCmd != "" && !t.agent.settings.DryRun && t.agent.reloads.has(t.Dest)
-}
-
-func (t *target) reload(ctx context.Context) *failure {
-	if !t.isReloadDue() {
-		return nil
+func (t *target) install(staged string, c *change) error {
+	a := t.agent
+	// The marker comes first: after a crash, the file alone does not tell whether it was reloaded.
+	isMarkerNew := t.reload != nil && !a.dueReloads.Has(t.Dest)
+	if isMarkerNew {
+		if err := a.dueReloads.Add(t.Dest); err != nil {
+			a.log.Warn("a restart would forget this reload; pass a writable -state-dir", "dest", t.Dest, "error", err)
+		}
 	}
-	if err := runCommand(ctx, t.ReloadCmd, t.agent.settings.CommandTimeout); err != nil {
-		return &failure{client.Reload, err}
+	if err := c.wanted.install(staged, t.Dest, c.old); err != nil {
+		if isMarkerNew {
+			a.clearReload(t.Dest)
+		}
+		return err
 	}
-	t.agent.log.Info("reloaded", "dest", t.Dest)
-	if err := t.agent.reloads.remove(t.Dest); err != nil {
-		t.agent.log.Warn("a restart may repeat this reload", "dest", t.Dest, "error", err)
-	}
-	return nil
-}
-
-func failedAt(step client.Step, err error) *failure {
-	if err == nil {
-		return nil
-	}
-	return &failure{step, err}
+	a.progress++
+	t.replacements++
+	a.log.Info("the file has been updated", "dest", t.Dest, "version", t.version())
+	return state.SyncFolder(filepath.Dir(t.Dest))
 }

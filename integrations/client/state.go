@@ -19,7 +19,26 @@ type State struct {
 	Value any
 	// Stale is set if no current node has answered. The state may then miss writes.
 	Stale bool
+	// Access is empty if the node does not tell it, like those before 0.6.0.
+	Access Access
 }
+
+// Access tells which grant the guest has at the version of a state.
+type Access string
+
+const (
+	// AccessOwn is a grant of the guest's own, as through its host.
+	AccessOwn Access = "own"
+	// AccessRange is the grant of a range. The guest has no host.
+	AccessRange Access = "range"
+	// AccessForbidden is a grant whose rules allow nothing of its mapping.
+	AccessForbidden Access = "forbidden"
+	// AccessNone is no grant at all.
+	AccessNone Access = "none"
+)
+
+// The node ends an open request in this way when the address gets another owner. Such an answer shows no state.
+var errHandover = errors.New("the address has changed hands")
 
 // Tree is a branch of the metadata. Each member is a string or a Tree.
 type Tree = map[string]any
@@ -45,6 +64,7 @@ func (r response) envelopedState() (State, error) {
 		Version *uint64
 		Stale   *bool
 		Value   any
+		Access  Access
 	}
 	err := json.Unmarshal(r.body, &envelope)
 	isMissing := r.status == http.StatusNotFound
@@ -54,7 +74,14 @@ func (r response) envelopedState() (State, error) {
 	if !isMissing && !isValue(envelope.Value) {
 		return State{}, errNoValue
 	}
-	return State{Version: *envelope.Version, Value: envelope.Value, Stale: *envelope.Stale}, nil
+	state := State{Version: *envelope.Version, Value: envelope.Value, Stale: *envelope.Stale}
+	switch envelope.Access {
+	case AccessOwn, AccessRange, AccessForbidden, AccessNone:
+		state.Access = envelope.Access
+	case "changed":
+		return State{}, errHandover
+	}
+	return state, nil
 }
 
 // plainState reads the answer of a node that knows no envelope.

@@ -35,6 +35,11 @@ func (c *Client) Watch(path string) *Watch {
 	return &Watch{client: c, path: path, node: c.firstNode}
 }
 
+// Doubt tells the watch that another process may have seen a newer version. Its states are stale until a linearizable read succeeds.
+func (w *Watch) Doubt() {
+	w.isProven = false
+}
+
 // Read asks each node at most once, and returns the state of the first current one. Without one, it returns the newest stale state.
 func (w *Watch) Read(ctx context.Context, claim Claim) (State, error) {
 	var best *State
@@ -97,7 +102,9 @@ func (w *Watch) Next(ctx context.Context, claim Claim, atMost time.Duration) (St
 		if ctx.Err() != nil {
 			return State{}, ctx.Err()
 		}
-		if err != nil {
+		if errors.Is(err, errHandover) {
+			w.failures++
+		} else if err != nil {
 			w.client.options.Log.Warn("the long poll failed", "path", w.path, "node", w.client.nodes[w.node], "error", err)
 			w.node = (w.node + 1) % len(w.client.nodes)
 			w.failures++

@@ -74,7 +74,7 @@ func (s *Settings) flags(file *string, nodes *[]string) *flag.FlagSet {
 	text(file, "config-file", "TOML `file` with settings (default "+defaultFile+", if it exists)")
 	text(&s.ConfDir, "confdir", "The `folder` that contains conf.d and templates")
 	text(&s.Prefix, "prefix", "A `path` that replaces the prefix of every resource")
-	text(&s.StateDir, "state-dir", "The `folder` that records which reloads are due")
+	text(&s.StateDir, "state-dir", "The `folder` that records due reloads, and that this machine has had a host")
 	text(&s.LogLevel, "log-level", "Lowest `level` to log: debug, info, warn or error")
 	toggle(&s.Watch, "watch", "Wait for changes, and apply each one at once")
 	toggle(&s.Once, "once", "Apply the current metadata, and exit")

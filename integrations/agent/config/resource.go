@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"text/template"
@@ -22,6 +23,8 @@ type Resource struct {
 	// The template file. Empty: the destination equals the only key.
 	Src  string
 	Dest string
+	// The same files, without symbolic links on the way.
+	RealSrc, RealDest string
 	// Absolute paths of the metadata.
 	Prefix string
 	Keys   []string
@@ -32,7 +35,11 @@ type Resource struct {
 	ReloadCmd string
 	// The names in the file that confd ignores too.
 	Ignored []string
+	// The setting `mode`, if it looks octal but is decimal.
+	DecimalMode string
 }
+
+var looksOctal = regexp.MustCompile(`^[1-7][0-7]{2,3}$`)
 
 type resourceTable struct {
 	Src, Dest, Prefix, Mode string
@@ -40,26 +47,6 @@ type resourceTable struct {
 	UID, GID                int
 	CheckCmd                string `toml:"check_cmd"`
 	ReloadCmd               string `toml:"reload_cmd"`
-}
-
-// LoadResources reads conf.d in lexical order, and checks the templates. The error names every broken file.
-func LoadResources(settings Settings) ([]Resource, error) {
-	var resources []Resource
-	var problems []error
-	// With the slash, the walk also enters a conf.d that is a symbolic link.
-	root := filepath.Join(settings.ConfDir, "conf.d") + "/"
-	err := filepath.WalkDir(root, func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() || !strings.HasSuffix(name, "toml") {
-			return err
-		}
-		resource, err := loadResource(name, settings)
-		resources, problems = append(resources, resource), append(problems, err)
-		return nil
-	})
-	if errors.Is(err, fs.ErrNotExist) && resources == nil {
-		return nil, nil
-	}
-	return resources, errors.Join(append(problems, err)...)
 }
 
 func loadResource(name string, settings Settings) (Resource, error) {
@@ -90,6 +77,7 @@ func (t resourceTable) resolve(settings Settings) (r Resource, err error) {
 	}
 	if t.Src != "" {
 		r.Src = filepath.Join(settings.ConfDir, "templates", t.Src)
+		r.RealSrc = realPath(r.Src)
 	}
 	if r.UID == -1 {
 		r.UID = os.Geteuid()
@@ -104,11 +92,13 @@ func (t resourceTable) resolve(settings Settings) (r Resource, err error) {
 			return r, fmt.Errorf(`mode: %q is not a number; pass one like "0644"`, t.Mode)
 		}
 		r.Mode = new(fs.FileMode(bits).Perm())
+		r.DecimalMode = looksOctal.FindString(t.Mode)
 	}
 	if settings.SyncOnly {
 		r.CheckCmd, r.ReloadCmd = "", ""
 	}
 	r.Dest, err = filepath.Abs(t.Dest)
+	r.RealDest = RealDest(r.Dest)
 	return r, err
 }
 
@@ -116,12 +106,19 @@ func (r Resource) check() error {
 	if _, err := r.CheckCommand(r.Dest); err != nil {
 		return err
 	}
-	if r.Src == "" {
-		if len(r.Keys) != 1 {
-			return fmt.Errorf("[template] has %d keys and no src; name a template, or exactly one key", len(r.Keys))
-		}
-		return nil
+	if r.Src == "" && len(r.Keys) != 1 {
+		return fmt.Errorf("[template] has %d keys and no src; name a template, or exactly one key", len(r.Keys))
 	}
+	return nil
+}
+
+// mayGetTemplateFrom tells whether the other resource writes the template, or names it in its reload. The template may
+// then be missing or wrong until that resource has run.
+func (r Resource) mayGetTemplateFrom(other Resource) bool {
+	return other.RealDest == r.RealSrc || (other.Name != r.Name && strings.Contains(other.ReloadCmd, "templates/"+filepath.Base(r.Src)))
+}
+
+func (r Resource) checkTemplate() error {
 	text, err := ReadFile(r.Src)
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package render
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -9,32 +10,54 @@ import (
 	"time"
 )
 
-// A lookup that fails gives an empty list, as in confd.
 const lookupTimeout = 10 * time.Second
 
-func lookupIPv4(host string) []string { return lookupIP("ip4", host) }
-func lookupIPv6(host string) []string { return lookupIP("ip6", host) }
+// Tests replace the way to the name server.
+var dialResolver func(ctx context.Context, network, address string) (net.Conn, error)
 
-func lookupIP(network, host string) []string {
+// lookup gives nothing for a missing name, as in confd. A failure of the resolver is an error, so that the file stays.
+func lookup[T any](ask func(context.Context, *net.Resolver) ([]T, error)) ([]T, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
-	found, _ := net.DefaultResolver.LookupIP(ctx, network, host)
+	found, err := ask(ctx, &net.Resolver{PreferGo: true, Dial: dialResolver})
+	if isMissingName(err) {
+		// The first answer may hide that the resolver has failed for one of the search domains.
+		found, err = ask(ctx, &net.Resolver{PreferGo: true, Dial: dialResolver, StrictErrors: true})
+	}
+	if isMissingName(err) {
+		return nil, nil
+	}
+	return found, err
+}
+
+func isMissingName(err error) bool {
+	if dnsErr, isDNS := errors.AsType[*net.DNSError](err); isDNS {
+		return dnsErr.IsNotFound
+	}
+	// The name has only addresses of the other family.
+	_, isAddress := errors.AsType[*net.AddrError](err)
+	return isAddress
+}
+
+func lookupIPv4(host string) ([]string, error) { return lookupIP("ip4", host) }
+func lookupIPv6(host string) ([]string, error) { return lookupIP("ip6", host) }
+
+func lookupIP(network, host string) ([]string, error) {
+	found, err := lookup(func(ctx context.Context, r *net.Resolver) ([]net.IP, error) { return r.LookupIP(ctx, network, host) })
 	var addresses []string
 	for _, address := range found {
 		addresses = append(addresses, address.String())
 	}
 	slices.Sort(addresses)
-	return addresses
+	return addresses, err
 }
 
-func lookupSRV(service, protocol, name string) []*net.SRV {
-	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
-	defer cancel()
-	_, records, err := net.DefaultResolver.LookupSRV(ctx, service, protocol, name)
-	if err != nil {
-		return []*net.SRV{}
-	}
+func lookupSRV(service, protocol, name string) ([]*net.SRV, error) {
+	records, err := lookup(func(ctx context.Context, r *net.Resolver) ([]*net.SRV, error) {
+		_, records, err := r.LookupSRV(ctx, service, protocol, name)
+		return records, err
+	})
 	rank := func(r *net.SRV) string { return fmt.Sprintf("%s%d%d%d", r.Target, r.Port, r.Priority, r.Weight) }
 	slices.SortFunc(records, func(a, b *net.SRV) int { return strings.Compare(rank(a), rank(b)) })
-	return records
+	return append([]*net.SRV{}, records...), err
 }

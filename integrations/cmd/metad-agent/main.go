@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"metad/integrations/agent"
+	"metad/integrations/agent/command"
 	"metad/integrations/agent/config"
 	"metad/integrations/client"
 )
@@ -30,15 +31,20 @@ func main() {
 	// By default, the heap grows to 4 MiB before the first collection.
 	debug.SetGCPercent(25)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	code, err := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
-	stop()
+	defer stop()
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	if os.Getpid() == 1 {
+		command.StartReaper()
+	}
+	code, err := run(ctx, hangups, os.Args[1:], os.Stdout, os.Stderr)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "metad-agent:", err)
 	}
 	os.Exit(code)
 }
 
-func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exitCode int, err error) {
+func run(ctx context.Context, hangups <-chan os.Signal, args []string, stdout, stderr io.Writer) (exitCode int, err error) {
 	settings, err := config.Parse(args)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
@@ -65,7 +71,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exitCode
 	if err != nil {
 		return exitBadConfig, err
 	}
-	if err := a.Run(ctx); err != nil {
+	if err := a.Run(ctx, hangups); err != nil {
 		return exitFailure, err
 	}
 	return 0, nil

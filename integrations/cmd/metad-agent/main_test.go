@@ -27,7 +27,7 @@ func runOnce(t *testing.T, node string, files map[string]string, args ...string)
 	}
 	var stderr bytes.Buffer
 	common := []string{"-node", node, "-once", "-retry-for=0s", "-confdir=.", "-state-dir=state", "-config-file=confd.toml"}
-	code, err := run(t.Context(), append(common, args...), io.Discard, &stderr)
+	code, err := run(t.Context(), nil, append(common, args...), io.Discard, &stderr)
 	if err != nil {
 		stderr.WriteString(err.Error())
 	}

@@ -21,6 +21,8 @@ type State struct {
 	// The whole tree as JSON.
 	Root  string
 	Stale bool
+	// The member `access` of the envelope. Empty: a node of 0.5.0.
+	Access string
 	// It looks current, but fails linearizable reads.
 	CutOff bool
 	// The session token that it requires, if any.
@@ -138,7 +140,11 @@ func (s State) sendValue(w http.ResponseWriter, r *http.Request) {
 	hasEnvelope := !s.NoEnvelope && r.URL.Query().Get("envelope") == "true"
 	if hasEnvelope {
 		header.Set("X-Metad-Envelope", "true")
-		body = map[string]any{"version": s.Version, "stale": s.Stale, "value": body}
+		envelope := map[string]any{"version": s.Version, "stale": s.Stale, "value": body}
+		if s.Access != "" {
+			envelope["access"] = s.Access
+		}
+		body = envelope
 	}
 	if hasEnvelope || r.Header.Get("Accept") == "application/json" {
 		w.Header().Set("Content-Type", "application/json")

@@ -1,4 +1,4 @@
-package agent
+package command
 
 import (
 	"os"
@@ -10,7 +10,7 @@ import (
 )
 
 func TestTheTimeLimitKillsTheProcessGroup(t *testing.T) {
-	err := runCommand(t.Context(), "sleep 600 & echo $!; wait", time.Second)
+	err := (Command{Line: "sleep 600 & echo $!; wait", Limit: time.Second}).Run(t.Context())
 	if err == nil || !strings.HasPrefix(err.Error(), "killed after 1s: ") {
 		t.Fatal(err)
 	}
@@ -24,7 +24,7 @@ func TestTheTimeLimitKillsTheProcessGroup(t *testing.T) {
 func TestADaemonOutlivesItsCommand(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const daemon = "(for i in $(seq 2000); do test -e go && break; sleep 0.01; done; echo alive && touch done) &"
-	if err := runCommand(t.Context(), daemon, time.Minute); err != nil {
+	if err := (Command{Line: daemon, Limit: time.Minute}).Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile("go", nil, 0o644); err != nil {
@@ -37,7 +37,7 @@ func TestADaemonOutlivesItsCommand(t *testing.T) {
 }
 
 func TestKeepsOnlyTheStartOfTheOutput(t *testing.T) {
-	err := runCommand(t.Context(), "seq 100000; exit 3", time.Minute)
+	err := (Command{Line: "seq 100000; exit 3", Limit: time.Minute}).Run(t.Context())
 	if err == nil || !strings.HasPrefix(err.Error(), "exit status 3: 1\n2\n") || len(err.Error()) > maxOutputBytes+20 {
 		t.Fatalf("%.100v", err)
 	}

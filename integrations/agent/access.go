@@ -1,0 +1,61 @@
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"metad/integrations/client"
+)
+
+var (
+	errUnknown   = errors.New("the node has no metadata for this machine")
+	errForbidden = errors.New("this machine is locked out: its rules allow nothing of its mapping")
+)
+
+func (a *Agent) noteAccess(access client.Access) {
+	if access != client.AccessOwn || a.settings.DryRun {
+		return
+	}
+	if err := a.registration.Save(); err != nil {
+		a.log.Warn("a restart would forget that this machine has had a host; pass a writable -state-dir", "error", err)
+	}
+}
+
+// lockOut returns why the answers show a loss of access rather than data, or nil.
+func (t *target) lockOut() error {
+	for _, s := range t.sources {
+		switch registration := t.agent.registration; {
+		case s.state.Access == client.AccessNone:
+			return errUnknown
+		case s.state.Access == client.AccessForbidden:
+			return errForbidden
+		case s.state.Access == client.AccessRange && registration.Exists():
+			return fmt.Errorf("this machine has lost its host; to follow its range instead, remove %s and send SIGHUP", registration.File)
+		}
+	}
+	return nil
+}
+
+// possibleLockOut handles the nodes that don't tell the access. Their 404 may mean that the machine is not registered.
+func (t *target) possibleLockOut(values snapshot) error {
+	for _, s := range t.sources {
+		switch {
+		case s.state.Access != "":
+		case isWithin(self, s.path) && t.lacksSelf(values):
+			return fmt.Errorf("%w at %s", errUnknown, self)
+		case s.state.Value == nil:
+			return fmt.Errorf("%s is empty, or hidden from this machine; a node before 0.6.0 does not tell which", s.path)
+		}
+	}
+	return nil
+}
+
+func (t *target) lacksSelf(values snapshot) bool {
+	return values.at(self) == nil && slices.ContainsFunc(t.Keys, func(key string) bool { return isWithin(key, self) })
+}
+
+// mayUseDefaults tells whether a machine that may not be registered gets a new file from the template's defaults, as with confd.
+func (t *target) mayUseDefaults(values snapshot) bool {
+	return t.Src != "" && !t.lacksSelf(values)
+}

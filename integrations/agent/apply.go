@@ -1,0 +1,108 @@
+package agent
+
+import (
+	"context"
+
+	"metad/integrations/agent/state"
+)
+
+// apply does all that needs no waiting for a reload or for another run: the files, then the reloads, then the failed
+// tasks again. Call it again after each event.
+func (a *Agent) apply(ctx context.Context) {
+	for ctx.Err() == nil {
+		select {
+		case <-a.hangups:
+			a.hangUp()
+		default:
+		}
+		if a.loading.isDue {
+			a.load(ctx)
+		}
+		a.catchUp(ctx)
+		a.updateFiles(ctx)
+		// The files of a new resource belong to this version too, so they come before the reloads.
+		if a.loading.isDue {
+			continue
+		}
+		a.startReloads(ctx)
+		if a.isWaitingForTurn = a.isInReloads(); a.isWaitingForTurn || !a.maybeRetryAtOnce() {
+			break
+		}
+	}
+	a.updateClaims()
+}
+
+func (a *Agent) hangUp() {
+	a.log.Info("reading the resources again")
+	a.renewAll()
+}
+
+// updateFiles handles the due targets in their order, and queues their reloads. Targets stay due while another run has
+// them, or while their reload runs.
+func (a *Agent) updateFiles(ctx context.Context) {
+	a.locks.forgetConflicts()
+	if !a.hasDueTask() {
+		return
+	}
+	lock, isTaken := a.locks.take(state.Writing, realDests(a.targets))
+	if !isTaken {
+		return
+	}
+	defer state.Release(lock)
+	a.removeLeftovers()
+	for isFresh := false; a.sweep(ctx, &isFresh); {
+	}
+	a.queueReloads()
+}
+
+// sweep returns whether it must be repeated. `isFresh` tells that the states were read while this run had the lock.
+func (a *Agent) sweep(ctx context.Context, isFresh *bool) (again bool) {
+	for _, t := range a.targets {
+		if !t.isDue || !a.reserve(t) {
+			continue
+		}
+		change, failure := t.plan()
+		if change == nil {
+			t.finish(failure)
+			continue
+		}
+		needsRead := !*isFresh && t.mayBeNewer(change)
+		switch {
+		case t.reload.isRunning():
+			// The command must not see its files change.
+		case ctx.Err() != nil && (needsRead || t.CheckCmd != ""):
+			// A stop starts no request and no command. Files that need neither still get the version of their neighbours.
+			return false
+		case needsRead:
+			a.readAgain(ctx)
+			*isFresh = true
+			return true
+		default:
+			failure := t.replace(ctx, change)
+			t.finish(failure)
+			again = (failure == nil && a.markDependents(t)) || again
+		}
+	}
+	return again
+}
+
+// markDependents handles a destination that is a resource file or a template. It returns whether it is a template.
+func (a *Agent) markDependents(written *target) (isTemplate bool) {
+	if a.settings.DryRun {
+		return false
+	}
+	a.loading.isDue = a.loading.isDue || a.folder.IsWrittenBy(written.Resource)
+	for _, t := range a.targets {
+		if t.RealSrc == written.RealDest {
+			t.isDue, isTemplate = true, true
+		}
+	}
+	return isTemplate
+}
+
+func realDests(targets []*target) (dests []string) {
+	for _, t := range targets {
+		dests = append(dests, t.RealDest)
+	}
+	return dests
+}

@@ -1,0 +1,191 @@
+// Package command runs the shell commands of resources.
+package command
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"strconv"
+	"syscall"
+	"time"
+)
+
+const (
+	maxOutputBytes = 8 << 10
+	// A daemon that a command starts may keep the output open for good.
+	outputGrace = 200 * time.Millisecond
+	// How much later than its command the agent may get a signal that was sent to both.
+	signalGrace = 200 * time.Millisecond
+)
+
+// The runner waits for its guard, runs the command, and removes the markers after a success. It does so even if the
+// command has ended the agent. The command gets a subshell, in which $PPID is still the agent. Descriptor 3 leads to
+// the guard, and 4 is the lock. A daemon must inherit neither.
+const runner = `read -r _ <&3 || exit
+(exec 3>&- 4>&-; eval "set --; $1") || exit
+shift
+[ $# = 0 ] || rm -f -- "$@" || true`
+
+// The guard shares the runner's process group, and sleeps until the agent has gone. Then it reads the output, and
+// enforces the time limit. An agent that stops tells it the seconds that are left.
+const guard = `echo >&3
+read -r left || left=$1
+cat /dev/fd/4 3>&- &
+sleep "$left" & timer=$!
+(read -r _ <&3; kill $timer) &
+wait $timer && kill -9 0`
+
+var (
+	// ErrTimeLimit means that the command's process group was killed at the time limit.
+	ErrTimeLimit = errors.New("killed")
+	// ErrLeftRunning means that the command goes on without the agent, until its time limit.
+	ErrLeftRunning = errors.New("still running")
+	// ErrStopped means that the signal which stops the agent has also ended the command.
+	ErrStopped = errors.New("stopped together with the agent")
+)
+
+// Command is a line for /bin/sh.
+type Command struct {
+	Line  string
+	Limit time.Duration
+	// How long a stop waits before it leaves the command running, because the command may be waiting for that stop.
+	// Zero: it waits until the time limit.
+	StopWait time.Duration
+	// Stays open until the command ends, even if the agent ends first. It may be nil.
+	Lock *os.File
+	// Files to remove after a success, even if the agent ends first.
+	Markers []string
+}
+
+// Run returns nil if the command has succeeded. The end of the context means that the agent stops; it kills nothing.
+func (c Command) Run(ctx context.Context) error {
+	var output [2]int
+	if err := syscall.Pipe2(output[:], syscall.O_CLOEXEC); err != nil {
+		return err
+	}
+	// Only such a file has deadlines.
+	_ = syscall.SetNonblock(output[0], true)
+	reader := os.NewFile(uintptr(output[0]), "output")
+	defer reader.Close()
+	running, err := c.start(output)
+	syscall.Close(output[1])
+	if err != nil {
+		return err
+	}
+	defer running.toGuard.Close()
+	var kept firstBytes
+	copied := make(chan error, 1)
+	go func() {
+		_, err := io.Copy(&kept, reader)
+		copied <- err
+	}()
+	if err = c.wait(ctx, running); errors.Is(err, ErrLeftRunning) {
+		return err
+	}
+	running.guard.kill()
+	_ = reader.SetReadDeadline(time.Now().Add(outputGrace))
+	if <-copied != nil {
+		discard(output[0])
+	}
+	if text := bytes.TrimSpace(kept); err != nil && len(text) > 0 {
+		return fmt.Errorf("%w: %s", err, text)
+	}
+	return err
+}
+
+type processes struct {
+	runner, guard *child
+	toGuard       *os.File
+}
+
+func (c Command) start(output [2]int) (p processes, err error) {
+	link, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return p, err
+	}
+	// Without a guard, this ends the runner before the command has begun.
+	defer syscall.Close(link[0])
+	defer syscall.Close(link[1])
+	lock := null
+	if c.Lock != nil {
+		lock = int(c.Lock.Fd())
+	}
+	args := append([]string{shell, c.Line}, c.Markers...)
+	if p.runner, err = spawn(runner, args, 0, null, output[1], output[1], link[0], lock); err != nil {
+		return p, err
+	}
+	fromAgent, toGuard, err := os.Pipe()
+	if err != nil {
+		return p, err
+	}
+	defer fromAgent.Close()
+	p.toGuard = toGuard
+	p.guard, err = spawn(guard, []string{shell, seconds(c.Limit)}, p.runner.pid, int(fromAgent.Fd()), null, null, link[1], output[0])
+	if err != nil {
+		toGuard.Close()
+	}
+	return p, err
+}
+
+func (c Command) wait(ctx context.Context, p processes) error {
+	deadline := time.Now().Add(c.Limit)
+	limit, stop := time.After(c.Limit), ctx.Done()
+	var leave <-chan time.Time
+	for {
+		select {
+		case <-p.runner.ended:
+			return outcome(ctx, p.runner.status)
+		case <-limit:
+			_ = syscall.Kill(-p.runner.pid, syscall.SIGKILL)
+			<-p.runner.ended
+			return fmt.Errorf("%w after %s", ErrTimeLimit, c.Limit)
+		case <-stop:
+			stop = nil
+			// No process outlives process 1.
+			if c.StopWait > 0 && os.Getpid() != 1 {
+				leave = time.After(min(c.StopWait, time.Until(deadline)/2))
+			}
+		case <-leave:
+			fmt.Fprintln(p.toGuard, seconds(time.Until(deadline)))
+			return ErrLeftRunning
+		}
+	}
+}
+
+func outcome(ctx context.Context, status syscall.WaitStatus) error {
+	switch {
+	case status.Signaled():
+		select {
+		case <-ctx.Done():
+			return ErrStopped
+		case <-time.After(signalGrace):
+			return fmt.Errorf("signal: %s", status.Signal())
+		}
+	case status.ExitStatus() != 0:
+		return fmt.Errorf("exit status %d", status.ExitStatus())
+	}
+	return nil
+}
+
+// seconds rounds up, because not every `sleep` takes a fraction.
+func seconds(duration time.Duration) string {
+	return strconv.Itoa(int(math.Ceil(max(duration, 0).Seconds())))
+}
+
+// discard gives the output of a daemon a reader that outlives the agent. Without one, the daemon would die of SIGPIPE.
+func discard(output int) {
+	_ = syscall.SetNonblock(output, false)
+	_, _ = spawn("exec cat", nil, 0, output, null, null)
+}
+
+// firstBytes keeps the start of an output, and drops the rest.
+type firstBytes []byte
+
+func (f *firstBytes) Write(part []byte) (int, error) {
+	*f = append(*f, part[:min(len(part), maxOutputBytes-len(*f))]...)
+	return len(part), nil
+}

@@ -1,0 +1,105 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Folder is the content of conf.d.
+type Folder struct {
+	// In the lexical order of their files.
+	Resources []Resource
+	// The mistakes in resource files that other resources write. They must not keep the agent from starting, or no later
+	// version could correct them.
+	Broken error
+	// Like confd, the agent does not enter them.
+	LinkedFolders []string
+	// Without symbolic links: conf.d, and its resource files.
+	root  string
+	files []string
+}
+
+// LoadFolder reads conf.d, and checks the templates. The error names every broken file.
+func LoadFolder(settings Settings) (Folder, error) {
+	// With the slash, the walk also enters a conf.d that is a symbolic link.
+	root := filepath.Join(settings.ConfDir, "conf.d") + "/"
+	f := Folder{root: realPath(root)}
+	names, err := f.list(root)
+	problems := map[string]error{}
+	for _, name := range names {
+		f.files = append(f.files, realPath(name))
+		if resource, err := loadResource(name, settings); err != nil {
+			problems[name] = err
+		} else {
+			f.Resources = append(f.Resources, resource)
+		}
+	}
+	for _, r := range f.Resources {
+		if r.Src != "" && !slices.ContainsFunc(f.Resources, r.mayGetTemplateFrom) {
+			if err := r.checkTemplate(); err != nil {
+				problems[r.Name] = fmt.Errorf("%s: %w", r.Name, err)
+			}
+		}
+	}
+	for i, name := range names {
+		if slices.ContainsFunc(f.Resources, func(r Resource) bool { return r.RealDest == f.files[i] }) {
+			f.Broken = errors.Join(f.Broken, problems[name])
+		} else {
+			err = errors.Join(err, problems[name])
+		}
+	}
+	f.Resources = slices.DeleteFunc(f.Resources, func(r Resource) bool { return problems[r.Name] != nil })
+	return f, err
+}
+
+func (f *Folder) list(root string) (names []string, err error) {
+	err = filepath.WalkDir(root, func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		if stat, err := os.Stat(name); err == nil && stat.IsDir() {
+			// The walk reaches a folder within conf.d anyway, as in a volume of Kubernetes.
+			if !f.contains(realPath(name)) {
+				f.LinkedFolders = append(f.LinkedFolders, name)
+			}
+		} else if strings.HasSuffix(name, "toml") {
+			names = append(names, name)
+		}
+		return nil
+	})
+	if errors.Is(err, fs.ErrNotExist) && names == nil {
+		return nil, nil
+	}
+	return names, err
+}
+
+func (f Folder) contains(real string) bool {
+	return strings.HasPrefix(real+"/", f.root+"/")
+}
+
+// IsWrittenBy tells whether the destination of the resource is a resource file.
+func (f Folder) IsWrittenBy(r Resource) bool {
+	return (f.contains(r.RealDest) && strings.HasSuffix(r.RealDest, "toml")) || slices.Contains(f.files, r.RealDest)
+}
+
+// realPath returns an absolute path without symbolic links, even if the end of the path is missing.
+func realPath(name string) string {
+	name, _ = filepath.Abs(name)
+	if real, err := filepath.EvalSymlinks(name); err == nil {
+		return real
+	}
+	if name == filepath.Dir(name) {
+		return name
+	}
+	return RealDest(name)
+}
+
+// RealDest gives all spellings of a destination the same name. It follows no link at the end, because the agent replaces that.
+func RealDest(dest string) string {
+	return filepath.Join(realPath(filepath.Dir(dest)), filepath.Base(dest))
+}

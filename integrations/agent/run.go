@@ -1,0 +1,200 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"metad/integrations/agent/command"
+	"metad/integrations/agent/state"
+	"metad/integrations/client"
+)
+
+const (
+	// How often the agent looks whether another run has left its files.
+	lockPause = 25 * time.Millisecond
+	// Most reloads end within this time. The agent asks for no news meanwhile, so that the next long poll carries their claim.
+	quickReload = 300 * time.Millisecond
+)
+
+// Run returns when the context ends, and the running commands have had their time. Only with Settings.Once does it end
+// by itself, or return an error. Each hangup makes it read the resources again.
+func (a *Agent) Run(ctx context.Context, hangups <-chan os.Signal) error {
+	a.hangups = hangups
+	// The leftovers must not wait for a node.
+	a.tidyUp()
+	switch {
+	case a.settings.Once:
+		return a.runOnce(ctx)
+	case a.settings.Watch:
+		a.follow(ctx)
+	default:
+		a.runAtIntervals(ctx)
+	}
+	a.leaveReloads()
+	return nil
+}
+
+func (a *Agent) runOnce(ctx context.Context) error {
+	// The other agent waits for this run, so this run must not wait for its reloads. It also knows the outcome, and claims it.
+	isNested := command.IsAncestor()
+	deadline := time.Now().Add(a.settings.RetryFor)
+	for ctx.Err() == nil {
+		a.read(ctx, a.sources)
+		a.settleOnce(ctx, isNested)
+		if !slices.ContainsFunc(a.targets, (*target).lacksMetadata) || !time.Now().Before(deadline) {
+			break
+		}
+		client.Sleep(ctx, min(a.timing.backoff.After(1), time.Until(deadline)))
+	}
+	a.leaveReloads()
+	if !isNested {
+		a.report(ctx)
+	}
+	failed := slices.DeleteFunc(slices.Clone(a.targets), func(t *target) bool {
+		if t.isDue {
+			return isNested && ctx.Err() == nil && !a.locks.hasConflict(state.Writing)
+		}
+		r := t.reload
+		return t.failure == nil && (r == nil || (r.failure == nil && !r.isDue) || !a.dueReloads.Has(t.Dest))
+	})
+	if len(failed) > 0 {
+		return fmt.Errorf("%d of %d files are not applied; the first is %s", len(failed), len(a.targets), failed[0].Dest)
+	}
+	if a.loading.failure != nil {
+		return a.loading.failure.err
+	}
+	return nil
+}
+
+// settleOnce applies the states. It gives up on files that another run keeps for too long.
+func (a *Agent) settleOnce(ctx context.Context, isNested bool) {
+	patience := a.settings.RetryFor + a.settings.CommandTimeout
+	for a.apply(ctx); !a.isSettled() && ctx.Err() == nil; a.apply(ctx) {
+		if slices.ContainsFunc(a.reloads, (*reload).isActive) {
+			a.wait(ctx, nil)
+			continue
+		}
+		if (isNested && !a.locks.hasConflict(state.Writing)) || patience <= 0 {
+			return
+		}
+		began := time.Now()
+		a.waitUntil(ctx, began.Add(patience))
+		patience -= time.Since(began)
+	}
+}
+
+func (a *Agent) runAtIntervals(ctx context.Context) {
+	interval := time.Duration(a.settings.IntervalSeconds) * time.Second
+	for failures := 0; ctx.Err() == nil; {
+		a.read(ctx, a.sources)
+		// A reload that hangs does not hold up the next round.
+		next := time.Now().Add(max(interval, time.Second))
+		for a.apply(ctx); !a.isSettled() && time.Now().Before(next) && ctx.Err() == nil; a.apply(ctx) {
+			a.waitUntil(ctx, next)
+		}
+		a.report(ctx)
+		if a.isSettled() {
+			pause := interval
+			hasProblem := slices.ContainsFunc(a.sources, func(s *source) bool { return s.problem != "" })
+			if hasProblem || slices.ContainsFunc(a.tasks(), func(t *task) bool { return t.failure != nil }) {
+				failures++
+				pause = min(pause, a.timing.backoff.After(failures))
+			} else {
+				failures = 0
+			}
+			a.waitUntil(ctx, time.Now().Add(pause))
+		}
+		// Like confd, read the resource files again before each round.
+		a.renewAll()
+	}
+}
+
+// follow applies each change until the context ends.
+func (a *Agent) follow(ctx context.Context) {
+	a.read(ctx, a.sources)
+	retries, retryAt := 0, time.Time{}
+	for a.apply(ctx); ctx.Err() == nil; a.apply(ctx) {
+		if slices.ContainsFunc(a.tasks(), (*task).needsRetry) {
+			retryAt = cmp.Or(retryAt, time.Now().Add(a.timing.backoff.After(retries+1)))
+		} else if retryAt = (time.Time{}); a.isSettled() {
+			retries = 0
+		}
+		a.poll(ctx, cmp.Or(retryAt, time.Now().Add(time.Hour)))
+		if a.takeNews() {
+			retries = 0
+			if soon := time.Now().Add(a.timing.backoff.After(1)); soon.Before(retryAt) {
+				retryAt = soon
+			}
+		}
+		if !retryAt.IsZero() && !time.Now().Before(retryAt) {
+			retries, retryAt = retries+1, time.Time{}
+			a.retry()
+		}
+	}
+}
+
+// poll holds a long poll for each path, until one of them or another event needs attention.
+func (a *Agent) poll(ctx context.Context, until time.Time) {
+	if len(a.sources) == 0 {
+		a.waitUntil(ctx, until)
+		return
+	}
+	// An event may replace the claims, so the long polls get theirs now.
+	claims, behind, isSettled := a.claims, a.behind(), a.isSettled()
+	pause := time.Until(a.nextTurn().Add(quickReload - a.timing.slowReload))
+	polls, cancel := context.WithCancel(ctx)
+	ended := make(chan struct{})
+	go func(sources []*source) {
+		defer close(ended)
+		if pause > 0 {
+			client.Sleep(polls, pause)
+		}
+		each(sources, func(s *source) {
+			defer cancel()
+			if polls.Err() == nil {
+				// For these, an answer without news may allow a claim, or must not be claimed like the last one.
+				s.wait(polls, claims[s], until, !isSettled || claims[s].Version == 0 || slices.Contains(behind, s))
+			}
+		})
+	}(a.sources)
+	a.wait(ctx, polls.Done())
+	cancel()
+	<-ended
+}
+
+func (a *Agent) waitUntil(ctx context.Context, until time.Time) {
+	timer, cancel := context.WithDeadline(ctx, until)
+	defer cancel()
+	a.wait(ctx, timer.Done())
+}
+
+// wait returns when `done` is closed, or at the next event that gives the agent work. It touches no source.
+func (a *Agent) wait(ctx context.Context, done <-chan struct{}) {
+	var turn, look <-chan time.Time
+	if a.isWaitingForTurn {
+		turn = time.After(time.Until(a.nextTurn()))
+	}
+	if len(a.locks.conflicts) > 0 {
+		look = time.Tick(lockPause)
+	}
+	for {
+		select {
+		case <-look:
+			if !a.locks.hasEndedConflict() {
+				continue
+			}
+		case ended := <-a.ended:
+			a.endReload(ended)
+		case <-a.hangups:
+			a.hangUp()
+		case <-turn:
+		case <-done:
+		case <-ctx.Done():
+		}
+		return
+	}
+}

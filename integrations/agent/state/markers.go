@@ -1,0 +1,117 @@
+// Package state has what a run of the agent leaves for later runs, and the locks between simultaneous ones.
+package state
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+)
+
+// Markers is a set of destinations. Each has a file in the state folder, so the set survives a restart. If the folder
+// fails, a change still holds until then.
+type Markers struct {
+	folder, prefix string
+	// Whether an addition must survive a power failure.
+	isDurable bool
+	// The changes that the folder has refused.
+	unsaved map[string]bool
+}
+
+// DueReloads has the destinations that were replaced and not reloaded yet. Release 0.5.0 wrote the same files.
+func DueReloads(folder string) *Markers {
+	return &Markers{folder, "reload-", true, map[string]bool{}}
+}
+
+// StoppedReloads has the destinations whose last reload was ended by the same signal as the agent.
+func StoppedReloads(folder string) *Markers {
+	return &Markers{folder, "stopped-", false, map[string]bool{}}
+}
+
+// Staged has the destinations that may have a staged copy beside them.
+func Staged(folder string) *Markers {
+	return &Markers{folder, "staged-", false, map[string]bool{}}
+}
+
+// Has also sees the changes of other runs.
+func (m *Markers) Has(dest string) bool {
+	if has, isUnsaved := m.unsaved[dest]; isUnsaved {
+		return has
+	}
+	_, err := os.Stat(m.File(dest))
+	return err == nil
+}
+
+// Add returns an error if a restart would forget the destination.
+func (m *Markers) Add(dest string) error {
+	err := write(m.File(dest), dest+"\n")
+	if err == nil && m.isDurable {
+		err = SyncFolder(m.folder)
+	}
+	return m.note(dest, true, err)
+}
+
+// Remove returns an error if a restart would bring the destination back.
+func (m *Markers) Remove(dest string) error {
+	err := os.Remove(m.File(dest))
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		err = nil
+	}
+	return m.note(dest, false, err)
+}
+
+func (m *Markers) note(dest string, has bool, err error) error {
+	delete(m.unsaved, dest)
+	if err != nil {
+		m.unsaved[dest] = has
+	}
+	return err
+}
+
+// Saved lists the destinations that the folder has.
+func (m *Markers) Saved() (dests []string) {
+	entries, _ := os.ReadDir(m.folder)
+	for _, entry := range entries {
+		if name := filepath.Join(m.folder, entry.Name()); strings.HasPrefix(entry.Name(), m.prefix) {
+			content, _ := os.ReadFile(name)
+			if dest := strings.TrimSuffix(string(content), "\n"); m.File(dest) == name {
+				dests = append(dests, dest)
+			}
+		}
+	}
+	return dests
+}
+
+// File returns the name of the destination's marker.
+func (m *Markers) File(dest string) string {
+	return filepath.Join(m.folder, fmt.Sprintf("%s%x", m.prefix, sha256.Sum256([]byte(dest))))
+}
+
+func write(name, content string) error {
+	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+		return err
+	}
+	return os.WriteFile(name, []byte(content), 0o600)
+}
+
+// SyncFolder makes the names in a folder survive a power failure.
+func SyncFolder(name string) error {
+	// Some file systems can't sync a folder.
+	if err := syncFile(name); !errors.Is(err, syscall.EINVAL) {
+		return err
+	}
+	return nil
+}
+
+func syncFile(name string) error {
+	file, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	return file.Sync()
+}

@@ -1,0 +1,109 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+
+	"metad/integrations/agent/command"
+	"metad/integrations/client"
+)
+
+// task is a part of applying a version that can fail, and is then tried again: a file, a reload, or reading conf.d.
+type task struct {
+	// Whether an attempt is wanted as soon as possible.
+	isDue bool
+	// Whether a failure gets a second attempt before it is claimed.
+	hasSecondTry bool
+	// Of the last attempt. Nil: success.
+	failure *failure
+	// Agent.progress at the end of the last attempt.
+	progress int
+}
+
+type failure struct {
+	// Empty if the agent did not try to apply an answer. It then claims nothing.
+	step client.Step
+	err  error
+}
+
+func failedAt(step client.Step, err error) *failure {
+	if err == nil {
+		return nil
+	}
+	return &failure{step, err}
+}
+
+// keptError is a reason to keep a file that only another answer can remove.
+type keptError struct{ error }
+
+func (f *failure) isKept() bool {
+	return f != nil && errors.As(f.err, new(keptError))
+}
+
+func (t *task) needsRetry() bool {
+	return t.failure != nil && !t.failure.isKept()
+}
+
+func (t *task) hasTimedOut() bool {
+	return t.failure != nil && errors.Is(t.failure.err, command.ErrTimeLimit)
+}
+
+// A command that has used up its time limit gets no second try, because that would double the wait for the claim.
+func (t *task) getsSecondTry() bool {
+	return t.hasSecondTry && !t.hasTimedOut()
+}
+
+func (a *Agent) finish(t *task, f *failure) {
+	t.isDue, t.failure, t.progress = false, f, a.progress
+}
+
+func (a *Agent) logFailure(t *task, attributes ...any) {
+	level, message := slog.LevelError, string(t.failure.step)+" failed"
+	if t.getsSecondTry() {
+		level, message = slog.LevelWarn, message+"; trying again"
+	}
+	a.log.Log(context.Background(), level, message, append(attributes, "error", t.failure.err)...)
+}
+
+// tasks leaves out the reloads that wait for their turn, or run.
+func (a *Agent) tasks() []*task {
+	tasks := []*task{&a.loading}
+	for _, t := range a.targets {
+		tasks = append(tasks, &t.task)
+	}
+	for _, r := range a.reloads {
+		if !r.isActive() {
+			tasks = append(tasks, &r.task)
+		}
+	}
+	return tasks
+}
+
+func (a *Agent) hasDueTask() bool {
+	return slices.ContainsFunc(a.tasks(), func(t *task) bool { return t.isDue })
+}
+
+// isSettled tells that the agent has done all it can for the states that it has.
+func (a *Agent) isSettled() bool {
+	return !a.hasDueTask() && !slices.ContainsFunc(a.reloads, (*reload).isActive)
+}
+
+// maybeRetryAtOnce repeats each failed task once, and again whenever another task has succeeded since. So a check may
+// need an earlier reload, in a chain of any length.
+func (a *Agent) maybeRetryAtOnce() (hasRetry bool) {
+	for _, t := range a.tasks() {
+		if t.needsRetry() && !t.isDue && (t.getsSecondTry() || t.progress < a.progress) {
+			t.isDue, t.hasSecondTry, hasRetry = true, false, true
+		}
+	}
+	return hasRetry
+}
+
+// retry repeats the failed tasks after a pause.
+func (a *Agent) retry() {
+	for _, t := range a.tasks() {
+		t.isDue = t.isDue || t.needsRetry()
+	}
+}
