@@ -139,7 +139,7 @@ export type RolloutState = 'delivered' | 'behind' | 'idle' | 'unknown';
  * The states with `applied: true`. A host that is only `delivered` then holds the rollout back.
  *
  * - `applied`: it says that it has applied the changed values that it asks for.
- * - `failed`: it says that it could not apply one.
+ * - `failed`: it says that it could not apply one, or the version has taken its access.
  */
 export type AppliedState = RolloutState | 'applied' | 'failed';
 
@@ -162,6 +162,16 @@ export interface RolloutHost<State extends AppliedState = RolloutState> {
   readonly supersededBy?: number | null;
   /** Only with `applied: true`: the guest's last claim for this path. The claim of a failed host names the step. */
   readonly claim?: Claim | null;
+  /**
+   * Only with `applied: true`: the earlier version since which a failed host has been failing. An undo won't mend such a
+   * host. Null for any other host, and absent from a node of release 0.5.0.
+   */
+  readonly failingSince?: number | null;
+  /**
+   * Only with `applied: true`: whether a failed host has lost its access. `reason` says how. Absent from a node of
+   * release 0.5.0.
+   */
+  readonly lockedOut?: boolean;
 }
 
 /** How far the changes of one version have reached the hosts that they concern. */
@@ -185,6 +195,11 @@ export interface Rollout<State extends AppliedState = RolloutState> {
   readonly supersededBy?: number | null;
   /** The number of hosts in each state. `applied` and `failed` are present only with `applied: true`. */
   readonly counts: Readonly<Record<RolloutState, number> & { applied?: number; failed?: number }>;
+  /**
+   * Only with `applied: true`: how many of the failed hosts were failing before this version. Absent from a node of
+   * release 0.5.0.
+   */
+  readonly failingBefore?: number;
   readonly hosts: readonly RolloutHost<State>[];
   readonly truncated: boolean;
   readonly silent: readonly SilentNode[];

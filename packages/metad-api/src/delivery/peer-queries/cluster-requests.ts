@@ -24,6 +24,8 @@ export interface SeenRequest {
   readonly time: number;
   /** The true time may be earlier by this much, which is how long the peer query took. */
   readonly uncertaintyMs: number;
+  /** When the node's answer to the peer query arrived. */
+  readonly queriedAt: number;
   readonly count: number;
   /** The number of open long polls and streams. */
   readonly open: number;
@@ -42,6 +44,8 @@ export interface SeenRequest {
    * release 0.4.0. The time in it is measured like `time`.
    */
   readonly claims: Claims | null;
+  /** Whether a long poll or a stream is open that has made a claim. */
+  readonly waitsWithClaim: boolean;
 }
 
 /** What all nodes know of one client. */
@@ -200,14 +204,17 @@ function addPage(
   member.version = answer.version;
   member.loss = loss && { cause: loss.cause, version: loss.version, time: timeOf(loss.ageMs) };
   member.overflows = new Map(answer.overflows.map(({ group, ageMs }) => [group, timeOf(ageMs)]));
-  for (const { client, machine = client, since = 0, requests, forgotten } of answer.records) {
+  for (const record of answer.records) {
+    const { client, machine = client, since = 0, requests, forgotten } = record;
     const known = seen.get(machine) ?? { requests: [], forgotten: [] };
     seen.set(machine, known);
     if (forgotten !== undefined) known.forgotten.push({ ...forgotten, node, time: timeOf(forgotten.ageMs) });
-    for (const request of requests) {
+    for (const [index, request] of requests.entries()) {
       const [method, path, kind, status, version, sentVersion, reason, ageMs, count, open, wasRegistered] =
         request;
       const details = request[11];
+      const first = record.firstFailures?.find(([at]) => at === index);
+      const claims = details?.[4] ? claimsOf(details[4], first, timeOf) : null;
       known.requests.push({
         node,
         client,
@@ -220,6 +227,7 @@ function addPage(
         reason,
         time: timeOf(ageMs),
         uncertaintyMs: now - askedAt,
+        queriedAt: now,
         count,
         open,
         wasRegistered,
@@ -227,14 +235,22 @@ function addPage(
         tokenAndProxy: details ? { hasToken: details[0], proxy: details[1] } : null,
         sameSince: details?.[2] ?? null,
         earlierVersions: details?.[3] ?? null,
-        claims: details?.[4] ? claimsOf(details[4], timeOf) : null,
+        claims,
+        waitsWithClaim: open > 0 && claims !== null && !record.openWithoutClaim?.includes(index),
       });
     }
   }
 }
 
-function claimsOf(claims: WireClaims, timeOf: (ageMs: number) => number): Claims {
+/** Without `first`, as from a node of release 0.5.0, failures count as having begun with the last claim. */
+function claimsOf(
+  claims: WireClaims,
+  first: readonly number[] | undefined,
+  timeOf: (ageMs: number) => number,
+): Claims {
   const [version, step, ageMs, sentVersion, sameSince, earlierVersions] = claims;
   const latest = step === null ? { applied: version } : { failed: version, step };
-  return { latest, time: timeOf(ageMs), sentVersion, sameSince, earlierVersions };
+  const [, firstVersion = version, firstAgeMs = ageMs] = first ?? [];
+  const firstFailure = step === null ? null : { version: firstVersion, time: timeOf(firstAgeMs) };
+  return { latest, time: timeOf(ageMs), firstFailure, sentVersion, sameSince, earlierVersions };
 }

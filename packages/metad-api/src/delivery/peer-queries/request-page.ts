@@ -91,6 +91,15 @@ const RECORD = z.object({
    * the newest dropped read. `isOnlyBoot`: all of them were for the paths of cloud-init's data sources.
    */
   forgotten: z.object({ version: COUNT, ageMs: COUNT, isOnlyBoot: z.boolean() }).optional(),
+  // The next two members belong to single requests, and name them by their index. They stand here because release 0.5.0
+  // ignores unknown members, but refuses a longer tuple. Each lists only the exceptions.
+  /** The requests whose failures began before the version of their last claim: index, version and age of the first. */
+  firstFailures: z
+    .array(z.tuple([COUNT, COUNT, COUNT]))
+    .max(REQUEST_LIMITS.maxPaths)
+    .optional(),
+  /** The requests that have claims and are open, although no open one has made a claim. */
+  openWithoutClaim: z.array(COUNT).max(REQUEST_LIMITS.maxPaths).optional(),
 });
 export type WireRecord = z.output<typeof RECORD>;
 
@@ -236,6 +245,7 @@ class Page {
     };
     if (machine !== undefined) record.machine = machine;
     if (source.since > 0) record.since = source.since;
+    if (this.#isDetailed) addClaimNotes(record, entries, now);
     if (source.forgotten !== null) {
       const { time, ...forgotten } = source.forgotten;
       record.forgotten = { ...forgotten, ageMs: now - time };
@@ -294,6 +304,18 @@ function requestOf(
     details.push(claimsOf(entry.claims, log));
   request.push(details);
   return request;
+}
+
+function addClaimNotes(record: WireRecord, entries: readonly PathEntry[], now: number): void {
+  for (const [index, { claims, open }] of entries.entries()) {
+    if (claims === null) continue;
+    const { firstFailure: first, latest } = claims;
+    // Failures before `since` are those of an earlier owner of the address.
+    if (first !== null && first.version >= (record.since ?? 0) && first.version < claimedVersion(latest))
+      record.firstFailures = [...(record.firstFailures ?? []), [index, first.version, now - first.time]];
+    if (open !== null && ![...itemsOf(open)].some(({ claim }) => claim))
+      record.openWithoutClaim = [...(record.openWithoutClaim ?? []), index];
+  }
 }
 
 function claimsOf(

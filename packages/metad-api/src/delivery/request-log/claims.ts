@@ -57,7 +57,8 @@ export function noteClaim(
     }
     sentVersion = claimed;
   }
-  entry.claims = { latest, time, sentVersion, sameSince, earlierVersions };
+  const firstFailure = 'failed' in latest ? (entry.claims?.firstFailure ?? { version: claimed, time }) : null;
+  entry.claims = { latest, time, firstFailure, sentVersion, sameSince, earlierVersions };
 }
 
 /**

@@ -21,6 +21,8 @@ export interface OpenRequest {
   readonly sentVersion: number;
   /** Whether none of the changes that were published after `sentVersion` shows at the requested path. */
   readonly isCurrent: boolean;
+  /** The claim with which the request began. */
+  readonly claim?: Claim | null;
 }
 
 /** The value of `TokenAndProxy.proxy` for a request that came through the metadata proxy of OpenStack Neutron. */
@@ -51,6 +53,8 @@ export const NO_ANSWERS: AnswerVersions = { sentVersion: 0, sameSince: 0, earlie
 export interface Claims extends AnswerVersions {
   readonly latest: Claim;
   readonly time: number;
+  /** The first claim of a failure since the last one that said "applied". Null if `latest` says "applied". */
+  readonly firstFailure: { readonly version: number; readonly time: number } | null;
 }
 
 /** The latest request of one client for one path. It is updated in place, so a repeated request allocates nothing. */

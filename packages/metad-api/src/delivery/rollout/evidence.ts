@@ -1,5 +1,6 @@
 import { version as versionOf } from '@metad/kv-store';
 import { QUERY_COST, type Steps } from '../../steps.ts';
+import { findGivenUpPaths, PAUSE_MS } from '../peer-queries/claimed-paths.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { machineOf } from '../request-log/former-records.ts';
 import { CUT } from '../request-log/recorder.ts';
@@ -10,6 +11,8 @@ import type { Past } from './past.ts';
 export interface MachineReads {
   readonly reads: readonly SeenRequest[];
   readonly forgotten: SeenClient['forgotten'];
+  /** Whether a read can put the machine behind: it is open or recent, and the guest has not given up its path. */
+  readonly isActive: (read: SeenRequest) => boolean;
 }
 
 const PAGE_VERSIONS = 64;
@@ -20,6 +23,9 @@ const PAGE_VERSIONS = 64;
  * - A member has not answered, or has had a *loss*: it has restarted, was removed, or had no quota for an address.
  * - The host may have had other addresses, and a node has not kept the reads from them (its *former records*).
  * - A node has dropped reads of the machine, which asked for too many paths, or has cut a path that was too long.
+ *
+ * A guest that *waits with a claim* closes most gaps. It speaks for all its files, and it keeps a long poll open for each
+ * of its paths. So the logs have those paths again, and any lost request was for a path that it has given up.
  */
 export class Evidence {
   readonly #past: Past;
@@ -36,9 +42,6 @@ export class Evidence {
     this.#clusterRequests = clusterRequests;
     this.#activeSince = activeSince;
   }
-
-  /** Whether a read is open or recent, and so can put its machine behind. */
-  readonly isActive = ({ open, time }: SeenRequest): boolean => open > 0 || time >= this.#activeSince;
 
   /** Asks all members for the requests of these machines. Pass the result to `of`. */
   query(machines: readonly Machine[]): Promise<ReadonlyMap<string, SeenClient>> {
@@ -68,7 +71,10 @@ export class Evidence {
       take(seen.get(client), isIdentifiedByHost(machine, client) ? (binding?.since ?? 0) : 0);
     const { name, host } = machine;
     if (name !== null && host !== null) take(seen.get(machineOf(name, host)), 0);
-    return { reads, forgotten };
+    const givenUp = findGivenUpPaths(reads);
+    const isActive = ({ open, time, path }: SeenRequest): boolean =>
+      open > 0 || (time >= this.#activeSince && !givenUp.has(path));
+    return { reads, forgotten, isActive };
   }
 
   /**
@@ -86,14 +92,21 @@ export class Evidence {
   }
 
   /** Returns the reason why requests of the machine may be missing, or null if the logs have them all. */
-  *findGap(machine: Machine, { reads, forgotten }: MachineReads): Steps<string | null> {
-    const gapOfNode = (yield* this.#findLossOf(machine)) ?? this.#findUntracked(machine);
-    if (gapOfNode !== null) return gapOfNode;
+  *findGap(machine: Machine, { reads, forgotten, isActive }: MachineReads): Steps<string | null> {
+    const waiting = reads.flatMap(({ waitsWithClaim, claims }) => (waitsWithClaim && claims) || []);
+    if (waiting.length === 0) {
+      const gapOfNode = (yield* this.#findLossOf(machine)) ?? this.#findUntracked(machine);
+      if (gapOfNode !== null) return gapOfNode;
+    }
+    // A node may lack some of the paths for which a guest waits now. Only a claim for the version covers those.
+    const { version } = this.#past.timeline;
+    if (waiting.some(({ latest }) => 'applied' in latest && latest.applied >= version)) return null;
+    const since = Math.max(this.#activeSince, ...waiting.map(({ time }) => time - PAUSE_MS));
     const lost = forgotten.find(
-      ({ time, isOnlyBoot }) => time >= this.#activeSince && !(isOnlyBoot && this.#hasSameBoot(machine)),
+      ({ time, isOnlyBoot }) => time >= since && !(isOnlyBoot && this.#hasSameBoot(machine)),
     );
     if (lost !== undefined) return `it has asked for more paths than node ${lost.node} keeps`;
-    return reads.some((read) => read.path.endsWith(CUT) && this.isActive(read))
+    return reads.some((read) => read.path.endsWith(CUT) && isActive(read))
       ? 'it has asked for a path that is too long to keep'
       : null;
   }

@@ -1,9 +1,11 @@
 import { ROOT } from '@metad/kv-store';
 import { type Binding, networkNameOf } from '@metad/kv-store/internal';
+import type { ClaimStep } from '../../client/claim.ts';
 import type { AppliedState, RolloutHost } from '../../client/delivery.ts';
 import { QUERY_COST, type Steps } from '../../steps.ts';
 import { findRange } from '../../view/ranges.ts';
-import type { ClusterRequests, SeenClient } from '../peer-queries/cluster-requests.ts';
+import { findFailingSince } from '../peer-queries/claimed-paths.ts';
+import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { MAX_CLIENTS_PER_QUERY } from '../peer-queries/peer-query.ts';
 import { Candidates, selectionAt } from '../readers/candidates.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';
@@ -14,6 +16,7 @@ import { AdmissionCheck } from './admission-check.ts';
 import { AppliedCheck, type AppliedResult } from './applied-check.ts';
 import { DeliveryCheck } from './delivery-check.ts';
 import { Evidence } from './evidence.ts';
+import { LockoutCheck } from './lockout-check.ts';
 import type { Machine } from './machine.ts';
 import type { VersionChange } from './version-change.ts';
 
@@ -41,6 +44,7 @@ import type { VersionChange } from './version-change.ts';
 //   to a request.
 // - `DeliveryCheck` searches a machine's responses for each difference, and `AppliedCheck` searches its claims.
 // - `AdmissionCheck` handles versions that change which requests are admitted, such as by requiring a session token.
+// - `LockoutCheck` finds the machines whose access the version has taken. By claims, these have failed.
 //
 // A removed host is not listed. Otherwise a rollout could never finish where hosts come and go. `rollout.model.test.ts`
 // simulates guests that keep all their answers, and compares each result with what those guests really have.
@@ -74,9 +78,16 @@ interface Batch {
 
 type MachineName = Pick<RolloutHost, 'host' | 'address' | 'range'>;
 
+interface Failure {
+  /** Why the machine has no access. Null if it has. */
+  readonly lockout: string | null;
+  /** The step that the guest names, and the version since which it has been failing. Absent if it has made no claim. */
+  readonly step?: ClaimStep;
+  readonly since?: number | null;
+}
+
 /**
- * The precedence of the results of checks. The check of the data and that of admission each give a result for a
- * machine, and the higher one wins. These are not the reported states: `#classify` derives the state from the result.
+ * The precedence of the results of checks. Each check gives a result for a machine, and the highest one wins. These are not the reported states: `#classify` derives the state from the result.
  */
 const RESULT_PRECEDENCE = {
   none: 0,
@@ -87,6 +98,7 @@ const RESULT_PRECEDENCE = {
   behind: 5,
   superseded: 6,
   failed: 7,
+  lockedOut: 8,
 };
 /** The fields of a listed host whose state no request has decided. */
 const NO_REQUEST = { node: null, path: null, version: null, time: null, waiting: false };
@@ -104,6 +116,8 @@ export class Rollout {
     idle: 0,
     unknown: 0,
   };
+  /** How many of the failed machines were failing before the version. */
+  failingBefore = 0;
   readonly hosts: RolloutHost<AppliedState>[] = [];
   /** A later version that has replaced a change before some host got the change. */
   supersededBy: number | null = null;
@@ -121,7 +135,7 @@ export class Rollout {
     this.#options = options;
   }
 
-  /** Fills `counts`, `hosts` and `supersededBy`. */
+  /** Fills `counts`, `failingBefore`, `hosts` and `supersededBy`. */
   *run(): Work<void> {
     const { past } = this.#change;
     const leaves = yield* ChangedLeaves.of(past.data.changedByVersion, this.#scan.meter);
@@ -289,8 +303,8 @@ export class Rollout {
   /**
    * Decides the state of one machine, and adds it to the result unless the version does not concern it.
    *
-   * Some results of the checks are final: `unknown`, `failed` and `behind` are the state, and `unapplied` is reported
-   * as `delivered`. The others hold only if the logs have all requests of the machine:
+   * Some results of the checks are final: `unknown`, `failed` and `behind` are the state, `lockedOut` is reported as
+   * `failed`, and `unapplied` as `delivered`. The others hold only if the logs have all requests of the machine:
    * - `sent`, `applied`: each request has got its changes, so the machine is `delivered` or `applied`.
    * - `superseded`: the machine is reported as `behind`.
    * - `none`: no request shows a change. The machine is `idle` if it could see one.
@@ -309,17 +323,22 @@ export class Rollout {
     const { byClaims } = this.#options;
     const check = new (byClaims ? AppliedCheck : DeliveryCheck)(this.#change, machine, known.reads);
     const effect = this.#admissionCheck.effectOn(machine);
-    const admissionResult =
-      effect && this.#admissionCheck.evaluate(machine, known.reads.filter(evidence.isActive));
-    const dataResult = yield* check.evaluate(evidence.isActive);
-    const result =
-      admissionResult && RESULT_PRECEDENCE[admissionResult.type] > RESULT_PRECEDENCE[dataResult.type]
-        ? admissionResult
-        : dataResult;
+    const activeReads = known.reads.filter(known.isActive);
+    const admissionResult = effect && this.#admissionCheck.evaluate(machine, activeReads);
+    const lockoutCheck = new LockoutCheck(this.#change.past, machine);
+    const lockoutResult = byClaims ? yield* lockoutCheck.evaluate(activeReads) : null;
+    const result = [admissionResult, lockoutResult].reduce<AppliedResult>(
+      (best, one) => (one && RESULT_PRECEDENCE[one.type] > RESULT_PRECEDENCE[best.type] ? one : best),
+      yield* check.evaluate(known.isActive),
+    );
     const { type } = result;
     if (type === 'unknown') return yield* this.#add(who, type, result, result.reason);
-    if (type === 'failed')
-      return yield* this.#add(who, type, result, `it has failed at the step ${result.step}`);
+    if (type === 'lockedOut') return this.#addFailed(who, result.read, { lockout: result.cause });
+    if (type === 'failed') {
+      const lockout = result.step === 'render' ? lockoutCheck.explain(result.read) : null;
+      const since = findFailingSince(activeReads);
+      return this.#addFailed(who, result.read, { lockout, step: result.step, since });
+    }
     if (type === 'unapplied') return yield* this.#add(who, 'delivered', result, result.reason);
     const gap = type === 'behind' ? null : yield* evidence.findGap(machine, known);
     // In these cases a gap matters even if the machine has every change. The lost requests may include the response
@@ -340,15 +359,38 @@ export class Rollout {
   /** Counts a machine, and lists it if its state is wanted and the list is not full. */
   *#add(who: MachineName, state: AppliedState, result: AppliedResult, why: string | null): Steps<void> {
     this.counts[state] += 1;
-    const { states, limit, byClaims } = this.#options;
-    // Failed hosts come first, so that a full list names them too.
-    const position = state === 'failed' ? this.counts.failed - 1 : this.hosts.length;
-    const isListed = states.includes(state) && position < limit;
+    const { states, limit } = this.#options;
+    const isListed = states.includes(state) && this.hosts.length < limit;
     const needsLaterVersion = isListed || (state === 'behind' && this.supersededBy === null);
     const laterVersion = needsLaterVersion && 'findLater' in result ? yield* result.findLater() : null;
     if (state === 'behind') this.supersededBy ??= laterVersion;
     if (!isListed) return;
+    const reason =
+      laterVersion !== null && state === 'behind' ? `version ${laterVersion} has replaced the change` : why;
     const read = result.type === 'none' ? null : result.read;
+    this.hosts.push({ ...this.#describe(who, state, read), reason, supersededBy: laterVersion });
+  }
+
+  /** Like `#add`, for a failed machine. */
+  #addFailed(who: MachineName, read: SeenRequest, { lockout, step, since = null }: Failure): void {
+    const failingSince = since !== null && since < this.#change.past.timeline.version ? since : null;
+    // Failed hosts come first, so that a full list names them too. Those that the version has broken lead.
+    const position = this.counts.failed - (failingSince === null ? this.failingBefore : 0);
+    this.counts.failed += 1;
+    if (failingSince !== null) this.failingBefore += 1;
+    const { states, limit } = this.#options;
+    if (!states.includes('failed') || position >= limit) return;
+    const cause = lockout === null ? `it has failed at the step ${step}` : `it is locked out: ${lockout}`;
+    this.hosts.splice(position, 0, {
+      ...this.#describe(who, 'failed', read),
+      reason: failingSince === null ? cause : `failing before this version, since ${failingSince}; ${cause}`,
+      failingSince,
+      lockedOut: lockout !== null,
+    });
+    this.hosts.splice(limit);
+  }
+
+  #describe(who: MachineName, state: AppliedState, read: SeenRequest | null): RolloutHost<AppliedState> {
     const request = read && {
       address: read.client,
       node: read.node,
@@ -357,17 +399,11 @@ export class Rollout {
       time: new Date(read.time).toISOString(),
       waiting: read.open > 0,
     };
-    const reason =
-      laterVersion !== null && state === 'behind' ? `version ${laterVersion} has replaced the change` : why;
-    const claim = byClaims ? { claim: read?.claims?.latest ?? null } : {};
-    this.hosts.splice(position, 0, {
-      state,
-      ...who,
-      ...(request ?? NO_REQUEST),
-      reason,
-      supersededBy: laterVersion,
-      ...claim,
-    });
-    this.hosts.splice(limit);
+    const claims = this.#options.byClaims && {
+      claim: read?.claims?.latest ?? null,
+      failingSince: null,
+      lockedOut: false,
+    };
+    return { state, ...who, ...(request ?? NO_REQUEST), reason: null, supersededBy: null, ...claims };
   }
 }

@@ -1,21 +1,16 @@
-import type { AppliedState, Rollout, SilentNode } from '@metad/metad-api/client';
+import type { SilentNode } from '@metad/metad-api/client';
 import { formatMs } from '../../../common/values/values.ts';
-
-interface AdviceFlags {
-  readonly wait?: true;
-  readonly active?: number;
-  readonly applied?: true;
-}
+import type { GateFlags, JudgedRollout } from './rollout-gate.ts';
 
 /**
  * Returns the lines of advice for `metadctl rollout`: what the counts don't show, and what the operator can do next. A
  * rollout tells which hosts were sent the changes of a version; rollout.ts describes their states.
  */
-export function adviceOn(rollout: Rollout<AppliedState>, flags: AdviceFlags): string[] {
+export function adviceOn(rollout: JudgedRollout, flags: GateFlags): string[] {
   // `exact` is false if the cluster no longer knows the changes of the version `unkept`: this version or a later one.
   const { version, counts, hosts, silent: unreachable, exact, unkept = version } = rollout;
   const supersedingVersion = [rollout, ...hosts].find(({ supersededBy }) => supersededBy)?.supersededBy;
-  const lines = adviceOnClaims(rollout, flags);
+  const lines = [...adviceOnFailures(rollout, flags), ...adviceOnClaims(rollout, flags)];
   if (supersedingVersion)
     lines.push(
       `Version ${supersedingVersion} has replaced this one. Follow it with metadctl rollout ${supersedingVersion}${flags.applied ? ' --applied' : ''}, or make the change again.`,
@@ -25,13 +20,10 @@ export function adviceOn(rollout: Rollout<AppliedState>, flags: AdviceFlags): st
       'metadctl requests HOST shows how a host asks. --active TIME leaves out those that have stopped asking earlier.',
     );
   if (counts.unknown > 0) lines.push(...unreachable.map((node) => adviceOnUnreachable(node, flags)));
-  if (counts.unknown > 0 && unreachable.length === 0) {
+  if (counts.unknown > 0 && unreachable.length === 0)
     lines.push(
       'A host that never asks stays unknown. --active TIME counts only recent requests and restarts.',
     );
-    if (flags.applied)
-      lines.push('So does one that asks a node of release 0.4.0. metadctl status shows the releases.');
-  }
   if (exact) return lines;
   return [
     ...lines,
@@ -41,20 +33,56 @@ export function adviceOn(rollout: Rollout<AppliedState>, flags: AdviceFlags): st
   ];
 }
 
-/** Advises on hosts that have reported a failure, or have not yet claimed to have applied the version. */
-function adviceOnClaims({ version, counts }: Rollout<AppliedState>, { applied }: AdviceFlags): string[] {
-  if (counts.failed)
-    return [
+/** Advises on failed hosts. An undo is advised only if the version is to blame for some. */
+function adviceOnFailures(rollout: JudgedRollout, flags: GateFlags): string[] {
+  const { version, counts, failingBefore = 0, hosts } = rollout;
+  const blamed = hosts.filter(({ state, failingSince }) => state === 'failed' && !failingSince);
+  const lines: string[] = [];
+  if (blamed.length > 0 && blamed.every(({ lockedOut }) => lockedOut))
+    lines.push(`Give the hosts their access back, or run metadctl undo ${version}.`);
+  else if ((counts.failed ?? 0) > failingBefore)
+    lines.push(
       `The log of a failed host has the cause. Correct it there or in the data, or run metadctl undo ${version}.`,
-    ];
-  if (!applied || counts.delivered === 0) return [];
-  return [
-    'A delivered host has not said that it has applied the version. Check its metad-agent, or add applied=VERSION to its requests.',
-    'Without --applied, it passes. --active TIME leaves out hosts that have stopped asking earlier.',
-  ];
+    );
+  if (failingBefore > 0 && !flags.ignore_failing)
+    lines.push(
+      'A host that was failing before this version needs a repair of its own: see its log. --ignore_failing leaves it out.',
+    );
+  return lines;
 }
 
-function adviceOnUnreachable({ node, awaySince }: SilentNode, { active }: AdviceFlags): string {
+/** Advises on hosts that have not yet claimed to have applied the version. */
+function adviceOnClaims({ outcome, counts, minApplied = 0 }: JudgedRollout, flags: GateFlags): string[] {
+  if (!flags.applied || outcome === 'failed') return [];
+  const lines: string[] = [];
+  if (counts.delivered > 0)
+    lines.push(
+      'A delivered host has not said that it has applied the version. Check its metad-agent, or add applied=VERSION to its requests.',
+      'Without --applied, it passes. --active TIME leaves out hosts that have stopped asking earlier.',
+    );
+  if (counts.idle > 0 && (counts.applied ?? 0) < minApplied)
+    lines.push(
+      'An idle host has not asked for a changed value. --state idle lists them: check their metad-agent.',
+    );
+  return lines;
+}
+
+/** Returns the warnings about what a result does not prove. They are printed in every form of the output. */
+export function warningsOn(rollout: JudgedRollout, flags: GateFlags): string[] {
+  const { outcome, version, counts, failingBefore } = rollout;
+  const warnings: string[] = [];
+  if (outcome === 'passed' && counts.applied === 0)
+    warnings.push(`no host has applied version ${version}; --min_applied 1 makes that a failure`);
+  if (flags.ignore_failing && failingBefore)
+    warnings.push(
+      `left out ${failingBefore === 1 ? '1 host that was' : `${failingBefore} hosts that were`} failing before version ${version}`,
+    );
+  if (flags.ignore_failing && counts.failed && failingBefore === undefined)
+    warnings.push("this node can't tell which hosts were failing before; upgrade it, or ask another voter");
+  return warnings;
+}
+
+function adviceOnUnreachable({ node, awaySince }: SilentNode, { active }: GateFlags): string {
   const remedy = `start or repair it, or run metadctl member remove ${node} and use --active TIME`;
   if (awaySince === undefined) return `Node ${node} may have requests that count: ${remedy}.`;
   const awayMs = Math.max(1, Math.floor((Date.now() - Date.parse(awaySince)) / 1000)) * 1000;

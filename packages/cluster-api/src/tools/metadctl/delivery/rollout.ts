@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import type { AppliedState, Rollout, RolloutHost } from '@metad/metad-api/client';
+import type { AppliedState, RolloutHost } from '@metad/metad-api/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { duration, formatMs } from '../../../common/values/values.ts';
 import { ago, printable } from '../../shared/text.ts';
@@ -15,18 +15,13 @@ import {
 import { formatTable } from '../framework/output.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
 import { limitUpTo, warnOfUnreachable } from './requests.ts';
-import { adviceOn } from './rollout-advice.ts';
+import { adviceOn, warningsOn } from './rollout-advice.ts';
+import { type GateFlags, type JudgedRollout, judge, parseMinimum } from './rollout-gate.ts';
 
-interface RolloutFlags {
-  readonly wait?: true;
-  readonly timeout: number;
-  readonly active?: number;
-  readonly applied?: true;
+interface RolloutFlags extends GateFlags {
   readonly state?: readonly AppliedState[];
   readonly limit: number;
 }
-
-type RolloutResult = Rollout<AppliedState>;
 
 /** The states that come from a claim: a guest's statement that it has applied a version, or has failed to. */
 const CLAIMED_STATES: readonly AppliedState[] = ['applied', 'failed'];
@@ -55,7 +50,15 @@ replaced a change before a host was sent it.
 
 With --applied, a host must also say in its requests that it has applied the
 version, as metad-agent does. One that is only delivered does not pass. With
---wait, the exit code is 1 at once if a host says that it has failed.`;
+--wait, the exit code is 1 at once if a host has failed or is locked out.
+
+Idle hosts pass, even if their agent never started. --min_applied demands
+evidence: with it, the exit code is 1 unless the rollout passes and so many
+hosts have applied the version. A percentage is of all hosts that the version
+concerns, idle ones too, and is at least one host.
+
+With -o json, "outcome" is "passed", "failed", "superseded" or "timed out".
+Without --wait, it is "pending" instead of "timed out".`;
 
 /** `rollout`: shows which hosts were sent the changes of a version, and can wait until all were. */
 export function rolloutCommand(options: ProgramOptions): Command {
@@ -66,6 +69,20 @@ export function rolloutCommand(options: ProgramOptions): Command {
     .argument('<version>', 'The version of a write', parseVersion)
     .option('--wait', 'Wait until no host is behind or unknown')
     .option('--applied', 'Require that the hosts say they have applied the version')
+    .addOption(
+      new Option(
+        '--min_applied <hosts>',
+        'Fail if fewer hosts have applied it, such as 3 or 90%; implies --applied',
+      )
+        .argParser(parseMinimum)
+        .implies({ applied: true }),
+    )
+    .addOption(
+      new Option(
+        '--ignore_failing',
+        'Leave out hosts that were failing before the version; implies --applied',
+      ).implies({ applied: true }),
+    )
     .addOption(
       new Option('--timeout <time>', 'How long to wait, such as 90s or 10m; implies --wait')
         .argParser(flagParser(duration(WAIT_MS)))
@@ -86,39 +103,49 @@ export function rolloutCommand(options: ProgramOptions): Command {
       return withClient(command, options, async (session) => {
         const rollout = await follow(version, flags, session).finally(hideProgress);
         warnOfUnreachable(rollout.silent, session);
+        for (const line of warningsOn(rollout, flags)) session.warn(line);
         session.show(rollout, {
           table: () => formatRollout(rollout, flags),
           value: () => rollout.hosts.map(nameOf).join('\n'),
         });
-        if (!flags.wait || rollout.complete) return;
+        if (rollout.outcome === 'passed' || !(flags.wait || flags.min_applied)) return;
         if (session.output !== 'table') for (const line of adviceOn(rollout, flags)) session.warn(line);
         throw new CommandError(failureOf(rollout, flags));
       });
     });
 }
 
-function failureOf(
-  { version, counts, hosts, supersededBy: later }: RolloutResult,
-  flags: RolloutFlags,
-): string {
-  const { failed = 0, delivered, behind, unknown } = counts;
-  if (failed > 0) {
-    const named = hosts
-      .flatMap((one) =>
-        one.state === 'failed' && one.claim && 'step' in one.claim
-          ? `${printable(nameOf(one))} at the step ${one.claim.step}`
-          : [],
-      )
-      .slice(0, MAX_NAMED_FAILURES);
-    const more = failed - named.length;
-    const rest = `${numberOf(more)} ${more === 1 ? 'host' : 'hosts'} that --state failed lists`;
-    return `version ${version} has failed on ${[...named, ...(more > 0 ? [rest] : [])].join(', and on ')}`;
-  }
+/** Returns the message for any outcome but `passed`. */
+function failureOf(rollout: JudgedRollout, flags: RolloutFlags): string {
+  const { outcome, version, counts, supersededBy: later, minApplied = 0 } = rollout;
+  const { applied = 0, delivered, behind, idle, unknown } = counts;
+  if (outcome === 'failed') return failedHostsOf(rollout);
   const [goal, proof] = flags.applied ? ['applied', 'had applied it'] : ['delivered', 'was sent it'];
-  if (later)
+  if (outcome === 'superseded')
     return `version ${version} can't be ${goal} any more: version ${later} has replaced it before every host ${proof}`;
+  const when = flags.wait ? `after ${formatMs(flags.timeout)}` : 'yet';
   const unapplied = flags.applied ? `${numberOf(delivered)} only delivered, ` : '';
-  return `version ${version} is not ${goal} after ${formatMs(flags.timeout)}: ${unapplied}${numberOf(behind)} behind and ${numberOf(unknown)} unknown`;
+  const lacking = `${numberOf(behind)} behind and ${numberOf(unknown)} unknown`;
+  if (applied >= minApplied) return `version ${version} is not ${goal} ${when}: ${unapplied}${lacking}`;
+  return `version ${version} is applied on ${hostsOf(applied)} ${flags.wait ? when : 'so far'}, and --min_applied needs ${numberOf(minApplied)}: ${numberOf(idle)} idle, ${unapplied}${lacking}`;
+}
+
+/** Names some of the failed hosts. Those that were failing before the version are named only if there are no others. */
+function failedHostsOf({ version, counts: { failed = 0 }, failingBefore = 0, hosts }: JudgedRollout): string {
+  const isOld = failed === failingBefore;
+  const named = hosts
+    .filter(({ state, failingSince }) => state === 'failed' && Boolean(failingSince) === isOld)
+    .slice(0, MAX_NAMED_FAILURES)
+    .map((one) => printable(`${nameOf(one)} ${causeOf(one)}`));
+  const more = (isOld ? failed : failed - failingBefore) - named.length;
+  const all = [...named, ...(more > 0 ? [`${hostsOf(more)} that --state failed lists`] : [])];
+  return isOld
+    ? `version ${version} is not applied on hosts that were failing before it: ${all.join(', and ')}`
+    : `version ${version} has failed on ${all.join(', and on ')}`;
+}
+
+function causeOf({ claim, reason, lockedOut }: RolloutHost<AppliedState>): string {
+  return claim && 'step' in claim && !lockedOut ? `at the step ${claim.step}` : `(${reason})`;
 }
 
 function parseStates(text: string): AppliedState[] {
@@ -127,15 +154,12 @@ function parseStates(text: string): AppliedState[] {
   throw new InvalidArgumentError(`Expected some of ${STATES.join(', ')}, separated by commas.`);
 }
 
-/**
- * Reads the rollout. With `--wait`, polls until it is complete, a host has failed, a later version has replaced the
- * change, or the time is up.
- */
+/** Reads the rollout. With `--wait`, polls while its outcome is `pending`, until the time is up. */
 async function follow(
   version: number,
   flags: RolloutFlags,
   { client, signal }: ManageSession,
-): Promise<RolloutResult> {
+): Promise<JudgedRollout> {
   const { state: states, limit, active, wait, timeout } = flags;
   const startedAt = performance.now();
   const endsAt = startedAt + (wait ? timeout : 0);
@@ -152,18 +176,19 @@ async function follow(
     };
     // One poll may take as long as the whole wait, so that the command outlasts a lost quorum.
     const timeoutMs = Math.max(endsAt - begunAt, LAST_READ_MS);
-    const rollout = await client.audience.rollout(version, { ...query, timeoutMs });
+    const rollout = judge(await client.audience.rollout(version, { ...query, timeoutMs }), flags);
     const now = performance.now();
     // The node measures the window back from the arrival of the request, which an election may have delayed. The window
     // then starts too late, and may miss hosts that are behind. So the poll is repeated with a window that is longer by
     // `marginMs`.
     const wasPollDelayed =
-      wait && active !== undefined && rollout.complete && now - begunAt > marginMs + MAX_DELAY_MS;
+      wait && active !== undefined && rollout.outcome === 'passed' && now - begunAt > marginMs + MAX_DELAY_MS;
     if (wasPollDelayed) {
       marginMs = now - begunAt;
       continue;
     }
-    if (rollout.complete || rollout.supersededBy || rollout.counts.failed || now >= endsAt) return rollout;
+    if (rollout.outcome !== 'pending' || !wait) return rollout;
+    if (now >= endsAt) return { ...rollout, outcome: 'timed out' };
     showProgress(summaryOf(rollout));
     // A poll of many hosts keeps the node busy. So the pause is at least as long as the poll took.
     await setTimeout(Math.min(Math.max(MIN_PAUSE_MS, now - begunAt), endsAt - now), undefined, { signal });
@@ -174,9 +199,16 @@ function numberOf(count: number): string {
   return count.toLocaleString('en');
 }
 
-function summaryOf({ version, counts }: RolloutResult): string {
+function hostsOf(count: number): string {
+  return `${numberOf(count)} ${count === 1 ? 'host' : 'hosts'}`;
+}
+
+function summaryOf({ version, counts, failingBefore }: JudgedRollout): string {
+  const before = failingBefore ? ` (${numberOf(failingBefore)} failing before)` : '';
   const parts = STATES.flatMap((state) =>
-    counts[state] === undefined ? [] : `${numberOf(counts[state])} ${state}`,
+    counts[state] === undefined
+      ? []
+      : `${numberOf(counts[state])} ${state}${state === 'failed' ? before : ''}`,
   );
   return `Version ${version}: ${parts.join(', ')}.`;
 }
@@ -185,7 +217,7 @@ function nameOf({ host, address, range }: RolloutHost<AppliedState>): string {
   return host ?? address ?? range ?? '';
 }
 
-function formatRollout(rollout: RolloutResult, flags: RolloutFlags): string {
+function formatRollout(rollout: JudgedRollout, flags: RolloutFlags): string {
   const { hosts, truncated, counts } = rollout;
   const rows = hosts.map((one) => [
     one.state,

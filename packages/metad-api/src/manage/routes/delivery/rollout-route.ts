@@ -74,6 +74,15 @@ const HOST = z
     reason: z.string().nullable().describe('Why it is unknown, or why its last request was refused'),
     supersededBy: z.int().nullable().describe('The later version that has replaced a change that it lacks'),
     claim: CLAIM.nullable().optional().describe('Only with `applied`: the last one for this path'),
+    failingSince: z
+      .int()
+      .nullable()
+      .optional()
+      .describe('Only with `applied`: the earlier version since which a failed host has been failing'),
+    lockedOut: z
+      .boolean()
+      .optional()
+      .describe('Only with `applied`: whether a failed host has lost its access'),
   } satisfies ShapeOf<RolloutHost<AppliedState>>)
   .meta({ id: 'RolloutHost' });
 const ROLLOUT = z
@@ -96,6 +105,10 @@ const ROLLOUT = z
       applied: z.int().optional().describe('This and the next one only with `applied`'),
       failed: z.int().optional(),
     } satisfies ShapeOf<RolloutResponse['counts']>),
+    failingBefore: z
+      .int()
+      .optional()
+      .describe('Only with `applied`: how many of the failed hosts were failing before this version'),
     hosts: z.array(HOST),
     truncated: z.boolean(),
     silent: UNRESPONSIVE_NODES,
@@ -134,7 +147,7 @@ export function rolloutRoute(app: PortApp, parts: ManageParts): void {
       const change = yield* readVersionChange(scan, version);
       const rollout = new Rollout(change, clusterRequests, options);
       yield* rollout.run();
-      const { counts, hosts, supersededBy } = rollout;
+      const { counts, failingBefore, hosts, supersededBy } = rollout;
       const complete = blockingStates.every((state) => counts[state] === 0);
       const { applied: _, failed: __, ...countsWithoutClaims } = counts;
       const truncated = [...new Set(states)].reduce((sum, state) => sum + counts[state], 0) > hosts.length;
@@ -147,6 +160,7 @@ export function rolloutRoute(app: PortApp, parts: ManageParts): void {
         unkept,
         supersededBy,
         counts: byClaims ? counts : countsWithoutClaims,
+        ...(byClaims && { failingBefore }),
         hosts,
         truncated,
         silent,

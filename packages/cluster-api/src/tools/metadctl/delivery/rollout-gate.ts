@@ -1,0 +1,58 @@
+import type { AppliedState, Rollout } from '@metad/metad-api/client';
+import { InvalidArgumentError } from 'commander';
+
+// The decision of `metadctl rollout`: whether a pipeline may go on.
+
+/** The value of `--min_applied`. */
+export type Minimum = { readonly hosts: number } | { readonly percent: number };
+
+export interface GateFlags {
+  readonly wait?: true;
+  readonly timeout: number;
+  readonly active?: number;
+  readonly applied?: true;
+  readonly min_applied?: Minimum;
+  readonly ignore_failing?: true;
+}
+
+/** `pending` is the outcome of a single look at a rollout that may still pass. With `--wait` it ends as `timed out`. */
+export type Outcome = 'passed' | 'failed' | 'timed out' | 'superseded' | 'pending';
+
+/** A rollout with its decision, as `-o json` prints it. */
+export interface JudgedRollout extends Rollout<AppliedState> {
+  readonly outcome: Outcome;
+  /** Only with `--min_applied`: the number of hosts that must have applied the version. */
+  readonly minApplied?: number;
+}
+
+const MAX_HOSTS = 1_000_000;
+
+export function parseMinimum(text: string): Minimum {
+  const [, digits, percentSign] = /^([1-9]\d{0,6})(%?)$/.exec(text) ?? [];
+  const number = Number(digits);
+  if (number <= (percentSign ? 100 : MAX_HOSTS)) return percentSign ? { percent: number } : { hosts: number };
+  throw new InvalidArgumentError(`Expected 1 to ${MAX_HOSTS} hosts, or a whole percentage from 1% to 100%.`);
+}
+
+/** Decides on one look at a rollout. */
+export function judge(rollout: Rollout<AppliedState>, flags: GateFlags): JudgedRollout {
+  const { counts, complete, supersededBy, failingBefore = 0 } = rollout;
+  const { applied = 0, failed = 0, delivered, behind, idle, unknown } = counts;
+  const ignored = flags.ignore_failing ? failingBefore : 0;
+  const hosts = applied + failed - ignored + delivered + behind + idle + unknown;
+  const minApplied = flags.min_applied && hostsFor(flags.min_applied, hosts);
+  const decided = (outcome: Outcome): JudgedRollout => ({
+    outcome,
+    ...rollout,
+    ...(minApplied && { minApplied }),
+  });
+  if (failed > ignored) return decided('failed');
+  if (supersededBy) return decided('superseded');
+  const isComplete = complete || (ignored > 0 && delivered + behind + unknown === 0);
+  return decided(isComplete && applied >= (minApplied ?? 0) ? 'passed' : 'pending');
+}
+
+/** A percentage of no hosts is still one host: a write to a mistyped path concerns nobody, and must not pass. */
+function hostsFor(minimum: Minimum, hosts: number): number {
+  return 'hosts' in minimum ? minimum.hosts : Math.max(1, Math.ceil((minimum.percent * hosts) / 100));
+}
