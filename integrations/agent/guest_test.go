@@ -3,11 +3,13 @@ package agent
 import (
 	"bytes"
 	"context"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -23,6 +25,30 @@ type guest struct {
 	settings config.Settings
 	out      bytes.Buffer
 	hangups  chan os.Signal
+	timing   timing
+	log      logBuffer
+}
+
+var quick = client.Backoff{First: 5 * time.Millisecond, Max: 20 * time.Millisecond}
+
+// With it, only the retries that come at once can happen in a test.
+var never = client.Backoff{First: time.Hour, Max: time.Hour}
+
+type logBuffer struct {
+	sync.Mutex
+	text strings.Builder
+}
+
+func (l *logBuffer) Write(line []byte) (int, error) {
+	l.Lock()
+	defer l.Unlock()
+	return l.text.Write(line)
+}
+
+func (l *logBuffer) count(part string) int {
+	l.Lock()
+	defer l.Unlock()
+	return strings.Count(l.text.String(), part)
 }
 
 func selfAt(version uint64, value string) fakenode.State {
@@ -32,7 +58,7 @@ func selfAt(version uint64, value string) fakenode.State {
 func newGuest(t *testing.T, state fakenode.State) *guest {
 	t.Chdir(t.TempDir())
 	settings := config.Settings{ConfDir: ".", StateDir: "state", CommandTimeout: time.Minute, IntervalSeconds: 600}
-	return &guest{T: t, node: fakenode.Start(t, state), settings: settings, hangups: make(chan os.Signal, 1)}
+	return &guest{T: t, node: fakenode.Start(t, state), settings: settings, hangups: make(chan os.Signal, 1), timing: timing{quick, time.Minute, time.Minute}}
 }
 
 func (g *guest) write(name, content string) {
@@ -54,13 +80,12 @@ func (g *guest) resourceAt(prefix, name, template string, lines ...string) {
 
 func (g *guest) agent() *Agent {
 	g.Helper()
-	quick := client.Backoff{First: 5 * time.Millisecond, Max: 20 * time.Millisecond}
 	nodes, err := client.New(client.Options{Nodes: []string{g.node.URL}, Backoff: quick})
 	g.must(err)
 	g.Cleanup(nodes.Close)
-	a, err := New(g.settings, nodes, slog.New(slog.NewTextHandler(g.Output(), nil)), &g.out)
+	a, err := New(g.settings, nodes, slog.New(slog.NewTextHandler(io.MultiWriter(g.Output(), &g.log), nil)), &g.out)
 	g.must(err)
-	a.timing.backoff = quick
+	a.timing = g.timing
 	return a
 }
 
@@ -79,13 +104,51 @@ func (g *guest) start() (stop func()) {
 		_ = a.Run(ctx, g.hangups)
 	}()
 	stop = func() { cancel(); <-done }
-	g.Cleanup(stop)
+	g.Cleanup(func() {
+		closed, _ := filepath.Glob("*.closed")
+		for _, name := range closed {
+			_ = os.Remove(name)
+		}
+		stop()
+	})
 	return stop
 }
 
 func (g *guest) watch() (stop func()) {
 	g.settings.Watch = true
 	return g.start()
+}
+
+// gate returns a command that waits until the gate is open. The file NAME.reached tells that it does.
+func (g *guest) gate(name string) string {
+	g.write(name+".closed", "")
+	return "touch " + name + ".reached; while test -e " + name + ".closed; do sleep 0.01; done"
+}
+
+func (g *guest) open(gate string) {
+	g.must(os.Remove(gate + ".closed"))
+}
+
+func (g *guest) untilFile(name, want string) {
+	g.Helper()
+	fakenode.Until(g.T, name+" to have "+want, func() bool {
+		got, err := os.ReadFile(name)
+		return err == nil && string(got) == want
+	})
+}
+
+func (g *guest) untilLog(part string) {
+	g.Helper()
+	fakenode.Until(g.T, part, func() bool { return g.log.count(part) > 0 })
+}
+
+func (g *guest) expectNoClaim(parts ...string) {
+	g.Helper()
+	for _, claim := range g.node.Claims() {
+		if slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(claim, part) }) {
+			g.Fatalf("claimed %q", claim)
+		}
+	}
 }
 
 func (g *guest) untilClaim(claim string) {

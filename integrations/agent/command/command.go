@@ -19,7 +19,7 @@ const (
 	// A daemon that a command starts may keep the output open for good.
 	outputGrace = 200 * time.Millisecond
 	// How much later than its command the agent may get a signal that was sent to both.
-	signalGrace = 200 * time.Millisecond
+	signalGrace = time.Second
 )
 
 // The runner waits for its guard, runs the command, and removes the markers after a success. It does so even if the
@@ -157,18 +157,23 @@ func (c Command) wait(ctx context.Context, p processes) error {
 }
 
 func outcome(ctx context.Context, status syscall.WaitStatus) error {
-	switch {
-	case status.Signaled():
+	if status.ExitStatus() == 0 {
+		return nil
+	}
+	// The runner may outlive the command by a moment, and then passes its signal on as an exit status.
+	if status.Signaled() || status.ExitStatus() == 128+int(syscall.SIGTERM) {
 		select {
 		case <-ctx.Done():
-			return ErrStopped
 		case <-time.After(signalGrace):
-			return fmt.Errorf("signal: %s", status.Signal())
 		}
-	case status.ExitStatus() != 0:
-		return fmt.Errorf("exit status %d", status.ExitStatus())
+		if ctx.Err() != nil {
+			return ErrStopped
+		}
 	}
-	return nil
+	if status.Signaled() {
+		return fmt.Errorf("signal: %s", status.Signal())
+	}
+	return fmt.Errorf("exit status %d", status.ExitStatus())
 }
 
 // seconds rounds up, because not every `sleep` takes a fraction.

@@ -1,0 +1,232 @@
+package agent
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"metad/integrations/agent/config"
+)
+
+const showY = `{{getv "/y"}}`
+
+func checkCmd(line string) string  { return "check_cmd = '''" + line + "'''" }
+func reloadCmd(line string) string { return "reload_cmd = '''" + line + "'''" }
+
+// writer adds a resource whose destination is a file of the agent's own folders.
+func (g *guest) writer(name, dest, template string, lines ...string) {
+	g.write("templates/"+name, template)
+	lines = append([]string{"[template]", "prefix = '/self'", "keys = ['/']", "src = '" + name + "'", "dest = '" + dest + "'"}, lines...)
+	g.write("conf.d/"+name+".toml", strings.Join(lines, "\n"))
+}
+
+func TestTwoHundredFilesWithOneCommandReloadOnce(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	for i := range 200 {
+		g.resource(fmt.Sprint(i), showX, reloadCmd("cat out/* >> reloads"))
+	}
+	g.must(g.once())
+	g.expectFile("reloads", strings.Repeat("1", 200))
+	g.expectClaims("/self applied 1")
+	g.expectFiles("state/*")
+}
+
+func TestAReloadSeesOneVersionOfAllPaths(t *testing.T) {
+	g := newGuest(t, twoPathsAt(1, "1"))
+	g.resource("a", showX, reloadCmd("cat out/a out/b >> reloads"))
+	g.resourceAt("/role", "b", showX)
+	g.watch()
+	for version := range uint64(3) {
+		g.node.Set(twoPathsAt(version+1, fmt.Sprint(version+1)))
+		g.untilClaim(fmt.Sprint("/self applied ", version+1))
+	}
+	g.expectFile("reloads", "112233")
+}
+
+func TestReloadsRunInTheirOrderAndOnlyForReplacedFiles(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1","y":"1"}`))
+	g.resource("a", showX, reloadCmd("sleep 0.05; printf a >> reloads"))
+	g.resource("b", showY, reloadCmd("printf b >> reloads"))
+	g.resource("c", showX, reloadCmd("printf c >> reloads"), checkCmd("grep -q 1 {{.src}}"))
+	g.must(g.once())
+	g.node.Set(selfAt(2, `{"x":"2","y":"1"}`))
+	g.mustFail(g.once())
+	g.expectFile("reloads", "abca")
+}
+
+func TestChecksThatNeedEarlierReloadsPassBeforeTheClaim(t *testing.T) {
+	for name, start := range map[string]func(*guest){"watch": func(g *guest) { g.watch() }, "once": func(g *guest) { g.must(g.once()) }} {
+		t.Run(name, func(t *testing.T) {
+			g := newGuest(t, selfAt(1, `{"x":"1"}`))
+			g.timing.backoff = never
+			g.resource("0", showX, reloadCmd("echo >> loaded-0"))
+			for i := 1; i < 4; i++ {
+				g.resource(fmt.Sprint(i), showX, checkCmd(fmt.Sprint("test -e loaded-", i-1)), reloadCmd(fmt.Sprint("echo >> loaded-", i)))
+			}
+			start(g)
+			g.untilClaim("/self applied 1")
+			g.expectNoClaim("check")
+			g.expectFile("loaded-0", "\n")
+			g.expectFile("loaded-3", "\n")
+		})
+	}
+}
+
+func TestAFailureGetsOneMoreAttemptBeforeTheClaimUnlessItTimedOut(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	g.resource("a", showX, reloadCmd("echo >> reloads; false"))
+	g.mustFail(g.once())
+	g.expectFile("reloads", "\n\n")
+	g.expectClaims("/self reload 1")
+
+	g.resource("a", showX, reloadCmd("sleep 600"))
+	g.settings.CommandTimeout = 10 * time.Millisecond
+	g.mustFail(g.once())
+	if count := g.log.count("killed after"); count != 1 {
+		t.Fatalf("%d attempts", count)
+	}
+}
+
+func TestAHangingReloadDelaysOnlyItsOwnFiles(t *testing.T) {
+	for name, isWatch := range map[string]bool{"watch": true, "interval": false} {
+		t.Run(name, func(t *testing.T) {
+			g := newGuest(t, selfAt(1, `{"x":"1"}`))
+			g.settings.Watch, g.settings.IntervalSeconds, g.timing.slowReload = isWatch, 0, 10*time.Millisecond
+			g.resource("a", showX, reloadCmd(g.gate("a")+"; cat out/a >> reloads-a"))
+			g.resource("b", showX, reloadCmd("cat out/b >> reloads-b"))
+			g.resource("c", showX)
+			g.start()
+			g.untilFile("reloads-b", "1")
+			g.node.Set(selfAt(2, `{"x":"2"}`))
+			g.untilFile("reloads-b", "12")
+			g.expectFile("out/c", "2")
+			g.expectFile("out/a", "1")
+			g.expectClaims()
+			g.open("a")
+			g.untilClaim("/self applied 2")
+			g.expectFile("reloads-a", "12")
+		})
+	}
+}
+
+func TestAVersionIsClaimedWhileTheNextOneReloads(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	g.timing.slowReload = 0
+	g.gate("2")
+	g.resource("a", showX, reloadCmd(strings.ReplaceAll(g.gate("1"), "1.", "$(cat out/a).")))
+	g.resource("b", showX)
+	g.watch()
+	g.untilFile("1.reached", "")
+	g.node.Set(selfAt(2, `{"x":"2"}`))
+	g.untilFile("out/b", "2")
+	g.open("1")
+	g.untilClaim("/self applied 1")
+	g.expectNoClaim("2")
+	g.open("2")
+	g.untilClaim("/self applied 2")
+}
+
+func TestAFailedReloadOfAnEarlierVersionDoesNotFailItsUndo(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"bad"}`))
+	g.timing.slowReload = 0
+	g.resource("a", showX, reloadCmd(g.gate("a")+"; grep -q good out/a"))
+	g.resource("b", showX)
+	g.watch()
+	g.untilFile("a.reached", "")
+	g.node.Set(selfAt(2, `{"x":"good"}`))
+	g.untilFile("out/b", "good")
+	g.open("a")
+	g.untilClaim("/self applied 2")
+	g.expectNoClaim("reload", "applied 1")
+}
+
+func TestAResourceWritesTheTemplateOfAnother(t *testing.T) {
+	for _, writer := range []string{"a", "z"} {
+		t.Run(writer, func(t *testing.T) {
+			g := newGuest(t, twoPathsAt(1, "1"))
+			g.resourceAt("/role", "m", "", reloadCmd("cat out/m >> reloads"))
+			g.must(os.Remove("templates/m"))
+			g.writer(writer, "templates/m", showX+"-{{`"+showX+"`}} ")
+			g.watch()
+			g.untilClaim("/self applied 1")
+			next := twoPathsAt(2, "1")
+			next.Root = strings.Replace(next.Root, "1", "2", 1)
+			g.node.Set(next)
+			g.untilClaim("/self applied 2")
+			g.expectFile("reloads", "1-1 2-1 ")
+			g.expectNoClaim("render")
+		})
+	}
+}
+
+func TestAWrittenResourceFileIsPartOfTheVersion(t *testing.T) {
+	g := newGuest(t, twoPathsAt(1, "x"))
+	g.writer("a", "conf.d/made.toml", "[template]\ndest = 'out/made'\nkeys = ['/role/"+showX+"']", reloadCmd("cat out/made >> reloads"))
+	g.must(g.once())
+	g.expectFile("reloads", "x")
+
+	// A version that breaks the resource file fails, and keeps no later run from correcting it.
+	g.node.Set(twoPathsAt(2, "'"))
+	g.mustFail(g.once())
+	g.untilClaim("/self render 2")
+	g.node.Set(twoPathsAt(3, "x"))
+	g.must(g.once())
+	g.untilClaim("/self applied 3")
+}
+
+func TestResourcesThatWriteEachOtherForEverFail(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	g.writer("a", "conf.d/a.toml", "[template]\nsrc = 'a'\ndest = 'conf.d/a.toml'\nreload_cmd = ': {{datetime.UnixNano}}'")
+	g.mustFail(g.once())
+	g.untilLog("in a cycle")
+}
+
+func TestAHangupReadsTheResourcesAgain(t *testing.T) {
+	for name, isWatch := range map[string]bool{"watch": true, "interval": false} {
+		t.Run(name, func(t *testing.T) {
+			g := newGuest(t, twoPathsAt(1, "1"))
+			g.settings.Watch = isWatch
+			g.start()
+			g.resource("a", showX)
+			g.hangups <- syscall.SIGHUP
+			g.untilClaim("/self applied 1")
+
+			g.write("conf.d/b.toml", "broken")
+			g.write("out/a", "edited")
+			g.hangups <- syscall.SIGHUP
+			g.untilLog("keeping the previous resources")
+			g.untilFile("out/a", "1")
+
+			g.must(os.Remove("conf.d/a.toml"))
+			g.resourceAt("/role", "b", showX)
+			g.hangups <- syscall.SIGHUP
+			g.untilClaim("/role applied 1")
+			g.node.Set(twoPathsAt(2, "2"))
+			g.hangups <- syscall.SIGHUP
+			g.untilClaim("/role applied 2")
+			g.expectFile("out/a", "1")
+			g.expectNoClaim("/self applied 2", "render")
+		})
+	}
+}
+
+func TestWarnsOfADecimalModeAndALinkedFolder(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	g.resource("a", showX, `mode = "755"`)
+	g.resource("b", showX, `mode = "0755"`)
+	g.write("conf.d/real/notes", "")
+	g.must(os.Symlink("real", "conf.d/inner"))
+	g.must(os.Symlink("../templates", "conf.d/outer"))
+	a := g.agent()
+	folder, err := config.LoadFolder(g.settings)
+	g.must(err)
+	a.use(folder)
+	for part, want := range map[string]int{"level=WARN": 2, `gives=0363 write="mode = \"0755\""`: 1, "link=conf.d/outer": 1} {
+		if got := g.log.count(part); got != want {
+			t.Errorf("%s is logged %d times", part, got)
+		}
+	}
+}
