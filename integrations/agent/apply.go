@@ -41,7 +41,7 @@ func (a *Agent) hangUp() {
 // them, or while their reload runs.
 func (a *Agent) updateFiles(ctx context.Context) {
 	a.locks.forgetConflicts()
-	if !a.hasDueTask() {
+	if !a.hasDueTask() && !a.hasHadVisit() {
 		return
 	}
 	lock, isTaken := a.locks.take(state.Writing, realDests(a.targets))
@@ -50,6 +50,7 @@ func (a *Agent) updateFiles(ctx context.Context) {
 	}
 	defer state.Release(lock)
 	a.removeLeftovers()
+	a.exchangeVisits(lock)
 	for isFresh := false; a.sweep(ctx, &isFresh); {
 	}
 	a.queueReloads()

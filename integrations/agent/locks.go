@@ -16,6 +16,8 @@ type locks struct {
 	// A dry run needs none.
 	isOff     bool
 	conflicts []conflict
+	// The last visit of another run that this one has followed up.
+	visit [8]byte
 	// So that a long wait does not fill the log.
 	wasWaiting, hasWarned bool
 }
@@ -59,4 +61,26 @@ func (l *locks) hasConflict(purpose state.Purpose) bool {
 // hasEndedConflict tells whether a lock that was refused is free now.
 func (l *locks) hasEndedConflict() bool {
 	return slices.ContainsFunc(l.conflicts, func(c conflict) bool { return !l.AreTaken(c.purpose, c.dests) })
+}
+
+// hasHadVisit tells a watching agent that a run which does not watch has been at work. That run may have written a
+// version which this one has missed, and whose undo is therefore no news.
+func (a *Agent) hasHadVisit() bool {
+	return a.isWatching() && !a.locks.isOff && a.locks.LastVisit() != a.locks.visit
+}
+
+// exchangeVisits announces this run, or compares the files again that another one may have written. The caller has the lock.
+func (a *Agent) exchangeVisits(lock *os.File) {
+	if !a.isWatching() {
+		state.NoteVisit(lock)
+		return
+	}
+	if a.hasHadVisit() {
+		a.locks.visit = a.locks.LastVisit()
+		for _, t := range a.targets {
+			if t.failure == nil && t.seen != fingerprintOf(t.Dest) {
+				t.renew()
+			}
+		}
+	}
 }

@@ -56,6 +56,20 @@ func TestAnAnswerFromBeforeAnotherRunReplacesNoFile(t *testing.T) {
 	}
 }
 
+func TestTheServiceRepairsAVersionThatOnlyAnotherRunHasSeen(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	g.resource("a", showX)
+	g.watch()
+	g.untilClaim("/self applied 1")
+	serviceNode := g.node
+	g.node = fakenode.Start(t, selfAt(2, `{"x":"2"}`))
+	g.must(g.once())
+	g.node = serviceNode
+	g.node.Set(selfAt(3, `{"x":"1"}`))
+	g.untilClaim("/self applied 3")
+	g.expectFile("out/a", "1")
+}
+
 func TestARunWaitsForTheReloadOfAnother(t *testing.T) {
 	g := newGuest(t, selfAt(1, `{"x":"1"}`))
 	g.resource("a", showX, reloadCmd(g.gate("a")+"; cat out/a >> reloads"))

@@ -38,6 +38,10 @@ func (a *Agent) Run(ctx context.Context, hangups <-chan os.Signal) error {
 	return nil
 }
 
+func (a *Agent) isWatching() bool {
+	return a.settings.Watch && !a.settings.Once
+}
+
 func (a *Agent) runOnce(ctx context.Context) error {
 	// The other agent waits for this run, so this run must not wait for its reloads. It also knows the outcome, and claims it.
 	isNested := command.IsAncestor()

@@ -46,7 +46,7 @@ func (s *source) wait(ctx context.Context, claim client.Claim, until time.Time, 
 			return
 		}
 		s.accept(state, err)
-		if s.hasNews() || !time.Now().Before(until) || (err == nil && anyAnswer) {
+		if s.hasNews() || !time.Now().Before(until) || (err == nil && (anyAnswer || s.agent.hasHadVisit())) {
 			return
 		}
 		if err == nil {

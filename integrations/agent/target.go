@@ -128,8 +128,7 @@ func (t *target) fileWith(content []byte, old *file) file {
 // That run may have found nothing to change, so the file proves nothing. Only a watching agent may trust an untouched
 // file, because it will get the later version at once.
 func (t *target) mayBeNewer(c *change) bool {
-	settings := t.agent.settings
-	return c.old != nil && !settings.DryRun && (settings.Once || !settings.Watch || t.seen != fingerprintOf(t.Dest))
+	return c.old != nil && !t.agent.settings.DryRun && (!t.agent.isWatching() || t.seen != fingerprintOf(t.Dest))
 }
 
 func (t *target) replace(ctx context.Context, c *change) *failure {

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -84,6 +85,22 @@ func (l Locks) AreTaken(purpose Purpose, dests []string) bool {
 		}
 	}
 	return false
+}
+
+// NoteVisit changes the result of LastVisit for all runs. The file comes from Take, and may be nil.
+func NoteVisit(file *os.File) {
+	if file != nil {
+		_, _ = file.WriteAt(binary.BigEndian.AppendUint64(nil, rand.Uint64()), 0)
+	}
+}
+
+// LastVisit returns a value that only NoteVisit changes.
+func (l Locks) LastVisit() (visit [8]byte) {
+	if file, err := l.open(); err == nil {
+		defer file.Close()
+		_, _ = file.ReadAt(visit[:], 0)
+	}
+	return visit
 }
 
 func (l Locks) open() (*os.File, error) {
