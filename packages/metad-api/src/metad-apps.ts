@@ -2,6 +2,7 @@ import type { RequestListener } from 'node:http';
 import { type DeliveryOptions, DeliveryTracker } from './delivery/peer-queries/delivery-tracker.ts';
 import { type MalformedRequest, UNPARSED } from './delivery/request-log/recorder.ts';
 import { Scans } from './delivery/scan/scans.ts';
+import { StateReports } from './delivery/states/state-reports.ts';
 import { type CompatibleMembers, compatibleMembers, type Route } from './deprecated.ts';
 import { Callers } from './hosts/callers.ts';
 import { Networks } from './hosts/networks.ts';
@@ -52,7 +53,7 @@ export interface MetadApps extends CompatibleMembers {
    * The request log of this node. `answer` answers the questions about this log (peer queries) that other members send
    * with `Replica.survey`.
    */
-  readonly observations: Pick<DeliveryTracker, 'answer' | 'followStatus' | 'countGuests'>;
+  readonly observations: Pick<DeliveryTracker, 'answer' | 'followStatus'> & Pick<StateReports, 'countGuests'>;
   /** Whether this node is out of touch with the leader, and the age of its last successful read barrier. */
   readonly staleness: Pick<Staleness, 'isStale' | 'ageMs'>;
   /** The use and the limit of each budget. */
@@ -141,6 +142,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const claimants = createBudgetAccounts({ feed, profiles, callers, maxRecords });
   const common = { feed, clock };
   const deliveryTracker = new DeliveryTracker({ ...dependencies, ...common, profiles, callers });
+  const stateReports = new StateReports({ ...common, deliveryTracker });
   const catchUp = new CatchUp({
     ...common,
     budget: waitBudget(settings),
@@ -203,6 +205,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       sessions,
       isolationWarnings: new IsolationWarnings(feed),
       deliveryTracker,
+      stateReports,
       scans: new Scans(replica.state, feed),
       settings,
       clock,
@@ -230,7 +233,11 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       permits.recheckAll();
     },
     claimants,
-    observations: deliveryTracker,
+    observations: {
+      answer: (query) => deliveryTracker.answer(query),
+      followStatus: () => deliveryTracker.followStatus(),
+      countGuests: () => stateReports.countGuests(),
+    },
     staleness,
     budgets: () => ({ waits: { used: held(), limit: waits.limit }, transfers, queue: trees.budget }),
     cache: () => answers.cacheUse,

@@ -22,10 +22,10 @@ async function metricsOf(node: number): Promise<string> {
   return (await cluster.manage(node, 'GET', '/metrics')).text;
 }
 
-async function allGet(status: number): Promise<boolean> {
+async function allGet(status: number, path = '/self'): Promise<boolean> {
   const replies = await Promise.all(
     NODES.map((node, host) =>
-      cluster.metadata(node, '/self', `10.0.0.${host + 1}`, { 'X-Metad-Network': 'red' }),
+      cluster.metadata(node, path, `10.0.0.${host + 1}`, { 'X-Metad-Network': 'red' }),
     ),
   );
   return replies.every((reply) => reply.status === status);
@@ -37,8 +37,11 @@ beforeAll(async () => {
   await cluster.addInvited(LEARNER, (await manage.cluster.invite()).invitation);
   await cluster.start(LEARNER);
   await manage.networks.put('red', { proxies: ['127.0.0.1'] });
-  for (const host of NODES.keys())
-    await manage.hosts.put(`web-${host}`, { addresses: [`10.0.0.${host + 1}@red`], data: { port: '80' } });
+  for (const host of NODES.keys()) {
+    const addresses = [`10.0.0.${host + 1}@red`, `fd00::${host + 1}@red`];
+    await manage.hosts.put(`web-${host}`, { addresses, data: { port: '80' } });
+  }
+  await manage.hosts.put('new', { addresses: ['10.0.1.1'] });
 }, 180_000);
 
 test('health and the metrics name a network whose hosts lack tokens, until they are served again', async () => {
@@ -46,18 +49,38 @@ test('health and the metrics name a network whose hosts lack tokens, until they 
   expect(await ok('check health')).not.toMatch(/guests|expiry/);
   await ok('network set red --session required');
   await waitUntil(() => allGet(401), 'all hosts to be refused');
+  expect((await cluster.metadata(2, '/self', 'fd00::1', { 'X-Metad-Network': 'red' })).status).toBe(401);
+  expect((await cluster.metadata(3, '/nocloud/meta-data', '10.0.1.1')).status).toBe(404);
   const warning = /WARNING +guests: network red: 6 of 6 hosts .* refused because a session token is required/;
   await waitUntil(async () => warning.test(await ok('check health')), 'the warning');
   const refused = 'metad_guests_refused{network="red",cause="tokenMissing"} 6';
   await waitUntil(async () => (await metricsOf(1)).includes(refused), 'the metrics');
   expect(await metricsOf(1)).toContain('metad_guests_locked_out{network="red"} 1');
+  const noBootFiles = 'metad_guests_refused{network="default",cause="noBootFiles"} 1';
+  await waitUntil(async () => (await metricsOf(1)).includes(noBootFiles), 'the host without boot files');
+  for (const line of ['requests new', 'explain new /nocloud/meta-data'])
+    expect(await ok(line)).toContain('this host has no boot files');
   expect(await metricsOf(LEARNER)).not.toMatch(/metad_guests|"red"/);
   await ok('network set red --session reported');
   await waitUntil(() => allGet(200), 'all hosts to be served again');
+  expect((await cluster.metadata(2, '/self', 'fd00::1', { 'X-Metad-Network': 'red' })).status).toBe(200);
   expect(await ok('check health')).not.toContain('guests');
-  expect((await cluster.client([3]).fleet.guests()).networks).toEqual([
+  expect((await cluster.client([3]).fleet.guests()).networks).toMatchObject([
+    { network: 'default', refused: 1, lockedOut: false },
     { network: 'red', served: 6, refused: 0, causes: [], lockedOut: false },
   ]);
+});
+
+test('health and the metrics name a network whose hosts fail to apply a change, until they succeed', async () => {
+  const { version } = await cluster.client([1]).data.merge('/nodes/web-0', { port: '81' });
+  expect(await allGet(200, `/self?min_version=${version}&failed=${version}&step=reload`)).toBe(true);
+  const warning = 'guests: network red: 6 of 6 hosts could not apply a change at the step reload';
+  await waitUntil(async () => (await ok('check health')).includes(warning), 'the warning');
+  const failed = 'metad_guests_failed{network="red",unit="hosts"}';
+  await waitUntil(async () => (await metricsOf(1)).includes(`${failed} 6`), 'the metric');
+  expect(await allGet(200, `/self?applied=${version}`)).toBe(true);
+  await waitUntil(async () => (await metricsOf(1)).includes(`${failed} 0`), 'the end of the failures');
+  expect(await ok('check health')).not.toContain('guests');
 });
 
 test("health and the metrics name a group's invitation that has expired, until it is revoked", async () => {

@@ -71,7 +71,7 @@ export class Fleet {
   }
 
   /**
-   * Counts the served and the refused guests of each network. The node asks all members. Up to release 0.4.0 it gives
+   * Counts the guests of each network by their state. The node asks all members. Up to release 0.4.0 it gives
    * `notFound`.
    */
   async guests(options: CallOptions = {}): Promise<GuestCounts> {
@@ -95,6 +95,7 @@ export class Fleet {
    * `notFound`.
    */
   async roster({
+    name,
     search,
     network,
     tenant,
@@ -106,6 +107,7 @@ export class Fleet {
     ...options
   }: RosterOptions = {}): Promise<RosterPage> {
     const query = {
+      name,
       search,
       network,
       tenant,

@@ -1,3 +1,4 @@
+import type { ClaimStep } from './claim.ts';
 import type { SilentNode } from './delivery.ts';
 import { isList, isRecord } from './documents.ts';
 
@@ -6,6 +7,7 @@ import { isList, isRecord } from './documents.ts';
  * - `tokenMissing`, `tokenInvalid`: a session token is required, and the request has none, or an invalid one.
  * - `proxy`, `neutron`: the proxy (or OpenStack's) through which the guest was served is no longer accepted.
  * - `noAccess`: the guest's mapping and rules allow nothing that it reads.
+ * - `noBootFiles`: the guest asks for boot files, its host has none, and it is served nothing else.
  * - `unregistered`: the guest has lost its mapping and rules, and has no host.
  * - `unavailable`: status 503, as from a node that has had no leader for longer than the network's `maxLag`.
  * - `overloaded`: status 429.
@@ -19,29 +21,46 @@ export const REFUSAL_CAUSES = [
   'unregistered',
   'unavailable',
   'overloaded',
+  'noBootFiles',
 ] as const;
 export type RefusalCause = (typeof REFUSAL_CAUSES)[number];
 
+/** The number of guests in each state: see `HostState`. A failed guest also has one of the other states. */
+export interface StateTally {
+  readonly served: number;
+  readonly refused: number;
+  readonly silent: number;
+  readonly failed: number;
+}
+
 /**
- * Counts the served and the refused addresses of one network. An address counts if it has a host, a mapping or rules
- * (or has just lost them), and has asked in the last 10 minutes or has an open request. Each counts once, whichever
- * nodes it asks.
+ * Counts the guests of one network. A guest is a host, whatever its addresses, or an address without a host that has a
+ * mapping or rules (or has just lost them). Each counts once, whichever nodes it asks.
+ *
+ * A node of release 0.5.0 counts each address of a host, and sends none of the optional members.
  */
 export interface NetworkGuests {
   readonly network: string;
   readonly served: number;
-  /** The number of addresses that were served earlier, and are refused now. */
   readonly refused: number;
-  /** The refused addresses by cause, the commonest first. */
+  /** The refused guests by cause, the commonest first. */
   readonly causes: readonly { readonly cause: RefusalCause; readonly count: number }[];
   /** Whether so many are refused that `metadctl check health` warns. */
   readonly lockedOut: boolean;
+  /** The number of guests that say that they could not apply a change. */
+  readonly failed?: number;
+  /** The failed guests by step, the commonest first. */
+  readonly steps?: readonly { readonly step: ClaimStep; readonly count: number }[];
+  /** The guests that are hosts. `/v1/states` has the same numbers. */
+  readonly hosts?: StateTally;
+  /** The other guests. A silent one is counted only if it has failed. */
+  readonly addressesWithoutHost?: StateTally;
 }
 
 export interface GuestCounts {
   /**
-   * The locked-out networks come first. The rest of the order is by the number of refused guests, and then of served
-   * ones.
+   * The locked-out networks come first. The rest of the order is by the number of refused guests, then of failed ones,
+   * and then of served ones.
    */
   readonly networks: readonly NetworkGuests[];
   /** Whether there are more than 1000 networks. */

@@ -12,7 +12,7 @@ import type { PageOptions } from './managed-records.ts';
 /**
  * The state of a host, by the reads of its guest on all nodes.
  * - `served`: its last read was answered, and is still open or less than 10 minutes old.
- * - `refused`: the last read of one of its addresses was refused.
+ * - `refused`: the last read of one of its addresses was refused, or its boot got nothing.
  * - `silent`: neither; no node knows of a read in the last 10 minutes.
  */
 export const HOST_STATES = ['served', 'refused', 'silent'] as const;
@@ -51,6 +51,8 @@ export interface RosterHost extends ManagedHost {
 
 /** The filters and the order of the host list. */
 export interface RosterOptions extends PageOptions {
+  /** Lists only the host with exactly this name. */
+  readonly name?: string | undefined;
   /** Any part of the name, of an address or of the instance id, in any case. */
   readonly search?: string | undefined;
   /** Lists only the hosts of this network. Only their addresses in this network then decide their status. */
@@ -88,7 +90,7 @@ export interface FleetStates {
   /** Sorted by name. A host counts in each of its networks, with the state of its addresses there. */
   readonly networks: readonly (StateCounts & { readonly name: string })[];
   /**
-   * Counts by network the addresses without a host that were served and are now refused, the highest count first.
+   * Counts by network the refused addresses without a host, the highest count first.
    * Guests of ranges are not counted.
    */
   readonly withoutHost: readonly { readonly network: string; readonly refused: number }[];

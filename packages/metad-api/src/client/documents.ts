@@ -106,9 +106,9 @@ export interface ExplainedLeaf {
   readonly reason?: string;
 }
 
-/** A reason why the metadata port refuses a client, whatever its rules allow. */
+/** A reason why the metadata port refuses a client, whatever its rules allow. `noBootFiles` concerns only the explained path. */
 export interface Refusal {
-  readonly cause: 'maxLag' | 'network' | 'neutron' | 'session';
+  readonly cause: 'maxLag' | 'network' | 'neutron' | 'session' | 'noBootFiles';
   /** The status that the client gets. */
   readonly status: number;
   /** Whether each request to this node is refused. Otherwise `reason` begins by saying which ones are. */

@@ -18,7 +18,7 @@ export type {
   SilentNode,
 } from './delivery.ts';
 export type { Fleet, FleetActivity, FleetCounts, HostActivity } from './delivery-activity.ts';
-export type { GuestCounts, NetworkGuests, RefusalCause } from './delivery-guests.ts';
+export type { GuestCounts, NetworkGuests, RefusalCause, StateTally } from './delivery-guests.ts';
 export type {
   FleetStates,
   HostStanding,

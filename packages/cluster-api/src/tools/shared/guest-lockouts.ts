@@ -4,12 +4,13 @@ import {
   MetadError,
   type NetworkGuests,
   type RefusalCause,
+  type StateTally,
 } from '@metad/metad-api/client';
 import type { Fault } from './member-checks.ts';
 import { printable } from './text.ts';
 
-// The health warning for a lock-out: a network in which many guests (running VMs) that were served are now refused. The
-// node decides which networks are locked out. This file words the cause and the remedy.
+// The health warnings about guests (running VMs): a network in which many are refused, or in which some have failed to
+// apply a change. The node counts them, and decides which networks are locked out. This file words the cause and the remedy.
 
 const MAX_NAMED_NETWORKS = 10;
 /** Enough for one attempt in a large fleet. */
@@ -40,8 +41,12 @@ const CAUSES: Readonly<
       `check that the network ${network} has neutron, and that all nodes have the right neutron_secret. metadctl requests --unknown says which is wrong`,
   },
   noAccess: {
-    reason: 'their mappings and rules no longer allow what they read',
+    reason: 'their mappings and rules do not allow what they read',
     remedy: () => `find the change with metadctl history, and undo it. ${SEE_REQUESTS}`,
+  },
+  noBootFiles: {
+    reason: 'they have no boot files',
+    remedy: () => `give them some with metadctl host edit NAME --cloud-init FOLDER. ${SEE_REQUESTS}`,
   },
   unregistered: {
     reason: 'their addresses no longer have a mapping or rules',
@@ -60,9 +65,9 @@ const CAUSES: Readonly<
 };
 
 /**
- * Returns one fault for each network whose guests are locked out. A node up to release 0.4.0 gives none. If the call
- * fails in any other way, that is returned as a fault too. It then becomes a warning, and does not change the exit
- * code.
+ * Returns one fault for each network whose guests are locked out, and one for each with failed guests. A node up to
+ * release 0.4.0 gives none. If the call fails in any other way, that is returned as a fault too. It then becomes a
+ * warning, and does not change the exit code.
  */
 export async function readGuestFaults(
   fleet: Pick<Fleet, 'guests'>,
@@ -70,7 +75,9 @@ export async function readGuestFaults(
 ): Promise<Fault[]> {
   try {
     const { networks } = await fleet.guests({ signal, timeoutMs: TIMEOUT_MS });
-    return faultsOf(networks.filter(({ lockedOut }) => lockedOut));
+    const lockouts = networks.filter(({ lockedOut }) => lockedOut).map(describeLockout);
+    const failures = networks.filter(({ failed = 0 }) => failed > 0).map(describeFailures);
+    return [...firstOf(lockouts, 'are locked out'), ...firstOf(failures, 'have failed guests')];
   } catch (error) {
     if (!(error instanceof MetadError)) throw error;
     // An older node lacks this route. It answers 404 to an admin, and 403 to other credentials.
@@ -84,24 +91,53 @@ export async function readGuestFaults(
   }
 }
 
-function faultsOf(lockedOut: readonly NetworkGuests[]): Fault[] {
-  const faults = lockedOut.slice(0, MAX_NAMED_NETWORKS).map(faultOf);
-  const more = lockedOut.length - faults.length;
-  if (more > 0)
-    faults.push({
-      fault: `more networks are locked out: ${more}`,
-      remedy: 'see GET /v1/guests, which lists them',
-    });
-  return faults;
+function firstOf(faults: readonly Fault[], trouble: string): readonly Fault[] {
+  const more = faults.length - MAX_NAMED_NETWORKS;
+  if (more <= 0) return faults;
+  return [
+    ...faults.slice(0, MAX_NAMED_NETWORKS),
+    { fault: `more networks ${trouble}: ${more}`, remedy: 'see GET /v1/guests, which lists them' },
+  ];
 }
 
-function faultOf({ network: name, served, refused, causes: [commonest] }: NetworkGuests): Fault {
-  const network = printable(name);
-  const fault = `network ${network}: ${refused} of ${served + refused} hosts that were served are now refused`;
+function describeLockout(guests: NetworkGuests): Fault {
+  const { served, refused, causes } = guests;
+  const network = printable(guests.network);
+  // A node of release 0.5.0 counts addresses.
+  const share =
+    shareByUnit(guests, (tally) => [tally.refused, tally.served + tally.refused]) ||
+    `${refused} of ${served + refused} addresses`;
+  const fault = `network ${network}: ${share} that have asked are refused`;
+  const [commonest] = causes;
   // A later release may know more causes.
   if (commonest === undefined || !Object.hasOwn(CAUSES, commonest.cause))
     return { fault, remedy: 'see why in metadctl requests' };
   const { reason, remedy } = CAUSES[commonest.cause];
-  const share = commonest.count < refused ? `, ${commonest.count} of them` : '';
-  return { fault: `${fault}${share} because ${reason}`, remedy: remedy(network) };
+  const part = commonest.count < refused ? `, ${commonest.count} of them` : '';
+  return { fault: `${fault}${part} because ${reason}`, remedy: remedy(network) };
+}
+
+function describeFailures(guests: NetworkGuests): Fault {
+  const { network, failed = 0, steps: [commonest] = [] } = guests;
+  const share = shareByUnit(guests, (tally) => [tally.failed, tally.served + tally.refused + tally.silent]);
+  const part = commonest !== undefined && commonest.count < failed ? `, ${commonest.count} of them` : '';
+  const step = commonest === undefined ? '' : `${part} at the step ${commonest.step}`;
+  return {
+    fault: printable(`network ${network}: ${share} could not apply a change${step}`),
+    remedy:
+      "find them in the console or with GET /v1/roster?state=failed, and read their agents' logs. metadctl requests NAME shows the version",
+  };
+}
+
+/** Such as "3 of 5 hosts and 1 of 2 addresses without a host". A unit with none is left out. */
+function shareByUnit(
+  { hosts, addressesWithoutHost }: NetworkGuests,
+  pick: (tally: StateTally) => [some: number, all: number],
+): string {
+  return Object.entries({ hosts, 'addresses without a host': addressesWithoutHost })
+    .flatMap(([unit, tally]) => {
+      const [some, all] = tally === undefined ? [0, 0] : pick(tally);
+      return some === 0 ? [] : `${some} of ${all} ${unit}`;
+    })
+    .join(' and ');
 }

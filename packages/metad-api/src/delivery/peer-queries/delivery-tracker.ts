@@ -1,5 +1,4 @@
 import { unreachable } from '@metad/raft-core';
-import type { GuestCounts } from '../../client/delivery-guests.ts';
 import type { Callers } from '../../hosts/callers.ts';
 import type { Replica } from '../../replica.ts';
 import { stepwise } from '../../steps.ts';
@@ -10,8 +9,8 @@ import { GuestStatusTracker } from '../request-log/guest-status.ts';
 import type { RequestLimits } from '../request-log/quota.ts';
 import { type AccessEntry, Recorder } from '../request-log/recorder.ts';
 import { RequestLog } from '../request-log/request-log.ts';
+import { type ClusterGuests, queryGuests } from './cluster-guests.ts';
 import { ClusterRequests } from './cluster-requests.ts';
-import { type ClusterGuests, GuestCounter } from './guest-counter.ts';
 import { listGuests } from './guest-page.ts';
 import type { Members } from './paging.ts';
 import { readQuery } from './peer-query.ts';
@@ -40,13 +39,13 @@ interface DeliveryParts extends DeliveryOptions {
  *
  * Each node knows only the requests that it has served. So a question about the whole cluster becomes a *peer query* to
  * every member. This class answers the peer queries of all members, and starts those of this node: `ClusterRequests`
- * for the requests themselves, and `GuestCounter` for who is served and refused.
+ * for the requests themselves, and `queryGuests` for who is served and refused.
  */
 export class DeliveryTracker {
   readonly recorder: Recorder;
   readonly #log: RequestLog;
   readonly #statuses: GuestStatusTracker;
-  readonly #guestCounter: GuestCounter;
+  readonly #clock: Clock;
   readonly #replica: Replica;
   readonly #feed: ChangeFeed;
   #members: readonly number[];
@@ -61,9 +60,9 @@ export class DeliveryTracker {
     const { replica, feed, clock, onAccess, isRestart = feed.version > 0 } = parts;
     this.#replica = replica;
     this.#feed = feed;
+    this.#clock = clock;
     this.#log = new RequestLog({ feed, profiles: parts.profiles, clock, limits: parts.requestLimits });
     this.#statuses = new GuestStatusTracker({ ...parts, log: this.#log });
-    this.#guestCounter = new GuestCounter(this.#cluster(), clock);
     this.recorder = new Recorder({ ...parts, log: this.#log, statuses: this.#statuses, onAccess });
     this.#members = replica.status().members ?? [];
     this.#isRecovering = isRestart;
@@ -100,14 +99,9 @@ export class DeliveryTracker {
     return new ClusterRequests(this.#cluster());
   }
 
-  /** Asks all members, and counts the served and the refused guests of each network. */
-  countGuests(): Promise<GuestCounts> {
-    return this.#guestCounter.count();
-  }
-
   /** Asks all members when they last served and refused each address. */
   queryGuests(): Promise<ClusterGuests> {
-    return this.#guestCounter.query();
+    return queryGuests(this.#cluster(), this.#clock);
   }
 
   #cluster(): Members {

@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { REFUSAL_CAUSES } from '../../client/delivery-guests.ts';
+import { REFUSAL_CAUSES, type RefusalCause } from '../../client/delivery-guests.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
 import type { GuestStatusTracker } from '../request-log/guest-status.ts';
-import { type GuestStatus, NEVER } from '../request-log/refusal.ts';
+import { type GuestStatus, NEVER, type Refusal } from '../request-log/refusal.ts';
 import type { RequestLog } from '../request-log/request-log.ts';
 import { parseWithSchema } from './parse-json.ts';
 import { COUNT, NAME } from './peer-query.ts';
@@ -25,56 +25,114 @@ const GUEST_COST = 1;
 const CLASSIFYING_COST = 16;
 const SKIPPED_COST = 0.02;
 
+/** Release 0.5.0 calls a page malformed if a row has another cause or a further item. It ignores other members. */
 const GUEST = z.tuple([
   NAME, // client
   COUNT.nullable(), // ms since it was served
-  z.tuple([z.enum(REFUSAL_CAUSES), COUNT]).nullable(), // a refusal since then: its cause, and its age in ms
+  z.tuple([z.enum(REFUSAL_CAUSES).exclude(['noBootFiles']), COUNT]).nullable(), // a refusal since then, and its age in ms
   z.literal(true).optional(), // the guest says that it has failed to apply the answer for some path
 ]);
-export type GuestRow = z.output<typeof GUEST>;
 
-const ANSWER = z.object({ guests: z.array(GUEST).max(PAGE_GUESTS), next: COUNT.nullable() });
-export type GuestPage = z.output<typeof ANSWER>;
+/** A guest that has asked for boot files that it lacks. */
+const BOOT = z.tuple([
+  COUNT, // the index of its row
+  COUNT.nullable(), // the age of its `emptyBoot` in ms; null if that lack is the real cause of the row's refusal
+]);
+
+const ANSWER = z.object({
+  guests: z.array(GUEST).max(PAGE_GUESTS),
+  boots: z.array(BOOT).max(PAGE_GUESTS).optional(),
+  next: COUNT.nullable(),
+});
+type WirePage = z.output<typeof ANSWER>;
+
+/** What one member knows of one address. Ages are in ms, and null means never. */
+export interface GuestRow {
+  readonly client: string;
+  readonly servedAge: number | null;
+  readonly refusal: { readonly cause: RefusalCause; readonly age: number } | null;
+  readonly emptyBootAge: number | null;
+  readonly hasFailed: boolean;
+}
 
 /** Returns null if the text is no valid page of guests. */
-export function readGuestPage(text: string): GuestPage | null {
-  return parseWithSchema(ANSWER, text);
+export function readGuestPage(text: string): { guests: GuestRow[]; next: number | null } | null {
+  const page = parseWithSchema(ANSWER, text);
+  if (page === null) return null;
+  const boots = new Map(page.boots);
+  const guests = page.guests.map(([client, servedAge, refusal, hasFailed = false], at): GuestRow => {
+    const boot = boots.get(at);
+    return {
+      client,
+      servedAge,
+      refusal: refusal && { cause: boot === null ? 'noBootFiles' : refusal[0], age: refusal[1] },
+      emptyBootAge: boot ?? null,
+      hasFailed,
+    };
+  });
+  return { guests, next: page.next };
+}
+
+/** The rows of one answer. */
+class Page {
+  readonly #guests: WirePage['guests'] = [];
+  readonly #boots: z.output<typeof BOOT>[] = [];
+
+  get isFull(): boolean {
+    return this.#guests.length === PAGE_GUESTS;
+  }
+
+  /** Adds a row, unless the node has neither served nor refused the address. */
+  add(
+    client: string,
+    status: GuestStatus & { readonly emptyBoot: Refusal | null; readonly hasFailed: boolean },
+    now: number,
+  ): void {
+    const { servedAt, refusal } = status;
+    const refusedAt = refusal?.lastingAt(now) ?? NEVER;
+    const cause = refusal !== null && refusedAt !== NEVER && refusedAt >= servedAt ? refusal.cause : null;
+    const emptyBootAt = status.emptyBoot?.lastingAt(now) ?? NEVER;
+    if (cause === null && servedAt === NEVER && emptyBootAt === NEVER) return;
+    if (cause === 'noBootFiles') this.#boots.push([this.#guests.length, null]);
+    else if (emptyBootAt !== NEVER) this.#boots.push([this.#guests.length, now - emptyBootAt]);
+    const row: z.output<typeof GUEST> = [
+      client,
+      servedAt === NEVER ? null : now - servedAt,
+      cause && [cause === 'noBootFiles' ? 'noAccess' : cause, now - refusedAt],
+    ];
+    if (status.hasFailed) row.push(true);
+    this.#guests.push(row);
+  }
+
+  end(next: number | null): WirePage {
+    return { guests: this.#guests, ...(this.#boots.length > 0 && { boots: this.#boots }), next };
+  }
 }
 
 /** Returns the page of this node's guests that begins at the cursor `from`. */
-export function* listGuests(from: number, log: RequestLog, statuses: GuestStatusTracker): Steps<GuestPage> {
-  const meter = new StepMeter();
-  const guests: GuestRow[] = [];
-  const add = (client: string, { servedAt, refusal }: GuestStatus, hasFailed: boolean, now: number): void => {
-    const refusedAt = refusal?.lastingAt(now) ?? NEVER;
-    const isRefused = refusal !== null && refusedAt !== NEVER && refusedAt >= servedAt;
-    if (!isRefused && servedAt === NEVER) return;
-    const guest: GuestRow = [
-      client,
-      servedAt === NEVER ? null : now - servedAt,
-      isRefused ? [refusal.cause, now - refusedAt] : null,
-    ];
-    if (hasFailed) guest.push(true);
-    guests.push(guest);
-  };
+export function* listGuests(from: number, log: RequestLog, statuses: GuestStatusTracker): Steps<WirePage> {
+  const [meter, page] = [new StepMeter(), new Page()];
   for (const { client, serial, revision } of from < UNREGISTERED_FROM ? log.records() : []) {
     if (serial < from) {
       if (meter.shouldYieldAfter(SKIPPED_COST)) yield;
       continue;
     }
-    if (guests.length === PAGE_GUESTS) return { guests, next: serial };
+    if (page.isFull) return page.end(serial);
     const record = log.find(client);
     const now = log.now();
-    if (record?.category.type === 'registered')
-      add(client, { servedAt: record.lastServed(now), refusal: record.refusal }, record.hasFailed, now);
+    if (record?.category.type === 'registered') {
+      const { refusal, emptyBoot, hasFailed } = record;
+      page.add(client, { servedAt: record.lastServed(now), refusal, emptyBoot, hasFailed }, now);
+    }
     if (meter.shouldYieldAfter(record?.revision === revision ? GUEST_COST : CLASSIFYING_COST)) yield;
   }
   for (const { client, serial, until, servedAt, refusal } of statuses.unregistered()) {
-    const cursor = UNREGISTERED_FROM + serial;
-    const isWanted = cursor >= from && until > log.now();
-    if (isWanted && guests.length === PAGE_GUESTS) return { guests, next: cursor };
-    if (isWanted) add(client, { servedAt, refusal }, false, log.now());
+    const [cursor, now] = [UNREGISTERED_FROM + serial, log.now()];
+    // Such an address counts only while it is refused. It can't be served any more.
+    const isWanted = cursor >= from && until > now && (refusal?.lastingAt(now) ?? NEVER) !== NEVER;
+    if (isWanted && page.isFull) return page.end(cursor);
+    if (isWanted) page.add(client, { servedAt, refusal, emptyBoot: null, hasFailed: false }, now);
     if (meter.shouldYieldAfter(isWanted ? GUEST_COST : SKIPPED_COST)) yield;
   }
-  return { guests, next: null };
+  return page.end(null);
 }

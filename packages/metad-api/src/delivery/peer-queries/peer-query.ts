@@ -67,7 +67,7 @@ export function readQuery(text: string): PeerQuery | null {
  * - 0.5.0 recognises a guest query by its `guestsFrom`, but only if the whole text has at most 100 characters. That must
  *   hold for the largest cursor too, so there is little space for more fields.
  * - 0.4.0 has no guest query. It would not answer an unknown `type`, and would look like a node that is down. So the guest
- *   query is also a valid query about no clients. The answer to that tells `GuestCounter` that the node is too old.
+ *   query is also a valid query about no clients. The answer to that tells `queryGuests` that the node is too old.
  */
 function fieldsForOlderReleases({ kind }: PeerQuery): object {
   return kind === 'guests' ? { type: 'clients', clients: [], from: 0 } : { type: kind };

@@ -12,8 +12,15 @@ export const UNIDENTIFIED = '?';
 export const REQUEST_KINDS = ['read', 'wait', 'stream'] as const;
 export type RequestKind = (typeof REQUEST_KINDS)[number];
 
-/** What a client's mapping and rules keep it from reading: all paths, the requested path, or (null) neither. */
-export type Denial = 'everything' | 'path' | null;
+/**
+ * What a client's profile keeps it from reading at a path. Null: nothing, so a 404 means that the data are missing.
+ * - `everything`: all paths.
+ * - `mapping`: all of its mapping.
+ * - `path`: the requested path.
+ * - `boot`: the requested path, which is one of cloud-init's. The client has no boot files.
+ * - `seed`: the path is a boot file, and the client has none. But the data may stand in for it.
+ */
+export type Denial = 'everything' | 'mapping' | 'path' | 'boot' | 'seed' | null;
 
 /** A long poll or a stream that is open. */
 export interface OpenRequest {
@@ -99,7 +106,7 @@ export class PathEntry implements TokenAndProxy {
    * only on the client's profile (its mapping, rules and boot files), so it is computed once for each revision.
    */
   reasonRevision = 0;
-  /** The result of `findDenial`. It is valid while `ClientRecord.revision` equals `denialRevision`. */
+  /** The result of `findDenial`, and the `ClientRecord.revision` for which it is valid: negative with an envelope. */
   denial: Denial = null;
   denialRevision = 0;
   /** Whether the client has ever been allowed to read this path. */
@@ -191,6 +198,8 @@ export class ClientRecord implements GuestStatus {
   /** When the client was last served, not counting the fast path and open requests. `lastServed` includes those. */
   servedAt = NEVER;
   refusal: Refusal | null = null;
+  /** Its requests for boot files that it lacks. They are apart from `refusal`, because served guests probe for them too. */
+  emptyBoot: Refusal | null = null;
 
   constructor(
     client: string,

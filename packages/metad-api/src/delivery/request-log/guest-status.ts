@@ -1,4 +1,4 @@
-import { ROOT } from '@metad/kv-store';
+import { isAtOrBelow, ROOT } from '@metad/kv-store';
 import type { RefusalCause } from '../../client/delivery-guests.ts';
 import type { Caller } from '../../hosts/callers.ts';
 import type { ApiRequest } from '../../http/api-request.ts';
@@ -10,7 +10,7 @@ import { SELF } from '../../view/mapping.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { ClientRecord, Denial, PathEntry } from './client-record.ts';
 import { KnownProxies } from './known-proxies.ts';
-import { findDenial } from './reasons.ts';
+import { findDenial, isBootFile } from './reasons.ts';
 import { type GuestStatus, NEVER, Refusal } from './refusal.ts';
 import type { RequestLog } from './request-log.ts';
 
@@ -29,7 +29,11 @@ export const HELD = 0;
 interface Read {
   readonly request: ApiRequest;
   readonly caller: Caller | null;
+  readonly hasEnvelope: boolean;
 }
+
+/** `emptyBoot`: see `ClientRecord.emptyBoot`. Null: the response shows neither that the guest is served nor refused. */
+type Verdict = RefusalCause | 'served' | 'emptyBoot' | null;
 
 interface Outcome {
   readonly record: ClientRecord | null;
@@ -49,7 +53,7 @@ export interface Unregistered extends GuestStatus {
 /**
  * Notes when this node last served and refused each registered address, which is one with a host, a mapping or rules.
  * It classifies each read as served, refused, or neither (such as a malformed request), and updates the `GuestStatus`
- * in the client's record. `GuestCounter` combines the statuses of all members.
+ * in the client's record. `GuestStates` judges the statuses of all members.
  */
 export class GuestStatusTracker {
   readonly #log: RequestLog;
@@ -85,9 +89,10 @@ export class GuestStatusTracker {
       if (assertedRecord?.category.type === 'registered')
         this.#refuseRecord(assertedRecord, asserted.cause, status === HELD && read);
     } else if (record?.category.type === 'registered') {
-      const result = this.#classify(request, record, outcome);
-      if (result === 'served') this.#serve(read, record, outcome.entry);
-      else if (result !== null) this.#refuseRecord(record, result, status === HELD && read);
+      const verdict = this.#classify(read, record, outcome);
+      if (verdict === 'served') this.#serve(read, record, outcome.entry);
+      else if (verdict === 'emptyBoot') this.#noteEmptyBoot(record);
+      else if (verdict !== null) this.#refuseRecord(record, verdict, status === HELD && read);
     } else if (caller.client !== null) this.#noteUnregistered(read, caller.client, outcome);
   }
 
@@ -125,18 +130,17 @@ export class GuestStatusTracker {
     return this.#unregistered.values();
   }
 
-  /** Returns `served`, the cause of a refusal, or null if the response shows neither. */
-  #classify(
-    request: ApiRequest,
-    record: ClientRecord,
-    { entry, status }: Outcome,
-  ): RefusalCause | 'served' | null {
-    // These two paths have an empty answer instead of a 404.
-    const mayBeEmpty = status < STATUS_OF.badRequest && (entry?.path === ROOT || entry?.path === SELF);
+  #classify(read: Read, record: ClientRecord, outcome: Outcome): Verdict {
+    const { entry, status } = outcome;
+    // The root and the branches of `/self` have an empty answer instead of a 404, and an envelope can deny access.
+    const mayBeEmpty =
+      status < STATUS_OF.badRequest &&
+      entry !== null &&
+      (read.hasEnvelope || entry.path === ROOT || isAtOrBelow(entry.path, SELF));
     if (status === STATUS_OF.notFound || status === HELD || mayBeEmpty)
-      return entry && this.#classifyAccess(record, entry);
+      return entry && this.#classifyAccess(read, record, { entry, status });
     if (status < STATUS_OF.badRequest) return 'served';
-    if (status === STATUS_OF.unauthorized) return hasToken(request) ? 'tokenInvalid' : 'tokenMissing';
+    if (status === STATUS_OF.unauthorized) return hasToken(read.request) ? 'tokenInvalid' : 'tokenMissing';
     if (status === STATUS_OF.tooManyRequests) return 'overloaded';
     return status >= STATUS_OF.internal ? 'unavailable' : null;
   }
@@ -146,22 +150,41 @@ export class GuestStatusTracker {
    * is a refusal only if the guest was once allowed to read it, because guests also probe for paths that they never
    * could read.
    */
-  #classifyAccess(record: ClientRecord, entry: PathEntry): 'noAccess' | 'served' | null {
-    if (entry.denialRevision !== record.revision) entry.denial = this.#findDenial(record, entry);
-    entry.denialRevision = record.revision;
-    if (entry.denial === null) return 'served';
-    if (entry.denial === 'everything') return 'noAccess';
-    if (!entry.wasServed) return null;
-    const since = this.#log.now() - OTHER_PATH_MS;
-    const isStillRead = (other: PathEntry): boolean =>
-      other !== entry &&
-      other.wasServed &&
-      (other.time >= since || other.open !== null) &&
-      this.#findDenial(record, other) === null;
-    return record.entries().some(isStillRead) ? null : 'noAccess';
+  #classifyAccess(
+    { hasEnvelope }: Read,
+    record: ClientRecord,
+    { entry, status }: { readonly entry: PathEntry; readonly status: number },
+  ): Verdict {
+    const revision = hasEnvelope ? -record.revision : record.revision;
+    if (entry.denialRevision !== revision) entry.denial = this.#findDenial(record, entry, hasEnvelope);
+    entry.denialRevision = revision;
+    const { denial, wasServed } = entry;
+    const isMissing = status === STATUS_OF.notFound;
+    if (denial === null || (denial === 'seed' && !isMissing)) return 'served';
+    if (denial === 'everything') return 'noAccess';
+    if (denial === 'mapping') {
+      // Boot files make up for no mapping. Other data may, if the guest has a mapping that it does not need.
+      const usesOtherData = this.#stillRead(record, entry).some(({ path }) => !isSourcePath(path));
+      return usesOtherData && !hasEnvelope ? null : 'noAccess';
+    }
+    if (!isMissing && status !== HELD) return 'served';
+    const isLost = wasServed && this.#stillRead(record, entry).length === 0;
+    if (denial === 'path') return isLost ? 'noAccess' : null;
+    if (isLost) return 'noBootFiles';
+    return isBootFile(entry.path) ? 'emptyBoot' : null;
   }
 
-  #findDenial({ client }: ClientRecord, { path }: PathEntry): Denial {
+  /** Returns the other paths at which the guest has lately been served, and that it may still read. */
+  #stillRead(record: ClientRecord, entry: PathEntry): PathEntry[] {
+    const since = this.#log.now() - OTHER_PATH_MS;
+    return record.entries().filter((other) => {
+      if (other === entry || !other.wasServed || (other.time < since && other.open === null)) return false;
+      const denial = this.#findDenial(record, other, false);
+      return denial === null || (denial === 'seed' && other.status !== STATUS_OF.notFound);
+    });
+  }
+
+  #findDenial({ client }: ClientRecord, { path }: PathEntry, hasEnvelope: boolean): Denial {
     const [feed, profiles] = [this.#feed, this.#profiles];
     const at = { version: feed.version, changesKnownTo: feed.publishedVersion };
     // The read has usually left its profile in one of these caches.
@@ -169,16 +192,25 @@ export class GuestStatusTracker {
     return findDenial(
       known ?? feed.read((view, version) => profileAt(profiles, client, { ...at, view, version })),
       path,
+      hasEnvelope,
     );
   }
 
   #serve(read: Read, record: ClientRecord, entry: PathEntry | null): void {
     record.servedAt = this.#log.now();
     record.refusal = null;
+    record.emptyBoot = null;
     this.noteProxy(read);
     if (entry === null) return;
     entry.wasServed = true;
+    if (entry.denial !== null) entry.denialRevision = 0;
     entry.denial = null;
+  }
+
+  #noteEmptyBoot(record: ClientRecord): void {
+    const now = this.#log.now();
+    record.emptyBoot ??= new Refusal('noBootFiles', now);
+    record.emptyBoot.repeat(now);
   }
 
   #refuseRecord(record: ClientRecord, cause: RefusalCause, openRead: Read | false): void {

@@ -1,11 +1,13 @@
-import { joinPath } from '@metad/kv-store';
+import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store';
 import type { Caller } from '../../hosts/callers.ts';
 import type { Answer } from '../../http/answer.ts';
 import type { Sender } from '../../http/api-request.ts';
 import { STATUS_OF } from '../../http/problem.ts';
 import { hasToken } from '../../sessions/sessions.ts';
 import type { ClientProfile } from '../../view/client-profiles.ts';
-import { bootAt, seedPath } from '../../view/cloud-init.ts';
+import { bootAt, isSourcePath, seedPath } from '../../view/cloud-init.ts';
+import { guestAccessOf } from '../../view/guest-access.ts';
+import { SELF } from '../../view/mapping.ts';
 import { sourcesOf } from '../../view/scope.ts';
 import type { Denial } from './client-record.ts';
 
@@ -14,6 +16,20 @@ import type { Denial } from './client-record.ts';
 
 /** The reason for the 404 that ends an open request whose address has passed to another machine. */
 export const HANDOVER = 'the address or the name of the sender changed during the request';
+
+const NO_BOOT_FILES = 'this host has no boot files';
+const RANGE_WITHOUT_BOOT = 'no host has this address, and a range serves no boot files';
+
+/**
+ * The requests with which a boot begins. The other paths of EC2 are left out: cloud SDKs ask for them at any time, and
+ * mostly get 404 from a host with boot files too.
+ */
+const BOOT_FILE =
+  /^\/(?:(?:nocloud|openstack)(?:\/|$)|(?:latest|\d{4}-\d\d-\d\d)\/(?:meta-data|meta-data\/instance-id|user-data)$)/;
+
+export function isBootFile(path: string): boolean {
+  return BOOT_FILE.test(path);
+}
 
 /** Returns the reason for a 404 to an address without a host, a mapping, rules or a range. */
 export function explainUnknownClient(request: Sender, { via }: Caller): string {
@@ -28,8 +44,21 @@ export function explainUnknownClient(request: Sender, { via }: Caller): string {
  * files), so its duration reveals nothing about the data.
  */
 export function explainMissing(profile: ClientProfile, path: string): string {
-  const { access, hasRules } = profile;
   if (bootAt(profile, path) !== null) return 'the boot files of the host have nothing at this path';
+  return explainMissingBoot(profile, path) ?? explainMissingData(profile, path);
+}
+
+/** Returns the reason for a 404 to a known client, if that is its lack of boot files. Otherwise null. */
+export function explainMissingBoot(profile: ClientProfile, path: string): string | null {
+  const denial = findDenial(profile, path);
+  if (denial !== 'boot' && denial !== 'seed') return null;
+  if (profile.range !== undefined) return RANGE_WITHOUT_BOOT;
+  const hasSeed = seedPath(profile, path) !== path;
+  return hasSeed ? `${NO_BOOT_FILES}, and ${explainMissingData(profile, path)}` : NO_BOOT_FILES;
+}
+
+function explainMissingData(profile: ClientProfile, path: string): string {
+  const { access, hasRules } = profile;
   if (access === null) return 'the host has neither a mapping nor rules';
   // A host without boot files may get its cloud-init documents from a branch of the data, its *seed*. For any other
   // request, `seed` is the path itself.
@@ -59,17 +88,23 @@ export function explainMissing(profile: ClientProfile, path: string): string {
 }
 
 /**
- * Returns what the mapping and the rules keep a client from reading. If that is null, a 404 means that the data are
- * missing.
+ * Returns what its profile keeps a client from reading at a path. A client whose rules allow nothing of its mapping can
+ * still read other paths. But an envelope tells it at every path that it has no access, and then it uses no answer.
  */
-export function findDenial(profile: ClientProfile, path: string): Denial {
+export function findDenial(profile: ClientProfile, path: string, hasEnvelope = false): Denial {
   const { access } = profile;
   if (bootAt(profile, path) !== null) return null;
+  const isReadable =
+    access !== null &&
+    sourcesOf(profile, path).some(({ targets, below }) =>
+      targets.some((target) => access.searchPaths(joinPath(target, below)).length > 0),
+    );
+  if (isSourcePath(path) && !isReadable) return 'boot';
+  if (isBootFile(path)) return 'seed';
   if (!access?.allowsAnything) return 'everything';
-  const hasReadableSource = sourcesOf(profile, path).some(({ targets, below }) =>
-    targets.some((target) => access.searchPaths(joinPath(target, below)).length > 0),
-  );
-  return hasReadableSource ? null : 'path';
+  const needsMapping = hasEnvelope || path === ROOT || isAtOrBelow(path, SELF);
+  if (needsMapping && guestAccessOf(profile, path) === 'forbidden') return 'mapping';
+  return isReadable ? null : 'path';
 }
 
 /** Returns the reason for any error but a 404. */

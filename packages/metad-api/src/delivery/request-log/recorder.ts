@@ -39,6 +39,7 @@ export interface TrackedRequest extends OpenRequest, Readonly<CacheNotes> {
   readonly path: string | null;
   /** The guest's statement in this request that it has applied an earlier answer, or has failed to. */
   readonly claim: Claim | null;
+  readonly hasEnvelope: boolean;
   /** The entry of a request that stays open, set by `Recorder.hold`. Null if the log had no quota for it. */
   entry: PathEntry | null | undefined;
 }

@@ -5,11 +5,10 @@ export const RECENT_MS = 10 * 60_000;
 /** A refusal counts once the guest has had this long to get a session token, or to ask another node. */
 const GRACE_MS = 5000;
 /**
- * These causes count only if the guest keeps asking, and only for `TRANSIENT_RECENT_MS` after its last request. A guest
- * may not renew an expired token until its next read, and a machine that was removed may still be shutting down.
+ * An invalid token is routine, so a guest that does not keep sending it has this long to get a new one. It is also how
+ * long an address counts as refused after it has lost its mapping and rules and has stopped asking.
  */
-const TRANSIENT: ReadonlySet<RefusalCause> = new Set(['tokenInvalid', 'unregistered']);
-const TRANSIENT_RECENT_MS = 60_000;
+const LONG_GRACE_MS = 60_000;
 
 /** The time of something that has not happened. */
 export const NEVER = -1;
@@ -54,13 +53,16 @@ export class Refusal {
    * Returns the time of the latest lasting refusal, or `NEVER`. A refusal is lasting once it is `GRACE_MS` old. The
    * guest counts as refused unless some node has served it after that time.
    * - An open request that gets no data is refused all the time.
-   * - A transient cause needs two refusals that are `GRACE_MS` apart, and ends soon after the last one.
+   * - `tokenInvalid` counts after two refusals that are `GRACE_MS` apart, or else after `LONG_GRACE_MS`.
+   * - `unregistered` needs two such refusals, and ends soon after the last one: the machine may be shutting down.
    * - For any other cause, one refusal counts until it is `RECENT_MS` old.
    */
   lastingAt(now: number): number {
     if (this.open > 0) return now - this.#later >= GRACE_MS ? now - GRACE_MS : this.#earlier;
-    if (TRANSIENT.has(this.cause)) return now - this.#last < TRANSIENT_RECENT_MS ? this.#earlier : NEVER;
-    if (now - this.#last >= RECENT_MS) return NEVER;
+    const { cause } = this;
+    const age = now - this.#last;
+    if (age >= (cause === 'unregistered' ? LONG_GRACE_MS : RECENT_MS)) return NEVER;
+    if ((cause === 'tokenInvalid' || cause === 'unregistered') && age < LONG_GRACE_MS) return this.#earlier;
     return [this.#last, this.#later].find((time) => now - time >= GRACE_MS) ?? this.#earlier;
   }
 }

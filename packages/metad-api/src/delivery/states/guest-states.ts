@@ -1,15 +1,18 @@
-import { claimedVersion } from '../../client/claim.ts';
 import type { SilentNode } from '../../client/delivery.ts';
 import type { HostStanding, StateFilter } from '../../client/delivery-states.ts';
-import { nextTurn, StepMeter, type Steps, stepwise } from '../../steps.ts';
+import { StepMeter, type Steps, stepwise } from '../../steps.ts';
+import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
-import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
+import type { ClusterGuests } from '../peer-queries/cluster-guests.ts';
 import type { DeliveryTracker } from '../peer-queries/delivery-tracker.ts';
-import type { ClusterGuests } from '../peer-queries/guest-counter.ts';
-import { MAX_CLIENTS_PER_QUERY } from '../peer-queries/peer-query.ts';
 import { RECENT_MS } from '../request-log/refusal.ts';
+import { type Failure, queryFailures } from './failures.ts';
 
-type Failure = NonNullable<HostStanding['failure']>;
+export interface StateParts {
+  readonly feed: Pick<ChangeFeed, 'read'>;
+  readonly deliveryTracker: DeliveryTracker;
+  readonly clock: Clock;
+}
 
 /** The status of a host. Unlike in `HostStanding`, its time is a number: most hosts of a scan never need the text. */
 export interface HostStatus extends Omit<HostStanding, 'asked'> {
@@ -18,9 +21,9 @@ export interface HostStatus extends Omit<HostStanding, 'asked'> {
 }
 
 /**
- * What all members knew of the guests at one moment. It gives each host its *state*, for `/v1/states` and the host
- * list:
- * - `refused`: one of its addresses was refused after it was last served.
+ * What all members knew of the guests at one moment. `statusOf` is the only function that gives a guest its *state*. The
+ * host list asks it, and so do the counts behind `/v1/states`, `/v1/guests`, the metrics and `metadctl check health`.
+ * - `refused`: one of its addresses was refused after it was last served, or its boot got nothing.
  * - `served`: otherwise, if it has asked within `RECENT_MS`.
  * - `silent`: it has not asked within `RECENT_MS`.
  *
@@ -34,7 +37,7 @@ export class GuestStates {
   unresponsive: readonly SilentNode[] = [];
   #guests: ClusterGuests['guests'] = new Map();
   readonly #refused: string[] = [];
-  readonly #failures = new Map<string, Failure>();
+  #failures: ReadonlyMap<string, Failure> = new Map();
   readonly #now: number;
   /** Add this to a time of the `Clock` to get milliseconds since 1970. */
   readonly #offset: number;
@@ -45,20 +48,13 @@ export class GuestStates {
   }
 
   /** Asks all members for their guests, and then for the requests of the guests that may have failed. */
-  static async query(deliveryTracker: DeliveryTracker, clock: Clock): Promise<GuestStates> {
+  static async query({ feed, deliveryTracker, clock }: StateParts): Promise<GuestStates> {
     const states = new GuestStates(clock);
     const { guests, unresponsive } = await deliveryTracker.queryGuests();
     states.#guests = guests;
     const possiblyFailed = await stepwise(states.#findRefusedAndFailed());
     const clusterRequests = deliveryTracker.clusterRequests();
-    for (let at = 0; at < possiblyFailed.length; at += MAX_CLIENTS_PER_QUERY) {
-      const seen = await clusterRequests.ofClients(possiblyFailed.slice(at, at + MAX_CLIENTS_PER_QUERY));
-      await nextTurn();
-      for (const [client, { requests }] of seen) {
-        const failure = findFailure(requests);
-        if (failure !== null) states.#failures.set(client, failure);
-      }
-    }
+    states.#failures = await queryFailures(possiblyFailed, feed, clusterRequests);
     states.unresponsive = [
       ...new Map(
         [...unresponsive, ...clusterRequests.unresponsiveNodes()].map((one) => [one.node, one]),
@@ -67,13 +63,13 @@ export class GuestStates {
     return states;
   }
 
-  /** Notes the refused addresses. Returns the addresses for which some member has the claim of a failure. */
+  /** Notes the addresses that may be refused. Returns the addresses for which some member has the claim of a failure. */
   *#findRefusedAndFailed(): Steps<string[]> {
     const [meter, possiblyFailed] = [new StepMeter(), [] as string[]];
-    for (const [client, { servedAt, refusedAt, mayHaveFailed }] of this.#guests) {
-      if (refusedAt > servedAt) this.#refused.push(client);
+    for (const [client, { mayHaveFailed }] of this.#guests) {
+      if (this.statusOf([client]).state === 'refused') this.#refused.push(client);
       if (mayHaveFailed) possiblyFailed.push(client);
-      if (meter.shouldYieldAfter(0.1)) yield;
+      if (meter.shouldYieldAfter(0.25)) yield;
     }
     return possiblyFailed;
   }
@@ -88,24 +84,28 @@ export class GuestStates {
     return state === 'served' && this.#guests.size <= limit ? [...this.#guests.keys()] : null;
   }
 
-  /** The addresses that were served, and are now refused. */
-  *lockedOutAddresses(): Iterable<string> {
-    for (const address of this.#refused) if (this.#guests.get(address)?.servedAt !== -Infinity) yield address;
+  /** All addresses that some member has served or refused. */
+  addresses(): Iterable<string> {
+    return this.#guests.keys();
   }
 
-  /**
-   * Returns the status of the host with these addresses. A host that was refused and never served is `refused` here,
-   * because it is not silent. The counts of `GuestCounter`, for `metadctl check health`, leave such a host out.
-   */
+  /** Returns the status of a guest: a host with these addresses, or one address without a host. */
   statusOf(addresses: readonly string[]): HostStatus {
-    let [cause, failure, askedAt]: [HostStatus['cause'], Failure | null, number] = [null, null, -Infinity];
+    let [cause, failure]: [HostStatus['cause'], Failure | null] = [null, null];
+    let [servedAt, refusedAt, emptyBootAt] = [-Infinity, -Infinity, -Infinity];
     for (const address of addresses) {
       const guest = this.#guests.get(address);
       if (guest === undefined) continue;
-      if (guest.refusedAt > guest.servedAt) cause ??= guest.cause;
+      if (guest.refusedAt > Math.max(guest.servedAt, refusedAt)) ({ cause, refusedAt } = guest);
       failure ??= this.#failures.get(address) ?? null;
-      askedAt = Math.max(askedAt, guest.servedAt, guest.refusedAt);
+      servedAt = Math.max(servedAt, guest.servedAt);
+      emptyBootAt = Math.max(emptyBootAt, guest.emptyBootAt);
     }
+    // A guest that was served at the time, at any address, has only probed for boot files. And a guest without access
+    // would not get it from boot files.
+    if (emptyBootAt > Math.max(servedAt + RECENT_MS, refusedAt) && cause !== 'noAccess')
+      [cause, refusedAt] = ['noBootFiles', emptyBootAt];
+    const askedAt = Math.max(servedAt, refusedAt);
     const state = cause !== null ? 'refused' : this.#now - askedAt < RECENT_MS ? 'served' : 'silent';
     return { state, cause, failure, askedAt };
   }
@@ -115,25 +115,4 @@ export class GuestStates {
     const asked = askedAt === -Infinity ? null : new Date(Math.max(0, askedAt + this.#offset)).toISOString();
     return { ...rest, asked };
   }
-}
-
-/**
- * Finds a failure that still counts among the claims of one address. A failure ends with a later claim for its path, at
- * any node. It also ends when the guest has gone on with claims for other paths only, as after the removal of a
- * template.
- */
-function findFailure(requests: readonly SeenRequest[]): Failure | null {
-  const claimed = requests
-    .flatMap(({ path, time, open, claims }) => (claims === null ? [] : { path, time, open, claims }))
-    .sort(
-      (a, b) =>
-        b.claims.time - a.claims.time || claimedVersion(b.claims.latest) - claimedVersion(a.claims.latest),
-    );
-  const newest = claimed[0]?.claims.time ?? 0;
-  for (const [path, [last]] of Map.groupBy(claimed, (one) => one.path)) {
-    if (last === undefined || !('failed' in last.claims.latest)) continue;
-    const { failed: version, step } = last.claims.latest;
-    if (last.open > 0 || newest - last.time < RECENT_MS) return { version, step, path };
-  }
-  return null;
 }

@@ -19,7 +19,7 @@ import { orderOf, type SortKey, sortKeyOf } from './order.ts';
 const MAX_SHORTLIST = 2000;
 
 export interface HostListQuery
-  extends Pick<RosterOptions, 'search' | 'network' | 'tenant' | 'state' | 'sort' | 'descending'> {
+  extends Pick<RosterOptions, 'name' | 'search' | 'network' | 'tenant' | 'state' | 'sort' | 'descending'> {
   /**
    * The cursor: the sort key of the last row of the previous page. In an order by state or time, a host whose state
    * changes between two pages can be missed or repeated.
@@ -98,9 +98,10 @@ export function* findRows(
 /** Returns a short list of names that includes all matching hosts. Returns null if all hosts must be read. */
 function* findShortlist(
   view: StateView,
-  { network, state }: HostListQuery,
+  { name: onlyName, network, state }: HostListQuery,
   states: GuestStates | null,
 ): Steps<string[] | null> {
+  if (onlyName !== undefined) return [onlyName.toWellFormed()];
   const registry = view.registry();
   const addresses = states?.addressesOf(state, MAX_SHORTLIST) ?? null;
   if (addresses === null) {

@@ -27,6 +27,11 @@ export class SharedResult<T> {
   /** Returns the last result if it is still fresh. Otherwise waits for a new one. */
   async fresh(): Promise<T> {
     if (this.#last !== null && this.#clock.now() < this.#last.freshUntil) return this.#last.value;
+    return this.renewed();
+  }
+
+  /** Waits for a new result. Calls that overlap share one. */
+  renewed(): Promise<T> {
     this.#running ??= this.#renew().finally(() => {
       this.#running = null;
     });

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import type { ProblemBody } from '../../client/problem-details.ts';
 import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-tracker.ts';
 import type { Scans } from '../../delivery/scan/scans.ts';
+import type { StateReports } from '../../delivery/states/state-reports.ts';
 import type { Callers } from '../../hosts/callers.ts';
 import type { Networks } from '../../hosts/networks.ts';
 import { type Answer, answerOf } from '../../http/answer.ts';
@@ -52,6 +53,7 @@ export interface ManageParts {
   readonly isolationWarnings: IsolationWarnings;
   /** Answers questions about the requests of guests, from the request logs of the nodes. */
   readonly deliveryTracker: DeliveryTracker;
+  readonly stateReports: StateReports;
   readonly scans: Scans;
   readonly settings: MetadSettings;
   readonly clock: Clock;

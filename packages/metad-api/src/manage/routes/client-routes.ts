@@ -4,8 +4,9 @@ import { networkNameOf } from '@metad/kv-store/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import { z } from 'zod';
 import type { ExplainedBranch, ExplainedLeaf, Explanation, Refusal } from '../../client/documents.ts';
+import { explainMissingBoot } from '../../delivery/request-log/reasons.ts';
 import { canonicalClient } from '../../http/client-name.ts';
-import { type Checked, NOT_FOUND, ok } from '../../http/problem.ts';
+import { type Checked, NOT_FOUND, ok, STATUS_OF } from '../../http/problem.ts';
 import { findPathProblem } from '../../http/target.ts';
 import { type Document, record } from '../../render/document.ts';
 import { documentOf, type ReadResult } from '../../render/read-result.ts';
@@ -197,10 +198,13 @@ function* report(
   const { range = null } = profile;
   const rules = range === null ? view.rules(client) : view.registry().range(range)?.rules;
   const boot = bootAt(profile, path);
+  const host = view.registry().binding(client)?.host ?? null;
+  const isKnown = host !== null || profile.access !== null;
+  const isMissing = isKnown && answer instanceof Map && answer.get('status') === STATUS_OF.notFound;
   const document = record({
     version: view.version(),
     ip: client,
-    host: view.registry().binding(client)?.host ?? null,
+    host,
     network: networkNameOf(client),
     range,
     ...(boot && { bootFiles: boot.files.map(({ name }) => name) }),
@@ -209,10 +213,21 @@ function* report(
     mapping: profile.mapping?.length ?? null,
     branches: branches.map((branch) => branchDocument(branch, profile)),
     truncated,
-    refusals: refusals.map((refusal) => record({ ...refusal })),
+    refusals: [...refusals, ...(isMissing ? bootRefusal(profile, path) : [])].map((refusal) =>
+      record({ ...refusal }),
+    ),
     answer,
   });
   return ok(document);
+}
+
+/** Says why a known client gets 404, if that is its lack of boot files. The request log has the same words. */
+function bootRefusal(profile: ClientProfile, path: string): Refusal[] {
+  const reason = explainMissingBoot(profile, path);
+  if (reason === null) return [];
+  return [
+    { cause: 'noBootFiles', status: STATUS_OF.notFound, certain: false, reason: `at this path: ${reason}` },
+  ];
 }
 
 function* preview(

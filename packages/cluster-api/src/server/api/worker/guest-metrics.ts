@@ -6,6 +6,7 @@ import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.
  */
 const MAX_NETWORKS = 50;
 const OTHERS = '(others)';
+const STATES = ['served', 'refused', 'silent'] as const;
 
 /** After a count, the next count waits this many times as long as the last took, within these limits. */
 const REST_FACTOR = 20;
@@ -15,7 +16,7 @@ const MAX_REST_MS = 30_000;
 const MAX_AGE_MS = 5 * 60_000;
 
 /**
- * The metrics of served and refused guests (the VMs that read metadata) in the whole cluster. A count asks every member
+ * The metrics of the guests (the VMs that read metadata) in the whole cluster, by state. A count asks every member
  * about its request log. A scrape must not wait for the members, so it shows the last count and begins the next.
  */
 export class GuestMetrics {
@@ -45,22 +46,32 @@ export class GuestMetrics {
   }
 }
 
-function guestsText(networks: GuestCounts['networks']): Promise<string> {
+export function guestsText(networks: GuestCounts['networks']): Promise<string> {
   const sample = new MetricRegistry();
   const served = sample.gauge(
     'metad_guests_served',
-    'Registered addresses that any member has served in the last 10 minutes, by network.',
+    'Served guests by network: hosts, and addresses without a host.',
     ['network'],
   );
   const refused = sample.gauge(
     'metad_guests_refused',
-    'Registered addresses that were served earlier and are refused now, by network and cause.',
+    'Refused guests by network and cause: hosts, and addresses without a host.',
     ['network', 'cause'],
   );
   const lockedOut = sample.gauge(
     'metad_guests_locked_out',
     '1 for a network with so many refused guests that metadctl check health warns, else 0.',
     ['network'],
+  );
+  const byState = sample.gauge(
+    'metad_guests',
+    'Guests by network, state (served, refused or silent) and unit: hosts, or addresses without a host.',
+    ['network', 'unit', 'state'],
+  );
+  const failed = sample.gauge(
+    'metad_guests_failed',
+    'Guests that could not apply a change, by network and unit: hosts, or addresses without a host.',
+    ['network', 'unit'],
   );
   const lockedNetworks = new Set<string>();
   for (const [at, one] of networks.entries()) {
@@ -69,6 +80,11 @@ function guestsText(networks: GuestCounts['networks']): Promise<string> {
     served.inc({ network }, one.served);
     for (const { cause, count } of one.causes) refused.inc({ network, cause }, count);
     lockedOut.set({ network }, Number(lockedNetworks.has(network)));
+    for (const [unit, tally] of Object.entries({ hosts: one.hosts, addresses: one.addressesWithoutHost })) {
+      if (tally === undefined || tally.served + tally.refused + tally.silent === 0) continue;
+      for (const state of STATES) byState.inc({ network, unit, state }, tally[state]);
+      failed.inc({ network, unit }, tally.failed);
+    }
   }
   return metricsText(sample);
 }

@@ -19,6 +19,7 @@ export const REASONS: Readonly<Record<RefusalCause, string>> = {
   proxy: 'the proxy is no longer one of the network',
   neutron: "OpenStack's proxy is no longer accepted",
   noAccess: 'the mapping and rules allow nothing that is read',
+  noBootFiles: 'this host has no boot files',
   unregistered: 'the address had no mapping or rules',
   unavailable: 'the node is unavailable, or too far behind',
   overloaded: 'a limit for clients is exceeded',

@@ -143,8 +143,18 @@ function formatView(view: ClientView): string {
   const refusals = refusalsOf(view).map((refusal) =>
     styleText('red', `${view.address}: ${describeClientRefusal(refusal)}`),
   );
+  const lacksBootFiles = refusalsOf(view).some(({ cause }) => cause === 'noBootFiles');
+  const hasValues = view.explanations.some(({ branches }) =>
+    branches.some(({ leaves }) => leaves.length > 0),
+  );
+  if (lacksBootFiles && !hasValues) return [...refusals, adviseBootFiles(view)].join('\n');
   const heading = refusals.length === 0 ? [] : ['A request that is not refused gets this:'];
   return [...refusals, ...heading, formatContent(view)].join('\n');
+}
+
+function adviseBootFiles({ name, address }: ClientView): string {
+  const command = name === null ? `add NAME ${address}` : `edit ${printable(name)}`;
+  return `To give it boot files, run metadctl host ${command} --cloud-init FOLDER.`;
 }
 
 function formatContent({ name, address, range, grant, explanations, hidesRest }: ClientView): string {

@@ -1,6 +1,7 @@
 import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
-import type { GuestCounts, NetworkGuests } from '../../../client/delivery-guests.ts';
+import { CLAIM_STEPS } from '../../../client/claim.ts';
+import type { GuestCounts, NetworkGuests, StateTally } from '../../../client/delivery-guests.ts';
 import { ok } from '../../../http/problem.ts';
 import { addRoute } from '../../../routing/add-route.ts';
 import type { PortApp } from '../../../routing/context.ts';
@@ -8,16 +9,31 @@ import { needs, queryOf, response, type ShapeOf } from '../../../routing/schemas
 import { documentContent, FORMAT_QUERY, type ManageParts } from '../../base/common.ts';
 import { CAUSES, respondWith, UNRESPONSIVE_NODES } from '../../base/delivery-answer.ts';
 
+const TALLY = z.object({
+  served: z.int(),
+  refused: z.int(),
+  silent: z.int(),
+  failed: z.int(),
+} satisfies ShapeOf<StateTally>);
+
+const STEP_COUNT = z.object({ step: z.enum(CLAIM_STEPS), count: z.int() } satisfies ShapeOf<
+  Required<NetworkGuests>['steps'][number]
+>);
+
 const GUESTS = z
   .object({
     networks: z.array(
       z.object({
         network: z.string(),
-        served: z.int().describe('Registered addresses that were served in the last 10 minutes'),
-        refused: z.int().describe('Those that were served earlier, and are refused now'),
+        served: z.int().describe('Served guests: hosts, and addresses without a host'),
+        refused: z.int().describe('Refused guests'),
         causes: CAUSES,
         lockedOut: z.boolean().describe('Whether so many are refused that `metadctl check health` warns'),
-      } satisfies ShapeOf<NetworkGuests>),
+        failed: z.int().describe('Guests, in any state, that say that they could not apply a change'),
+        steps: z.array(STEP_COUNT).describe('The failed guests, the commonest step first'),
+        hosts: TALLY.describe('The guests that are hosts'),
+        addressesWithoutHost: TALLY.describe('The other guests. A silent one counts only if it has failed'),
+      } satisfies ShapeOf<Required<NetworkGuests>>),
     ),
     truncated: z.boolean().describe('Whether there are more than 1000 networks'),
     silent: UNRESPONSIVE_NODES,
@@ -25,22 +41,22 @@ const GUESTS = z
   .meta({ id: 'GuestCounts' });
 
 /**
- * Adds `/v1/guests`, which counts the served and the refused guests. It needs no quorum, and shows no more than
+ * Adds `/v1/guests`, which counts the guests by their state. It needs no quorum, and shows no more than
  * `/metrics` does.
  */
-export function guestRoute(app: PortApp, { feed, deliveryTracker }: ManageParts): void {
+export function guestRoute(app: PortApp, { feed, stateReports }: ManageParts): void {
   const route = createRoute({
     method: 'get',
     path: '/v1/guests',
     operationId: 'countGuests',
     tags: ['clients'],
-    summary: 'Count the served and the refused guests of each network, on all nodes',
+    summary: 'Count the served, refused, silent and failed guests of each network, on all nodes',
     ...needs(['read', 'rules', 'metrics']),
     request: { query: queryOf(z.object(FORMAT_QUERY)) },
     responses: { 200: response('The networks with the most refused guests first', documentContent(GUESTS)) },
   });
   addRoute(app, route, async (c) => {
-    const body = await deliveryTracker.countGuests();
+    const body = await stateReports.countGuests();
     return respondWith(c, ok({ body, version: feed.version }));
   });
 }

@@ -15,11 +15,10 @@ import {
 } from '../../../client/delivery-states.ts';
 import type { ManagedHost } from '../../../client/managed-hosts.ts';
 import { parseWithSchema } from '../../../delivery/peer-queries/parse-json.ts';
-import { GuestStates } from '../../../delivery/states/guest-states.ts';
+import type { GuestStates } from '../../../delivery/states/guest-states.ts';
 import { findRows, type HostListQuery, needsStates } from '../../../delivery/states/host-page.ts';
 import { addressesIn } from '../../../delivery/states/host-scan.ts';
-import { SharedResult } from '../../../delivery/states/shared-result.ts';
-import { countStates, MAX_TENANTS } from '../../../delivery/states/state-counts.ts';
+import { MAX_TENANTS } from '../../../delivery/states/state-counts.ts';
 import { MAX_NETWORKS } from '../../../hosts/networks.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../http/client-name.ts';
 import { type Checked, ok } from '../../../http/problem.ts';
@@ -28,7 +27,7 @@ import { addRoute } from '../../../routing/add-route.ts';
 import type { PortApp } from '../../../routing/context.ts';
 import { respond } from '../../../routing/respond.ts';
 import { needs, queryOf, response, type ShapeOf } from '../../../routing/schemas.ts';
-import { type Steps, stepwise } from '../../../steps.ts';
+import type { Steps } from '../../../steps.ts';
 import {
   cursorOf,
   documentAnswer,
@@ -80,7 +79,7 @@ const STATES = createRoute({
                   FleetStates['withoutHost'][number]
                 >),
               )
-              .describe('Addresses without a host that were served and are now refused, the most first'),
+              .describe('The refused addresses without a host, the most first'),
             tenants: z.array(z.string()).describe(`Up to ${MAX_TENANTS}`),
             truncated: z.boolean().describe(`Whether there are more than ${MAX_NETWORKS} networks`),
             surveyed: QUERIED_AT,
@@ -120,6 +119,7 @@ const HOST_LIST = createRoute({
   request: {
     query: queryOf(
       z.object({
+        name: TEXT.optional().describe('The whole name of one host'),
         search: TEXT.optional().describe(
           'Any part of the name, of an address or of the instance id, in any case',
         ),
@@ -166,20 +166,19 @@ const HOST_LIST = createRoute({
  * with what all members have recently said about their guests. All requests share that result.
  */
 export function stateRoutes(app: PortApp, parts: ManageParts): void {
-  const { feed, deliveryTracker, scans, clock } = parts;
-  const guestStates = new SharedResult(() => GuestStates.query(deliveryTracker, clock), clock);
-  const counts = new SharedResult(async () => stepwise(countStates(feed, await guestStates.fresh())), clock);
+  const { feed, stateReports, scans } = parts;
   addRoute(app, STATES, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
-    return respondWith(c, ok({ body: await counts.any(), version: feed.version }));
+    return respondWith(c, ok({ body: await stateReports.countHosts(), version: feed.version }));
   });
   addRoute(app, HOST_LIST, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
-    const { search, network, tenant, state, sort, order, limit, cursor } = c.req.valid('query');
+    const { name, search, network, tenant, state, sort, order, limit, cursor } = c.req.valid('query');
     const after = cursor === undefined ? null : parseWithSchema(SORT_KEY, nameIn(cursor));
     const query: HostListQuery = {
+      name,
       search,
       network,
       tenant,
@@ -189,7 +188,7 @@ export function stateRoutes(app: PortApp, parts: ManageParts): void {
       after,
       limit: pageSize(limit),
     };
-    const states = await (needsStates(query) ? guestStates.any() : guestStates.atOnce());
+    const states = await (needsStates(query) ? stateReports.states.any() : stateReports.states.atOnce());
     const page = await scans.run(c.var.http, function* ({ view, version }) {
       const document = yield* readHostListPage(view, query, states);
       if (document.type === 'problem') return document;

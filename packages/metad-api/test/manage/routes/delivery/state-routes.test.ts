@@ -50,6 +50,8 @@ test('a host has the state of its addresses in each network, and a refused one n
   });
   expect(await namesIn(node, 'state=served&network=default')).toEqual(['both']);
   expect(await namesIn(node, 'state=served')).toEqual([]);
+  expect(await namesIn(node, 'name=both')).toEqual(['both']);
+  for (const query of ['name=bot', 'name=both&state=silent']) expect(await namesIn(node, query)).toEqual([]);
   expect(await namesIn(node, 'sort=state&order=desc')).toEqual(['quiet', 'both']);
   expect(await namesIn(node, 'sort=asked')).toEqual(['quiet', 'both']);
 
@@ -60,7 +62,7 @@ test('a host has the state of its addresses in each network, and a refused one n
   expect(await node.get<FleetStates>('/v1/states')).toMatchObject({ silent: [{ node: 2 }] });
 });
 
-test('guests without a host are counted apart once they were served, and unknown clients never', async () => {
+test('guests without a host are counted apart, and unknown clients never', async () => {
   const node = await nodeWithRole();
   await node.addWeb('web', '10.0.0.1');
   const role = { role: '/roles/web' };
@@ -72,7 +74,7 @@ test('guests without a host are counted apart once they were served, and unknown
   node.clock.advance(LATER_MS);
   expect(await node.get<FleetStates>('/v1/states')).toMatchObject({
     total: { hosts: 1, refused: 1 },
-    withoutHost: [{ network: 'default', refused: 2 }],
+    withoutHost: [{ network: 'default', refused: 3 }],
   });
 });
 
@@ -104,10 +106,14 @@ test('a failure stands until a later claim for its path at any node, or until th
   const [failing, other] = [`${PATH}?failed=${version}&step=check`, `/self/role/name?applied=${version}`];
   const failure = { version: Number(version), step: 'check', path: PATH };
   expect(await failures(failing, 2)).toEqual([failure]);
-  expect(await failures(other, 2)).toEqual([failure]);
   expect(await failures(`${PATH}?applied=${version}`, 1)).toEqual([]);
-  expect(await failures(failing, 2)).toEqual([failure]);
-  node.clock.advance(11 * 60_000);
+  // A guest that waits for the failing path has not left it.
+  const held = await node.hold(`${failing}&wait=true&timeout=60`, { client: '10.0.0.1' });
+  node.clock.advance(LATER_MS);
+  expect(await failures(other, 2)).toEqual([failure]);
+  node.clock.advance(60_000);
+  await held.response;
+  node.clock.advance(LATER_MS);
   expect(await failures(other, 1)).toEqual([]);
 });
 

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { GuestCounts } from '../../../src/client/delivery-guests.ts';
+import type { Explanation } from '../../../src/client/documents.ts';
 import { ObservedNode } from '../../support/observed-nodes.ts';
 import { NEUTRON_SECRET, PROXY, viaNeutron, viaProxy } from '../../support/tenant-node.ts';
 import { type Sent, settle } from '../../support/test-node.ts';
@@ -11,10 +12,15 @@ const HOSTS = [1, 2, 3, 4, 5];
 const LATER_MS = 6000;
 
 const NO_ROLE = { mapping: { node: '/nodes/web-1' } };
+const SHARED = { path: '/shared', mode: 1 };
 
 type Way = (host: number) => Sent;
 const direct: Way = (host) => ({ client: `10.0.0.${host}` });
 const inRed: Way = (host) => viaProxy('red', `10.0.0.${host}`);
+const expired: Way = (host) => ({
+  ...inRed(host),
+  headers: { ...inRed(host).headers, 'x-metad-token': 'old' },
+});
 
 /** Five hosts that were served at node 2. Node 1 is the one that is asked about them. */
 class Fleet extends ObservedNode {
@@ -125,9 +131,40 @@ describe('a network is locked out', () => {
     expect(await node.summary()).not.toContain('!');
     await node.askAll(direct);
     expect(await node.summary()).toBe('default!: 0 served, 5 unregistered; red: 5 served');
+    node.clock.advance(60_000);
+    expect(await node.summary()).toBe('red: 5 served');
     node.clock.advance(3_600_000);
     for (const _ of [1, 2]) await node.askAll(direct);
-    expect(await node.summary()).toBe('');
+    expect(await node.summary()).toBe('red: 0 served');
+  });
+
+  test.for(['/', '/self', '/self/roles', '/self/new', '/shared?envelope=true'])(
+    'by rules that allow nothing of the mapping, at %s',
+    async (path) => {
+      const node = await Fleet.served(inRed);
+      await node.write('PUT', '/v1/data/shared', 'yes');
+      await node.editHosts({ mapping: { roles: { web: '/roles/web' } }, rules: [SHARED] });
+      for (const _ of [1, 2, 3]) await node.askAll(inRed, { path });
+      expect(await node.summary()).toBe('red!: 0 served, 5 noAccess');
+    },
+  );
+
+  test('although its hosts were never served', async () => {
+    const node = await Fleet.served(inRed);
+    for (const host of HOSTS) await node.write('DELETE', `/v1/hosts/web-${host}`);
+    for (const host of HOSTS) await node.addWeb(`new-${host}`, `10.0.0.${host}@red`, { session: 'required' });
+    expect(await node.askAll(inRed)).toEqual([401]);
+    expect(await node.summary()).toBe('red!: 0 served, 5 tokenMissing');
+  });
+
+  test.for([1, 2])('by invalid tokens that were sent %i times, until its hosts are silent', async (times) => {
+    const node = await Fleet.served(inRed);
+    await node.write('PUT', '/v1/networks/red', { proxies: [PROXY], session: 'required' });
+    for (let i = 0; i < times; i += 1) expect(await node.askAll(expired)).toEqual([401]);
+    for (let minutes = 1; minutes <= 10; minutes += 1) {
+      node.clock.advance(60_000);
+      expect(await node.summary()).toBe(minutes < 10 ? 'red!: 0 served, 5 tokenInvalid' : 'red: 0 served');
+    }
   });
 
   test('by maxLag', async () => {
@@ -208,14 +245,18 @@ describe('no network is locked out', () => {
   test('by tokens that expire, unless their guests keep sending them', async () => {
     const node = await Fleet.served(inRed);
     await node.write('PUT', '/v1/networks/red', { proxies: [PROXY], session: 'required' });
-    const expired: Way = (host) => ({
-      ...inRed(host),
-      headers: { ...inRed(host).headers, 'x-metad-token': 'old' },
-    });
     expect(await node.askAll(expired)).toEqual([401]);
     expect(await node.summary()).toBe('red: 5 served');
     await node.askAll(expired);
     expect(await node.summary()).toBe('red!: 0 served, 5 tokenInvalid');
+  });
+
+  test('by a mapping that its hosts may not read and do not need', async () => {
+    const node = await Fleet.served(inRed);
+    await node.write('PUT', '/v1/data/shared', 'yes');
+    await node.editHosts({ rules: [SHARED] });
+    for (const path of ['/shared', '/self']) expect(await node.askAll(inRed, { path })).toEqual([200]);
+    expect(await node.summary()).toBe('red: 5 served');
   });
 
   test('by one noisy guest', async () => {
@@ -225,14 +266,100 @@ describe('no network is locked out', () => {
     expect(await node.summary()).toBe('red: 4 served, 1 tokenMissing');
   });
 
-  test('by hosts that were removed, or were never served', async () => {
+  test('by hosts that were removed', async () => {
     const node = await Fleet.served(inRed);
     for (const host of HOSTS) await node.write('DELETE', `/v1/hosts/web-${host}`);
     for (const _ of [1, 2]) await node.askAll(inRed);
     expect(await node.summary()).toBe('');
-    for (const host of HOSTS) await node.addWeb(`new-${host}`, `10.0.0.${host}@red`, { session: 'required' });
-    for (const _ of [1, 2]) expect(await node.askAll(inRed)).toEqual([401]);
-    expect(await node.summary()).toBe('');
+  });
+});
+
+describe('a boot', () => {
+  const REFUSED = 'red!: 0 served, 5 noBootFiles';
+  const FILES = { cloudInit: { 'user-data': '#cloud-config\n' } };
+
+  async function silentFleet(patch: object = {}): Promise<Fleet> {
+    const node = await Fleet.served(inRed);
+    await node.editHosts(patch);
+    node.clock.advance(11 * 60_000);
+    return node;
+  }
+
+  /** The reasons in the request log and in the explanation. */
+  async function reasons(node: Fleet, path: string): Promise<unknown[]> {
+    const { requests } = await node.requests('host=web-1');
+    const { refusals = [] } = await node.get<Explanation>(`/v1/explain?ip=10.0.0.1@red&path=${path}`);
+    return [requests.find((one) => one.path === path)?.reason, ...refusals.map(({ reason }) => reason)];
+  }
+
+  test.for([
+    ['/nocloud/meta-data', {}],
+    ['/nocloud/meta-data', { rules: [{ path: '/', mode: 1 }] }],
+    ['/nocloud/meta-data', { rules: [] }],
+    ['/openstack', { mapping: {} }],
+    ['/2009-04-04/meta-data/instance-id', {}],
+    ['/latest/user-data', {}],
+  ] as const)(
+    'that gets nothing at %s with %j is refused, until the host has boot files',
+    async ([path, patch]) => {
+      const node = await silentFleet(patch);
+      expect(await node.askAll(inRed, { path })).toEqual([404]);
+      expect(await node.summary()).toBe(REFUSED);
+      const reason = 'this host has no boot files';
+      expect(await reasons(node, path)).toEqual([reason, `at this path: ${reason}`]);
+      await node.editHosts(FILES);
+      expect(await node.askAll(inRed, { path, at: 3 })).toEqual([200]);
+      expect(await node.summary()).toBe('red: 5 served');
+      expect(await reasons(node, path)).toEqual([null]);
+    },
+  );
+
+  test('is refused at once when the boot files or the seed are gone', async () => {
+    const path = '/nocloud/meta-data';
+    const node = await silentFleet(FILES);
+    await node.askAll(inRed, { path });
+    await node.editHosts({ cloudInit: {}, mapping: { 'cloud-init': '/seed' } });
+    expect(await node.askAll(inRed, { path })).toEqual([404]);
+    expect(await node.summary()).toBe(REFUSED);
+    expect((await reasons(node, path))[0]).toBe(
+      'this host has no boot files, and the seed in /seed has nothing for this path',
+    );
+    await node.write('PUT', '/v1/data/seed/meta-data', { 'instance-id': 'i' });
+    expect(await node.askAll(inRed, { path })).toEqual([200]);
+    expect(await node.summary()).toBe('red: 5 served');
+    await node.write('DELETE', '/v1/data/seed');
+    await node.askAll(inRed, { path });
+    expect(await node.summary()).toBe(REFUSED);
+  });
+
+  test.for([FILES, { mapping: { 'cloud-init': '/seed' } }])(
+    'with %j may lack optional files',
+    async (patch) => {
+      const node = await silentFleet(patch);
+      await node.write('PUT', '/v1/data/seed/meta-data', { 'instance-id': 'i' });
+      expect(await node.askAll(inRed, { path: '/openstack/2018-08-27/meta_data.json' })).toEqual([200]);
+      expect(await node.askAll(inRed, { path: '/openstack/2018-08-27/network_data.json', at: 3 })).toEqual([
+        404,
+      ]);
+      for (let seconds = 0; seconds < 660; seconds += 5) {
+        node.clock.advance(5000);
+        expect(await node.summary()).not.toContain('noBootFiles');
+      }
+    },
+  );
+
+  test('is not what a cloud SDK does when it looks for credentials', async () => {
+    const node = await silentFleet();
+    expect(await node.askAll(inRed, { path: '/latest/meta-data/iam/security-credentials' })).toEqual([404]);
+    expect(await node.summary()).toBe('red: 0 served');
+  });
+
+  test('does not count for the next owner of the address', async () => {
+    const node = await silentFleet();
+    await node.askAll(inRed, { path: '/nocloud/meta-data', hosts: [1] });
+    await node.write('DELETE', '/v1/hosts/web-1');
+    await node.addWeb('next', '10.0.0.1@red');
+    expect(await node.summary()).toBe('red: 0 served');
   });
 });
 
@@ -244,7 +371,7 @@ test('members that are down, old or dishonest are named, and the others count', 
     answer(JSON.stringify({ ...JSON.parse(question), kind: undefined, guestsFrom: undefined }));
   node.start(5).apps.observations.answer = async () => '{"guests":[["10.0.0.1@\\u001b",0,null]],"next":0}';
   node.unreachable.add(3);
-  expect(await node.get('/v1/guests')).toEqual({
+  expect(await node.get('/v1/guests')).toMatchObject({
     networks: [{ network: 'red', served: 5, refused: 0, causes: [], lockedOut: false }],
     truncated: false,
     silent: [

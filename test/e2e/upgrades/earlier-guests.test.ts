@@ -1,0 +1,64 @@
+import { expect, test } from 'vitest';
+import { isLong, isShortPass } from '../../effort.ts';
+import { useCluster } from '../../harness/cluster.ts';
+import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+import { LONG_RUN, skipFor } from '../../skips.ts';
+import { buildMetadctl, buildRelease, whyNoReleases } from './earlier-releases.ts';
+
+// Release 0.5.0 checks the pages of guests that other nodes send it, and knows no cause for missing boot files.
+
+const cluster = useCluster();
+const [NEW, OLD] = [1, 2];
+const HOSTS = [1, 2, 3];
+const BOOT = '/nocloud/meta-data';
+
+/** Returns the output. `check health` exits with 1 here, because the releases differ. */
+async function run(program: string, node: number, line: string): Promise<string> {
+  const process = new ScriptProcess(program, [...line.split(' '), ...cluster.endpoints(node)]);
+  await process.exited;
+  return process.log;
+}
+
+test('nodes and metadctl of 0.5.0 understand what this release says of guests, and the other way round', {
+  ...skipFor(isLong || isShortPass ? whyNoReleases() : LONG_RUN),
+  timeout: 20 * 60_000,
+}, async () => {
+  const oldCtl = buildMetadctl('0.5.0');
+  await cluster.add(OLD);
+  cluster.install(OLD, buildRelease('0.5.0'));
+  await cluster.form(2);
+  const { hosts } = cluster.client([NEW]);
+  const askAll = async (node: number, subnet: number, path: string, status: number) => {
+    const version = await cluster.version(NEW);
+    const query = `?min_version=${version}${path === '/self' ? `&failed=${version}&step=check` : ''}`;
+    for (const host of HOSTS)
+      expect((await cluster.metadata(node, path + query, `10.0.${subnet}.${host}`)).status).toBe(status);
+  };
+  for (const host of HOSTS) {
+    await hosts.put(`bare-${host}`, { addresses: [`10.0.1.${host}`] });
+    await hosts.put(`lost-${host}`, { addresses: [`10.0.2.${host}`], cloudInit: { 'user-data': '#!' } });
+    await hosts.put(`probing-${host}`, { addresses: [`10.0.3.${host}`] });
+  }
+  await askAll(NEW, 2, BOOT, 200);
+  for (const host of HOSTS) await hosts.put(`lost-${host}`, { addresses: [`10.0.2.${host}`], cloudInit: {} });
+  await askAll(OLD, 3, '/self', 200);
+  for (const subnet of [3, 2, 1]) await askAll(NEW, subnet, BOOT, 404);
+
+  const until = (node: number, refused: number) =>
+    waitUntil(async () => {
+      const counts = await cluster.client([node]).fleet.guests();
+      return counts.networks[0]?.refused === refused && counts;
+    }, `${refused} refused guests at node ${node}`);
+  expect(await until(NEW, 6)).toMatchObject({
+    networks: [{ served: 3, failed: 3, causes: [{ cause: 'noBootFiles', count: 6 }] }],
+    silent: [],
+  });
+  expect(await until(OLD, 3)).toMatchObject({
+    networks: [{ served: 3, causes: [{ cause: 'noAccess', count: 3 }] }],
+    silent: [],
+  });
+  expect(await run(oldCtl, NEW, 'check health')).toMatch(/guests: network default: 6 of 9 hosts .* refused/);
+  expect(await run(oldCtl, NEW, `explain bare-1 ${BOOT}`)).toContain('this host has no boot files');
+  expect(await run(METADCTL, OLD, 'check health')).toMatch(/network default: 3 of 6 addresses .* refused/);
+});
