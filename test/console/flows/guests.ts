@@ -117,6 +117,11 @@ export function guestFlows(stage: Stage): void {
     await tab.shows(tab.rows('Hosts'), [
       expect.stringMatching(/^jade-2 served failed version \d+ of \/self\/role failed at the step reload/),
     ]);
+    await tab.link('jade-2').click();
+    await tab.sees('Its guest could not apply a change');
+    const failing = tab.rows('Requests').filter({ hasText: 'failed at the step reload' });
+    await tab.shows(failing.locator('.badge.warn'), ['200']);
+    await tab.page.goBack();
     await tab.page.goBack();
     await tab.region('Upkeep').getByText(`the invitation ${id} expire`).waitFor();
     await tab.link('1 silent in jade').click();

@@ -74,12 +74,12 @@ export function GuestsPage() {
   );
 }
 
-/** Warns of guests that were served, are now refused, and belong to no host. The counts by host don't include them. */
+/** Warns of refused addresses that belong to no host. The counts by host don't include them. */
 function WithoutHost({ of }: { readonly of: FleetStates['withoutHost'] }) {
   if (of.length === 0) return null;
   const total = of.reduce((sum, { refused }) => sum + refused, 0);
   return (
-    <Notice tone="bad" title={`Refused, and without a host: ${count(total, 'guest')} that had been served`}>
+    <Notice tone="bad" title={`Refused addresses without a host: ${total.toLocaleString('en')}`}>
       {of.slice(0, FIRST_NETWORKS).map(({ network, refused }) => (
         <p key={network}>
           {refused.toLocaleString('en')} in {network}. See{' '}

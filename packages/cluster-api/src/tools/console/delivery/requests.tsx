@@ -53,7 +53,13 @@ export function Requests({ of }: { readonly of: Pick<RequestOptions, 'host' | 'a
 function Row({ request, isOfHost }: { readonly request: GuestRequest; readonly isOfHost: boolean }) {
   const { time, address, identified, host, method, path, status, node, count, waiting, kind, reason } =
     request;
+  const { claim } = request;
+  const hasFailed = claim !== undefined && 'failed' in claim;
   const notes = [
+    claim &&
+      ('failed' in claim
+        ? `version ${claim.failed} failed at the step ${claim.step}`
+        : `applied version ${claim.applied}`),
     waiting && `its ${kind} is open`,
     reason,
     isOfHost && host === null && 'before the host had this address',
@@ -70,7 +76,9 @@ function Row({ request, isOfHost }: { readonly request: GuestRequest; readonly i
       <td>
         <Text of={`${method} ${path}`} />
       </td>
-      <td>{status === null ? '–' : <Badge tone={status < 400 ? 'good' : 'warn'}>{status}</Badge>}</td>
+      <td>
+        {status === null ? '–' : <Badge tone={status < 400 && !hasFailed ? 'good' : 'warn'}>{status}</Badge>}
+      </td>
       <td>{node}</td>
       <td>{count.toLocaleString('en')}</td>
       <td class="muted">

@@ -7,8 +7,9 @@ import type {
   RosterSort,
 } from '@metad/metad-api/client';
 import { grantOf } from '../../shared/grant.ts';
+import { StateBadges } from '../delivery/host-status.tsx';
 import { REQUESTS_REFRESH_MS } from '../delivery/requests.tsx';
-import { explainGuestStatus, STATES } from '../delivery/states.ts';
+import { explainGuestStatus } from '../delivery/states.ts';
 import { Badge, type SortingHead, Table } from '../parts/layout.tsx';
 import { Ago, shortened, Text } from '../parts/text.tsx';
 import { type HostFilter, LINKS } from '../state/route.ts';
@@ -114,8 +115,7 @@ function State({ of }: { readonly of: HostStanding }) {
   const reason = explainGuestStatus(of);
   return (
     <>
-      <Badge tone={STATES[of.state].tone}>{of.state}</Badge>{' '}
-      {of.failure && <Badge tone={STATES.failed.tone}>failed</Badge>}
+      <StateBadges of={of} />
       {reason !== '' && (
         <small>
           <bdi>{shortened(reason)}</bdi>

@@ -1,5 +1,5 @@
 import { canonicalPath, segmentsOf } from '@metad/kv-store/internal/path';
-import type { ExplainedLeaf, Explanation } from '@metad/metad-api/client';
+import type { ExplainedLeaf, Explanation, Refusal } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { describeClientRefusal, MAX_VALUES, reasonOf } from '../../shared/explanation.ts';
@@ -125,10 +125,14 @@ function textOf(document: unknown): string {
   return typeof document === 'string' ? document : JSON.stringify(document, null, 2);
 }
 
-function Nothing() {
+function Nothing({ because }: { readonly because?: Refusal | undefined }) {
   return (
     <Empty icon="lock" title="It sees nothing here">
-      <p>It gets 404: there is no value at this path that it may read.</p>
+      <p>
+        {because
+          ? describeClientRefusal(because)
+          : 'It gets 404: there is no value at this path that it may read.'}
+      </p>
     </Empty>
   );
 }
@@ -189,7 +193,8 @@ function ExplainedValues({ explanation }: { readonly explanation: Explanation })
     .flatMap(({ layer, leaves }) => leaves.map((leaf) => ({ leaf, layer })))
     .sort((a, b) => comparePaths(a.leaf.path, b.leaf.path) || (b.layer ?? 0) - (a.layer ?? 0));
   const empty = branches.filter((branch) => branch.leaves.length === 0);
-  if (leaves.length + empty.length === 0) return <Nothing />;
+  const noBootFiles = explanation.refusals?.find(({ cause }) => cause === 'noBootFiles');
+  if (leaves.length === 0 && (empty.length === 0 || noBootFiles)) return <Nothing because={noBootFiles} />;
   const visible = leaves.filter(({ leaf }) => leaf.visible).length;
   return (
     <>

@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { allowedOutsideSelf } from '../../shared/explanation.ts';
 import { grantOf } from '../../shared/grant.ts';
+import { StateBadges, StatusNotice, useHostStatus } from '../delivery/host-status.tsx';
 import { Requests } from '../delivery/requests.tsx';
 import { HistoryList } from '../history/history-list.tsx';
 import { Select } from '../parts/controls.tsx';
@@ -36,6 +37,7 @@ export function HostPage({ name, path }: { readonly name: string; readonly path:
     ]);
     return { host, report: report.found ? report.value : null };
   });
+  const status = useHostStatus(name);
   const [draft, setDraft] = useHostDraft(name);
   const [fileDraft, setFileDraft] = useFileDraft(name);
   const [isRemoving, setRemoving] = useState(false);
@@ -68,8 +70,10 @@ export function HostPage({ name, path }: { readonly name: string; readonly path:
   return (
     <>
       <PageHead title={name} parent={PARENT} actions={actions}>
+        {status && <StateBadges of={status} />}
         {read.value?.report && <ReportBadge report={read.value.report} />}
       </PageHead>
+      {status && <StatusNotice of={status} />}
       {draft && <HostEditor name={name} draft={draft} onChange={setDraft} />}
       <Loaded read={read}>
         {({ host, report }) => (
