@@ -328,9 +328,46 @@ tests:
         exp_alerts:
           - exp_labels: { job: metad, network: red, severity: critical }
             exp_annotations:
-              summary: 1001 hosts in the network red of metad were served, and are now refused
+              summary: 1001 hosts, or addresses without a host, are refused in the network red of metad
               action: metadctl check health names the commonest reason. metadctl history shows the last changes.
               page: docs/operations/incidents.md#guests-are-locked-out
+
+  - name: hosts fail to apply a change for ten minutes, and those of another network recover soon
+    interval: 1m
+    input_series:
+      - {
+          series: 'metad_guests_failed{job="metad", instance="a", network="red", unit="hosts"}',
+          values: "0 3x9 0x9",
+        }
+      - {
+          series: 'metad_guests_failed{job="metad", instance="b", network="red", unit="hosts"}',
+          values: "0 2x9 0x9",
+        }
+      - {
+          series: 'metad_guests_failed{job="metad", instance="a", network="red", unit="addresses"}',
+          values: "0x20",
+        }
+      - {
+          series: 'metad_guests_failed{job="metad", instance="a", network="blue", unit="hosts"}',
+          values: "0x3 9x3 0x12",
+        }
+    promql_expr_test:
+      - expr: count by (alertname, network) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples:
+          - { labels: '{alertname="MetadGuestsFailed", network="red"}', value: 1 }
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 12m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: MetadGuestsFailed
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { job: metad, network: red, unit: hosts, severity: warning }
+            exp_annotations:
+              summary: 3 hosts in the network red of metad could not apply a change
+              action: metadctl check health names the step. The console lists the hosts, and their agents' logs have the error.
+              page: docs/operations/incidents.md#guests-fail-to-apply-a-change
 
   - name: an invitation expires
     interval: 1m

@@ -38,9 +38,19 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} hosts in the network {{ $labels.network }} of {{ $labels.job }} were served, and are now refused"
+          summary: "{{ $value }} hosts, or addresses without a host, are refused in the network {{ $labels.network }} of {{ $labels.job }}"
           action: metadctl check health names the commonest reason. metadctl history shows the last changes.
           page: docs/operations/incidents.md#guests-are-locked-out
+
+      - alert: MetadGuestsFailed
+        # An agent tries again by itself, so a short failure is no alert.
+        expr: max by (job, network, unit) (metad_guests_failed) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} {{ $labels.unit }} in the network {{ $labels.network }} of {{ $labels.job }} could not apply a change"
+          action: metadctl check health names the step. The console lists the hosts, and their agents' logs have the error.
+          page: docs/operations/incidents.md#guests-fail-to-apply-a-change
 
       - alert: MetadNodeDown
         # Invited learners come and go. MetadInvitedLearnersAbsent covers them.
