@@ -15,7 +15,7 @@ import { isLong } from '../effort.ts';
 // Guests of two tenants ask three nodes, under random settings. After each step, /v1/states, /v1/guests, the host list,
 // health and the metrics must all say what the guests got.
 
-const RUNS = isLong ? { numRuns: 300 } : { numRuns: 8, seed: 55 };
+const RUNS = isLong ? { numRuns: 300 } : { numRuns: 5, seed: 55 };
 /** Each tenant has its own network, with the same addresses. */
 const NETWORKS = ['blue', 'red'];
 /** The odd hosts are dual-stack. The last two guests are addresses without a host. */
@@ -46,6 +46,21 @@ const STEP = fc.oneof(
 );
 type Step = typeof STEP extends fc.Arbitrary<infer T> ? T : never;
 type Asking = Extract<Step, { at: number }>;
+
+const ALL_RED = { network: 'red', guests: GUESTS, at: 2, overIpv6: true };
+/** Reaches each cause and each kind of warning, whatever the seed. */
+const TOUR: Step[] = [
+  { type: 'boot', ...ALL_RED },
+  { type: 'failed', ...ALL_RED },
+  { type: 'rules', network: 'red', guests: GUESTS, rules: [] },
+  { type: 'probe', ...ALL_RED },
+  { type: 'settings', network: 'red', needsToken: true, lacksProxy: false },
+  { type: 'read', ...ALL_RED },
+  { type: 'oldToken', ...ALL_RED },
+  { type: 'pause', minutes: 4 },
+  { type: 'settings', network: 'red', needsToken: false, lacksProxy: true },
+  { type: 'read', ...ALL_RED },
+];
 
 /** What a guest remembers of the requests from one of its addresses. */
 class Address {
@@ -281,7 +296,7 @@ test('every report says of the guests what they got', async () => {
       for (const warning of await checkCounts(world)) warnings.add(warning);
     }
   });
-  await fc.assert(agrees, RUNS);
+  await fc.assert(agrees, { ...RUNS, examples: [[TOUR]] });
   expect([...causes].sort()).toEqual(['noAccess', 'noBootFiles', 'proxy', 'tokenInvalid', 'tokenMissing']);
   for (const words of ['without a host that have asked are refused', 'hosts could not apply'])
     expect([...warnings]).toContainEqual(expect.stringContaining(words));
