@@ -70,9 +70,15 @@ function mayHaveRecovered(claims: Claims, failure: NonNullable<Claims['firstFail
 function claimedPathsOf(all: readonly SeenRequest[]): ClaimedPath[] {
   const gets = all.filter(({ method }) => method === 'GET');
   return [...Map.groupBy(gets, ({ path }) => path)].flatMap(([path, requests]) => {
-    const [claims] = requests
-      .flatMap((one) => one.claims ?? [])
-      .sort((a, b) => b.time - a.time || claimedVersion(b.latest) - claimedVersion(a.latest));
-    return claims === undefined ? [] : { path, requests, claims };
+    const claims = latestClaimsOf(requests);
+    return claims === null ? [] : { path, requests, claims };
   });
+}
+
+/** Takes the requests for one path, and returns the claims at the node that got the last claim. */
+export function latestClaimsOf(requests: readonly SeenRequest[]): Claims | null {
+  const [claims = null] = requests
+    .flatMap((one) => one.claims ?? [])
+    .sort((a, b) => b.time - a.time || claimedVersion(b.latest) - claimedVersion(a.latest));
+  return claims;
 }

@@ -210,8 +210,10 @@ function* fillLatest(
     if (found.length > 2 * MAX_LATEST) trim();
   }
   trim();
+  // All ages count from one moment. Otherwise two requests could change places from one query to the next.
+  const now = log.now();
   const at = found.findIndex(
-    ({ record, entry }, i) => i === limit || !page.maybeAdd(record, { entries: [entry] }),
+    ({ record, entry }, i) => i === limit || !page.maybeAdd(record, { entries: [entry], now }),
   );
   return at < 0 ? null : at;
 }
@@ -234,13 +236,13 @@ class Page {
     {
       entries = source.entries(),
       machine,
-    }: { readonly entries?: PathEntry[]; readonly machine?: string } = {},
+      now = this.#log.now(),
+    }: { readonly entries?: PathEntry[]; readonly machine?: string; readonly now?: number } = {},
   ): boolean {
-    const now = this.#log.now();
     const record: WireRecord = {
       client: source.client,
       requests: entries.map((one) =>
-        requestOf(one, this.#log, { since: source.since, isDetailed: this.#isDetailed }),
+        requestOf(one, this.#log, { since: source.since, isDetailed: this.#isDetailed, now }),
       ),
     };
     if (machine !== undefined) record.machine = machine;
@@ -266,7 +268,7 @@ class Page {
 function requestOf(
   entry: PathEntry,
   log: RequestLog,
-  { since, isDetailed }: { readonly since: number; readonly isDetailed: boolean },
+  { since, isDetailed, now }: { readonly since: number; readonly isDetailed: boolean; readonly now: number },
 ): z.output<typeof REQUEST> {
   const { method, path, kind, status, version, reason, time, count, wasRegistered } = entry;
   const open = [...itemsOf(entry.open)];
@@ -292,7 +294,7 @@ function requestOf(
     newest,
     sent,
     reason,
-    log.now() - time,
+    now - time,
     count,
     open.length,
     wasRegistered,
@@ -301,7 +303,7 @@ function requestOf(
   const details: z.output<typeof DETAILS> = [entry.hasToken, entry.proxy, sameSince, [...earlier]];
   // A claim for a version before `since` was made by an earlier owner of the address.
   if (entry.claims !== null && claimedVersion(entry.claims.latest) >= since)
-    details.push(claimsOf(entry.claims, log));
+    details.push(claimsOf(entry.claims, now));
   request.push(details);
   return request;
 }
@@ -320,8 +322,8 @@ function addClaimNotes(record: WireRecord, entries: readonly PathEntry[], now: n
 
 function claimsOf(
   { latest, time, sentVersion, sameSince, earlierVersions }: Claims,
-  log: RequestLog,
+  now: number,
 ): WireClaims {
   const step = 'step' in latest ? latest.step : null;
-  return [claimedVersion(latest), step, log.now() - time, sentVersion, sameSince, [...earlierVersions]];
+  return [claimedVersion(latest), step, now - time, sentVersion, sameSince, [...earlierVersions]];
 }

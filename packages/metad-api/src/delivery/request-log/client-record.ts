@@ -302,9 +302,9 @@ export class ClientRecord implements GuestStatus {
 
   /**
    * Returns a copy with up to `maxPaths` reads of the address's present owner. Open requests count as ended in the
-   * copy. The reads of cloud-init's data sources are the first to be left out.
+   * copy, with `reasonIfOpen`. The reads of cloud-init's data sources are the first to be left out.
    */
-  copyOfReads(maxPaths: number): ClientRecord {
+  copyOfReads(maxPaths: number, reasonIfOpen: string): ClientRecord {
     const copy = new ClientRecord(this.client, this);
     copy.since = this.since;
     copy.forgotten = this.forgotten !== null && this.forgotten.version >= this.since ? this.forgotten : null;
@@ -314,6 +314,7 @@ export class ClientRecord implements GuestStatus {
     for (const entry of reads.slice(maxPaths)) copy.forget(entry);
     for (const entry of reads.slice(0, maxPaths)) {
       const closed = Object.assign(new PathEntry(entry.method, entry.path), entry, { open: null });
+      if (entry.open !== null) closed.reason = reasonIfOpen;
       for (const { sentVersion } of itemsOf(entry.open)) closed.noteSent(sentVersion, null);
       copy.add(closed);
     }

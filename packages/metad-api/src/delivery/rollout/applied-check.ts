@@ -13,9 +13,30 @@ export type AppliedResult =
   /** The machine was sent the change, and has not said that it has applied it. */
   | { readonly type: 'unapplied'; readonly read: SeenRequest; readonly reason: string }
   | { readonly type: 'failed'; readonly read: SeenRequest; readonly step: ClaimStep }
-  /** The version has taken the machine's access: see `LockoutCheck`. */
+  /** The version has taken the machine's access: see `AccessCheck`. */
   | { readonly type: 'lockedOut'; readonly read: SeenRequest; readonly cause: string }
   | { readonly type: 'applied'; readonly read: SeenRequest };
+
+/** From the weakest result to the strongest. These are not the reported states: `Rollout` derives the state from the result. */
+const PRECEDENCE: readonly AppliedResult['type'][] = [
+  'none',
+  'sent',
+  'applied',
+  'unapplied',
+  'unknown',
+  'behind',
+  'superseded',
+  'failed',
+  'lockedOut',
+];
+
+/** Several checks give a result for one machine. Returns the one that decides, and of equal ones the first. */
+export function strongestOf(results: readonly (AppliedResult | null)[]): AppliedResult {
+  return results.reduce<AppliedResult>(
+    (best, one) => (one && PRECEDENCE.indexOf(one.type) > PRECEDENCE.indexOf(best.type) ? one : best),
+    { type: 'none' },
+  );
+}
 
 type MissedChange = Exclude<DeliveryResult, { type: 'sent' | 'none' }>;
 type IsActive = (read: SeenRequest) => boolean;

@@ -91,7 +91,7 @@ export class PastProfiles {
         ? this.#compileOrReuse(grant, boot === null ? {} : { boot })
         : this.ofRange(client, moment);
     }
-    const record = this.#hostAt(name, moment);
+    const record = this.hostAt(name, moment);
     // At that moment the host did not exist, or another host had its name.
     if (record === null || record.id !== host?.id) return NO_PROFILE;
     const grant = record.addresses.includes(client)
@@ -110,7 +110,7 @@ export class PastProfiles {
   /** Whether the machine had this address at a version. Always true for a machine that is identified by its address. */
   hasAddress(machine: Machine, client: string, version: number): boolean {
     if (machine.name === null || !isIdentifiedByHost(machine, client)) return true;
-    const record = this.hosts.has(machine.name) ? this.#hostAt(machine.name, at(version)) : machine.host;
+    const record = this.hosts.has(machine.name) ? this.hostAt(machine.name, at(version)) : machine.host;
     return record?.id === machine.host?.id && record?.addresses.includes(client) === true;
   }
 
@@ -138,7 +138,8 @@ export class PastProfiles {
     return change === undefined ? (this.#scan.view.registry().row(kind, name)?.value ?? null) : change.before;
   }
 
-  #hostAt(name: string, moment: Moment): HostRecord | null {
+  /** Returns the record of a host at a moment, or null if there was none. */
+  hostAt(name: string, moment: Moment): HostRecord | null {
     return JSON.parse(this.recordAt('host', name, moment) ?? 'null');
   }
 
@@ -173,11 +174,7 @@ export class PastProfiles {
       else if (change !== undefined) files.set(name, { name, version: versionOf(change.version - 1) });
     }
     const inOrder = [...files.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-    return bootOf(
-      { files: () => inOrder, host: () => this.#hostAt(host, moment) ?? undefined },
-      host,
-      client,
-    );
+    return bootOf({ files: () => inOrder, host: () => this.hostAt(host, moment) ?? undefined }, host, client);
   }
 
   /**

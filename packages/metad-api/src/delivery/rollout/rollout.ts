@@ -1,23 +1,22 @@
 import { ROOT } from '@metad/kv-store';
 import { type Binding, networkNameOf } from '@metad/kv-store/internal';
-import type { ClaimStep } from '../../client/claim.ts';
-import type { AppliedState, RolloutHost } from '../../client/delivery.ts';
 import { QUERY_COST, type Steps } from '../../steps.ts';
 import { findRange } from '../../view/ranges.ts';
 import { findFailingSince } from '../peer-queries/claimed-paths.ts';
-import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
+import type { ClusterRequests, SeenClient } from '../peer-queries/cluster-requests.ts';
 import { MAX_CLIENTS_PER_QUERY } from '../peer-queries/peer-query.ts';
 import { Candidates, selectionAt } from '../readers/candidates.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';
 import { UNIDENTIFIED } from '../request-log/client-record.ts';
 import { isRegistered } from '../request-log/request-log.ts';
 import { awaited, PROFILE_LOAD_COST, type Scan, type Work } from '../scan/scans.ts';
+import { AccessCheck } from './access-check.ts';
 import { AdmissionCheck } from './admission-check.ts';
-import { AppliedCheck, type AppliedResult } from './applied-check.ts';
+import { AppliedCheck, strongestOf } from './applied-check.ts';
 import { DeliveryCheck } from './delivery-check.ts';
 import { Evidence } from './evidence.ts';
-import { LockoutCheck } from './lockout-check.ts';
 import type { Machine } from './machine.ts';
+import { Tally, type TallyOptions } from './tally.ts';
 import type { VersionChange } from './version-change.ts';
 
 // A rollout tells which hosts have got the changes of one write. In this folder, "the version" is the version of that
@@ -44,18 +43,13 @@ import type { VersionChange } from './version-change.ts';
 //   to a request.
 // - `DeliveryCheck` searches a machine's responses for each difference, and `AppliedCheck` searches its claims.
 // - `AdmissionCheck` handles versions that change which requests are admitted, such as by requiring a session token.
-// - `LockoutCheck` finds the machines whose access the version has taken. By claims, these have failed.
+// - `AccessCheck` handles versions that lock a machine out, or let it in again. It applies only by claims.
 //
-// A removed host is not listed. Otherwise a rollout could never finish where hosts come and go. `rollout.model.test.ts`
-// simulates guests that keep all their answers, and compares each result with what those guests really have.
+// A removed host is not listed, unless the version has removed it while its guest was waiting. Otherwise a rollout could
+// never finish where hosts come and go. `rollout.model.test.ts` simulates guests that keep all their answers, and
+// compares each result with what those guests really have.
 
-export interface RolloutOptions {
-  /** The states whose hosts are listed. */
-  readonly states: readonly AppliedState[];
-  /** Whether the hosts must say that they have applied the version. */
-  readonly byClaims: boolean;
-  /** The maximum number of listed hosts. */
-  readonly limit: number;
+export interface RolloutOptions extends TallyOptions {
   /**
    * In ms since 1970; 0 for no limit. A request that ended before this time puts no host behind. If a node lost
    * requests before this time, as by a restart, that makes no host unknown.
@@ -76,51 +70,11 @@ interface Batch {
   readonly answers: Promise<ReadonlyMap<string, SeenClient>>;
 }
 
-type MachineName = Pick<RolloutHost, 'host' | 'address' | 'range'>;
-
-interface Failure {
-  /** Why the machine has no access. Null if it has. */
-  readonly lockout: string | null;
-  /** The step that the guest names, and the version since which it has been failing. Absent if it has made no claim. */
-  readonly step?: ClaimStep;
-  readonly since?: number | null;
-}
-
-/**
- * The precedence of the results of checks. Each check gives a result for a machine, and the highest one wins. These are not the reported states: `#classify` derives the state from the result.
- */
-const RESULT_PRECEDENCE = {
-  none: 0,
-  sent: 1,
-  applied: 2,
-  unapplied: 3,
-  unknown: 4,
-  behind: 5,
-  superseded: 6,
-  failed: 7,
-  lockedOut: 8,
-};
-/** The fields of a listed host whose state no request has decided. */
-const NO_REQUEST = { node: null, path: null, version: null, time: null, waiting: false };
-
 /**
  * Classifies the hosts that a version concerns by what all nodes have sent them, or by what they say they have applied.
  */
 export class Rollout {
-  /** The number of machines in each state, including those that `hosts` does not list. */
-  readonly counts: Record<AppliedState, number> = {
-    applied: 0,
-    failed: 0,
-    delivered: 0,
-    behind: 0,
-    idle: 0,
-    unknown: 0,
-  };
-  /** How many of the failed machines were failing before the version. */
-  failingBefore = 0;
-  readonly hosts: RolloutHost<AppliedState>[] = [];
-  /** A later version that has replaced a change before some host got the change. */
-  supersededBy: number | null = null;
+  readonly #tally: Tally;
   readonly #scan: Scan;
   readonly #change: VersionChange;
   readonly #admissionCheck: AdmissionCheck;
@@ -133,10 +87,10 @@ export class Rollout {
     this.#admissionCheck = new AdmissionCheck(change.past);
     this.#clusterRequests = clusterRequests;
     this.#options = options;
+    this.#tally = new Tally(options);
   }
 
-  /** Fills `counts`, `failingBefore`, `hosts` and `supersededBy`. */
-  *run(): Work<void> {
+  *run(): Work<Tally> {
     const { past } = this.#change;
     const leaves = yield* ChangedLeaves.of(past.data.changedByVersion, this.#scan.meter);
     const candidates = new Candidates(
@@ -159,6 +113,30 @@ export class Rollout {
       for (const machine of machines) yield* this.#classify(machine, { evidence, seen, range: null });
     }
     yield* this.#classifyRanges(candidates, evidence, found);
+    if (this.#options.byClaims) yield* this.#classifyRemovedHosts(evidence);
+    return this.#tally;
+  }
+
+  /** Lists the hosts that the version has locked out by removing them. */
+  *#classifyRemovedHosts(evidence: Evidence): Work<void> {
+    const { past } = this.#change;
+    const machines: Machine[] = [];
+    for (const [name, changes] of past.timeline.rows('host')) {
+      if (this.#scan.meter.shouldYieldAfter(2 * QUERY_COST)) yield;
+      if (!past.timeline.isChangedByVersion(changes)) continue;
+      const host = past.profiles.hostAt(name, this.#change.moments.before);
+      if (host?.isRegistered && this.#scan.view.registry().host(name)?.id !== host.id)
+        machines.push({ name, host, clients: new Map() });
+    }
+    if (machines.length === 0) return;
+    const seen = yield* awaited(evidence.query(machines));
+    for (const machine of machines) {
+      const { reads, isActive } = evidence.of(machine, seen);
+      const result = yield* new AccessCheck(past, machine, reads.filter(isActive)).evaluate();
+      const who = { host: machine.name, address: null, range: null };
+      if (result.type === 'lockedOut')
+        this.#tally.addFailed(who, result.read, { lockout: 'its host was removed' });
+    }
   }
 
   /** Starts the peer queries for some subjects, without waiting for the answers. */
@@ -296,7 +274,7 @@ export class Rollout {
         evidence.findAnyLoss() ??
         (overflowedNode ? `node ${overflowedNode.id} has no room for more of its addresses` : null);
       if (gap !== null)
-        yield* this.#add({ host: null, address: null, range }, 'unknown', { type: 'none' }, gap);
+        yield* this.#tally.add({ host: null, address: null, range }, 'unknown', { type: 'none' }, gap);
     }
   }
 
@@ -325,85 +303,36 @@ export class Rollout {
     const effect = this.#admissionCheck.effectOn(machine);
     const activeReads = known.reads.filter(known.isActive);
     const admissionResult = effect && this.#admissionCheck.evaluate(machine, activeReads);
-    const lockoutCheck = new LockoutCheck(this.#change.past, machine);
-    const lockoutResult = byClaims ? yield* lockoutCheck.evaluate(activeReads) : null;
-    const result = [admissionResult, lockoutResult].reduce<AppliedResult>(
-      (best, one) => (one && RESULT_PRECEDENCE[one.type] > RESULT_PRECEDENCE[best.type] ? one : best),
+    const accessCheck = new AccessCheck(this.#change.past, machine, activeReads);
+    const result = strongestOf([
       yield* check.evaluate(known.isActive),
-    );
+      admissionResult,
+      byClaims ? yield* accessCheck.evaluate() : null,
+    ]);
     const { type } = result;
-    if (type === 'unknown') return yield* this.#add(who, type, result, result.reason);
-    if (type === 'lockedOut') return this.#addFailed(who, result.read, { lockout: result.cause });
+    if (type === 'unknown') return yield* this.#tally.add(who, type, result, result.reason);
+    if (type === 'lockedOut') return this.#tally.addFailed(who, result.read, { lockout: result.cause });
     if (type === 'failed') {
-      const lockout = result.step === 'render' ? lockoutCheck.explain(result.read) : null;
+      const lockout = result.step === 'render' ? accessCheck.explain(result.read) : null;
       const since = findFailingSince(activeReads);
-      return this.#addFailed(who, result.read, { lockout, step: result.step, since });
+      const failingSince = since !== null && since < this.#change.past.timeline.version ? since : null;
+      return this.#tally.addFailed(who, result.read, { lockout, step: result.step, failingSince });
     }
-    if (type === 'unapplied') return yield* this.#add(who, 'delivered', result, result.reason);
+    if (type === 'unapplied') return yield* this.#tally.add(who, 'delivered', result, result.reason);
     const gap = type === 'behind' ? null : yield* evidence.findGap(machine, known);
     // In these cases a gap matters even if the machine has every change. The lost requests may include the response
     // that the machine seems to have missed, or a request that the new settings refuse.
     const isInDoubt = type === 'superseded' || effect === 'stricter' || admissionResult?.type === 'none';
     if (gap !== null && (isInDoubt || !(yield* check.hasAllChanges())))
-      return yield* this.#add(who, 'unknown', result, gap);
-    if (type === 'applied') yield* this.#add(who, type, result, null);
+      return yield* this.#tally.add(who, 'unknown', result, gap);
+    if (type === 'applied') yield* this.#tally.add(who, type, result, null);
     // With `byClaims`, `sent` comes only from the admission check: the host was served under the new settings. Settings
     // are nothing that a guest applies, so the host is idle.
-    else if (type === 'sent') yield* this.#add(who, byClaims ? 'idle' : 'delivered', result, null);
+    else if (type === 'sent') yield* this.#tally.add(who, byClaims ? 'idle' : 'delivered', result, null);
     else if (type !== 'none') {
       const reason = type === 'behind' ? (result.reason ?? result.read.reason) : null;
-      yield* this.#add(who, 'behind', result, address === null ? 'it has no address' : reason);
-    } else if (effect !== null || (yield* check.isConcerned())) yield* this.#add(who, 'idle', result, null);
-  }
-
-  /** Counts a machine, and lists it if its state is wanted and the list is not full. */
-  *#add(who: MachineName, state: AppliedState, result: AppliedResult, why: string | null): Steps<void> {
-    this.counts[state] += 1;
-    const { states, limit } = this.#options;
-    const isListed = states.includes(state) && this.hosts.length < limit;
-    const needsLaterVersion = isListed || (state === 'behind' && this.supersededBy === null);
-    const laterVersion = needsLaterVersion && 'findLater' in result ? yield* result.findLater() : null;
-    if (state === 'behind') this.supersededBy ??= laterVersion;
-    if (!isListed) return;
-    const reason =
-      laterVersion !== null && state === 'behind' ? `version ${laterVersion} has replaced the change` : why;
-    const read = result.type === 'none' ? null : result.read;
-    this.hosts.push({ ...this.#describe(who, state, read), reason, supersededBy: laterVersion });
-  }
-
-  /** Like `#add`, for a failed machine. */
-  #addFailed(who: MachineName, read: SeenRequest, { lockout, step, since = null }: Failure): void {
-    const failingSince = since !== null && since < this.#change.past.timeline.version ? since : null;
-    // Failed hosts come first, so that a full list names them too. Those that the version has broken lead.
-    const position = this.counts.failed - (failingSince === null ? this.failingBefore : 0);
-    this.counts.failed += 1;
-    if (failingSince !== null) this.failingBefore += 1;
-    const { states, limit } = this.#options;
-    if (!states.includes('failed') || position >= limit) return;
-    const cause = lockout === null ? `it has failed at the step ${step}` : `it is locked out: ${lockout}`;
-    this.hosts.splice(position, 0, {
-      ...this.#describe(who, 'failed', read),
-      reason: failingSince === null ? cause : `failing before this version, since ${failingSince}; ${cause}`,
-      failingSince,
-      lockedOut: lockout !== null,
-    });
-    this.hosts.splice(limit);
-  }
-
-  #describe(who: MachineName, state: AppliedState, read: SeenRequest | null): RolloutHost<AppliedState> {
-    const request = read && {
-      address: read.client,
-      node: read.node,
-      path: read.path,
-      version: read.sentVersion || null,
-      time: new Date(read.time).toISOString(),
-      waiting: read.open > 0,
-    };
-    const claims = this.#options.byClaims && {
-      claim: read?.claims?.latest ?? null,
-      failingSince: null,
-      lockedOut: false,
-    };
-    return { state, ...who, ...(request ?? NO_REQUEST), reason: null, supersededBy: null, ...claims };
+      yield* this.#tally.add(who, 'behind', result, address === null ? 'it has no address' : reason);
+    } else if (effect !== null || (yield* check.isConcerned()))
+      yield* this.#tally.add(who, 'idle', result, null);
   }
 }

@@ -1,5 +1,6 @@
 import type { AppliedState, RolloutHost, Rollout as RolloutResult } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
+import { plural } from '../../shared/text.ts';
 import { Check } from '../parts/controls.tsx';
 import { Badge, Table, type Tone } from '../parts/layout.tsx';
 import { Failure, Loaded, UnreachableNodes } from '../parts/notice.tsx';
@@ -16,7 +17,10 @@ const ACTIVE_SECONDS = 600;
 
 const STATES: Readonly<Record<AppliedState, { readonly tone: Tone; readonly meaning: string }>> = {
   applied: { tone: 'good', meaning: 'They say that they have applied the change' },
-  failed: { tone: 'bad', meaning: 'They say that they could not apply the change' },
+  failed: {
+    tone: 'bad',
+    meaning: 'They say that they could not apply the change, or it has locked them out',
+  },
   delivered: { tone: 'good', meaning: 'They were sent the change' },
   behind: { tone: 'warn', meaning: 'They read a changed value, and were not sent the change' },
   unknown: { tone: 'accent', meaning: 'A node may have lost their requests' },
@@ -39,13 +43,26 @@ const UNAPPLIED = {
 export function Rollout({ version, limit }: { readonly version: number; readonly limit: number }) {
   const { client } = useSession();
   const [countsOnlyRecent, setCountsOnlyRecent] = useState(false);
-  const [applied, setApplied] = useState(false);
+  /** Null until the user chooses. */
+  const [choice, setChoice] = useState<boolean | null>(null);
   const activeSeconds = countsOnlyRecent ? ACTIVE_SECONDS : undefined;
   const read = useRead(
-    `${version} ${countsOnlyRecent} ${applied}`,
-    (options) => client.audience.rollout(version, { ...options, limit, activeSeconds, applied }),
+    `${version} ${countsOnlyRecent} ${choice}`,
+    async (options) => {
+      const ask = (applied: boolean) =>
+        client.audience.rollout(version, { ...options, limit, activeSeconds, applied });
+      if (choice !== null) return await ask(choice);
+      // Hosts that have failed were sent the version too, so a bar of deliveries would be green. Only a fleet without
+      // agents has no claims, and is better shown by its deliveries.
+      const byClaims = await ask(true);
+      const { counts, hosts } = byClaims;
+      return counts.applied || counts.failed || hosts.some(({ claim }) => claim)
+        ? byClaims
+        : await ask(false);
+    },
     { everyMs: REFRESH_MS, isCostly: true, keepsLast: true },
   );
+  const applied = choice ?? read.value?.counts.applied !== undefined;
   return (
     <Loaded read={read}>
       {(rollout) => (
@@ -53,6 +70,7 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
           <div class="padded stack">
             <Failure error={read.error} />
             <Bar rollout={rollout} />
+            <ClaimNotes rollout={rollout} />
             <UnreachableNodes of={rollout.silent} />
             {rollout.supersededBy && (
               <p class="warn">
@@ -67,7 +85,7 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
                   : `The changes of the later version ${rollout.unkept} are not kept, and may have replaced these.`}
               </p>
             )}
-            <Check label="Show whether the hosts have applied it" checked={applied} onChange={setApplied} />
+            <Check label="Show whether the hosts have applied it" checked={applied} onChange={setChoice} />
             {(countsOnlyRecent || !rollout.complete) && (
               <Check
                 label="Count only the requests of the last 10 minutes"
@@ -127,15 +145,29 @@ function Bar({ rollout: { counts } }: { readonly rollout: RolloutResult<AppliedS
   );
 }
 
+/** Says what the counts by claims don't show. */
+function ClaimNotes({ rollout }: { readonly rollout: RolloutResult<AppliedState> }) {
+  const { counts, complete, failingBefore = 0 } = rollout;
+  if (complete && counts.applied === 0 && counts.idle > 0)
+    return <p class="warn">No host has applied this version.</p>;
+  if (failingBefore === 0) return null;
+  return (
+    <p class="warn">
+      {plural(failingBefore, 'host was', 'hosts were')} failing before this version. An undo won't mend that.
+    </p>
+  );
+}
+
 function PendingHostRow({ host }: { readonly host: RolloutHost<AppliedState> }) {
-  const { state, time, path, version, reason, waiting } = host;
+  const { state, time, path, version, reason, waiting, failingSince, lockedOut } = host;
+  const label = failingSince ? 'failing before' : lockedOut ? 'locked out' : state;
   return (
     <tr>
       <th scope="row">
         <MachineLink of={host} />
       </th>
       <td>
-        <Badge tone={(state === 'delivered' ? UNAPPLIED : STATES[state]).tone}>{state}</Badge>
+        <Badge tone={(state === 'delivered' ? UNAPPLIED : STATES[state]).tone}>{label}</Badge>
       </td>
       <td>{time === null ? '–' : <Ago iso={time} />}</td>
       <td>{path === null ? '–' : <Text of={path} />}</td>

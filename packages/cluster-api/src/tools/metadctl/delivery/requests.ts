@@ -35,7 +35,8 @@ export function requestsCommand(options: ProgramOptions): Command {
       if (text === '') throw new CommandError('the name of the host is empty', EXIT.usage);
       return withClient(command, options, async (session) => {
         const found = await readRequests(text, flags, session);
-        const { requests, silent: unreachable, truncated } = found;
+        const { silent: unreachable, truncated } = found;
+        const requests = flags.unknown ? byAddress(found.requests) : found.requests;
         warnOfUnreachable(unreachable, session);
         session.show(found, {
           table: () => [formatRequests(requests), ...notesOn(found)].join('\n'),
@@ -44,6 +45,15 @@ export function requestsCommand(options: ProgramOptions): Command {
         if (truncated && session.output === 'value') session.warn('there are older requests than these');
       });
     });
+}
+
+/**
+ * Unknown clients keep asking, and times from different nodes are not exact. Sorted by time, their rows would change
+ * places with each call.
+ */
+function byAddress(requests: readonly GuestRequest[]): GuestRequest[] {
+  const { compare } = new Intl.Collator('en', { numeric: true });
+  return requests.toSorted((a, b) => compare(a.address, b.address) || +b.identified - +a.identified);
 }
 
 export function limitUpTo(max: number): (text: string) => number {

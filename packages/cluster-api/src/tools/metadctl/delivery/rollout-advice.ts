@@ -1,5 +1,6 @@
 import type { SilentNode } from '@metad/metad-api/client';
 import { formatMs } from '../../../common/values/values.ts';
+import { plural } from '../../shared/text.ts';
 import type { GateFlags, JudgedRollout } from './rollout-gate.ts';
 
 /**
@@ -75,7 +76,7 @@ export function warningsOn(rollout: JudgedRollout, flags: GateFlags): string[] {
     warnings.push(`no host has applied version ${version}; --min_applied 1 makes that a failure`);
   if (flags.ignore_failing && failingBefore)
     warnings.push(
-      `left out ${failingBefore === 1 ? '1 host that was' : `${failingBefore} hosts that were`} failing before version ${version}`,
+      `left out ${plural(failingBefore, 'host that was', 'hosts that were')} failing before version ${version}`,
     );
   if (flags.ignore_failing && counts.failed && failingBefore === undefined)
     warnings.push("this node can't tell which hosts were failing before; upgrade it, or ask another voter");

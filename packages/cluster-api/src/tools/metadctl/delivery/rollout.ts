@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { AppliedState, RolloutHost } from '@metad/metad-api/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { duration, formatMs } from '../../../common/values/values.ts';
-import { ago, printable } from '../../shared/text.ts';
+import { ago, plural, printable } from '../../shared/text.ts';
 import { parseVersion } from '../data/history.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
@@ -127,7 +127,7 @@ function failureOf(rollout: JudgedRollout, flags: RolloutFlags): string {
   const unapplied = flags.applied ? `${numberOf(delivered)} only delivered, ` : '';
   const lacking = `${numberOf(behind)} behind and ${numberOf(unknown)} unknown`;
   if (applied >= minApplied) return `version ${version} is not ${goal} ${when}: ${unapplied}${lacking}`;
-  return `version ${version} is applied on ${hostsOf(applied)} ${flags.wait ? when : 'so far'}, and --min_applied needs ${numberOf(minApplied)}: ${numberOf(idle)} idle, ${unapplied}${lacking}`;
+  return `version ${version} is applied on ${plural(applied, 'host')} ${flags.wait ? when : 'so far'}, and --min_applied needs ${numberOf(minApplied)}: ${numberOf(idle)} idle, ${unapplied}${lacking}`;
 }
 
 /** Names some of the failed hosts. Those that were failing before the version are named only if there are no others. */
@@ -138,7 +138,7 @@ function failedHostsOf({ version, counts: { failed = 0 }, failingBefore = 0, hos
     .slice(0, MAX_NAMED_FAILURES)
     .map((one) => printable(`${nameOf(one)} ${causeOf(one)}`));
   const more = (isOld ? failed : failed - failingBefore) - named.length;
-  const all = [...named, ...(more > 0 ? [`${hostsOf(more)} that --state failed lists`] : [])];
+  const all = [...named, ...(more > 0 ? [`${plural(more, 'host')} that --state failed lists`] : [])];
   return isOld
     ? `version ${version} is not applied on hosts that were failing before it: ${all.join(', and ')}`
     : `version ${version} has failed on ${all.join(', and on ')}`;
@@ -197,10 +197,6 @@ async function follow(
 
 function numberOf(count: number): string {
   return count.toLocaleString('en');
-}
-
-function hostsOf(count: number): string {
-  return `${numberOf(count)} ${count === 1 ? 'host' : 'hosts'}`;
 }
 
 function summaryOf({ version, counts, failingBefore }: JudgedRollout): string {

@@ -159,8 +159,9 @@ function clientsOf(view: StateView, { host, address, unknown }: Query): Checked<
     : refuse({ reason: 'notFound', message: `there is no host ${JSON.stringify(host)}` });
 }
 
+/** Requests of the same millisecond get a fixed order, which does not depend on which member has answered first. */
 function newestFirst(a: SeenRequest, b: SeenRequest): number {
-  return b.time - a.time;
+  return b.time - a.time || a.node - b.node || Number(a.client > b.client) - Number(a.client < b.client);
 }
 
 function hasOwner(view: StateView, client: string): boolean {

@@ -146,8 +146,7 @@ export function rolloutRoute(app: PortApp, parts: ManageParts): void {
       if (missing !== null) return refuse(missing);
       const change = yield* readVersionChange(scan, version);
       const rollout = new Rollout(change, clusterRequests, options);
-      yield* rollout.run();
-      const { counts, failingBefore, hosts, supersededBy } = rollout;
+      const { counts, failingBefore, hosts, supersededBy } = yield* rollout.run();
       const complete = blockingStates.every((state) => counts[state] === 0);
       const { applied: _, failed: __, ...countsWithoutClaims } = counts;
       const truncated = [...new Set(states)].reduce((sum, state) => sum + counts[state], 0) > hosts.length;

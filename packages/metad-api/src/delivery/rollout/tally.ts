@@ -1,0 +1,105 @@
+import type { ClaimStep } from '../../client/claim.ts';
+import type { AppliedState, RolloutHost } from '../../client/delivery.ts';
+import type { Steps } from '../../steps.ts';
+import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
+import type { AppliedResult } from './applied-check.ts';
+
+export interface TallyOptions {
+  /** The states whose hosts are listed. */
+  readonly states: readonly AppliedState[];
+  /** Whether the hosts must say that they have applied the version. */
+  readonly byClaims: boolean;
+  /** The maximum number of listed hosts. */
+  readonly limit: number;
+}
+
+type MachineName = Pick<RolloutHost, 'host' | 'address' | 'range'>;
+
+interface Failure {
+  /** Why the machine has no access. Null if it has. */
+  readonly lockout: string | null;
+  /** The step that the guest's claim names. */
+  readonly step?: ClaimStep;
+  /** Set if the machine was failing before the version. */
+  readonly failingSince?: number | null;
+}
+
+/** The fields of a listed host whose state no request has decided. */
+const NO_REQUEST = { node: null, path: null, version: null, time: null, waiting: false };
+
+/** The result of a rollout. It counts all machines (hosts, and addresses without one), and lists some. */
+export class Tally {
+  /** The number of machines in each state, including those that `hosts` does not list. */
+  readonly counts: Record<AppliedState, number> = {
+    applied: 0,
+    failed: 0,
+    delivered: 0,
+    behind: 0,
+    idle: 0,
+    unknown: 0,
+  };
+  /** How many of the failed machines were failing before the version. */
+  failingBefore = 0;
+  readonly hosts: RolloutHost<AppliedState>[] = [];
+  /** A later version that has replaced a change before some host got the change. */
+  supersededBy: number | null = null;
+  readonly #options: TallyOptions;
+
+  constructor(options: TallyOptions) {
+    this.#options = options;
+  }
+
+  /** Counts a machine, and lists it if its state is wanted and the list is not full. */
+  *add(
+    who: MachineName,
+    state: Exclude<AppliedState, 'failed'>,
+    result: AppliedResult,
+    why: string | null,
+  ): Steps<void> {
+    this.counts[state] += 1;
+    const { states, limit } = this.#options;
+    const isListed = states.includes(state) && this.hosts.length < limit;
+    const needsLaterVersion = isListed || (state === 'behind' && this.supersededBy === null);
+    const laterVersion = needsLaterVersion && 'findLater' in result ? yield* result.findLater() : null;
+    if (state === 'behind') this.supersededBy ??= laterVersion;
+    if (!isListed) return;
+    const reason =
+      laterVersion !== null && state === 'behind' ? `version ${laterVersion} has replaced the change` : why;
+    const read = result.type === 'none' ? null : result.read;
+    this.hosts.push({ ...this.#describe(who, state, read), reason, supersededBy: laterVersion });
+  }
+
+  /** Failed machines come first, so that a full list names them too. Those that the version has broken lead. */
+  addFailed(who: MachineName, read: SeenRequest, { lockout, step, failingSince = null }: Failure): void {
+    const position = this.counts.failed - (failingSince === null ? this.failingBefore : 0);
+    this.counts.failed += 1;
+    if (failingSince !== null) this.failingBefore += 1;
+    const { states, limit } = this.#options;
+    if (!states.includes('failed') || position >= limit) return;
+    const cause = lockout === null ? `it has failed at the step ${step}` : `it is locked out: ${lockout}`;
+    this.hosts.splice(position, 0, {
+      ...this.#describe(who, 'failed', read),
+      reason: failingSince === null ? cause : `already failing since version ${failingSince}; ${cause}`,
+      failingSince,
+      lockedOut: lockout !== null,
+    });
+    this.hosts.splice(limit);
+  }
+
+  #describe(who: MachineName, state: AppliedState, read: SeenRequest | null): RolloutHost<AppliedState> {
+    const request = read && {
+      address: read.client,
+      node: read.node,
+      path: read.path,
+      version: read.sentVersion || null,
+      time: new Date(read.time).toISOString(),
+      waiting: read.open > 0,
+    };
+    const claims = this.#options.byClaims && {
+      claim: read?.claims?.latest ?? null,
+      failingSince: null,
+      lockedOut: false,
+    };
+    return { state, ...who, ...(request ?? NO_REQUEST), reason: null, supersededBy: null, ...claims };
+  }
+}
