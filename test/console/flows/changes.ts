@@ -114,5 +114,14 @@ export function changeFlows(stage: Stage): void {
     await tab.shows(states, ['1 applied 1 failed 0 delivered 0 behind 1 idle']);
     await tab.sees('it has failed at the step reload');
     await tab.expectAccessible();
+
+    // With claims, the next version shows them by itself.
+    const next = (await client.data.merge('/rolled/release', '3')).version;
+    const failure = `min_version=${next}&failed=${next}&step=reload`;
+    await Promise.all([1, 2].map((n) => cluster.metadata(n, `/self/app/release?${failure}`, `10.40.0.${n}`)));
+    await tab.go('#/data/rolled/release');
+    await tab.go(`#/history/${next}`);
+    await tab.shows(states, ['0 applied 2 failed 0 delivered 0 behind 1 idle']);
+    await tab.sees("1 host was failing before this version. An undo won't mend that.");
   });
 }

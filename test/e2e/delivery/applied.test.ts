@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
-import { versionOf } from '../../harness/http.ts';
+import { send, versionOf } from '../../harness/http.ts';
 import { metadctl, type Ran } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 
@@ -34,7 +34,9 @@ class Guest {
   }
 
   async #ask(query: string): Promise<void> {
-    this.#version = versionOf(await cluster.metadata(this.#node, `/self/role?${query}`, this.#address));
+    const [port, headers] = [cluster.node(this.#node).ports.metadata, { 'X-Forwarded-For': this.#address }];
+    // A long poll stays open through several tests.
+    this.#version = versionOf(await send({ port, path: `/self/role?${query}`, headers, timeoutMs: 600_000 }));
   }
 }
 
@@ -44,6 +46,12 @@ let version = 0;
 
 function run(line: string): Promise<Ran> {
   return metadctl(...line.split(' '), ...cluster.endpoints(1));
+}
+
+/** The exit code and the document of a rollout. Warnings come before and after it. */
+async function judged(line: string): Promise<object> {
+  const { code, output } = await run(`rollout ${line} -o json`);
+  return { code, ...JSON.parse(output.replace(/^metadctl: .*$/gm, '')) };
 }
 
 async function write(line: string): Promise<number> {
@@ -70,6 +78,8 @@ test('a host that never says what it applies is named, and does not pass', async
   expect(output).toContain('is not applied after 1s: 1 only delivered, 0 behind and 0 unknown');
   expect((await run(`rollout ${version} --wait`)).code).toBe(0);
   expect((await run(`rollout ${version} --state failed`)).code).toBe(2);
+  expect(await judged(`${version} --applied`)).toMatchObject({ code: 0, outcome: 'pending' });
+  expect(await judged(`${version} --min-applied 1`)).toMatchObject({ code: 1, outcome: 'pending' });
 });
 
 test('the wait passes when the last host has said so', async () => {
@@ -77,6 +87,29 @@ test('the wait passes when the last host has said so', async () => {
   await second.poll(applied);
   const output = `Version ${version}: 2 applied, 0 failed, 0 delivered, 0 behind, 0 idle, 0 unknown.\n`;
   expect(await waiting).toEqual({ code: 0, output });
+});
+
+test('a host whose agent never started passes, unless --min-applied demands it', async () => {
+  const added = await write('host add spare 10.0.0.3 --path role=/roles/web');
+  const { code, output } = await run(`rollout ${added} --wait --applied`);
+  expect([code, output]).toEqual([0, expect.stringContaining('warning: no host has applied')]);
+  for (const [minimum, minApplied, outcome] of [
+    ['2', 2, 'passed'],
+    ['66%', 2, 'passed'],
+    ['67%', 3, 'pending'],
+  ] as const)
+    expect(await judged(`${version} --min-applied ${minimum}`)).toMatchObject({
+      code: outcome === 'passed' ? 0 : 1,
+      outcome,
+      minApplied,
+    });
+  const nobody = await write('put /roles/wbe/port 81');
+  expect(await judged(`${nobody} --min-applied 100% --timeout 1s`)).toMatchObject({
+    code: 1,
+    outcome: 'timed out',
+  });
+  for (const minimum of ['0', '0%', '101%', '1.5', '1000001', '%'])
+    expect((await run(`rollout ${version} --min-applied ${minimum}`)).code).toBe(2);
 });
 
 test('a failure ends the wait at once, and names the host and the step', async () => {
@@ -97,4 +130,36 @@ test('after the undo all is well, but the version itself is not applied', async 
   expect(await run(`rollout ${undo} --wait --applied`)).toMatchObject({ code: 0 });
   const { code, output } = await run(`rollout ${version} --applied --timeout 10m`);
   expect([code, output]).toEqual([1, expect.stringContaining(`metadctl rollout ${undo} --applied`)]);
+  expect(await judged(`${version} --wait --applied`)).toMatchObject({ code: 1, outcome: 'superseded' });
+});
+
+test('a host that was failing before a version gets no advice to undo it, and can be left out', async () => {
+  const failed = (got: number) => `failed=${got}&step=reload`;
+  const change = async (port: number) => {
+    version = await write(`put /roles/web/port ${port}`);
+    await Promise.all([first.poll(failed), second.poll(applied)]);
+    return await judged(`${version} --wait --ignore-failing`);
+  };
+  expect(await change(81)).toMatchObject({ code: 1, outcome: 'failed', failingBefore: 0 });
+  const since = version;
+  await change(82);
+  await waitUntil(async () => (await run('requests web-1')).output.includes(`failed ${version}`), 'a claim');
+  const { code, output } = await run(`rollout ${version} --wait --applied`);
+  expect([code, output]).toEqual([1, expect.not.stringContaining('undo')]);
+  expect(output).toMatch(new RegExp(`^failed +web-1 .* already failing since version ${since};`, 'm'));
+  // Of web-2 and the idle host.
+  expect(await judged(`${version} --wait --ignore-failing --min-applied 50%`)).toMatchObject({
+    code: 0,
+    outcome: 'passed',
+    minApplied: 1,
+    failingBefore: 1,
+  });
+});
+
+test('a lock-out is named as the cause', async () => {
+  version = await write('host edit web-2 --remove-rule /roles/web --allow /role/web');
+  const { code, output } = await run(`rollout ${version} --wait --applied`);
+  expect(code).toBe(1);
+  expect(output).toContain(`run metadctl undo ${version}`);
+  expect(output).toContain('has failed on web-2 (it is locked out: its rules allow nothing of its mapping)');
 });

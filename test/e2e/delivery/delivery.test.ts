@@ -78,6 +78,12 @@ test('each voter lists the requests of all members, as plain text', async () => 
   expect(cluster.process(LEARNER).log).not.toContain('"access"');
 });
 
+test('unknown clients are listed by address, whenever and wherever they have asked', async () => {
+  await readAt(1, '10.0.0.9');
+  await readAt(LEARNER, '10.0.0.100');
+  expect(await ok('requests --unknown -o value')).toBe('10.0.0.9\n10.0.0.77\n10.0.0.100\n');
+});
+
 test('rollout waits for the hosts that are behind, wherever they ask next', async () => {
   const seen = versionOf(await readAt(LEARNER, HOSTS['web-1']));
   await readAt(1, HOSTS['web-2']);
@@ -151,6 +157,7 @@ test('a member that is down is named, and its restart leaves its hosts unknown',
     'm',
   );
   await waitUntil(async () => restarted.test(await ok(`rollout ${version}`)), 'the link to the learner');
+  expect(await ok(`rollout ${version} --applied`)).not.toContain('0.4.0');
 });
 
 test('a removed member takes its requests with it', async () => {

@@ -32,6 +32,8 @@ export class ModelGuests {
   /** No member, so its reads are in no request log. */
   readonly #probe: MetadApps;
   readonly #truths = new Map<number, Truth>();
+  /** By version, client and path. Undefined if the request was refused. */
+  readonly #access = new Map<string, string | undefined>();
   readonly #waits = new Set<Got>();
   readonly #lives = new Map<string, { readonly kind: string; readonly guest: string }>();
 
@@ -96,6 +98,24 @@ export class ModelGuests {
       return isHandover || response.status > 404 ? undefined : this.#take(client, path, response);
     });
     await settle();
+  }
+
+  /** Whether a version has taken a client's access, by the envelopes that it would have got before and after. */
+  isLockedOutBy(version: number, client: string, path: string): boolean {
+    const at = isAtOrBelow(path, '/self') ? '/self' : '/';
+    const [before, after] = [version - 1, version].map((one) => this.#access.get(`${one} ${client} ${at}`));
+    return (before === 'own' || before === 'range') && after !== before && after !== 'own';
+  }
+
+  /** Call it after `observe`, if `isLockedOutBy` is needed. */
+  async observeAccess(): Promise<void> {
+    for (const client of this.#clients) {
+      for (const path of ['/self', '/']) {
+        const response = await askMetadata(this.#probe, `${path}?envelope=true`, sentBy(client));
+        const { access } = (await response.json()) as { access?: string };
+        this.#access.set(`${this.#node.replica.version()} ${client} ${path}`, access);
+      }
+    }
   }
 
   /** Whether every address is served, and still gets each difference that a version of the data has made. */

@@ -1,5 +1,5 @@
 import { claimedVersion } from '../../client/claim.ts';
-import type { Claims } from '../request-log/client-record.ts';
+import type { Claims, FirstFailure } from '../request-log/client-record.ts';
 import type { SeenRequest } from './cluster-requests.ts';
 
 // A *claim* is a guest's statement that it has applied an answer, or has failed to. Each node knows only the claims that
@@ -37,12 +37,13 @@ export function findGivenUpPaths(requests: readonly SeenRequest[]): ReadonlySet<
 function hasOutlived(survivor: ClaimedPath, { requests, claims }: ClaimedPath): boolean {
   if (requests.some(({ open }) => open > 0)) return false;
   const endedAt = Math.max(...requests.map(({ time }) => time));
-  const { time: claimedAt, latest } = survivor.claims;
+  const { time: claimedAt, firstFailure } = survivor.claims;
   const aliveAt = survivor.requests.find(({ waitsWithClaim }) => waitsWithClaim)?.queriedAt ?? claimedAt;
   const owesClaim = requests.some(({ sameSince }) => (sameSince ?? 0) > claimedVersion(claims.latest));
   if (!owesClaim) return claimedAt + OVERLAP_MS >= endedAt && aliveAt - endedAt >= PAUSE_MS;
-  // The claim of a failure may be about the unclaimed answer, and may only have overtaken the claim for this path.
-  return 'applied' in latest && claimedAt > endedAt && aliveAt - endedAt >= APPLY_MS;
+  // A new failure may be about the unclaimed answer. Its claim may only have overtaken the one for this path.
+  const isNewFailure = firstFailure !== null && aliveAt - firstFailure.time < PAUSE_MS;
+  return !isNewFailure && claimedAt > endedAt && aliveAt - endedAt >= APPLY_MS;
 }
 
 /**
@@ -62,9 +63,9 @@ export function findFailingSince(requests: readonly SeenRequest[]): number | nul
 }
 
 /** Whether the claims at some node may have said "applied" after a failure, which another node has seen. */
-function mayHaveRecovered(claims: Claims, failure: NonNullable<Claims['firstFailure']>): boolean {
+function mayHaveRecovered(claims: Claims, failure: FirstFailure): boolean {
   if (claims.sentVersion !== failure.version) return claims.sentVersion > failure.version;
-  return (claims.firstFailure ?? claims).time >= failure.time;
+  return (claims.firstFailure?.appliedAt ?? claims.time) >= failure.time;
 }
 
 function claimedPathsOf(all: readonly SeenRequest[]): ClaimedPath[] {

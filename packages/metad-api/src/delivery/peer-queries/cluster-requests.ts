@@ -250,7 +250,10 @@ function claimsOf(
 ): Claims {
   const [version, step, ageMs, sentVersion, sameSince, earlierVersions] = claims;
   const latest = step === null ? { applied: version } : { failed: version, step };
-  const [, firstVersion = version, firstAgeMs = ageMs] = first ?? [];
-  const firstFailure = step === null ? null : { version: firstVersion, time: timeOf(firstAgeMs) };
+  const [, firstVersion = version, firstAgeMs = ageMs, appliedAgeMs = ageMs] = first ?? [];
+  const firstFailure =
+    step === null
+      ? null
+      : { version: firstVersion, time: timeOf(firstAgeMs), appliedAt: timeOf(appliedAgeMs) };
   return { latest, time: timeOf(ageMs), firstFailure, sentVersion, sameSince, earlierVersions };
 }

@@ -92,10 +92,10 @@ const RECORD = z.object({
    */
   forgotten: z.object({ version: COUNT, ageMs: COUNT, isOnlyBoot: z.boolean() }).optional(),
   // The next two members belong to single requests, and name them by their index. They stand here because release 0.5.0
-  // ignores unknown members, but refuses a longer tuple. Each lists only the exceptions.
-  /** The requests whose failures began before the version of their last claim: index, version and age of the first. */
+  // ignores unknown members, but refuses a longer tuple. Both are absent for a healthy agent.
+  /** For each request whose last claim is a failure: its index, and its `FirstFailure` with ages for times. */
   firstFailures: z
-    .array(z.tuple([COUNT, COUNT, COUNT]))
+    .array(z.tuple([COUNT, COUNT, COUNT, COUNT]))
     .max(REQUEST_LIMITS.maxPaths)
     .optional(),
   /** The requests that have claims and are open, although no open one has made a claim. */
@@ -311,10 +311,13 @@ function requestOf(
 function addClaimNotes(record: WireRecord, entries: readonly PathEntry[], now: number): void {
   for (const [index, { claims, open }] of entries.entries()) {
     if (claims === null) continue;
-    const { firstFailure: first, latest } = claims;
+    const first = claims.firstFailure;
     // Failures before `since` are those of an earlier owner of the address.
-    if (first !== null && first.version >= (record.since ?? 0) && first.version < claimedVersion(latest))
-      record.firstFailures = [...(record.firstFailures ?? []), [index, first.version, now - first.time]];
+    if (first !== null && first.version >= (record.since ?? 0))
+      record.firstFailures = [
+        ...(record.firstFailures ?? []),
+        [index, first.version, now - first.time, now - first.appliedAt],
+      ];
     if (open !== null && ![...itemsOf(open)].some(({ claim }) => claim))
       record.openWithoutClaim = [...(record.openWithoutClaim ?? []), index];
   }

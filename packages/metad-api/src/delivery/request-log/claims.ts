@@ -57,7 +57,10 @@ export function noteClaim(
     }
     sentVersion = claimed;
   }
-  const firstFailure = 'failed' in latest ? (entry.claims?.firstFailure ?? { version: claimed, time }) : null;
+  const firstFailure =
+    'failed' in latest
+      ? (entry.claims?.firstFailure ?? { version: claimed, time, appliedAt: entry.claims?.time ?? time })
+      : null;
   entry.claims = { latest, time, firstFailure, sentVersion, sameSince, earlierVersions };
 }
 

@@ -60,8 +60,16 @@ export const NO_ANSWERS: AnswerVersions = { sentVersion: 0, sameSince: 0, earlie
 export interface Claims extends AnswerVersions {
   readonly latest: Claim;
   readonly time: number;
-  /** The first claim of a failure since the last one that said "applied". Null if `latest` says "applied". */
-  readonly firstFailure: { readonly version: number; readonly time: number } | null;
+  /** Null if `latest` says "applied". */
+  readonly firstFailure: FirstFailure | null;
+}
+
+/** The first claim of a failure since the last claim that said "applied". */
+export interface FirstFailure {
+  readonly version: number;
+  readonly time: number;
+  /** The time of that last "applied". Without one, it equals `time`. */
+  readonly appliedAt: number;
 }
 
 /** The latest request of one client for one path. It is updated in place, so a repeated request allocates nothing. */

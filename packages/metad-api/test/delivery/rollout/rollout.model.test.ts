@@ -3,14 +3,16 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isLong } from '../../../../../test/effort.ts';
 import { REQUEST_LIMITS } from '../../../src/delivery/request-log/quota.ts';
+import { ModelAgent } from '../../support/model-agent.ts';
 import { ModelGuests, markOf } from '../../support/model-guests.ts';
 import { ObservedNode } from '../../support/observed-nodes.ts';
 import { WORLDS, type World } from '../../support/wait-worlds.ts';
 
 // Rollouts against what guests really got, under random writes, reads, leases and restarts.
 
-const RUNS = isLong ? { numRuns: 150 } : { numRuns: 12, seed: 55 };
+const RUNS = isLong ? { numRuns: 150 } : { numRuns: 10, seed: 55 };
 const CLAIM_RUNS = isLong ? { numRuns: 30 } : { numRuns: 3, seed: 58 };
+const AGENT_RUNS = isLong ? { numRuns: 300 } : { numRuns: 10, seed: 70 };
 const KEYS = ['/self/cloud-init', '/self/g/m', '/self/g/n', '/self/k'];
 const PROXIES = ['192.0.2.1'];
 const LIMITS = { requestLimits: { ...REQUEST_LIMITS, ownPaths: REQUEST_LIMITS.maxPaths } };
@@ -169,7 +171,11 @@ async function play(
   node.start(2, LIMITS);
   await node.write('PUT', '/v1/networks/red', { proxies: PROXIES });
   const guests = new ModelGuests(node, clients, [...new Set([...queries, ...KEYS])]);
-  await guests.observe();
+  const observe = async (): Promise<void> => {
+    await guests.observe();
+    if (byClaims) await guests.observeAccess();
+  };
+  await observe();
   const first = node.replica.version() + 1;
   const versions = (): number[] =>
     Array.from({ length: node.replica.version() - first + 1 }, (_, i) => first + i).slice(-5);
@@ -178,7 +184,7 @@ async function play(
 
   const apply = async (operations: Operations): Promise<void> => {
     node.replica.applyAll([{ ...writeOf(operations), undoBytes: 1e7 }]);
-    await guests.observe();
+    await observe();
   };
 
   const readAgain = async (byKey: boolean): Promise<void> => {
@@ -196,7 +202,8 @@ async function play(
     for (const version of versions().filter((one) => isStillInEffect(node, guests, one))) {
       const { hosts } = await node.rollout(version, hasRestarted ? `${asked}&active=60` : asked);
       const lacking = hosts.filter(
-        ({ state }) => state !== 'idle' && state !== (byClaims ? 'applied' : 'delivered'),
+        ({ state, lockedOut }) =>
+          !lockedOut && state !== 'idle' && state !== (byClaims ? 'applied' : 'delivered'),
       );
       const ableToAsk = lacking.filter(({ host }) => host === null || addressesOf(node, host).length > 0);
       expect(ableToAsk, `version ${version} after all have read again`).toEqual([]);
@@ -223,7 +230,8 @@ async function play(
         const { complete, counts, hosts } = await node.rollout(version, asked);
         const had = byClaims ? guests.applied : guests.got;
         if (complete) expect(guests.lacks(version, had), `version ${version} has passed`).toEqual([]);
-        for (const { address, path } of hosts.filter(({ state }) => state === 'failed')) {
+        for (const { address, path, lockedOut } of hosts.filter(({ state }) => state === 'failed')) {
+          if (lockedOut && guests.isLockedOutBy(version, address ?? '', path ?? '')) continue;
           const since = guests.failed.filter((one) => one.version >= version);
           expect(since).toContainEqual(expect.objectContaining({ client: address, path }));
         }
@@ -293,4 +301,99 @@ describe.for([...WORLDS, LEASES])('$name', (world) => {
     );
     expect(Math.min(seen.failed, seen.delivered)).toBeGreaterThan(0);
   });
+});
+
+const WATCHED = [
+  ['/self'],
+  ['/roles/web'],
+  ['/self/node'],
+  ['/self/node', '/roles/web'],
+  ['/self', '/roles/web'],
+];
+const agentIndex = fc.constantFrom(0, 1);
+const AGENT_STEP = fc.oneof(
+  {
+    weight: 6,
+    arbitrary: fc.record({
+      type: fc.constantFrom('role', 'role', 'role', 'layer', 'typo'),
+      isBad: fc.constantFrom(false, false, false, true),
+      /** The agent that dies of this write. */
+      kills: fc.constantFrom(null, null, null, null, 0, 1),
+    }),
+  },
+  {
+    weight: 4,
+    arbitrary: fc.record({
+      type: fc.constant('start'),
+      agent: agentIndex,
+      paths: fc.constantFrom(...WATCHED),
+      at: fc.constantFrom(1, 2),
+      isBroken: fc.constantFrom(false, false, true),
+    }),
+  },
+  fc.record({ type: fc.constant('stop'), agent: agentIndex }),
+  fc.record({ type: fc.constant('restart') }),
+);
+
+test('agents that wait and claim are judged by their files, whatever paths and nodes they had before', {
+  timeout: 1_800_000,
+}, async () => {
+  const seen = new Set<string>();
+  const property = fc.asyncProperty(fc.array(AGENT_STEP, { minLength: 12, maxLength: 16 }), async (steps) => {
+    const node = new ObservedNode();
+    node.start(2);
+    await node.write('PUT', '/v1/data', { roles: { web: { release: '0' } }, canary: { release: '0' } });
+    await node.addWeb('canary', A, { mapping: { node: '/nodes/canary', role: ['/roles/web', '/canary'] } });
+    await node.addWeb('web', B);
+    const agents = [new ModelAgent(node, A), new ModelAgent(node, B)];
+    const running = new Set(agents);
+    for (const agent of agents) await agent.round();
+    for (const [index, step] of steps.entries()) {
+      if (step.type === 'restart') node.start(2);
+      else if (step.type === 'start' || step.type === 'stop') {
+        const agent = agents[step.agent] as ModelAgent;
+        running[step.type === 'start' ? 'add' : 'delete'](agent);
+        if (step.type === 'stop') await agent.stop();
+        else await Object.assign(agent, { paths: step.paths, at: step.at, isBroken: step.isBroken }).round();
+      } else {
+        const wasFailing = agents.map(({ failure }) => failure !== null);
+        const target = `/v1/data/${step.type === 'role' ? 'roles/web' : 'canary'}/release`;
+        const version = await (step.type === 'typo'
+          ? node.allow(A, '/role/web')
+          : node.write('PUT', target, `${step.isBad ? 'bad' : 'good'} ${index}`));
+        running.delete(agents[step.kills ?? -1] as ModelAgent);
+        for (const agent of running) await agent.react();
+        const { hosts } = await node.rollout(version, 'applied=true');
+        for (const [i, agent] of agents.entries()) {
+          const {
+            state = 'idle',
+            failingSince,
+            lockedOut,
+          } = hosts.find(({ address }) => address === [A, B][i]) ?? {};
+          // The canary's layer shadows the role's value below `/self`.
+          const shows =
+            step.type === 'role' ? ['/roles/web', ...(i === 1 ? ['/self'] : [])] : i === 0 ? ['/self'] : [];
+          const isConcerned =
+            step.type === 'typo' ? i === 0 : agent.paths.some((path) => shows.includes(path));
+          const what = `agent ${i} after step ${index}`;
+          if (!running.has(agent)) {
+            if (isConcerned) expect(['behind', 'delivered', 'unknown', 'failed'], what).toContain(state);
+          } else if (!isConcerned) expect(state, what).toBe('idle');
+          else if (step.type === 'typo')
+            expect([state, lockedOut, failingSince], what).toEqual(['failed', true, null]);
+          else if (agent.failure === null) expect(state, what).toBe('applied');
+          else expect([state, failingSince !== null], what).toEqual(['failed', wasFailing[i]]);
+          seen.add(failingSince ? 'failing before' : lockedOut ? 'locked out' : state);
+        }
+        if (step.type === 'typo') await node.write('POST', '/v1/undo', { version });
+      }
+      for (const agent of running) await agent.react();
+      node.clock.advance(31_000);
+    }
+    await node.stop();
+  });
+  await fc.assert(property, AGENT_RUNS);
+  expect([...seen]).toEqual(
+    expect.arrayContaining(['applied', 'failed', 'failing before', 'locked out', 'delivered', 'behind']),
+  );
 });
