@@ -162,6 +162,17 @@ func TestAResourceWritesTheTemplateOfAnother(t *testing.T) {
 	}
 }
 
+func TestAReloadWritesTheTemplateOfAnotherResource(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	g.resource("a", showX, reloadCmd("cp out/a templates/b"))
+	g.resource("b", "")
+	g.must(os.Remove("templates/b"))
+	g.must(g.once())
+	g.node.Set(selfAt(2, `{"x":"22"}`))
+	g.must(g.once())
+	g.expectFile("out/b", "22")
+}
+
 func TestAWrittenResourceFileIsPartOfTheVersion(t *testing.T) {
 	g := newGuest(t, twoPathsAt(1, "x"))
 	g.writer("a", "conf.d/made.toml", "[template]\ndest = 'out/made'\nkeys = ['/role/"+showX+"']", reloadCmd("cat out/made >> reloads"))

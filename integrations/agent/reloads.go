@@ -178,6 +178,12 @@ func (a *Agent) endReload(ended endedReload) {
 		for _, dest := range ended.dests {
 			a.clearReload(dest)
 		}
+		// With confd, a later resource would see a template that this command has written.
+		for _, t := range a.targets {
+			if t.template != fingerprintOf(t.Src) {
+				t.isDue, a.promise = true, nil
+			}
+		}
 	}
 	a.finish(&r.task, failedAt(client.Reload, ended.err))
 	a.notePromised(r)

@@ -35,6 +35,8 @@ type target struct {
 	reload *reload
 	// The destination, when it was last known to be no newer than the states.
 	seen fingerprint
+	// The template, at the last render.
+	template fingerprint
 	// Since the last news.
 	replacements int
 }
@@ -90,6 +92,7 @@ func (t *target) plan() (*change, *failure) {
 	if err != nil {
 		return nil, &failure{client.Install, err}
 	}
+	t.template = fingerprintOf(t.Src)
 	content, renderErr := contentOf(t.Resource, values)
 	c := &change{old: old, wanted: t.fileWith(content, old)}
 	lockOut := t.lockOut()

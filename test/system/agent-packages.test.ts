@@ -113,6 +113,21 @@ describe("the agent's service", skipFor(missingGo), () => {
     await expectToFollow('db');
   });
 
+  test('reads a new resource at a reload, whose command restarts the service once', async () => {
+    const before = await pid();
+    await inGuest(`
+      printf '%s\\n' '[template]' 'keys = ["/self/node/role"]' 'dest = "/run/role"' \\
+        'reload_cmd = "systemctl restart metad-agent && echo restarted >> /run/restarts"' \\
+        > /etc/confd/conf.d/restart.toml
+      systemctl reload metad-agent
+    `);
+    await waitUntil(() => inGuest('test -s /run/restarts'), 'the restart');
+    await inGuest('metad-agent --node http://127.0.0.1 --once');
+    expect(await inGuest('cat /run/restarts')).toBe('restarted\n');
+    expect([0, before]).not.toContain(await pid());
+    await inGuest('rm /etc/confd/conf.d/restart.toml');
+  });
+
   test('takes a new release at an upgrade, and the daemon of a reload survives that', async () => {
     const before = await pid();
     await inGuest(`

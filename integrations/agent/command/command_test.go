@@ -1,6 +1,8 @@
 package command
 
 import (
+	"context"
+	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -15,10 +17,48 @@ func TestTheTimeLimitKillsTheProcessGroup(t *testing.T) {
 		t.Fatal(err)
 	}
 	child := strings.TrimPrefix(err.Error(), "killed after 1s: ")
-	fakenode.Until(t, "the end of the child", func() bool {
-		stat, err := os.ReadFile("/proc/" + child + "/stat")
-		return err != nil || strings.Contains(string(stat), ") Z ")
-	})
+	fakenode.Until(t, "the end of the child", func() bool { return hasEnded(child) })
+}
+
+func hasEnded(pid string) bool {
+	stat, err := os.ReadFile("/proc/" + pid + "/stat")
+	return err != nil || strings.Contains(string(stat), ") Z ")
+}
+
+func stopped() context.Context {
+	ctx, stop := context.WithCancel(context.Background())
+	stop()
+	return ctx
+}
+
+func TestAStopWaitsForTheCommand(t *testing.T) {
+	for _, wait := range []time.Duration{0, time.Minute} {
+		err := Command{Line: "sleep 0.05; exit 3", Limit: time.Hour, StopWait: wait}.Run(stopped())
+		if err == nil || err.Error() != "exit status 3" {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestACommandThatIsLeftRunningKeepsItsTimeLimit(t *testing.T) {
+	t.Chdir(t.TempDir())
+	var pid []byte
+	// On a busy machine, the limit may come before the command has begun.
+	for limit := time.Second; len(pid) == 0; limit *= 2 {
+		err := Command{Line: "sleep 600 & echo $! > pid; wait", Limit: limit, StopWait: time.Minute}.Run(stopped())
+		if !errors.Is(err, ErrLeftRunning) && !errors.Is(err, ErrTimeLimit) {
+			t.Fatal(err)
+		}
+		pid, _ = os.ReadFile("pid")
+	}
+	fakenode.Until(t, "the end of the command", func() bool { return hasEnded(strings.TrimSpace(string(pid))) })
+}
+
+func TestTheCommandIsAnOrdinaryScript(t *testing.T) {
+	const line = "# a comment\ntest $# = 0 && test -z \"$(cat)\" && ! test -e /dev/fd/3 && ! test -e /dev/fd/4 && exec true"
+	if err := (Command{Line: line, Limit: time.Minute, Markers: []string{t.TempDir() + "/marker"}}).Run(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func TestADaemonOutlivesItsCommand(t *testing.T) {

@@ -115,7 +115,8 @@ func (r Resource) check() error {
 // mayGetTemplateFrom tells whether the other resource writes the template, or names it in its reload. The template may
 // then be missing or wrong until that resource has run.
 func (r Resource) mayGetTemplateFrom(other Resource) bool {
-	return other.RealDest == r.RealSrc || (other.Name != r.Name && strings.Contains(other.ReloadCmd, "templates/"+filepath.Base(r.Src)))
+	withFolder := filepath.Base(filepath.Dir(r.Src)) + "/" + filepath.Base(r.Src)
+	return other.RealDest == r.RealSrc || (other.Name != r.Name && strings.Contains(other.ReloadCmd, withFolder))
 }
 
 func (r Resource) checkTemplate() error {
