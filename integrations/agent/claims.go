@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"metad/integrations/client"
@@ -52,6 +53,16 @@ func (a *Agent) notePromised(ended *reload) {
 	} else if len(p.reloads) == 0 {
 		a.claims, a.promise = p.claims, nil
 	}
+}
+
+// claimsToHold returns the claims for long polls. A node that has restarted takes an open poll with a claim to mean that it
+// sees all paths again. So while a path can't be read, the others don't say "applied".
+func (a *Agent) claimsToHold() claims {
+	held := maps.Clone(a.claims)
+	if slices.ContainsFunc(a.sources, func(s *source) bool { return s.problem != "" }) {
+		maps.DeleteFunc(held, func(_ *source, claim client.Claim) bool { return claim.Failed == "" })
+	}
+	return held
 }
 
 // report sends the claims when no long poll will carry them.

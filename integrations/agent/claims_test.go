@@ -2,6 +2,8 @@ package agent
 
 import (
 	"fmt"
+	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -59,4 +61,28 @@ func TestAChangeIsNotClaimedWhileAnotherPathIsBehind(t *testing.T) {
 	if claim := a.claims[self]; claim != (client.Claim{Version: 2}) {
 		t.Fatalf("claims %v", claim)
 	}
+}
+
+func TestNoLongPollSaysAppliedWhileAnotherPathCannotBeRead(t *testing.T) {
+	g := newGuest(t, twoPathsAt(1, "old"))
+	g.resource("a", showX)
+	g.resourceAt("/role", "b", showX)
+	g.watch()
+	g.untilClaim("/role applied 1")
+	inner := fakenode.Start(t, twoPathsAt(1, "old"))
+	g.node.Set(fakenode.State{Handler: func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/role" {
+			http.Error(w, "starting", http.StatusServiceUnavailable)
+		} else {
+			inner.ServeHTTP(w, r)
+		}
+	}})
+	fakenode.Until(t, "a long poll without a claim", func() bool {
+		return slices.ContainsFunc(inner.Requests(), func(target *url.URL) bool {
+			return target.Query().Has("wait") && !target.Query().Has("applied")
+		})
+	})
+	before := len(g.node.Claims())
+	g.node.Set(twoPathsAt(1, "old"))
+	fakenode.Until(t, "the claim to come back", func() bool { return slices.Contains(g.node.Claims()[before:], "/self applied 1") })
 }

@@ -148,7 +148,7 @@ func (a *Agent) poll(ctx context.Context, until time.Time) {
 		return
 	}
 	// An event may replace the claims, so the long polls get theirs now.
-	claims, behind, isSettled := a.claims, a.behind(), a.isSettled()
+	claims, behind, isSettled := a.claimsToHold(), a.behind(), a.isSettled()
 	pause := time.Until(a.nextTurn().Add(quickReload - a.timing.slowReload))
 	polls, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})

@@ -39,14 +39,16 @@ func findSource(sources []*source, path string) *source {
 }
 
 // wait returns with news, at the given time, or when the context ends. With anyAnswer, it also returns without news.
+// It returns when a problem begins or ends too, because that decides what the other paths may claim.
 func (s *source) wait(ctx context.Context, claim client.Claim, until time.Time, anyAnswer bool) {
 	for {
 		state, err := s.watch.Next(ctx, claim, time.Until(until))
 		if err != nil && ctx.Err() != nil {
 			return
 		}
+		hadProblem := s.problem != ""
 		s.accept(state, err)
-		if s.hasNews() || !time.Now().Before(until) || (err == nil && (anyAnswer || s.agent.hasHadVisit())) {
+		if s.hasNews() || hadProblem != (err != nil) || !time.Now().Before(until) || (err == nil && (anyAnswer || s.agent.hasHadVisit())) {
 			return
 		}
 		if err == nil {
