@@ -11,7 +11,7 @@ import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { ClientRecord, Denial, PathEntry } from './client-record.ts';
 import { KnownProxies } from './known-proxies.ts';
 import { findDenial, isBootFile } from './reasons.ts';
-import { type GuestStatus, NEVER, Refusal } from './refusal.ts';
+import { type GuestStatus, NEVER, RECENT_MS, Refusal } from './refusal.ts';
 import type { RequestLog } from './request-log.ts';
 
 /**
@@ -164,19 +164,22 @@ export class GuestStatusTracker {
     if (denial === 'everything') return 'noAccess';
     if (denial === 'mapping') {
       // Boot files make up for no mapping. Other data may, if the guest has a mapping that it does not need.
-      const usesOtherData = this.#stillRead(record, entry).some(({ path }) => !isSourcePath(path));
+      const usesOtherData = this.#stillRead(record, entry, OTHER_PATH_MS).some(
+        ({ path }) => !isSourcePath(path),
+      );
       return usesOtherData && !hasEnvelope ? null : 'noAccess';
     }
     if (!isMissing && status !== HELD) return 'served';
-    const isLost = wasServed && this.#stillRead(record, entry).length === 0;
-    if (denial === 'path') return isLost ? 'noAccess' : null;
-    if (isLost) return 'noBootFiles';
+    const isLost = (withinMs: number) => wasServed && this.#stillRead(record, entry, withinMs).length === 0;
+    if (denial === 'path') return isLost(OTHER_PATH_MS) ? 'noAccess' : null;
+    // Operators remove boot files after the first boot. A guest that is served other data then only probes for them.
+    if (isLost(RECENT_MS)) return 'noBootFiles';
     return isBootFile(entry.path) ? 'emptyBoot' : null;
   }
 
   /** Returns the other paths at which the guest has lately been served, and that it may still read. */
-  #stillRead(record: ClientRecord, entry: PathEntry): PathEntry[] {
-    const since = this.#log.now() - OTHER_PATH_MS;
+  #stillRead(record: ClientRecord, entry: PathEntry, withinMs: number): PathEntry[] {
+    const since = this.#log.now() - withinMs;
     return record.entries().filter((other) => {
       if (other === entry || !other.wasServed || (other.time < since && other.open === null)) return false;
       const denial = this.#findDenial(record, other, false);

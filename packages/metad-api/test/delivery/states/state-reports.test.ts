@@ -149,6 +149,14 @@ describe('a network is locked out', () => {
     },
   );
 
+  test('while its agents wait outside a mapping that they may not read', async () => {
+    const node = await Fleet.served(inRed);
+    await node.editHosts({ rules: [SHARED] });
+    for (const host of HOSTS) await node.hold('/shared?envelope=true&wait=true&timeout=3000', inRed(host));
+    node.clock.advance(20 * 60_000);
+    expect(await node.summary()).toBe('red!: 0 served, 5 noAccess');
+  });
+
   test('although its hosts were never served', async () => {
     const node = await Fleet.served(inRed);
     for (const host of HOSTS) await node.write('DELETE', `/v1/hosts/web-${host}`);
@@ -347,6 +355,16 @@ describe('a boot', () => {
       }
     },
   );
+
+  test('is only a probe while the guest is served other data, also after its boot files were removed', async () => {
+    const path = '/latest/meta-data/instance-id';
+    const node = await silentFleet(FILES);
+    for (const one of [path, PATH]) expect(await node.askAll(inRed, { path: one })).toEqual([200]);
+    await node.editHosts({ cloudInit: {} });
+    node.clock.advance(5 * 60_000);
+    for (const at of [2, 3]) expect(await node.askAll(inRed, { path, at })).toEqual([404]);
+    expect(await node.summary()).toBe('red: 5 served');
+  });
 
   test('is not what a cloud SDK does when it looks for credentials', async () => {
     const node = await silentFleet();
