@@ -288,9 +288,15 @@ function createApps(
 ): MetadApps {
   const metrics = new HttpMetrics();
   const mistakes = new ClientMistakes(logger);
+  // A count outlasts its scrape, so a stop may close the state under it.
+  const onCountError = (error: unknown): void => {
+    if (!replica.status().isStopping) onError(error);
+  };
   // An invited learner (an untrusted read replica) serves its metrics without a token, so they must name no network.
   const guests =
-    config.start.type === 'invited' ? null : new GuestMetrics(() => apps.observations.countGuests(), onError);
+    config.start.type === 'invited'
+      ? null
+      : new GuestMetrics(() => apps.observations.countGuests(), onCountError);
   const apps: MetadApps = createMetadApps({
     replica,
     signer,
