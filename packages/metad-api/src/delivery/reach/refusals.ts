@@ -1,13 +1,13 @@
-import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store';
+import { isAtOrBelow, ROOT } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { isSameGrant, NO_GRANT, narrowest } from '@metad/kv-store/internal/host-model';
 import { isSourcePath } from '../../view/cloud-init.ts';
-import { guestAccessOf } from '../../view/guest-access.ts';
 import { belowSelf, findMapped, SELF } from '../../view/mapping.ts';
 import { sourcesOf } from '../../view/scope.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { profileOfGrant } from '../readers/candidates.ts';
 import { NEUTRON } from '../request-log/client-record.ts';
+import { findDenial } from '../request-log/reasons.ts';
 import type { Guest } from '../scan/admission.ts';
 import type { AccessState, BeforeAndAfter, GrantSource } from './access-state.ts';
 
@@ -124,19 +124,18 @@ function explainHiddenPath(
   const profile = profileOfGrant(grant, origin);
   const { access, mapping } = profile;
   if (access === null) return 'the host has neither a mapping nor rules';
+  // The request log will judge the real request in the same way. A guest that claims versions is taken for an agent,
+  // which reads with an envelope.
+  const denial = findDenial(profile, path, claims !== null);
+  if (denial === null || denial === 'seed') return null;
+  if (denial === 'boot') return 'the host has no boot files';
   // The root and the groups of mapping keys below `/self` are answered even if they are empty.
   const isAlwaysAnswered =
     path === ROOT || (isAtOrBelow(path, SELF) && findMapped(mapping, belowSelf(path)).type === 'group');
-  // An agent, which claims versions, stops following all its paths when its envelope says `forbidden`.
-  if ((isAlwaysAnswered || claims !== null) && guestAccessOf(profile, path) === 'forbidden')
+  if ((isAlwaysAnswered || claims !== null) && denial !== 'path')
     return mapping === null ? 'no rule allows the path' : 'the rules allow nothing of the mapping';
   if (isAlwaysAnswered) return null;
-  const sources = sourcesOf(profile, path).flatMap(({ targets, below }) =>
-    targets.map((target) => joinPath(target, below)),
-  );
-  if (sources.length === 0) return 'the mapping has no such key';
-  if (sources.some((source) => access.searchPaths(source).length > 0)) return null;
-  if (isSourcePath(path)) return 'the host has no boot files';
+  if (sourcesOf(profile, path).length === 0) return 'the mapping has no such key';
   return profile.hasRules ? 'no rule allows the path' : 'no target of the mapping contains the path';
 }
 
