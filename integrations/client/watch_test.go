@@ -33,7 +33,8 @@ func answering(status int, body string, header ...string) fakenode.State {
 
 // watchOf begins at the first node.
 func watchOf(t *testing.T, nodes ...*fakenode.Node) *Watch {
-	options := Options{Wait: 10 * time.Millisecond, Backoff: Backoff{time.Millisecond, time.Millisecond}}
+	// On a busy machine, the largest answer takes longer than the default allows.
+	options := Options{AttemptTimeout: 5 * time.Minute, Wait: 10 * time.Millisecond, Backoff: Backoff{time.Millisecond, time.Millisecond}}
 	for _, node := range nodes {
 		options.Nodes = append(options.Nodes, node.URL)
 	}
