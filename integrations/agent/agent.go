@@ -28,9 +28,10 @@ type Agent struct {
 	hangups <-chan os.Signal
 	timing  timing
 
-	dueReloads, stoppedReloads, staged *state.Markers
-	registration                       *state.Registration
-	locks                              locks
+	dueReloads, staged *state.Markers
+	stops              state.Stops
+	registration       *state.Registration
+	locks              locks
 
 	folder config.Folder
 	// Reads conf.d again.
@@ -48,6 +49,8 @@ type Agent struct {
 	isWaitingForTurn bool
 	// Counts the replaced files and the successful reloads. Each may help a task that has failed before it.
 	progress int
+	// In a row. The pause before the next one grows with them.
+	retries int
 	// Whether the staged copies of earlier runs are gone.
 	isTidy bool
 	// The last outcome. It stays while the next version is being applied.
@@ -68,17 +71,17 @@ type timing struct {
 // New reads and checks all resources. It changes no file, and sends no request.
 func New(settings config.Settings, nodes *client.Client, log *slog.Logger, out io.Writer) (*Agent, error) {
 	a := &Agent{
-		settings:       settings,
-		client:         nodes,
-		log:            log,
-		out:            out,
-		timing:         timing{client.Backoff{First: time.Second, Max: time.Minute}, 3 * time.Second, 5 * time.Second},
-		dueReloads:     state.DueReloads(settings.StateDir),
-		stoppedReloads: state.StoppedReloads(settings.StateDir),
-		staged:         state.Staged(settings.StateDir),
-		registration:   state.NewRegistration(settings.StateDir),
-		locks:          locks{Locks: state.NewLocks(settings.StateDir), log: log, isOff: settings.DryRun},
-		ended:          make(chan endedReload),
+		settings:     settings,
+		client:       nodes,
+		log:          log,
+		out:          out,
+		timing:       timing{client.Backoff{First: time.Second, Max: time.Minute}, 3 * time.Second, 5 * time.Second},
+		dueReloads:   state.DueReloads(settings.StateDir),
+		stops:        state.Stops{Folder: settings.StateDir},
+		staged:       state.Staged(settings.StateDir),
+		registration: state.NewRegistration(settings.StateDir),
+		locks:        locks{Locks: state.NewLocks(settings.StateDir), log: log, isOff: settings.DryRun},
+		ended:        make(chan endedReload),
 	}
 	folder, err := config.LoadFolder(settings)
 	if err != nil {

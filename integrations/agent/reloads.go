@@ -23,6 +23,8 @@ type reload struct {
 	lock       *os.File
 	// Zero unless the command runs.
 	startedAt time.Time
+	// Whether this run has started the command, or has put it off.
+	hasHadTurn bool
 }
 
 type endedReload struct {
@@ -31,6 +33,8 @@ type endedReload struct {
 	dests []string
 	// Whether the command is probably one that restarts the agent.
 	mayRestart bool
+	// Whether the agent was stopping when the command ended.
+	hasMetStop bool
 	err        error
 }
 
@@ -149,18 +153,29 @@ func (a *Agent) start(ctx context.Context, r *reload) {
 		a.finish(&r.task, nil)
 		return
 	}
+	if a.maybePutOff(r, ended.dests[0]) {
+		return
+	}
+	run.Markers = append(run.Markers, a.stops.File(ended.dests[0]))
 	if ended.mayRestart {
 		run.StopWait /= 5
 	}
 	r.startedAt, r.isDue = time.Now(), false
 	go func() {
 		ended.err = run.Run(ctx)
+		ended.hasMetStop = ctx.Err() != nil
 		a.ended <- ended
 	}()
 }
 
 func (a *Agent) endReload(ended endedReload) {
 	r, about := ended.reload, []any{"dest", ended.dests[0], "files", len(ended.dests)}
+	if errors.Is(ended.err, command.ErrStopped) && a.hasCausedStop(ended) {
+		ended.err = nil
+	}
+	if ended.err != nil && ended.hasMetStop {
+		a.stops.Add(ended.dests[0])
+	}
 	if errors.Is(ended.err, command.ErrLeftRunning) {
 		a.log.Info("the reload goes on without the agent", about...)
 		// The command keeps the lock, so the next run waits for its outcome.
@@ -169,9 +184,6 @@ func (a *Agent) endReload(ended endedReload) {
 		return
 	}
 	defer r.release()
-	if errors.Is(ended.err, command.ErrStopped) && a.hasCausedStop(ended) {
-		ended.err = nil
-	}
 	if ended.err == nil {
 		a.progress++
 		a.log.Info("reloaded", about...)
@@ -195,30 +207,9 @@ func (a *Agent) endReload(ended endedReload) {
 	}
 }
 
-// hasCausedStop judges a command that was stopped together with the agent, as by a service manager that signals all
-// processes of a service. An innocent one must stay due, but one that restarts the agent would then do so for ever.
-func (a *Agent) hasCausedStop(ended endedReload) bool {
-	if ended.mayRestart || a.stoppedReloads.Has(ended.dests[0]) {
-		return true
-	}
-	_ = a.stoppedReloads.Add(ended.dests[0])
-	return false
-}
-
 func (a *Agent) clearReload(dest string) {
-	_ = a.stoppedReloads.Remove(dest)
+	a.stops.Clear(dest)
 	if err := a.dueReloads.Remove(dest); err != nil {
 		a.log.Warn("a restart may repeat this reload", "dest", dest, "error", err)
-	}
-}
-
-// leaveReloads waits for the running reloads, and leaves the queued ones to the next run.
-func (a *Agent) leaveReloads() {
-	for slices.ContainsFunc(a.reloads, (*reload).isRunning) {
-		a.endReload(<-a.ended)
-	}
-	for _, r := range a.reloads {
-		r.isDue = r.isDue || r.isQueued()
-		r.release()
 	}
 }

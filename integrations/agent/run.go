@@ -93,7 +93,7 @@ func (a *Agent) settleOnce(ctx context.Context, isNested bool) {
 
 func (a *Agent) runAtIntervals(ctx context.Context) {
 	interval := time.Duration(a.settings.IntervalSeconds) * time.Second
-	for failures := 0; ctx.Err() == nil; {
+	for ctx.Err() == nil {
 		a.read(ctx, a.sources)
 		// A reload that hangs does not hold up the next round.
 		next := time.Now().Add(max(interval, time.Second))
@@ -105,10 +105,10 @@ func (a *Agent) runAtIntervals(ctx context.Context) {
 			pause := interval
 			hasProblem := slices.ContainsFunc(a.sources, func(s *source) bool { return s.problem != "" })
 			if hasProblem || slices.ContainsFunc(a.tasks(), func(t *task) bool { return t.failure != nil }) {
-				failures++
-				pause = min(pause, a.timing.backoff.After(failures))
+				a.retries++
+				pause = min(pause, a.timing.backoff.After(a.retries))
 			} else {
-				failures = 0
+				a.retries = 0
 			}
 			a.waitUntil(ctx, time.Now().Add(pause))
 		}
@@ -120,22 +120,25 @@ func (a *Agent) runAtIntervals(ctx context.Context) {
 // follow applies each change until the context ends.
 func (a *Agent) follow(ctx context.Context) {
 	a.read(ctx, a.sources)
-	retries, retryAt := 0, time.Time{}
+	var retryAt time.Time
 	for a.apply(ctx); ctx.Err() == nil; a.apply(ctx) {
 		if slices.ContainsFunc(a.tasks(), (*task).needsRetry) {
-			retryAt = cmp.Or(retryAt, time.Now().Add(a.timing.backoff.After(retries+1)))
-		} else if retryAt = (time.Time{}); a.isSettled() {
-			retries = 0
+			retryAt = cmp.Or(retryAt, time.Now().Add(a.timing.backoff.After(a.retries+1)))
+		} else {
+			retryAt = time.Time{}
+			if a.isSettled() {
+				a.retries = 0
+			}
 		}
 		a.poll(ctx, cmp.Or(retryAt, time.Now().Add(time.Hour)))
 		if a.takeNews() {
-			retries = 0
+			a.retries = 0
 			if soon := time.Now().Add(a.timing.backoff.After(1)); soon.Before(retryAt) {
 				retryAt = soon
 			}
 		}
 		if !retryAt.IsZero() && !time.Now().Before(retryAt) {
-			retries, retryAt = retries+1, time.Time{}
+			a.retries, retryAt = a.retries+1, time.Time{}
 			a.retry()
 		}
 	}

@@ -182,6 +182,7 @@ func (t *target) install(staged string, c *change) error {
 		}
 		return err
 	}
+	a.stops.Clear(t.Dest)
 	a.progress++
 	t.replacements++
 	a.log.Info("the file has been updated", "dest", t.Dest, "version", t.version())

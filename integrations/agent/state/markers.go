@@ -27,11 +27,6 @@ func DueReloads(folder string) *Markers {
 	return &Markers{folder, "reload-", true, map[string]bool{}}
 }
 
-// StoppedReloads has the destinations whose last reload was ended by the same signal as the agent.
-func StoppedReloads(folder string) *Markers {
-	return &Markers{folder, "stopped-", false, map[string]bool{}}
-}
-
 // Staged has the destinations that may have a staged copy beside them.
 func Staged(folder string) *Markers {
 	return &Markers{folder, "staged-", false, map[string]bool{}}
@@ -88,7 +83,11 @@ func (m *Markers) Saved() (dests []string) {
 
 // File returns the name of the destination's marker.
 func (m *Markers) File(dest string) string {
-	return filepath.Join(m.folder, fmt.Sprintf("%s%x", m.prefix, sha256.Sum256([]byte(dest))))
+	return fileOf(m.folder, m.prefix, dest)
+}
+
+func fileOf(folder, prefix, dest string) string {
+	return filepath.Join(folder, fmt.Sprintf("%s%x", prefix, sha256.Sum256([]byte(dest))))
 }
 
 func write(name, content string) error {

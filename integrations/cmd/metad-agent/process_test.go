@@ -165,6 +165,28 @@ func TestAReloadThatIsStoppedWithTheAgentRunsOnceMore(t *testing.T) {
 	m.expect("reloads", "\n\n")
 }
 
+func TestAReloadThatRestartsTheAgentAndFailsIsClaimed(t *testing.T) {
+	m := newMachine(t)
+	m.keep("a", "", "test -e closed || exit 0; echo >> attempts; kill $PPID; sleep 0.1; false")
+	// The loop restarts the agent, and ends it once the failure is claimed.
+	for hasClaimed := false; !hasClaimed; {
+		agent := m.agent("-watch")
+		fakenode.Until(t, "the claim, or the end of the agent", func() bool {
+			hasClaimed = slices.Contains(m.node.Claims(), "/self reload 1")
+			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", agent.Process.Pid))
+			return hasClaimed || strings.Contains(string(status), ") Z ")
+		})
+		_ = agent.Process.Kill()
+		_ = agent.Wait()
+		if strings.Count(m.read("attempts"), "\n") > 10 {
+			t.Fatal("the agent restarts for ever")
+		}
+	}
+	m.open()
+	m.must(m.agent("-once").Wait())
+	m.untilClaim("applied 1")
+}
+
 func TestAReloadThatACrashCutsOffIsStillDue(t *testing.T) {
 	for name, crash := range map[string]string{
 		"of the machine": "kill -9 $PPID 0",

@@ -1,0 +1,33 @@
+package state
+
+import (
+	"os"
+	"strconv"
+)
+
+// Stops counts, for each destination, the attempts at its reload during which the agent was stopped.
+type Stops struct {
+	Folder string
+}
+
+// Count is 0 if the folder fails. No reload is due after a restart then.
+func (s Stops) Count(dest string) int {
+	content, _ := os.ReadFile(s.File(dest))
+	count, _ := strconv.Atoi(string(content))
+	return count
+}
+
+// Add counts one more attempt.
+func (s Stops) Add(dest string) {
+	_ = write(s.File(dest), strconv.Itoa(s.Count(dest)+1))
+}
+
+// Clear forgets the attempts.
+func (s Stops) Clear(dest string) {
+	_ = os.Remove(s.File(dest))
+}
+
+// File returns the name of the destination's counter.
+func (s Stops) File(dest string) string {
+	return fileOf(s.Folder, "stops-", dest)
+}
