@@ -69,6 +69,11 @@ test("the manual's pipeline, after a restart of every node", {
     expect(output).toMatch(/: 1 applied, .*\n.*: 2 applied, /);
   }
 
+  // The path that an agent has given up must not hold back the last run.
+  await guests[1]?.kill();
+  guests[1]?.keep('release', { prefix: '/roles/web', keys: ['/release'] });
+  await guests[1]?.start('--watch');
+
   expect(await run('not-for-web-2')).toMatchObject({
     code: 1,
     output: expect.stringContaining('has failed on web-2 at the step check'),

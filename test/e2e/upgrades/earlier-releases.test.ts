@@ -10,11 +10,11 @@ import { agreedState, Cluster } from '../../harness/cluster.ts';
 import { json, send, versionOf } from '../../harness/http.ts';
 import { metadctl, metadctlFailure, metadctlOk } from '../../harness/metadctl.ts';
 import { type Description, strictAnswerOf } from '../../harness/openapi.ts';
-import { METAD } from '../../harness/script-process.ts';
+import { METAD, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
 import { LONG_RUN, skipFor } from '../../skips.ts';
-import { buildRelease, RELEASES, type Release, whyNoReleases } from './earlier-releases.ts';
+import { buildMetadctl, buildRelease, RELEASES, type Release, whyNoReleases } from './earlier-releases.ts';
 
 // Clusters of earlier releases are upgraded under load, one node at a time, and go back on the way.
 
@@ -142,6 +142,24 @@ async function followRollouts(release: Release): Promise<void> {
     expect(await countsAt(id, missed)).toMatchObject({ delivered: 0, behind: 2, unknown: 0 });
     expect(await guestsAt(id)).toMatchObject({ networks: [{ served: 2, refused: 0 }], silent: [] });
   }
+  // The guest of the new node was failing before. The old node must read that node's page all the same.
+  const fail = (at: number) =>
+    Promise.all(
+      hosts.map((address, i) =>
+        cluster.metadata(i + 1, `/self?min_version=${at}&failed=${at}&step=check`, address),
+      ),
+    );
+  await fail(await change('84'));
+  const last = await change('85');
+  await fail(last);
+  const gate = (id: number) => ['rollout', `${last}`, '--applied', '--wait', ...cluster.endpoints(id)];
+  expect((await metadctl(...gate(1))).output).toContain('2 failed (1 failing before), 0 delivered');
+  expect((await metadctl(...gate(2))).output).toContain('2 failed, 0 delivered');
+  const older = new ScriptProcess(buildMetadctl(release), gate(1));
+  expect([(await older.exited).code, older.log]).toEqual([
+    1,
+    expect.stringContaining('failed on web-1 at the step check'),
+  ]);
 }
 
 /** Node 1 is new, and node 2 is old. Both give backups, which the cluster records only from level 5 on. */

@@ -23,7 +23,7 @@ export function adviceOn(rollout: JudgedRollout, flags: GateFlags): string[] {
   if (counts.unknown > 0) lines.push(...unreachable.map((node) => adviceOnUnreachable(node, flags)));
   if (counts.unknown > 0 && unreachable.length === 0)
     lines.push(
-      'A host that never asks stays unknown. --active TIME counts only recent requests and restarts.',
+      'A host that never asks stays unknown. --active TIME counts only recent requests and restarts, but a stuck host then passes as idle.',
     );
   if (exact) return lines;
   return [
@@ -72,7 +72,8 @@ function adviceOnClaims({ outcome, counts, minApplied = 0 }: JudgedRollout, flag
 export function warningsOn(rollout: JudgedRollout, flags: GateFlags): string[] {
   const { outcome, version, counts, failingBefore } = rollout;
   const warnings: string[] = [];
-  if (outcome === 'passed' && counts.applied === 0)
+  const exitsWithZero = outcome === 'passed' || !(flags.wait || flags.min_applied);
+  if (exitsWithZero && counts.applied === 0)
     warnings.push(`no host has applied version ${version}; --min_applied 1 makes that a failure`);
   if (flags.ignore_failing && failingBefore)
     warnings.push(
