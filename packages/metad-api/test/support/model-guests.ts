@@ -104,6 +104,8 @@ export class ModelGuests {
   isLockedOutBy(version: number, client: string, path: string): boolean {
     const at = isAtOrBelow(path, '/self') ? '/self' : '/';
     const [before, after] = [version - 1, version].map((one) => this.#access.get(`${one} ${client} ${at}`));
+    // Without a session token there is no envelope, so a lock-out can't be ruled out.
+    if (before === undefined || after === undefined) return true;
     return (before === 'own' || before === 'range') && after !== before && after !== 'own';
   }
 
@@ -112,7 +114,8 @@ export class ModelGuests {
     for (const client of this.#clients) {
       for (const path of ['/self', '/']) {
         const response = await askMetadata(this.#probe, `${path}?envelope=true`, sentBy(client));
-        const { access } = (await response.json()) as { access?: string };
+        const isRefused = response.status === 401;
+        const { access } = isRefused ? {} : ((await response.json()) as { access?: string });
         this.#access.set(`${this.#node.replica.version()} ${client} ${path}`, access);
       }
     }

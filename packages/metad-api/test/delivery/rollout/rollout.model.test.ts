@@ -349,6 +349,7 @@ test('agents that wait and claim are judged by their files, whatever paths and n
     const running = new Set(agents);
     for (const agent of agents) await agent.round();
     for (const [index, step] of steps.entries()) {
+      node.clock.advance(31_000);
       if (step.type === 'restart') node.start(2);
       else if (step.type === 'start' || step.type === 'stop') {
         const agent = agents[step.agent] as ModelAgent;
@@ -388,7 +389,6 @@ test('agents that wait and claim are judged by their files, whatever paths and n
         if (step.type === 'typo') await node.write('POST', '/v1/undo', { version });
       }
       for (const agent of running) await agent.react();
-      node.clock.advance(31_000);
     }
     await node.stop();
   });
