@@ -159,6 +159,7 @@ export class Operator {
   /**
    * Returns the machines that must fail a version, and the machines and ranges that may hold it back:
    * - A locked-out machine whose files happen to be right.
+   * - A machine whose address the version takes. It fails only if its long poll was open at that very moment.
    * - A host without an address, which keeps the state that it had.
    * - A range after a restart, because nobody knows which guests it has.
    */
@@ -169,7 +170,8 @@ export class Operator {
       const isRenderedAnew = !isDeepStrictEqual(before.rendered, after.rendered);
       const isConcerned = isRenderedAnew || !isDeepStrictEqual(before.hosts, after.hosts);
       const isWrong = !isDeepStrictEqual(after.expected, after.rendered);
-      if (after.isListed && isRenderedAnew && isWrong) failing.push(machine.name);
+      const isReleased = before.owner !== undefined && after.owner === undefined;
+      if (after.isListed && isRenderedAnew && isWrong && !isReleased) failing.push(machine.name);
       else if (after.isLockedOut && after.isListed && isConcerned) doubtful.push(machine.name);
       else if (after.hosts.some(({ addresses }) => addresses.length === 0)) doubtful.push(machine.name);
       const isGuestOfRange = machine === this.#tenant.machines.at(-1);
