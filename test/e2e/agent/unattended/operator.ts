@@ -171,7 +171,8 @@ export class Operator {
       const isConcerned = isRenderedAnew || !isDeepStrictEqual(before.hosts, after.hosts);
       const isWrong = !isDeepStrictEqual(after.expected, after.rendered);
       const isReleased = before.owner !== undefined && after.owner === undefined;
-      if (after.isListed && isRenderedAnew && isWrong && !isReleased) failing.push(machine.name);
+      if (isReleased) doubtful.push(machine.name);
+      else if (after.isListed && isRenderedAnew && isWrong) failing.push(machine.name);
       else if (after.isLockedOut && after.isListed && isConcerned) doubtful.push(machine.name);
       else if (after.hosts.some(({ addresses }) => addresses.length === 0)) doubtful.push(machine.name);
       const isGuestOfRange = machine === this.#tenant.machines.at(-1);

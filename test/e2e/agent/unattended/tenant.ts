@@ -40,7 +40,7 @@ export interface View {
   readonly isLockedOut: boolean;
   /** The version since which the machine has been locked out, or has not been. */
   readonly since: number;
-  /** Whether it has a host, or lies in the range. No rollout lists other machines. */
+  /** Whether it has a host, or lies in the range. Other machines concern no later version. */
   readonly isListed: boolean;
   /** The hosts that were made for it, and the id of the one that has its address. */
   readonly hosts: readonly ManagedHost[];
