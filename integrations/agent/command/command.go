@@ -24,10 +24,10 @@ const (
 
 // The runner waits for its guard, runs the command, and removes the markers after a success. It does so even if the
 // command has ended the agent. The command gets a subshell, in which $PPID is still the agent. Descriptor 3 leads to
-// the guard, and 4 is the lock. A daemon must inherit neither.
+// the guard, and 4 is the lock. A daemon must inherit neither. The command is no argument, or a `pkill -f` in it would match
+// its own shells.
 const runner = `read -r _ <&3 || exit
-(exec 3>&- 4>&-; eval "set --; $1") || exit
-shift
+(exec 3>&- 4>&-; eval "set --; unset METAD_COMMAND; $METAD_COMMAND") || exit
 [ $# = 0 ] || rm -f -- "$@" || true`
 
 // The guard shares the runner's process group, and sleeps until the agent has gone. Then it reads the output, and
@@ -114,8 +114,8 @@ func (c Command) start(output [2]int) (p processes, err error) {
 	if c.Lock != nil {
 		lock = int(c.Lock.Fd())
 	}
-	args := append([]string{shell, c.Line}, c.Markers...)
-	if p.runner, err = spawn(runner, args, 0, null, output[1], output[1], link[0], lock); err != nil {
+	args, variables := append([]string{shell}, c.Markers...), []string{"METAD_COMMAND=" + c.Line}
+	if p.runner, err = spawn(runner, args, variables, 0, null, output[1], output[1], link[0], lock); err != nil {
 		return p, err
 	}
 	fromAgent, toGuard, err := os.Pipe()
@@ -124,7 +124,7 @@ func (c Command) start(output [2]int) (p processes, err error) {
 	}
 	defer fromAgent.Close()
 	p.toGuard = toGuard
-	p.guard, err = spawn(guard, []string{shell, seconds(c.Limit)}, p.runner.pid, int(fromAgent.Fd()), null, null, link[1], output[0])
+	p.guard, err = spawn(guard, []string{shell, seconds(c.Limit)}, nil, p.runner.pid, int(fromAgent.Fd()), null, null, link[1], output[0])
 	if err != nil {
 		toGuard.Close()
 	}
@@ -184,7 +184,7 @@ func seconds(duration time.Duration) string {
 // discard gives the output of a daemon a reader that outlives the agent. Without one, the daemon would die of SIGPIPE.
 func discard(output int) {
 	_ = syscall.SetNonblock(output, false)
-	_, _ = spawn("exec cat", nil, 0, output, null, null)
+	_, _ = spawn("exec cat", nil, nil, 0, output, null, null)
 }
 
 // firstBytes keeps the start of an output, and drops the rest.

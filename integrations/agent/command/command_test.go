@@ -12,11 +12,15 @@ import (
 )
 
 func TestTheTimeLimitKillsTheProcessGroup(t *testing.T) {
-	err := (Command{Line: "sleep 600 & echo $!; wait", Limit: time.Second}).Run(t.Context())
-	if err == nil || !strings.HasPrefix(err.Error(), "killed after 1s: ") {
-		t.Fatal(err)
+	var child string
+	// On a busy machine, the limit may come before the command has begun.
+	for limit := 100 * time.Millisecond; child == ""; limit *= 2 {
+		err := Command{Line: "sleep 600 & echo $!; wait", Limit: limit}.Run(t.Context())
+		if !errors.Is(err, ErrTimeLimit) {
+			t.Fatal(err)
+		}
+		_, child, _ = strings.Cut(err.Error(), "killed after "+limit.String()+": ")
 	}
-	child := strings.TrimPrefix(err.Error(), "killed after 1s: ")
 	fakenode.Until(t, "the end of the child", func() bool { return hasEnded(child) })
 }
 
@@ -57,6 +61,13 @@ func TestACommandThatIsLeftRunningKeepsItsTimeLimit(t *testing.T) {
 func TestTheCommandIsAnOrdinaryScript(t *testing.T) {
 	const line = "# a comment\ntest $# = 0 && test -z \"$(cat)\" && ! test -e /dev/fd/3 && ! test -e /dev/fd/4 && exec true"
 	if err := (Command{Line: line, Limit: time.Minute, Markers: []string{t.TempDir() + "/marker"}}).Run(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAPatternInTheCommandMatchesNeitherItsShellNorItsEnvironment(t *testing.T) {
+	const line = `shell=$(cat /proc/$$/cmdline) && case "$shell $(env)" in *"my-"daemon*) exit 1; esac # my-daemon`
+	if err := (Command{Line: line, Limit: time.Minute}).Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 }

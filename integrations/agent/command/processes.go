@@ -79,14 +79,14 @@ func (c *child) kill() {
 }
 
 // spawn starts a script in a process group; 0 makes a new one. The script gets the descriptors as 0, 1, 2 and so on.
-func spawn(script string, args []string, group int, descriptors ...int) (*child, error) {
+func spawn(script string, args, variables []string, group int, descriptors ...int) (*child, error) {
 	StartReaper()
 	nothing, err := os.OpenFile(os.DevNull, os.O_RDWR, 0)
 	if err != nil {
 		return nil, err
 	}
 	defer nothing.Close()
-	attributes := syscall.ProcAttr{Env: os.Environ(), Sys: &syscall.SysProcAttr{Setpgid: true, Pgid: group}}
+	attributes := syscall.ProcAttr{Env: append(os.Environ(), variables...), Sys: &syscall.SysProcAttr{Setpgid: true, Pgid: group}}
 	for _, descriptor := range descriptors {
 		if descriptor == null {
 			descriptor = int(nothing.Fd())
