@@ -34,6 +34,8 @@ func main() {
 	defer stop()
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
+	// A log without a reader must not end the agent. Commands would inherit signal.Ignore.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	if os.Getpid() == 1 {
 		command.StartReaper()
 	}

@@ -235,6 +235,20 @@ func TestAHangupDuringACheckReadsTheResourcesAgain(t *testing.T) {
 	m.expect("a", "1")
 }
 
+func TestALogWithoutAReaderDoesNotEndTheAgent(t *testing.T) {
+	m := newMachine(t)
+	// Commands still get the signal.
+	m.keep("a", "", "sh -c 'kill -PIPE $$'; echo $? > code")
+	reader, writer, err := os.Pipe()
+	m.must(err)
+	defer writer.Close()
+	m.must(reader.Close())
+	agent := exec.Command("sh", "agent", "-once")
+	agent.Dir, agent.Stderr = m.folder, writer
+	m.must(agent.Run())
+	m.expect("code", "141\n")
+}
+
 func TestNoStagedCopyOutlivesTheNextStart(t *testing.T) {
 	m := newMachine(t)
 	m.keep("secret", "kill -9 $PPID", "")
