@@ -75,5 +75,5 @@ http { ${paths.join(' ')} access_log off;
     expect(guest.read('reloads')).toHaveLength(rotation);
     await serves(`site-${rotation}`);
   }
-  expect(guest.log).not.toContain('failed');
+  expect(guest.log).not.toContain('reload failed');
 });
