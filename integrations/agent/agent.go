@@ -32,6 +32,7 @@ type Agent struct {
 	stops              state.Stops
 	registration       *state.Registration
 	locks              locks
+	visits             state.Visits
 
 	folder config.Folder
 	// Reads conf.d again.
@@ -81,6 +82,7 @@ func New(settings config.Settings, nodes *client.Client, log *slog.Logger, out i
 		staged:       state.Staged(settings.StateDir),
 		registration: state.NewRegistration(settings.StateDir),
 		locks:        locks{Locks: state.NewLocks(settings.StateDir), log: log, isOff: settings.DryRun},
+		visits:       state.Visits{Locks: state.NewLocks(settings.StateDir)},
 		ended:        make(chan endedReload),
 	}
 	folder, err := config.LoadFolder(settings)
@@ -161,6 +163,9 @@ func (a *Agent) targetFor(resource config.Resource, known []*target) *target {
 	}
 	// An earlier promise does not cover this resource.
 	a.promise = nil
+	if i := slices.IndexFunc(a.targets, func(other *target) bool { return other.RealDest == t.RealDest }); i >= 0 {
+		a.log.Warn("two resources have the same dest, and overwrite each other", "dest", t.Dest, "first", a.targets[i].Name, "second", t.Name)
+	}
 	for _, name := range t.Ignored {
 		a.log.Warn("ignoring an unknown setting", "file", t.Name, "setting", name)
 	}

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"slices"
 
 	"metad/integrations/agent/state"
 )
@@ -50,7 +51,7 @@ func (a *Agent) updateFiles(ctx context.Context) {
 	}
 	defer state.Release(lock)
 	a.removeLeftovers()
-	a.exchangeVisits(lock)
+	a.renewVisited()
 	for isFresh := false; a.sweep(ctx, &isFresh); {
 	}
 	a.queueReloads()
@@ -99,6 +100,20 @@ func (a *Agent) markDependents(written *target) (isTemplate bool) {
 		}
 	}
 	return isTemplate
+}
+
+// markAffected makes the targets due whose render a successful reload has outdated. With confd, a later resource sees all
+// that an earlier reload has done, such as a new file, or a disk mounted over its destination.
+func (a *Agent) markAffected(r *reload) {
+	// Effects only travel forward, so that two reloads can't keep each other due.
+	earlier := a.reloads[:slices.Index(a.reloads, r)+1]
+	isLater := false
+	for _, t := range a.targets {
+		isLater = isLater || t.reload == r
+		if t.template != fingerprintOf(t.Src) || (isLater && !slices.Contains(earlier, t.reload) && t.isOutdated()) {
+			t.isDue, a.promise = true, nil
+		}
+	}
 }
 
 func realDests(targets []*target) (dests []string) {

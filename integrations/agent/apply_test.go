@@ -112,6 +112,20 @@ func TestAHangingReloadDelaysOnlyItsOwnFiles(t *testing.T) {
 	}
 }
 
+func TestAReloadThatIsAlwaysDueLetsTheOthersRun(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1","y":"1"}`))
+	g.resource("a", showX, reloadCmd(g.gate("a")+"; printf a >> reloads"))
+	g.resource("b", showY, reloadCmd("printf b >> reloads"))
+	g.resource("c", showX)
+	g.watch()
+	g.untilFile("a.reached", "")
+	g.node.Set(selfAt(2, `{"x":"2","y":"1"}`))
+	g.untilFile("out/c", "2")
+	g.open("a")
+	g.untilClaim("/self applied 2")
+	g.expectFile("reloads", "aba")
+}
+
 func TestAVersionIsClaimedWhileTheNextOneReloads(t *testing.T) {
 	g := newGuest(t, selfAt(1, `{"x":"1"}`))
 	g.timing.slowReload = 0
@@ -171,6 +185,31 @@ func TestAReloadWritesTheTemplateOfAnotherResource(t *testing.T) {
 	g.node.Set(selfAt(2, `{"x":"22"}`))
 	g.must(g.once())
 	g.expectFile("out/b", "22")
+}
+
+func TestLaterResourcesSeeWhatAReloadHasDone(t *testing.T) {
+	const showFlag = `{{fileExists "flag"}}`
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	g.resource("a", showFlag)
+	g.resource("b", showFlag, reloadCmd("touch flag; rm out/d; printf edited > out/b; printf b >> reloads"))
+	g.resource("c", showFlag, reloadCmd("cat out/c >> reloads"))
+	g.resource("d", showX)
+	g.must(g.once())
+	g.expectFile("reloads", "btrue")
+	g.expectFile("out/d", "1")
+	// As with confd, the earlier files and the reload's own wait for the next round.
+	g.expectFile("out/a", "false")
+	g.expectFile("out/b", "edited")
+}
+
+func TestReloadsThatEditTheirOwnFilesDoNotRepeatEachOther(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	for name, service := range map[string]string{"1a": "a", "2b": "b", "3a": "a", "4b": "b"} {
+		g.resource(name, showX, reloadCmd("echo | tee out/*"+service+"; printf "+service+" >> reloads; test -e ready || ! touch ready"))
+	}
+	g.must(g.once())
+	// The first attempt of a has failed.
+	g.expectFile("reloads", "aba")
 }
 
 func TestAWrittenResourceFileIsPartOfTheVersion(t *testing.T) {

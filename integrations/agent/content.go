@@ -67,7 +67,7 @@ func (s snapshot) at(key string) any {
 }
 
 // contentOf returns the bytes that the destination should have.
-func contentOf(r config.Resource, s snapshot) ([]byte, error) {
+func contentOf(r config.Resource, s snapshot, probes render.Probes) ([]byte, error) {
 	if r.Src == "" {
 		return encode(s.at(r.Keys[0]))
 	}
@@ -80,7 +80,7 @@ func contentOf(r config.Resource, s snapshot) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return render.Render(filepath.Base(r.Src), text, store)
+	return render.Render(filepath.Base(r.Src), text, store, probes)
 }
 
 func flatten(store render.Store, key string, value any) {

@@ -16,8 +16,6 @@ type locks struct {
 	// A dry run needs none.
 	isOff     bool
 	conflicts []conflict
-	// The last visit of another run that this one has followed up.
-	visit [8]byte
 	// So that a long wait does not fill the log.
 	wasWaiting, hasWarned bool
 }
@@ -63,24 +61,21 @@ func (l *locks) hasEndedConflict() bool {
 	return slices.ContainsFunc(l.conflicts, func(c conflict) bool { return !l.AreTaken(c.purpose, c.dests) })
 }
 
-// hasHadVisit tells a watching agent that a run which does not watch has been at work. That run may have written a
+// hasHadVisit tells a watching agent that a run which does not watch has replaced a file. That run may have written a
 // version which this one has missed, and whose undo is therefore no news.
 func (a *Agent) hasHadVisit() bool {
-	return a.isWatching() && !a.locks.isOff && a.locks.LastVisit() != a.locks.visit
+	return a.isWatching() && !a.locks.isOff && a.visits.HasNews()
 }
 
-// exchangeVisits announces this run, or compares the files again that another one may have written. The caller has the lock.
-func (a *Agent) exchangeVisits(lock *os.File) {
-	if !a.isWatching() {
-		state.NoteVisit(lock)
+// renewVisited compares the files again that another run has written. The caller has locked the targets.
+func (a *Agent) renewVisited() {
+	if !a.hasHadVisit() {
 		return
 	}
-	if a.hasHadVisit() {
-		a.locks.visit = a.locks.LastVisit()
-		for _, t := range a.targets {
-			if t.failure == nil && t.seen != fingerprintOf(t.Dest) {
-				t.renew()
-			}
+	isVisited := a.visits.Read()
+	for _, t := range a.targets {
+		if t.failure == nil && isVisited(t.RealDest) && t.seen != fingerprintOf(t.Dest) {
+			t.renew()
 		}
 	}
 }

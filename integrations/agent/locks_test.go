@@ -70,6 +70,21 @@ func TestTheServiceRepairsAVersionThatOnlyAnotherRunHasSeen(t *testing.T) {
 	g.expectFile("out/a", "1")
 }
 
+func TestARunWithOtherFilesLeavesTheServiceAlone(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	g.resource("a", showX, reloadCmd("printf edited > out/a"))
+	g.watch()
+	g.untilClaim("/self applied 1")
+	g.write("other/conf.d/b.toml", "[template]\nkeys = ['/self/x']\ndest = 'out/b'")
+	g.settings.ConfDir = "other"
+	g.must(g.once())
+	g.node.Set(selfAt(2, `{"x":"1"}`))
+	g.untilClaim("/self applied 2")
+	if count := g.log.count("msg=reloaded"); count != 1 {
+		t.Fatalf("%d reloads", count)
+	}
+}
+
 func TestARunWaitsForTheReloadOfAnother(t *testing.T) {
 	g := newGuest(t, selfAt(1, `{"x":"1"}`))
 	g.resource("a", showX, reloadCmd(g.gate("a")+"; cat out/a >> reloads"))
@@ -114,6 +129,7 @@ func TestTwoResourcesMayShareADestination(t *testing.T) {
 	g.writer("b", "shared", "b", reloadCmd(": b"))
 	g.must(g.once())
 	g.expectFile("shared", "b")
+	g.untilLog("two resources have the same dest")
 }
 
 func TestAStartRemovesOnlyStagedCopies(t *testing.T) {

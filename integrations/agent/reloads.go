@@ -21,6 +21,8 @@ type reload struct {
 	// Whether this run has locked the targets. Outside of Agent.updateFiles, the command then waits for its turn, or runs.
 	isReserved bool
 	lock       *os.File
+	// Since when the command waits for its turn. Zero if it does not.
+	queuedAt time.Time
 	// Zero unless the command runs.
 	startedAt time.Time
 	// Whether this run has started the command, or has put it off.
@@ -97,13 +99,20 @@ func (a *Agent) maybeLock(r *reload) bool {
 
 // queueReloads keeps the reservations of the reloads that have a replaced file, whichever version or run has replaced it.
 func (a *Agent) queueReloads() {
+	now := time.Now()
 	for _, r := range a.reloads {
 		if r.isDue {
 			a.maybeLock(r)
 		}
-		if r.isQueued() && a.replacedTargets(r) == nil {
+		if !r.isQueued() {
+			continue
+		}
+		if a.replacedTargets(r) == nil {
 			r.release()
+			r.queuedAt = time.Time{}
 			a.finish(&r.task, nil)
+		} else if r.queuedAt.IsZero() {
+			r.queuedAt = now
 		}
 	}
 }
@@ -133,8 +142,10 @@ func (a *Agent) isInReloads() bool {
 	return slices.ContainsFunc(a.reloads, (*reload).isQueued) || time.Now().Before(a.nextTurn())
 }
 
+// startReloads prefers those of earlier versions. Otherwise a first file that keeps changing would starve the others.
 func (a *Agent) startReloads(ctx context.Context) {
-	for _, r := range a.reloads {
+	byAge := func(x, y *reload) int { return x.queuedAt.Compare(y.queuedAt) }
+	for _, r := range slices.SortedStableFunc(slices.Values(a.reloads), byAge) {
 		if r.isQueued() && ctx.Err() == nil && !time.Now().Before(a.nextTurn()) {
 			a.start(ctx, r)
 		}
@@ -142,6 +153,7 @@ func (a *Agent) startReloads(ctx context.Context) {
 }
 
 func (a *Agent) start(ctx context.Context, r *reload) {
+	r.queuedAt = time.Time{}
 	ended := endedReload{reload: r, mayRestart: strings.Contains(r.line, "metad-agent")}
 	run := command.Command{Line: r.line, Limit: a.settings.CommandTimeout, StopWait: a.timing.stopWait, Lock: r.lock}
 	for _, t := range a.replacedTargets(r) {
@@ -184,18 +196,16 @@ func (a *Agent) endReload(ended endedReload) {
 		return
 	}
 	defer r.release()
+	for _, t := range r.targets {
+		t.isEditedByReload = t.seen != fingerprintOf(t.Dest)
+	}
 	if ended.err == nil {
 		a.progress++
 		a.log.Info("reloaded", about...)
 		for _, dest := range ended.dests {
 			a.clearReload(dest)
 		}
-		// With confd, a later resource would see a template that this command has written.
-		for _, t := range a.targets {
-			if t.template != fingerprintOf(t.Src) {
-				t.isDue, a.promise = true, nil
-			}
-		}
+		a.markAffected(r)
 	}
 	a.finish(&r.task, failedAt(client.Reload, ended.err))
 	a.notePromised(r)

@@ -12,6 +12,7 @@ import (
 
 	"metad/integrations/agent/command"
 	"metad/integrations/agent/config"
+	"metad/integrations/agent/render"
 	"metad/integrations/agent/state"
 	"metad/integrations/client"
 )
@@ -35,8 +36,11 @@ type target struct {
 	reload *reload
 	// The destination, when it was last known to be no newer than the states.
 	seen fingerprint
-	// The template, at the last render.
+	// Whether its own reload has changed the destination since, as some services do.
+	isEditedByReload bool
+	// The template, and the files that it has asked about, at the last render.
 	template fingerprint
+	probes   render.Probes
 	// Since the last news.
 	replacements int
 }
@@ -61,6 +65,12 @@ func (t *target) lacksMetadata() bool {
 	return t.failure != nil && t.failure.err != errCycle && (t.failure.isKept() || (t.failure.step == client.Render && isEmpty))
 }
 
+// isOutdated tells whether the machine has changed since a successful render, other than by the target's own reload.
+func (t *target) isOutdated() bool {
+	isOverwritten := t.seen != fingerprintOf(t.Dest) && !t.isEditedByReload && !t.reload.isRunning()
+	return t.failure == nil && (isOverwritten || t.probes.AreOutdated())
+}
+
 func (t *target) version() (version uint64) {
 	for _, s := range t.sources {
 		version = max(version, s.state.Version)
@@ -70,6 +80,7 @@ func (t *target) version() (version uint64) {
 
 func (t *target) finish(f *failure) {
 	t.agent.finish(&t.task, f)
+	t.isEditedByReload = false
 	switch {
 	case f == nil || f.err == errNoAnswer:
 	case f.isKept():
@@ -92,8 +103,8 @@ func (t *target) plan() (*change, *failure) {
 	if err != nil {
 		return nil, &failure{client.Install, err}
 	}
-	t.template = fingerprintOf(t.Src)
-	content, renderErr := contentOf(t.Resource, values)
+	t.template, t.probes = fingerprintOf(t.Src), render.Probes{}
+	content, renderErr := contentOf(t.Resource, values, t.probes)
 	c := &change{old: old, wanted: t.fileWith(content, old)}
 	lockOut := t.lockOut()
 	doubt := cmp.Or(lockOut, t.possibleLockOut(values))
@@ -175,6 +186,9 @@ func (t *target) install(staged string, c *change) error {
 		if err := a.dueReloads.Add(t.Dest); err != nil {
 			a.log.Warn("a restart would forget this reload; pass a writable -state-dir", "dest", t.Dest, "error", err)
 		}
+	}
+	if !a.isWatching() {
+		a.visits.Add(t.RealDest)
 	}
 	if err := c.wanted.install(staged, t.Dest, c.old); err != nil {
 		if isMarkerNew {

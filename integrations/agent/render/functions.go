@@ -19,7 +19,7 @@ import (
 )
 
 // functions has those of confd 0.16 and of the fork with the backend metad.
-func functions(store Store) template.FuncMap {
+func functions(store Store, probes Probes) template.FuncMap {
 	return template.FuncMap{
 		"exists": store.exists,
 		"get":    store.get,
@@ -70,7 +70,7 @@ func functions(store Store) template.FuncMap {
 		"ge":  ordering(func(a, b float64) bool { return a >= b }),
 
 		"datetime":   time.Now,
-		"fileExists": fileExists,
+		"fileExists": probes.fileExists,
 		"getenv":     getenv,
 		"lookupIP":   lookupIPv4,
 		"lookupIPV4": lookupIPv4,
@@ -107,6 +107,24 @@ func makeMap(items ...any) (map[string]any, error) {
 		made[key] = items[1]
 	}
 	return made, nil
+}
+
+// Probes has the answers of `fileExists`, by path.
+type Probes map[string]bool
+
+// AreOutdated tells whether a render would get another answer now.
+func (p Probes) AreOutdated() bool {
+	for name, answer := range p {
+		if fileExists(name) != answer {
+			return true
+		}
+	}
+	return false
+}
+
+func (p Probes) fileExists(name string) bool {
+	p[name] = fileExists(name)
+	return p[name]
 }
 
 func fileExists(name string) bool {

@@ -12,13 +12,13 @@ const MaxBytes = 64 << 20
 
 // Check finds syntax errors and unknown functions.
 func Check(name, text string) error {
-	_, err := parse(name, text, nil)
+	_, err := parse(name, text, nil, nil)
 	return err
 }
 
-// Render returns the whole result, or an error.
-func Render(name, text string, store Store) ([]byte, error) {
-	parsed, err := parse(name, text, store)
+// Render returns the whole result, or an error. It adds the answers of `fileExists` to the probes.
+func Render(name, text string, store Store, probes Probes) ([]byte, error) {
+	parsed, err := parse(name, text, store, probes)
 	if err != nil {
 		return nil, err
 	}
@@ -29,8 +29,8 @@ func Render(name, text string, store Store) ([]byte, error) {
 	return result.buffer.Bytes(), nil
 }
 
-func parse(name, text string, store Store) (*template.Template, error) {
-	return template.New(name).Funcs(functions(store)).Parse(text)
+func parse(name, text string, store Store, probes Probes) (*template.Template, error) {
+	return template.New(name).Funcs(functions(store, probes)).Parse(text)
 }
 
 type limitedBuffer struct {

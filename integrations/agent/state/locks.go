@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -87,22 +86,6 @@ func (l Locks) AreTaken(purpose Purpose, dests []string) bool {
 	return false
 }
 
-// NoteVisit changes the result of LastVisit for all runs. The file comes from Take, and may be nil.
-func NoteVisit(file *os.File) {
-	if file != nil {
-		_, _ = file.WriteAt(binary.BigEndian.AppendUint64(nil, rand.Uint64()), 0)
-	}
-}
-
-// LastVisit returns a value that only NoteVisit changes.
-func (l Locks) LastVisit() (visit [8]byte) {
-	if file, err := l.open(); err == nil {
-		defer file.Close()
-		_, _ = file.ReadAt(visit[:], 0)
-	}
-	return visit
-}
-
 func (l Locks) open() (*os.File, error) {
 	var problems []error
 	for _, name := range l.files {
@@ -119,7 +102,7 @@ func openPrivate(name string) (*os.File, error) {
 	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return nil, err
 	}
-	file, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
+	file, err := os.OpenFile(name, os.O_RDWR|os.O_APPEND|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
 	if err != nil {
 		return nil, err
 	}
