@@ -53,7 +53,7 @@ func (f file) stage(dest string) (staged string, err error) {
 	if err := os.MkdirAll(filepath.Dir(dest), 0o755); err != nil {
 		return "", err
 	}
-	out, err := os.CreateTemp(filepath.Dir(dest), "."+filepath.Base(dest))
+	out, err := os.CreateTemp(filepath.Dir(dest), filepath.Base(hiddenName(dest))+stagedSuffix+"*")
 	if err != nil {
 		return "", err
 	}

@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,13 +13,27 @@ import (
 	"metad/integrations/agent/state"
 )
 
-// The random number that os.CreateTemp appends. A short one is more likely the name of someone else's file.
-var stagedSuffix = regexp.MustCompile(`^\d{5,10}$`)
+const (
+	// os.CreateTemp appends a random number to it.
+	stagedSuffix   = ".staged"
+	rejectedSuffix = ".rejected"
+	// Leaves room for a suffix, within the 255 bytes of a file name.
+	maxHiddenBytes = 230
+)
 
-const rejectedSuffix = ".rejected"
+var (
+	// confd and release 0.5.0 append only the number. A short one, or a date, is more likely someone else's file.
+	anyStagedSuffix = regexp.MustCompile(`^(\.staged\d+|\d{5,10})$`)
+	dateSuffix      = regexp.MustCompile(`^20\d\d[01]\d[0-3]\d$`)
+)
 
+// hiddenName returns the start of the names of a destination's staged and rejected copies.
 func hiddenName(dest string) string {
-	return filepath.Join(filepath.Dir(dest), "."+filepath.Base(dest))
+	name := "." + filepath.Base(dest)
+	if len(name) > maxHiddenBytes {
+		name = fmt.Sprintf(".%x", sha256.Sum256([]byte(name)))
+	}
+	return filepath.Join(filepath.Dir(dest), name)
 }
 
 // tidyUp removes the leftovers at a start. If another run has the files, Agent.updateFiles does so later.
@@ -56,7 +72,8 @@ func (a *Agent) removeCopies(dest string, listings map[string][]os.DirEntry) {
 	for _, entry := range listings[folder] {
 		suffix, isOwn := strings.CutPrefix(entry.Name(), prefix)
 		name := folder + entry.Name()
-		isCopy := isOwn && (stagedSuffix.MatchString(suffix) || (suffix == rejectedSuffix && !a.settings.KeepStageFile))
+		isStaged := anyStagedSuffix.MatchString(suffix) && !dateSuffix.MatchString(suffix)
+		isCopy := isOwn && (isStaged || (suffix == rejectedSuffix && !a.settings.KeepStageFile))
 		if !isCopy || slices.ContainsFunc(a.targets, func(t *target) bool { return t.Dest == name }) {
 			continue
 		}

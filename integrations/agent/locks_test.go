@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"metad/integrations/internal/fakenode"
@@ -135,10 +136,18 @@ func TestTwoResourcesMayShareADestination(t *testing.T) {
 func TestAStartRemovesOnlyStagedCopies(t *testing.T) {
 	g := newGuest(t, selfAt(1, `{"x":"1"}`))
 	g.resource("a", showX)
-	for _, name := range []string{".a2837465912", ".a.rejected", ".a.swp", ".a1", ".b2837465912"} {
+	for _, name := range []string{".a2837465912", ".a.staged7", ".a20240101", ".a.rejected", ".a.swp", ".a1", ".b2837465912"} {
 		g.write("out/"+name, "secret")
 	}
 	g.must(os.Mkdir("out/.a1234567", 0o755))
 	g.must(g.once())
-	g.expectFiles("out/.*", "out/.a.swp", "out/.a1", "out/.a1234567", "out/.b2837465912")
+	g.expectFiles("out/.*", "out/.a.swp", "out/.a1", "out/.a1234567", "out/.a20240101", "out/.b2837465912")
+}
+
+func TestInstallsAFileWithTheLongestName(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	name := strings.Repeat("n", 255)
+	g.write("conf.d/a.toml", "[template]\nkeys=['/self/x']\ndest='out/"+name+"'")
+	g.must(g.once())
+	g.expectFiles("out/*", "out/"+name)
 }
