@@ -44,6 +44,8 @@ export class Tally {
   /** A later version that has replaced a change before some host got the change. */
   supersededBy: number | null = null;
   readonly #options: TallyOptions;
+  /** The addresses that the version has locked out. */
+  readonly #lockedOut = new Set<string>();
 
   constructor(options: TallyOptions) {
     this.#options = options;
@@ -71,6 +73,7 @@ export class Tally {
 
   /** Failed machines come first, so that a full list names them too. Those that the version has broken lead. */
   addFailed(who: MachineName, read: SeenRequest, { lockout, step, failingSince = null }: Failure): void {
+    if (lockout !== null && failingSince === null && this.#mergeLockout(who, read.client, lockout)) return;
     const position = this.counts.failed - (failingSince === null ? this.failingBefore : 0);
     this.counts.failed += 1;
     if (failingSince !== null) this.failingBefore += 1;
@@ -84,6 +87,22 @@ export class Tally {
       lockedOut: lockout !== null,
     });
     this.hosts.splice(limit);
+  }
+
+  /**
+   * A guest that falls back to a range is found twice: as its former host, and as an address of the range. Returns true
+   * the second time. Its one row then has the name of the host.
+   */
+  #mergeLockout({ host }: MachineName, client: string, lockout: string): boolean {
+    if (!this.#lockedOut.has(client)) {
+      this.#lockedOut.add(client);
+      return false;
+    }
+    const at = this.hosts.findIndex(({ address, lockedOut }) => lockedOut && address === client);
+    const row = this.hosts[at];
+    if (row !== undefined && host !== null)
+      this.hosts[at] = { ...row, host, reason: `it is locked out: ${lockout}` };
+    return true;
   }
 
   #describe(who: MachineName, state: AppliedState, read: SeenRequest | null): RolloutHost<AppliedState> {

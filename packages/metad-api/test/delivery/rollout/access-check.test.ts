@@ -84,9 +84,8 @@ test.for([
     expect(await hostsOf(version)).toContainEqual(expect.objectContaining(failed));
     await agent.stop();
     await node.read(A, `/self?failed=${version}&step=render`);
-    expect(await hostsOf(version)).toContainEqual(
-      expect.objectContaining({ host: null, address: A, reason: expect.stringContaining('only a range') }),
-    );
+    // The range now knows the guest too, but it is still one machine.
+    expect(await node.rollout(version, APPLIED)).toMatchObject({ counts: { failed: 1 }, hosts: [failed] });
 
     const other = await shop();
     await other.agent.stop();
@@ -94,3 +93,14 @@ test.for([
     expect(await other.node.rollout(quiet, APPLIED)).toMatchObject({ complete: true });
   },
 );
+
+test('a guest that did not wait when it lost its host fails as an address of its range', async () => {
+  const { node, agent, hostsOf } = await shop();
+  await node.write('PUT', '/v1/ranges/10.0.0.0/24', { mapping: { app: '/app' } });
+  await agent.stop();
+  const version = await node.write('DELETE', '/v1/hosts/a');
+  await node.read(A, `/self?failed=${version}&step=render`);
+  expect(await hostsOf(version)).toMatchObject([
+    { host: null, address: A, lockedOut: true, reason: expect.stringContaining('only a range') },
+  ]);
+});
