@@ -85,7 +85,14 @@ export function findNewRefusal({ before, after }: BeforeAndAfter, request: SeenR
     explainHiddenPath(before, guest, request) === null;
   // A guest that gets 404 today loses nothing if a mapping key or a rule goes away, so a hidden path counts only for a
   // guest that is served. A refusal because of its token, its proxy or its host always counts.
-  return findRefusal(after, next, request) ?? (isServed ? explainHiddenPath(after, next, request) : null);
+  const refusal = findRefusal(after, next, request);
+  if (refusal !== null || !isServed) return refusal;
+  const fallsBackToRange =
+    before.grantSourceOf(client)?.range === undefined &&
+    after.grantSourceOf(next.client)?.range !== undefined;
+  return claims !== null && fallsBackToRange
+    ? 'only a range would serve it, and the agent of a former host does not follow a range'
+    : explainHiddenPath(after, next, request);
 }
 
 function isRead({ method }: SeenRequest): boolean {

@@ -94,6 +94,19 @@ test.for([
   });
 });
 
+test.for([
+  { reader: 'an agent', claims: true, refused: 1 },
+  { reader: 'a script', claims: false, refused: 0 },
+])('the removal of a host in a range refuses $refused, if it runs $reader', async ({ claims, refused }) => {
+  const node = await shop();
+  const version = await node.write('PUT', '/v1/ranges/10.0.0.0/24', { mapping: { role: '/roles/web' } });
+  await readAs(node, '10.0.0.1', claims ? `/self?applied=${version}` : '/self');
+  expect(await batch(node, { delete: '/v1/hosts/plain' })).toMatchObject({
+    reach: { refused },
+    warnings: claims ? [expect.stringContaining('would be refused: only a range would serve it')] : [],
+  });
+});
+
 test('the removal of boot files refuses a guest that has read them', async () => {
   const node = await shop();
   await node.write('PATCH', '/v1/hosts/plain', { cloudInit: { 'user-data': '#cloud-config\n{}' } });
