@@ -20,7 +20,7 @@ export interface Loss {
 }
 
 /** An address that is not registered is forgotten this long after its last request. */
-const KEPT_MS = 24 * 3_600_000;
+export const KEPT_MS = 24 * 3_600_000;
 
 /** The group under which overflows of unknown clients are noted. Other groups are the names of ranges. */
 const UNKNOWN_CLIENTS = '';

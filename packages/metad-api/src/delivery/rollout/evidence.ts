@@ -4,6 +4,7 @@ import { findGivenUpPaths, PAUSE_MS } from '../peer-queries/claimed-paths.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { machineOf } from '../request-log/former-records.ts';
 import { CUT } from '../request-log/recorder.ts';
+import { KEPT_MS } from '../request-log/request-log.ts';
 import { isIdentifiedByHost, type Machine } from './machine.ts';
 import type { Past } from './past.ts';
 
@@ -111,13 +112,19 @@ export class Evidence {
       : null;
   }
 
-  /** Returns the reason why some member's log may lack requests, whoever made them. Null if there is none. */
-  findAnyLoss(): string | null {
-    return this.#findLossSince(0);
+  /**
+   * Returns the reason why some member's log may lack addresses of a range, or null. A log drops such an address after
+   * `KEPT_MS` anyway, so an older loss hides none.
+   */
+  findLossOfRanges(): string | null {
+    return this.#findLossSince(0, Math.max(this.#activeSince, Date.now() - KEPT_MS));
   }
 
-  /** Like `findAnyLoss`, but ignores the losses from before the version `born`. */
-  #findLossSince(born: number): string | null {
+  /**
+   * Returns the reason why some member's log may lack requests, whoever made them, or null. It ignores the losses from
+   * before the version `born`, and from before a time.
+   */
+  #findLossSince(born: number, time = this.#activeSince): string | null {
     const { nodes } = this.#clusterRequests;
     const unresponsive = nodes.find(
       ({ failureReason, awaySince }) =>
@@ -125,7 +132,7 @@ export class Evidence {
     );
     if (unresponsive !== undefined) return `node ${unresponsive.id} has not answered`;
     for (const { id, loss } of nodes) {
-      if (loss === null || loss.version < born || loss.time < this.#activeSince) continue;
+      if (loss === null || loss.version < born || loss.time < time) continue;
       if (loss.cause === 'removal') return 'a node was removed from the cluster';
       return loss.cause === 'restart'
         ? `node ${id} has restarted`
@@ -134,9 +141,9 @@ export class Evidence {
     return null;
   }
 
-  /** Like `findAnyLoss`, but ignores the losses from before this machine can have asked. */
+  /** Like `#findLossSince`, for the losses since this machine can have asked. */
   *#findLossOf({ host, clients }: Machine): Steps<string | null> {
-    const anyLoss = this.findAnyLoss();
+    const anyLoss = this.#findLossSince(0);
     if (anyLoss === null || host === null) return anyLoss;
     // An address that joined the host by the mapping key `node`, as in the original Metad API, may have had a mapping
     // and made requests before the host existed.

@@ -271,7 +271,7 @@ export class Rollout {
     for (const range of ranges) {
       const overflowedNode = this.#clusterRequests.findOverflow(range, this.#options.activeSince);
       const gap =
-        evidence.findAnyLoss() ??
+        evidence.findLossOfRanges() ??
         (overflowedNode ? `node ${overflowedNode.id} has no room for more of its addresses` : null);
       if (gap !== null)
         yield* this.#tally.add({ host: null, address: null, range }, 'unknown', { type: 'none' }, gap);

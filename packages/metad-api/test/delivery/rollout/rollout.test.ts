@@ -250,6 +250,18 @@ test('the addresses of a range are those that have asked, and no member learns t
   expect(await node.states(removed)).toMatchObject({ '10.0.8.0/24': 'unknown' });
 });
 
+test('a restart leaves a range unknown for as long as its addresses would have counted', async () => {
+  const node = new ObservedNode();
+  await node.write('PUT', '/v1/ranges/10.0.8.0/24', { mapping: { role: '/roles/web' } });
+  node.start(2);
+  node.start(2);
+  node.clock.advance(23 * 3_600_000);
+  const version = await node.write('PUT', '/v1/data/roles/web/port', '81');
+  expect(await node.states(version)).toEqual({ '10.0.8.0/24': 'unknown' });
+  node.clock.advance(2 * 3_600_000);
+  expect(await node.rollout(version)).toMatchObject({ complete: true });
+});
+
 test('a range without quota is unknown, and other ranges are not', async () => {
   const maxClients = { ...REQUEST_LIMITS.maxClients, range: 4 };
   const { node, change } = await shop({}, { requestLimits: { ...REQUEST_LIMITS, maxClients } });
