@@ -301,3 +301,20 @@ test('every report says of the guests what they got', async () => {
   for (const words of ['without a host that have asked are refused', 'hosts could not apply'])
     expect([...warnings]).toContainEqual(expect.stringContaining(words));
 });
+
+test('health names the cause if a single agent fails because it is locked out', async () => {
+  const node = new ObservedNode();
+  const warnings = async () => {
+    node.clock.advance(LATER_MS);
+    const faults = await readGuestFaults({ guests: () => node.get<GuestCounts>('/v1/guests') }, {});
+    return faults.map(({ fault }) => fault);
+  };
+  const failed = 'network default: 1 of 1 hosts could not apply a change at the step render';
+  const fail = (version: number) => node.read('10.0.0.1', `/self?failed=${version}&step=render`);
+  await fail(await node.addWeb('a', '10.0.0.1'));
+  expect(await warnings()).toEqual([failed]);
+  await fail(await node.allow('10.0.0.1', '/role/web'));
+  expect(await warnings()).toEqual([
+    `${failed}; some guests are refused because their mappings and rules do not allow what they read`,
+  ]);
+});

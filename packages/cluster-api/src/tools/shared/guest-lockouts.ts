@@ -122,8 +122,13 @@ function describeFailures(guests: NetworkGuests): Fault {
   const share = shareByUnit(guests, (tally) => [tally.failed, tally.served + tally.refused + tally.silent]);
   const part = commonest !== undefined && commonest.count < failed ? `, ${commonest.count} of them` : '';
   const step = commonest === undefined ? '' : `${part} at the step ${commonest.step}`;
+  // An agent can report the loss of its access only as a failed render. A few such guests get no other warning.
+  const mayBeLockout =
+    guests.steps?.some((one) => one.step === 'render') &&
+    guests.causes.some((one) => one.cause === 'noAccess');
+  const suspicion = mayBeLockout ? `; some guests are refused because ${CAUSES.noAccess.reason}` : '';
   return {
-    fault: printable(`network ${network}: ${share} could not apply a change${step}`),
+    fault: printable(`network ${network}: ${share} could not apply a change${step}${suspicion}`),
     remedy:
       "find them in the console or with GET /v1/roster?state=failed, and read their agents' logs. metadctl requests NAME shows the version",
   };
