@@ -108,6 +108,7 @@ test('a host whose agent never started passes, unless --min-applied demands it',
     code: 1,
     outcome: 'timed out',
   });
+  expect((await run(`rollout ${nobody} --min-applied 1`)).output).toContain('concerns too few hosts');
   for (const minimum of ['0', '0%', '101%', '1.5', '1000001', '%'])
     expect((await run(`rollout ${version} --min-applied ${minimum}`)).code).toBe(2);
 });
@@ -153,6 +154,10 @@ test('a host that was failing before a version gets no advice to undo it, and ca
     outcome: 'passed',
     minApplied: 1,
     failingBefore: 1,
+  });
+  expect(await run(`rollout ${version} --ignore-failing --min-applied 3`)).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('Too few hosts are left without those that were failing before.'),
   });
 });
 

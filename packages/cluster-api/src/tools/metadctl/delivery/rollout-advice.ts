@@ -1,7 +1,7 @@
 import type { SilentNode } from '@metad/metad-api/client';
 import { formatMs } from '../../../common/values/values.ts';
 import { plural } from '../../shared/text.ts';
-import type { GateFlags, JudgedRollout } from './rollout-gate.ts';
+import { countHosts, type GateFlags, type JudgedRollout } from './rollout-gate.ts';
 
 /**
  * Returns the lines of advice for `metadctl rollout`: what the counts don't show, and what the operator can do next. A
@@ -53,7 +53,8 @@ function adviceOnFailures(rollout: JudgedRollout, flags: GateFlags): string[] {
 }
 
 /** Advises on hosts that have not yet claimed to have applied the version. */
-function adviceOnClaims({ outcome, counts, minApplied = 0 }: JudgedRollout, flags: GateFlags): string[] {
+function adviceOnClaims(rollout: JudgedRollout, flags: GateFlags): string[] {
+  const { outcome, counts, minApplied = 0 } = rollout;
   if (!flags.applied || outcome === 'failed') return [];
   const lines: string[] = [];
   if (counts.delivered > 0)
@@ -64,6 +65,12 @@ function adviceOnClaims({ outcome, counts, minApplied = 0 }: JudgedRollout, flag
   if (counts.idle > 0 && (counts.applied ?? 0) < minApplied)
     lines.push(
       'An idle host has not asked for a changed value. --state idle lists them: check their metad-agent.',
+    );
+  if (countHosts(rollout, flags) < minApplied)
+    lines.push(
+      counts.failed
+        ? 'Too few hosts are left without those that were failing before. They fail with this version too: see their logs.'
+        : 'The version concerns too few hosts. Check the path of the write: metadctl readers PATH lists who can see it.',
     );
   return lines;
 }

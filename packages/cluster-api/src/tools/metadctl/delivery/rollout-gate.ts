@@ -36,11 +36,10 @@ export function parseMinimum(text: string): Minimum {
 
 /** Decides on one look at a rollout. */
 export function judge(rollout: Rollout<AppliedState>, flags: GateFlags): JudgedRollout {
-  const { counts, complete, supersededBy, failingBefore = 0 } = rollout;
-  const { applied = 0, failed = 0, delivered, behind, idle, unknown } = counts;
-  const ignored = flags.ignore_failing ? failingBefore : 0;
-  const hosts = applied + failed - ignored + delivered + behind + idle + unknown;
-  const minApplied = flags.min_applied && hostsFor(flags.min_applied, hosts);
+  const { counts, complete, supersededBy } = rollout;
+  const { applied = 0, failed = 0, delivered, behind, unknown } = counts;
+  const ignored = countIgnored(rollout, flags);
+  const minApplied = flags.min_applied && hostsFor(flags.min_applied, countHosts(rollout, flags));
   const decided = (outcome: Outcome): JudgedRollout => ({
     outcome,
     ...rollout,
@@ -52,7 +51,17 @@ export function judge(rollout: Rollout<AppliedState>, flags: GateFlags): JudgedR
   return decided(isComplete && applied >= (minApplied ?? 0) ? 'passed' : 'pending');
 }
 
-/** A percentage of no hosts is still one host: a write to a mistyped path concerns nobody, and must not pass. */
+/** Counts the hosts that the version concerns, without those that `--ignore_failing` leaves out. */
+export function countHosts(rollout: Rollout<AppliedState>, flags: GateFlags): number {
+  const { applied = 0, failed = 0, delivered, behind, idle, unknown } = rollout.counts;
+  return applied + failed + delivered + behind + idle + unknown - countIgnored(rollout, flags);
+}
+
+function countIgnored({ failingBefore = 0 }: Rollout<AppliedState>, flags: GateFlags): number {
+  return flags.ignore_failing ? failingBefore : 0;
+}
+
+/** A percentage of no hosts is still one host: a write that concerns nobody, as to a mistyped role, must not pass. */
 function hostsFor(minimum: Minimum, hosts: number): number {
   return 'hosts' in minimum ? minimum.hosts : Math.max(1, Math.ceil((minimum.percent * hosts) / 100));
 }
