@@ -24,7 +24,7 @@ async function startGuest(name: string, address: string, role: string | string[]
   return guest;
 }
 
-/** Returns a function that runs the manual's script with `sh`. */
+/** Returns a function that starts the manual's script with `sh`. */
 function installPipeline() {
   const folder = cluster.scratch('pipeline');
   const [script = ''] = commandsIn('docs/operations/delivery.md', '### A pipeline');
@@ -33,10 +33,7 @@ function installPipeline() {
   const metadctl = `#!/bin/sh\nexec '${process.execPath}' '${METADCTL}' "$@"\n`;
   writeFileSync(join(folder, 'metadctl'), metadctl, { mode: 0o755 });
   const env = { PATH: folder + delimiter + process.env.PATH, METADCTL_ENDPOINTS: cluster.endpoints(1)[1] };
-  return async (release: string) => {
-    const pipeline = new ScriptProcess(join(folder, 'run.sh'), [release], env);
-    return { code: (await pipeline.exited).code, output: pipeline.log };
-  };
+  return (release: string) => new ScriptProcess(join(folder, 'run.sh'), [release], env);
 }
 
 test("the manual's pipeline, after a restart of every node", {
@@ -53,7 +50,11 @@ test("the manual's pipeline, after a restart of every node", {
   ];
   for (const id of cluster.ids) await cluster.kill9(id);
   await Promise.all(cluster.ids.map((id) => cluster.start(id)));
-  const run = installPipeline();
+  const start = installPipeline();
+  const run = async (release: string) => {
+    const pipeline = start(release);
+    return { code: (await pipeline.exited).code, output: pipeline.log };
+  };
   const files = () => guests.map((guest) => guest.read('release')).join();
   const values = async () => {
     const states = await Promise.all(
@@ -66,8 +67,16 @@ test("the manual's pipeline, after a restart of every node", {
   for (const _ of [1, 2]) {
     const { code, output } = await run('2');
     expect([code, files()], output).toEqual([0, '2,2,2']);
-    expect(output).toMatch(/: 1 applied, .*\n.*: 2 applied, /);
+    expect(output).toMatch(/: 1 applied, .*: 2 applied, /s);
   }
+
+  // The job is cancelled while it waits for the canary.
+  await guests[0]?.kill();
+  const cancelled = start('cancelled');
+  await waitUntil(async () => (await values())[0] === 'cancelled', 'the write for the canary');
+  cancelled.signal('SIGTERM');
+  await guests[0]?.start('--watch');
+  expect([(await cancelled.exited).code, await values()], cancelled.log).toEqual([1, ['2', '2']]);
 
   // The path that an agent has given up must not hold back the last run.
   await guests[1]?.kill();
