@@ -9,6 +9,7 @@ export { ERASED } from './apply/history/history-changes.ts';
 export type { AccessPrior, EarlierAccess } from './apply/hosts/earlier-access.ts';
 export { firstGrantOf, hostsToRegister } from './apply/hosts/registration.ts';
 export { mapsSeed, type RecordPage, type RecordRow, type RegistryView } from './apply/hosts/registry-view.ts';
+export { readBackupPlaces } from './apply/settings/backup-records.ts';
 export { redatedKeys } from './apply/settings/key-dates.ts';
 export { type KeySet, readKeySet, type SettingsReader } from './apply/settings/key-set.ts';
 export {
@@ -20,6 +21,7 @@ export {
 export type { ChangeKind, ConditionKind } from './commands/command.ts';
 export { isRegistryCommand, mayGrowState } from './commands/command-table.ts';
 export {
+  BACKUP_PLACES_LEVEL,
   BACKUPS_LEVEL,
   CORRECTED_TIME_LEVEL,
   ERASES_HIDDEN_LEVEL,

@@ -153,6 +153,14 @@ test('the record of a backup keeps its bytes, and needs level 5', () => {
   expect(() => decodeCommand(Buffer.concat([Buffer.of(5), bytes.subarray(1)]))).toThrow('a newer command');
 });
 
+test.for([
+  [{ type: 'recordBackupPlace', place: 'p', value: 'v', isScheduled: true }, '94a0a090919432a170a17601'],
+  [{ type: 'retireBackupPlace', place: 'p' }, '94a0a090919233a170'],
+] as const)('%o keeps its bytes', ([command, hex]) => {
+  const bytes = Buffer.from(encodeCommand(writeOf([command])));
+  expect([bytes[0], bytes.toString('hex', 17)]).toEqual([8, hex]);
+});
+
 test('the grant for a next address keeps its bytes', () => {
   const operations = [{ type: 'setNextGrant', name: 'a', network: 'r', grant }] as const;
   const next = { ...hostsWrite, author: '', idempotencyKey: '', preconditions: [], operations };

@@ -11,7 +11,7 @@ import {
 } from '../commands/command.ts';
 import { isIssuerCommand, standsAlone } from '../commands/command-table.ts';
 import { ERASES_HIDDEN_LEVEL, HOSTS_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
-import { BACKUP_SETTING, ERASED_SETTING, type HostConflict } from '../commands/registry.ts';
+import { ERASED_SETTING, type HostConflict } from '../commands/registry.ts';
 import type { Setting, TreeName } from '../commands/state-content.ts';
 import { type Version, version } from '../commands/version.ts';
 import { CommandSize } from './command-size.ts';
@@ -26,6 +26,7 @@ import { RecordEdits } from './hosts/record-edits.ts';
 import { isRegistration, planRegistration, type Registration } from './hosts/registration.ts';
 import { byTable } from './operations-by-table.ts';
 import { Preconditions } from './preconditions.ts';
+import { backupSettingsAfter } from './settings/backup-records.ts';
 import { settingsAfter, withdrawals } from './settings/key-set.ts';
 import { rejoinSettingsAfter } from './settings/rejoin-records.ts';
 import { SettingsTable } from './settings/settings-table.ts';
@@ -248,10 +249,11 @@ export class CommandApplier {
       });
     }
     if (only.type === 'erase') return this.#erase(only.path, write, { time, before });
-    if (only.type === 'recordBackup') {
-      const record = JSON.stringify({ time, value: only.value });
-      this.#settings.apply([{ type: 'setSettings', settings: [[BACKUP_SETTING, record]] }]);
-    } else this.#records.reports.apply(only, time);
+    if (only.type === 'addReport' || only.type === 'deleteReport') this.#records.reports.apply(only, time);
+    else {
+      const settings = backupSettingsAfter(this.#settings.reader, only, time);
+      this.#settings.apply([{ type: 'setSettings', settings }]);
+    }
     return { ...withoutChange({ type: 'applied', version: before.version }), updates: { time } };
   }
 

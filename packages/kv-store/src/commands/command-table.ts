@@ -1,5 +1,6 @@
 import type { Command, ContentCommand, FeatureLevelCommand, UndoCommand } from './command.ts';
 import {
+  BACKUP_PLACES_LEVEL,
   BACKUPS_LEVEL,
   CORRECTED_TIME_LEVEL,
   FIRST_FEATURE_LEVEL,
@@ -21,6 +22,7 @@ export const WRITE_FORMATS = {
   [HOSTS_LEVEL]: 4,
   [NEXT_GRANTS_LEVEL]: 5,
   [BACKUPS_LEVEL]: 7,
+  [BACKUP_PLACES_LEVEL]: 8,
 } as const;
 
 /** A feature level that has a write format. */
@@ -87,6 +89,20 @@ export const COMMANDS = {
   redateKeys: { code: 46, level: CORRECTED_TIME_LEVEL, family: 'issuer', isAlone: true, grows: false },
   setNextGrant: { code: 48, level: NEXT_GRANTS_LEVEL, family: 'registry', isAlone: false, grows: true },
   recordBackup: { code: 49, level: BACKUPS_LEVEL, family: 'registry', isAlone: true, grows: false },
+  recordBackupPlace: {
+    code: 50,
+    level: BACKUP_PLACES_LEVEL,
+    family: 'registry',
+    isAlone: true,
+    grows: false,
+  },
+  retireBackupPlace: {
+    code: 51,
+    level: BACKUP_PLACES_LEVEL,
+    family: 'registry',
+    isAlone: true,
+    grows: false,
+  },
 } as const satisfies { readonly [Type in CommandType]: CommandRow<Type> };
 
 /** The commands whose row has `isAlone`. */

@@ -59,11 +59,14 @@ export const PEER_QUERY_LEVEL = 4;
 /** The state records the last backup. */
 export const BACKUPS_LEVEL = 5;
 
+/** The state records the last backup in each place. */
+export const BACKUP_PLACES_LEVEL = 6;
+
 /**
  * The highest level that this release knows. Raise it for a new feature, unless no release has this level yet. A new
  * command also needs a row in command-table.ts. Tests replace this value.
  */
-export const MAX_FEATURE_LEVEL = 5;
+export const MAX_FEATURE_LEVEL = 6;
 
 /** The highest level that a command can encode. */
 export const LAST_FEATURE_LEVEL = 127;

@@ -74,6 +74,10 @@ export function registryFields(command: RegistryCommand): Plain[] {
       return [code, command.path];
     case 'recordBackup':
       return [code, command.value];
+    case 'recordBackupPlace':
+      return [code, command.place, command.value, Number(command.isScheduled)];
+    case 'retireBackupPlace':
+      return [code, command.place];
     case 'deleteHost':
     case 'deleteReport':
       return [code, command.name];
@@ -186,6 +190,15 @@ function readFields(code: unknown, next: () => unknown): RegistryCommand | null 
       return { type: 'erase', path: readPath(next()) };
     case COMMANDS.recordBackup.code:
       return { type: 'recordBackup', value: readText(next()) };
+    case COMMANDS.recordBackupPlace.code:
+      return {
+        type: 'recordBackupPlace',
+        place: readText(next()),
+        value: readText(next()),
+        isScheduled: readFlag(next()),
+      };
+    case COMMANDS.retireBackupPlace.code:
+      return { type: 'retireBackupPlace', place: readText(next()) };
     default:
       return readIssuerFields(code, next);
   }

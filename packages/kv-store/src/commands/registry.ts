@@ -182,15 +182,33 @@ export interface RecordBackupCommand {
   readonly value: string;
 }
 
-/** The setting that has, as JSON, the `time` of the last `recordBackup`, and its `value`. */
+/** The commands on the records of backups. None makes a version. */
+export type BackupCommand =
+  | RecordBackupCommand
+  /** Like `recordBackup`, and also sets the record of a place. No effect if `MAX_BACKUP_PLACES` others are watched. */
+  | {
+      readonly type: 'recordBackupPlace';
+      readonly place: string;
+      readonly value: string;
+      /** Whether more backups will follow there. */
+      readonly isScheduled: boolean;
+    }
+  /** Removes the record of a place. An unknown place is ignored. */
+  | { readonly type: 'retireBackupPlace'; readonly place: string };
+
+/** The setting that has, as JSON, the `time` and the `value` of the last recorded backup. */
 export const BACKUP_SETTING = 'backup/last';
+/** The setting with the record of a place is this prefix and the name of the place. */
+export const BACKUP_PLACE_SETTING = 'backup/place/';
+/** Part of the format: all nodes must keep the same records. */
+export const MAX_BACKUP_PLACES = 32;
 
 export type RegistryCommand =
   | PutHost
   | ReportCommand
   | EraseCommand
   | IssuerCommand
-  | RecordBackupCommand
+  | BackupCommand
   | { readonly type: 'deleteHost'; readonly name: string }
   | {
       readonly type: 'bindAddress';

@@ -82,6 +82,14 @@ const EXPECTED: { readonly [Type in Operation['type']]: Expected<Extract<Operati
   redateKeys: [{ type: 'redateKeys' }, 46, 4, 5, 'alone'],
   setNextGrant: [{ type: 'setNextGrant', name: 'a', network: 'red', grant }, 48, 4, 5, 'grows'],
   recordBackup: [{ type: 'recordBackup', value: 'v' }, 49, 5, 7, 'alone'],
+  recordBackupPlace: [
+    { type: 'recordBackupPlace', place: 'p', value: 'v', isScheduled: true },
+    50,
+    6,
+    8,
+    'alone',
+  ],
+  retireBackupPlace: [{ type: 'retireBackupPlace', place: 'p' }, 51, 6, 8, 'alone'],
 };
 
 const LEVELS = Array.from({ length: MAX_FEATURE_LEVEL }, (_, below) => below + 1);
@@ -128,7 +136,7 @@ describe.for(types)('%s', (type) => {
   });
 
   test('is read in an older format only if it is of level 3 or below', () => {
-    for (const older of [3, 4, 5, 7].filter((one) => one < format)) {
+    for (const older of [3, 4, 5, 7, 8].filter((one) => one < format)) {
       const read = () => decodeCommand(Buffer.from(encodeCommand(write)).fill(older, 0, 1));
       if (level > 3) expect(read).toThrow(`a write of format ${older} has a newer command`);
       else expect(read()).toEqual(write);

@@ -103,6 +103,8 @@ export class HostPlan {
       case 'deleteReport':
       case 'erase':
       case 'recordBackup':
+      case 'recordBackupPlace':
+      case 'retireBackupPlace':
       case 'setIssuer':
       case 'addKey':
       case 'retireKeys':

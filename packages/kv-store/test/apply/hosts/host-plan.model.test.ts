@@ -79,7 +79,7 @@ function reportFrom({ records }: Rows, client: string): ContentCommand {
   return { type: 'addReport', address: client, tenure: leaseId, instanceId, part: 'boot', value: '' };
 }
 
-test.for([3, 4, 5])(
+test.for([3, 4, 5, 6])(
   'at level %i, every command keeps the invariants, an undo restores the hosts, and a node with a snapshot gets the same rows',
   (level) => {
     const property = fc.property(
@@ -138,9 +138,17 @@ test.for([3, 4, 5])(
           const reported = report(CLIENTS[i % CLIENTS.length] ?? '');
           if (level < 5) return [write, reported];
           const record = { ...writeOf([{ type: 'recordBackup', value: String(i) }]), time: 1 };
+          const ofPlaces = [
+            { type: 'recordBackupPlace', place: `p${i % 5}`, value: String(i), isScheduled: i % 2 === 0 },
+            { type: 'retireBackupPlace', place: `p${i % 7}` },
+          ] as const;
+          const records = [
+            ...(level < 6 ? [] : ofPlaces).map((one) => ({ ...writeOf([one]), time: 1 })),
+            record,
+          ];
           const unchanged = { type: 'applied', version: state.version };
-          expect(applyCommands(state, record).results).toEqual([unchanged]);
-          return [write, reported, record];
+          expect(applyCommands(state, ...records).results).toEqual(records.map(() => unchanged));
+          return [write, reported, ...records];
         });
         const other = StateMachine.open(to, limits);
         applyCommands(other, ...writes.slice(15).flat());

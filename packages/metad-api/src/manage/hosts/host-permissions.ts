@@ -40,6 +40,8 @@ export function needsOfCommand(view: StateView, command: RegistryCommand): Need[
     case 'addReport':
     case 'erase':
     case 'recordBackup':
+    case 'recordBackupPlace':
+    case 'retireBackupPlace':
     case 'setNetwork':
     case 'initSettings':
     case 'setIssuer':

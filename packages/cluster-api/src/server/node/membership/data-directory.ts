@@ -2,7 +2,12 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { restoreBackup, type SnapshotManifest, StoreError, type Version } from '@metad/kv-store';
-import { BACKUP_SETTING, KEPT_SESSIONS_LEVEL, restoredIssuerSettings } from '@metad/kv-store/internal';
+import {
+  BACKUP_PLACE_SETTING,
+  BACKUP_SETTING,
+  KEPT_SESSIONS_LEVEL,
+  restoredIssuerSettings,
+} from '@metad/kv-store/internal';
 import { restoredSessionSettings } from '@metad/metad-api/internal';
 import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
@@ -119,10 +124,12 @@ function restoreCluster(backup: string, { dataDir, node, addr, keepsSessions }: 
     membership: { configs: [[node]], nodes },
     settings(before, level) {
       const sessions = restoredSessionSettings(before);
-      // The record of the last backup stays, so that the new cluster warns until it has a backup of its own.
-      const record = before.filter(([name]) => name === BACKUP_SETTING);
+      // The records of backups stay, so that the new cluster warns until it has its own backup in each place.
+      const records = before.filter(
+        ([name]) => name === BACKUP_SETTING || name.startsWith(BACKUP_PLACE_SETTING),
+      );
       if (keepsSessions || level >= KEPT_SESSIONS_LEVEL)
-        return [...sessions, ...restoredIssuerSettings(before), ...record];
+        return [...sessions, ...restoredIssuerSettings(before), ...records];
       if (sessions.some(([, mode]) => mode === 'required')) warning = SESSIONS_DROPPED;
       return [];
     },

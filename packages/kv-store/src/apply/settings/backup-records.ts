@@ -1,0 +1,62 @@
+import {
+  BACKUP_PLACE_SETTING,
+  BACKUP_SETTING,
+  type BackupCommand,
+  MAX_BACKUP_PLACES,
+} from '../../commands/registry.ts';
+import type { Setting } from '../../commands/state-content.ts';
+import type { SettingsReader } from './key-set.ts';
+
+// The records of backups: one for the last backup anywhere, and one for each place, which is a folder or a prefix in a
+// bucket. They are settings, but they make no version.
+
+export interface BackupPlaceRecord {
+  readonly name: string;
+  readonly time: number;
+  /** The state does not interpret it. */
+  readonly value: string;
+  /**
+   * Whether more backups are expected here: one was announced as scheduled, or a second one has arrived. A single
+   * backup by hand must neither raise an alert later, nor keep a job from getting a record.
+   */
+  readonly isWatched: boolean;
+}
+
+/** Returns the records of all places, by name. */
+export function readBackupPlaces(stored: Pick<SettingsReader, 'settings'>): BackupPlaceRecord[] {
+  return stored
+    .settings(BACKUP_PLACE_SETTING)
+    .map(([setting, text]) => ({ name: setting.slice(BACKUP_PLACE_SETTING.length), ...JSON.parse(text) }));
+}
+
+/** Returns the settings to write for a command. An empty value removes a setting. */
+export function backupSettingsAfter(stored: SettingsReader, command: BackupCommand, time: number): Setting[] {
+  if (command.type === 'recordBackup') return [lastSetting({ time, value: command.value })];
+  const places = readBackupPlaces(stored).sort((a, b) => a.time - b.time);
+  const before = places.find(({ name }) => name === command.place);
+  const others = places.filter((place) => place !== before);
+  if (command.type === 'retireBackupPlace') {
+    if (before === undefined) return [];
+    // Otherwise the retired place would still become overdue, as the last backup.
+    const isLast = stored.setting(BACKUP_SETTING) === lastSetting(before)[1];
+    return [removal(before), ...(isLast ? [lastSetting(others.at(-1))] : [])];
+  }
+  const { place, value, isScheduled } = command;
+  // A repeated request has the same value, and is no second backup.
+  const isWatched = isScheduled || (before !== undefined && (before.isWatched || before.value !== value));
+  const settings: Setting[] = [
+    [BACKUP_PLACE_SETTING + place, JSON.stringify({ time, value, isWatched })],
+    lastSetting({ time, value }),
+  ];
+  if (others.length < MAX_BACKUP_PLACES) return settings;
+  const oldestUnwatched = others.find((other) => !other.isWatched);
+  return oldestUnwatched === undefined ? [] : [removal(oldestUnwatched), ...settings];
+}
+
+function lastSetting(record: Pick<BackupPlaceRecord, 'time' | 'value'> | undefined): Setting {
+  return [BACKUP_SETTING, record ? JSON.stringify({ time: record.time, value: record.value }) : ''];
+}
+
+function removal({ name }: BackupPlaceRecord): Setting {
+  return [BACKUP_PLACE_SETTING + name, ''];
+}
