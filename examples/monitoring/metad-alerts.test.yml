@@ -399,3 +399,23 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="MetadBackupOverdue", job="stopped"}', value: 1 }
+
+  - name: each place has one alert, but not a retired one that only a stale node still has
+    interval: 1m
+    input_series:
+      - { series: 'metad_backup_place_overdue{job="one", instance="a", place="local"}', values: "0x20" }
+      - { series: 'metad_backup_place_overdue{job="one", instance="a", place="remote"}', values: "1x20" }
+      - { series: 'metad_backup_place_overdue{job="one", instance="b", place="retired"}', values: "1x20" }
+      - { series: 'metad_stale{job="one", instance="a"}', values: "0x20" }
+      - { series: 'metad_stale{job="one", instance="b"}', values: "1x20" }
+      - { series: 'metad_backup_place_overdue{job="all", instance="a", place="local"}', values: "1x20" }
+      - { series: 'metad_backup_place_overdue{job="all", instance="a", place="remote"}', values: "1x20" }
+      - { series: 'metad_backup_overdue{job="all", instance="a"}', values: "1x20" }
+      - { series: 'metad_backup_timestamp_seconds{job="all", instance="a"}', values: "5x20" }
+    promql_expr_test:
+      - expr: count by (job, place) (ALERTS{alertname="MetadBackupOverdue", alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{job="one", place="remote"}', value: 1 }
+          - { labels: '{job="all", place="local"}', value: 1 }
+          - { labels: '{job="all", place="remote"}', value: 1 }

@@ -163,13 +163,18 @@ groups:
           page: docs/operations/monitoring.md#what-expires
 
       - alert: MetadBackupOverdue
-        # A node that is cut off lacks the last record, and an empty one has none.
-        expr: min by (job) (metad_backup_overdue and metad_backup_timestamp_seconds > 0) > 0
+        # One alert for each place. If no place is overdue, the last backup anywhere counts, as below feature level 6.
+        # A node that is cut off lacks the last record, or still has a retired place. An empty one has no record.
+        expr: >-
+          min by (job, place) (metad_backup_place_overdue unless on (job, instance) metad_stale == 1) > 0
+          or on (job) min by (job) (metad_backup_overdue and metad_backup_timestamp_seconds > 0) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The backups of {{ $labels.job }} have stopped"
-          action: Read the log of the job that makes them, as with journalctl -u metad-backup.
+          summary: "The backups of {{ $labels.job }}{{ with $labels.place }} to {{ . }}{{ end }} have stopped"
+          action: >-
+            Read the log of the job that makes them, as with journalctl -u metad-backup. If the place is no longer used, run
+            metadctl backup-place retire.
           page: docs/operations/off-site-backups.md#watch-it
 
       - alert: MetadClockWrong

@@ -8,6 +8,7 @@
 export { readMetaData } from './boot/files/meta-data.ts';
 export { translateNetwork } from './boot/network/translation.ts';
 export { bootWarningsByFile } from './boot/warnings.ts';
+export { isPlaceName, MAX_PLACE_NAME_LENGTH } from './client/backup-places.ts';
 export { settingOfCertificate } from './credentials/credential.ts';
 export { credentialsIn } from './credentials/stored-credentials.ts';
 export { admitWrite } from './credentials/write-admission.ts';

@@ -193,6 +193,7 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
       { body: {}, status: 400 },
     ],
     'GET /v1/cluster/last-backup': [{}],
+    'DELETE /v1/cluster/backup-places': [{ at: '?name=unknown', status: 404 }, { status: 400 }],
     'POST /v1/cluster/snapshot': [{}],
     'POST /v1/cluster/shrink': [{}],
     'POST /v1/erase-preview': [{ body: { path: '/nodes' } }],

@@ -1,4 +1,5 @@
 export type { MetadataState, MetadataTree, MetadataValue } from './answer.ts';
+export type { PlaceOfBackup } from './backup-places.ts';
 export type { CallOptions } from './call.ts';
 export type { Claim, ClaimStep } from './claim.ts';
 export type { ConnectionOptions } from './connection.ts';
@@ -72,6 +73,7 @@ export {
   MetadManageClient,
 } from './manage-client.ts';
 export type {
+  BackupPlace,
   BackupRecord,
   ClusterStatus,
   Expiry,

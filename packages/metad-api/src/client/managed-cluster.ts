@@ -1,4 +1,5 @@
 import type { Readable } from 'node:stream';
+import type { PlaceOfBackup, PlaceState } from './backup-places.ts';
 import type { CallOptions } from './call.ts';
 import { isRecord } from './documents.ts';
 import { targetOf } from './exchange.ts';
@@ -81,6 +82,8 @@ export interface ClusterStatus {
   readonly expiries?: readonly Expiry[] | null;
   /** The last backup that was stored in a folder or a bucket. Null: none is recorded. Nodes up to release 0.4.0 don't report it. */
   readonly last_backup?: LastBackup | null;
+  /** The last backup in each place, by name. Null: the feature level is below 6. Nodes up to release 0.5.0 don't report it. */
+  readonly backup_places?: readonly BackupPlace[] | null;
   /** The unreachable members, each with the reason why it gave no status. Only the node that answers `members` has it. */
   readonly silent?: ById<Silence> | null;
 }
@@ -108,6 +111,9 @@ export type LastBackup = BackupRecord & {
   /** Whether it is older than twice `every_seconds`, or of the cluster from which this one was restored. */
   readonly overdue: boolean;
 };
+
+/** A folder or a prefix in a bucket, with its last recorded backup. */
+export type BackupPlace = LastBackup & PlaceState;
 
 /** Something that must be replaced, because its expiry stops service. */
 export type Expiry = {
@@ -327,9 +333,26 @@ export class ManagedCluster {
     return expectDocument(document, isBackupStatus, 'the last backup').Ok;
   }
 
-  /** Tells the cluster that a backup is safely stored. It makes no version. Needs `backup` and feature level 5. */
-  async recordBackup(record: BackupRecord, options: CallOptions = {}): Promise<void> {
+  /**
+   * Tells the cluster that a backup is safely stored. It makes no version. Needs `backup` and feature level 5, or 6 with
+   * a `place`.
+   */
+  async recordBackup(
+    record: BackupRecord & { readonly place?: PlaceOfBackup | undefined },
+    options: CallOptions = {},
+  ): Promise<void> {
     await this.#calls.ask({ method: 'POST', target: LAST_BACKUP, body: record }, options);
+  }
+
+  /** Removes the record of a place, so that no more backups are expected there. Needs `admin` and feature level 6. */
+  async retireBackupPlace(name: string, options: CallOptions = {}): Promise<void> {
+    const target = targetOf('/v1/cluster/backup-places', '', { name });
+    try {
+      await this.#calls.ask({ method: 'DELETE', target }, options);
+    } catch (error) {
+      // An earlier attempt has retired it, and its answer was lost.
+      if (!(error instanceof MetadError && error.kind === 'notFound' && error.mayHaveApplied)) throw error;
+    }
   }
 
   /** Takes a snapshot of the state on the node that answers, so that its log gets shorter. */
@@ -370,10 +393,11 @@ function isInvitationList(document: unknown): document is { readonly Ok: readonl
   return isRecord(document) && Array.isArray(document.Ok);
 }
 
-type BackupStatus = Required<Pick<ClusterStatus, 'cluster' | 'last_backup'>> & {
-  /** The cluster's time: ISO 8601. Null: the node does not know it yet. */
-  readonly now: string | null;
-};
+type BackupStatus = Required<Pick<ClusterStatus, 'cluster' | 'last_backup'>> &
+  Pick<ClusterStatus, 'backup_places'> & {
+    /** The cluster's time: ISO 8601. Null: the node does not know it yet. */
+    readonly now: string | null;
+  };
 
 function isBackupStatus(document: unknown): document is { readonly Ok: BackupStatus } {
   return isRecord(document) && isRecord(document.Ok) && 'last_backup' in document.Ok;

@@ -75,18 +75,15 @@ export class ClusterApi {
 
   /** Adds the metrics of expiries and of the last backup. */
   async sampleExpiriesAndBackup(sample: MetricRegistry): Promise<void> {
-    const [{ expiriesOf }, { sampleDueExpiries }, { readLastBackup, sampleLastBackup }] = await Promise.all([
-      import('./node-status.ts'),
-      import('./expiries.ts'),
-      import('./last-backup.ts'),
-    ]);
+    const [{ expiriesOf }, { sampleDueExpiries }, { readBackupRecords, sampleBackupRecords }] =
+      await Promise.all([import('./node-status.ts'), import('./expiries.ts'), import('./last-backup.ts')]);
     const { node, now, state } = this.#parts;
     if (node.isStopped) return;
     const time = now() ?? Date.now();
     sampleDueExpiries(sample, expiriesOf(this.#parts, time));
-    sampleLastBackup(
+    sampleBackupRecords(
       sample,
-      state.read((view) => readLastBackup(view, time, this.#parts.identity().cluster)),
+      state.read((view) => readBackupRecords(view, time, this.#parts.identity().cluster)),
     );
   }
 

@@ -1,66 +1,120 @@
-import { encodeCommand, writeOf } from '@metad/kv-store';
-import { BACKUP_SETTING, BACKUPS_LEVEL, type SettingsReader } from '@metad/kv-store/internal';
-import type { Result } from '@metad/metad-api';
-import type { BackupRecord, LastBackup } from '@metad/metad-api/client';
+import { encodeCommand, type StateView, writeOf } from '@metad/kv-store';
+import {
+  BACKUP_PLACES_LEVEL,
+  BACKUP_SETTING,
+  BACKUPS_LEVEL,
+  type BackupCommand,
+  MAX_BACKUP_PLACES,
+  readBackupPlaces,
+} from '@metad/kv-store/internal';
+import type { Problem, Result } from '@metad/metad-api';
+import type { BackupPlace, BackupRecord, LastBackup, PlaceOfBackup } from '@metad/metad-api/client';
 import type { CallRouter } from '../../node/calls/call-router.ts';
 import { problemOf } from '../../node/calls/problem.ts';
 import type { MetricRegistry } from '../../node/metrics/metric-registry.ts';
 import { jsonAnswer } from './openraft-json.ts';
 import type { NodeStatus } from './status-schema.ts';
 
-// The cluster's record of its last off-site backup. metadctl sends it after it has stored a backup; the status and the
-// metrics show whether the next backup is overdue.
+// The cluster's records of its off-site backups: the last one anywhere, and the last one in each place. metadctl sends a
+// record after it has stored a backup; the status and the metrics show whether the next backup is overdue.
 
 /** A backup is overdue after this many of its periods. One late or failed run is no reason for an alert. */
 const OVERDUE_PERIODS = 2;
 
-interface RecordBackupDeps {
+type BackupRecords = Pick<NodeStatus, 'last_backup' | 'backup_places'>;
+
+interface RecordDeps {
   readonly router: Pick<CallRouter, 'execute'>;
-  readonly status: () => Pick<NodeStatus, 'cluster' | 'feature_level'>;
+  readonly status: () => Pick<NodeStatus, 'cluster' | 'feature_level' | 'backup_places'>;
 }
 
 export async function recordBackup(
-  record: BackupRecord,
-  { router, status }: RecordBackupDeps,
+  { record, place }: { readonly record: BackupRecord; readonly place?: PlaceOfBackup | undefined },
+  deps: RecordDeps,
 ): Promise<Result> {
-  const { cluster, feature_level } = status();
-  if (feature_level < BACKUPS_LEVEL) {
-    const message = `recording a backup needs feature level ${BACKUPS_LEVEL}: upgrade all nodes, and see metadctl status`;
-    return { reason: 'conflict', message };
-  }
+  const { cluster, feature_level } = deps.status();
+  if (feature_level < BACKUPS_LEVEL) return needsLevel('recording a backup', BACKUPS_LEVEL);
   if (record.cluster !== cluster)
     return { reason: 'conflict', message: `the backup is of another cluster; this one is ${cluster}` };
-  const command = encodeCommand(writeOf([{ type: 'recordBackup', value: JSON.stringify(record) }]));
-  const outcome = await router.execute({ type: 'propose', command });
-  return outcome.type === 'done' ? jsonAnswer({ Ok: null }) : problemOf(outcome);
-}
-
-/**
- * Returns the last recorded backup, or null if there is none. `now` is the cluster's time, and `cluster` the cluster's
- * id.
- */
-export function readLastBackup(
-  stored: SettingsReader,
-  now: number,
-  cluster: string | null,
-): LastBackup | null {
-  const text = stored.setting(BACKUP_SETTING);
-  if (text === undefined) return null;
-  const { time, value }: { readonly time: number; readonly value: string } = JSON.parse(text);
-  const record: BackupRecord = JSON.parse(value);
-  // A record from a clock that was far ahead must not suppress the alert until that date.
-  const isOld = Math.abs(now - time) > OVERDUE_PERIODS * record.every_seconds * 1000;
+  if (place === undefined)
+    return (await propose({ type: 'recordBackup', value: JSON.stringify(record) }, deps)) ?? done();
+  if (feature_level < BACKUP_PLACES_LEVEL) return needsLevel('recording a place', BACKUP_PLACES_LEVEL);
+  const { name, scheduled: isScheduled, checked } = place;
+  const value = JSON.stringify({ ...record, checked });
+  const problem = await propose({ type: 'recordBackupPlace', place: name, value, isScheduled }, deps);
+  // This node has applied the command by now. Only the state can enforce the limit, as requests may race.
+  if (problem !== null || hasPlace(name, deps)) return problem ?? done();
+  const advice = 'retire one with metadctl backup-place retire';
   return {
-    ...record,
-    time: new Date(time).toISOString(),
-    age_ms: Math.max(0, Math.round(now - time)),
-    // A record of another cluster came with a restore. The restore has dropped the credential that the scheduled
-    // backups use, so they fail.
-    overdue: isOld || record.cluster !== cluster,
+    reason: 'conflict',
+    message: `the cluster has its limit of ${MAX_BACKUP_PLACES} places; ${advice}`,
   };
 }
 
-export function sampleLastBackup(sample: MetricRegistry, last: LastBackup | null): void {
+export async function retireBackupPlace(name: string, deps: RecordDeps): Promise<Result> {
+  if (deps.status().feature_level < BACKUP_PLACES_LEVEL)
+    return needsLevel('retiring a place', BACKUP_PLACES_LEVEL);
+  if (hasPlace(name, deps))
+    return (await propose({ type: 'retireBackupPlace', place: name }, deps)) ?? done();
+  return {
+    reason: 'notFound',
+    message: `no place is named ${JSON.stringify(name)}; metadctl backup-place list shows the names`,
+  };
+}
+
+function hasPlace(name: string, { status }: RecordDeps): boolean {
+  return status().backup_places?.some((place) => place.name === name) ?? false;
+}
+
+function needsLevel(action: string, level: number): Problem {
+  const message = `${action} needs feature level ${level}: upgrade all nodes, and see metadctl status`;
+  return { reason: 'conflict', message };
+}
+
+async function propose(command: BackupCommand, { router }: RecordDeps): Promise<Problem | null> {
+  const outcome = await router.execute({ type: 'propose', command: encodeCommand(writeOf([command])) });
+  return outcome.type === 'done' ? null : problemOf(outcome);
+}
+
+function done(): Result {
+  return jsonAnswer({ Ok: null });
+}
+
+/** Returns the records as the status has them. `now` is the cluster's time, and `cluster` the cluster's id. */
+export function readBackupRecords(
+  stored: Pick<StateView, 'setting' | 'settings' | 'featureLevel'>,
+  now: number,
+  cluster: string | null,
+): BackupRecords {
+  const read = ({ time, value }: { readonly time: number; readonly value: string }) => {
+    const { checked = false, ...record }: BackupRecord & { readonly checked?: boolean } = JSON.parse(value);
+    // A record from a clock that was far ahead must not suppress the alert until that date.
+    const isOld = Math.abs(now - time) > OVERDUE_PERIODS * record.every_seconds * 1000;
+    const backup: LastBackup = {
+      ...record,
+      time: new Date(time).toISOString(),
+      age_ms: Math.max(0, Math.round(now - time)),
+      // A record of another cluster came with a restore. The restore has dropped the credential that the scheduled
+      // backups use, so they fail.
+      overdue: isOld || record.cluster !== cluster,
+    };
+    return { backup, checked };
+  };
+  const last = stored.setting(BACKUP_SETTING);
+  const places = readBackupPlaces(stored).map(({ name, isWatched: watched, ...place }): BackupPlace => {
+    const { backup, checked } = read(place);
+    return { name, ...backup, overdue: watched && backup.overdue, checked, watched };
+  });
+  return {
+    last_backup: last === undefined ? null : read(JSON.parse(last)).backup,
+    backup_places: stored.featureLevel() < BACKUP_PLACES_LEVEL ? null : places,
+  };
+}
+
+export function sampleBackupRecords(
+  sample: MetricRegistry,
+  { last_backup: last, backup_places: places }: BackupRecords,
+): void {
   sample
     .gauge(
       'metad_backup_timestamp_seconds',
@@ -73,4 +127,18 @@ export function sampleLastBackup(sample: MetricRegistry, last: LastBackup | null
       '1 if the last recorded backup is older than twice its period, or from before a restore.',
     )
     .set(Number(last?.overdue === true));
+  const timestamp = sample.gauge(
+    'metad_backup_place_timestamp_seconds',
+    'When the last backup in this place was recorded, in seconds since 1970.',
+    ['place'],
+  );
+  const overdue = sample.gauge(
+    'metad_backup_place_overdue',
+    '1 if this place is watched, and its last backup is older than twice its period, or from before a restore.',
+    ['place'],
+  );
+  for (const place of places ?? []) {
+    timestamp.set({ place: place.name }, Date.parse(place.time) / 1000);
+    overdue.set({ place: place.name }, Number(place.overdue));
+  }
 }

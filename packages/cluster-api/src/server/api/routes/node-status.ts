@@ -16,7 +16,7 @@ import type { OtherClusterNodes } from '../../peers/other-cluster-nodes.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 import { droppedLogLines, stuckThreads } from '../../process/vitals.ts';
 import { dueExpiries, readExpiries, type TrackedExpiry } from './expiries.ts';
-import { readLastBackup } from './last-backup.ts';
+import { readBackupRecords } from './last-backup.ts';
 import { logIdJson, membershipJson, nodesJson } from './openraft-json.ts';
 import type { NodeStatus } from './status-schema.ts';
 
@@ -167,7 +167,7 @@ function healthOf(membership: Membership, parts: StatusParts) {
     invited: learners.describe(),
     refused_learners: learners.links.refused.list(),
     expiries: dueExpiries(expiriesOf(parts, time), time),
-    last_backup: parts.state.read((view) => readLastBackup(view, time, parts.identity().cluster)),
+    ...parts.state.read((view) => readBackupRecords(view, time, parts.identity().cluster)),
   } satisfies Partial<NodeStatus>;
 }
 

@@ -7,7 +7,7 @@ import { problemOf } from '../../node/calls/problem.ts';
 import type { Call } from '../../peers/wire/call.ts';
 import type { Backups } from './backups.ts';
 import { findStaleness, type KvDeps } from './kv-routes.ts';
-import { recordBackup } from './last-backup.ts';
+import { recordBackup, retireBackupPlace } from './last-backup.ts';
 import { callAnswer, jsonAnswer, snapshotAnswer, statusAnswer } from './openraft-json.ts';
 import { BACKUP_TYPE, type NodeTask } from './operator-routes.ts';
 import type { MemberStatus, NodeStatus } from './status-schema.ts';
@@ -65,14 +65,20 @@ export async function runNodeTask(
     case 'shrink':
       return shrink(deps);
     case 'lastBackup': {
-      const { cluster, last_backup } = deps.status();
+      const { cluster, last_backup, backup_places } = deps.status();
       const now = deps.now?.() ?? null;
       return jsonAnswer({
-        Ok: { cluster, last_backup, now: now === null ? null : new Date(now).toISOString() },
+        Ok: { cluster, last_backup, backup_places, now: now === null ? null : new Date(now).toISOString() },
       });
     }
     case 'recordBackup':
-      return recordBackup(task.record, deps);
+      return recordBackup(task, deps);
+    case 'retireBackupPlace':
+      // A node that lags may not know the place yet.
+      return (
+        (await findStaleness({ consistency: 'linearizable' }, deps.node)) ??
+        retireBackupPlace(task.name, deps)
+      );
     case 'backup':
       // A local backup saves what this node has, even if that is old.
       return (

@@ -1,6 +1,6 @@
 import { createRoute, OpenAPIHono } from '@hono/zod-openapi';
 import { CONSISTENCY, needs, type PortApp, type Result, respond } from '@metad/metad-api';
-import type { BackupRecord } from '@metad/metad-api/client';
+import type { BackupRecord, PlaceOfBackup } from '@metad/metad-api/client';
 import {
   addRoute,
   FEW_VALUES,
@@ -33,7 +33,12 @@ export type NodeTask =
   /** Rewrites the database files without their free pages. */
   | { readonly type: 'shrink' }
   | { readonly type: 'lastBackup' }
-  | { readonly type: 'recordBackup'; readonly record: BackupRecord }
+  | {
+      readonly type: 'recordBackup';
+      readonly record: BackupRecord;
+      readonly place?: PlaceOfBackup | undefined;
+    }
+  | { readonly type: 'retireBackupPlace'; readonly name: string }
   | { readonly type: 'backup'; readonly consistency: 'local' | 'linearizable' };
 
 /** Carries out a task. The signal of a long task is aborted when its client has disconnected. */

@@ -1,4 +1,5 @@
 import type {
+  BackupPlace,
   BackupRecord,
   ClusterStatus,
   Expiry,
@@ -7,7 +8,7 @@ import type {
   RefusedLearner,
   Silence,
 } from '@metad/metad-api/client';
-import type { SchemaOf, ShapeOf } from '@metad/metad-api/internal';
+import { isPlaceName, MAX_PLACE_NAME_LENGTH, type SchemaOf, type ShapeOf } from '@metad/metad-api/internal';
 import { z } from 'zod';
 import type { ClientResult } from './client-types.ts';
 
@@ -80,6 +81,21 @@ const LAST_BACKUP = z.object({
     ),
 } satisfies ShapeOf<LastBackup>);
 
+export const PLACE_NAME = z
+  .string()
+  .refine(
+    isPlaceName,
+    `expected 1 to ${MAX_PLACE_NAME_LENGTH} printable characters, with no blank at either end`,
+  )
+  .describe('The name of a place: a folder, or a prefix in a bucket');
+
+export const BACKUP_PLACE = z.object({
+  name: z.string(),
+  ...LAST_BACKUP.shape,
+  checked: z.boolean().describe('Whether the sender has found the backup in a listing of the place'),
+  watched: z.boolean().describe('Whether more backups are expected here. Only then can it be overdue'),
+} satisfies ShapeOf<BackupPlace>);
+
 /** Why a member gave no status. */
 const SILENCE = z.object({
   cause: z.enum([
@@ -149,6 +165,10 @@ const TYPED = {
   last_backup: LAST_BACKUP.nullable().describe(
     'The last backup in a folder or a bucket. Null: none is recorded',
   ),
+  backup_places: z
+    .array(BACKUP_PLACE)
+    .nullable()
+    .describe('The last backup in each place, by name. Null: the feature level is below 6'),
 } satisfies ShapeOf<Omit<ClusterStatus, 'silent'>>;
 
 /** What a node of this release says about itself. */

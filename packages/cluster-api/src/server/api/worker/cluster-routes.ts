@@ -1,9 +1,11 @@
 import { createRoute } from '@hono/zod-openapi';
 import { needs, type PortApp, respond } from '@metad/metad-api';
+import type { PlaceOfBackup } from '@metad/metad-api/client';
 import {
   addRoute,
   FEW_VALUES,
   jsonBody,
+  queryOf,
   response,
   type SchemaOf,
   type ShapeOf,
@@ -11,7 +13,13 @@ import {
 import { z } from 'zod';
 import type { ClientArguments, ClientResult } from '../routes/client-types.ts';
 import { operatorRoutes, type RunTask, statusRoute } from '../routes/operator-routes.ts';
-import { BACKUP_RECORD, MEMBER_STATUS, NODE_STATUS } from '../routes/status-schema.ts';
+import {
+  BACKUP_PLACE,
+  BACKUP_RECORD,
+  MEMBER_STATUS,
+  NODE_STATUS,
+  PLACE_NAME,
+} from '../routes/status-schema.ts';
 
 const PREFIX = '/v1/cluster';
 
@@ -19,11 +27,34 @@ const PREFIX = '/v1/cluster';
 const MEMBERS = z.array(MEMBER_STATUS) satisfies SchemaOf<ClientResult<'members'>['others']>;
 
 const BACKUP_STATUS = z.object({
-  ...NODE_STATUS.pick({ cluster: true, last_backup: true }).shape,
+  ...NODE_STATUS.pick({ cluster: true, last_backup: true, backup_places: true }).shape,
   now: z.iso.datetime().nullable().describe("The cluster's time. Null: this node does not know it yet"),
 } satisfies ShapeOf<ClientResult<'lastBackup'>>);
 
-const NEW_BACKUP = z.strictObject(BACKUP_RECORD.shape satisfies ShapeOf<ClientArguments<'recordBackup'>[0]>);
+const PLACE = z.strictObject({
+  name: PLACE_NAME,
+  scheduled: z
+    .boolean()
+    .describe('Whether more backups will follow. If not, the place is watched from its second backup on'),
+  checked: BACKUP_PLACE.shape.checked,
+} satisfies ShapeOf<PlaceOfBackup>);
+
+/** The records of all places must fit into the status that one member reads from another. */
+const MAX_PLACED_LOCATION_BYTES = 2048;
+
+const NEW_BACKUP = z
+  .strictObject({
+    ...BACKUP_RECORD.shape,
+    place: PLACE.optional().describe('Also sets the record of this place. Needs feature level 6'),
+  } satisfies ShapeOf<ClientArguments<'recordBackup'>[0]>)
+  .refine(
+    ({ place, location }) =>
+      !place || Buffer.byteLength(JSON.stringify(location)) <= MAX_PLACED_LOCATION_BYTES,
+    {
+      path: ['location'],
+      message: `with a place, expected at most ${MAX_PLACED_LOCATION_BYTES} bytes as JSON`,
+    },
+  );
 
 /**
  * Routes of the cluster port that the manage port has too, so that operators need one address and one credential. The
@@ -56,10 +87,10 @@ function lastBackupRoutes(app: PortApp, run: RunTask): void {
     ...common,
     method: 'get',
     operationId: 'getLastBackup',
-    summary: 'Show the id of the cluster, its time and its last recorded backup, as this node knows them',
+    summary: 'Show the id of the cluster, its time and its last recorded backups, as this node knows them',
     ...needs(['backup', 'metrics']),
     responses: {
-      200: response('Two fields of the status, and the time', {
+      200: response('Three fields of the status, and the time', {
         'application/json': z.object({ Ok: BACKUP_STATUS }),
       }),
     },
@@ -75,7 +106,22 @@ function lastBackupRoutes(app: PortApp, run: RunTask): void {
     'x-max-body-values': FEW_VALUES,
     responses: { 200: response('Recorded', { 'application/json': z.object({ Ok: z.null() }) }) },
   });
-  addRoute(app, record, async (c) =>
-    respond(c, await run({ type: 'recordBackup', record: c.req.valid('json') })),
+  addRoute(app, record, async (c) => {
+    const { place, ...backup } = c.req.valid('json');
+    return respond(c, await run({ type: 'recordBackup', record: backup, place }));
+  });
+  const retire = createRoute({
+    ...common,
+    method: 'delete',
+    path: `${PREFIX}/backup-places`,
+    operationId: 'retireBackupPlace',
+    summary: 'Stop expecting backups in a place. It makes no version, and needs feature level 6',
+    // Not `backup`: it silences an alert.
+    ...needs(['admin']),
+    request: { query: queryOf(z.object({ name: PLACE_NAME })) },
+    responses: { 200: response('Retired', { 'application/json': z.object({ Ok: z.null() }) }) },
+  });
+  addRoute(app, retire, async (c) =>
+    respond(c, await run({ type: 'retireBackupPlace', name: c.req.valid('query').name })),
   );
 }
