@@ -15,6 +15,8 @@ import (
 	"metad/integrations/provider/plain"
 )
 
+const checksumsName = "boot_files_sha256"
+
 var (
 	bootFileNames      = []string{"user-data", "vendor-data", "meta-data", "network-config", "network_data.json"}
 	bootFileAttributes = []string{"boot_files", "boot_files_base64", "boot_files_wo", "boot_files_base64_wo"}
@@ -63,7 +65,7 @@ func bootFilesOf(config object) (bootFiles, error) {
 // expectNoIgnoredFile guards the files whose content is not in the state. To a plan, `ignore_changes` looks like their removal.
 func expectNoIgnoredFile(plan, config, prior object) error {
 	files, err := bootFilesOf(config)
-	planned, present := membersOf(plan["boot_files_sha256"]), membersOf(prior["boot_files_sha256"])
+	planned, present := membersOf(plan[checksumsName]), membersOf(prior[checksumsName])
 	for _, name := range slices.Sorted(maps.Keys(files.byName)) {
 		if planned[name] == nil && (files.byName[name].isWriteOnly || present[name] != nil) {
 			return fmt.Errorf("ignore_changes can't keep %s, because the state has only its checksum. Nothing was written. Don't ignore its attribute", name)

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"path"
 	"reflect"
+	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 
@@ -25,14 +28,26 @@ var dataKind = kind{
 			hiddenName: hiddenAttribute,
 		},
 	},
-	forms: map[string]form{"path": ownedPathForm, "value": dataForm},
-	read:  readData,
-	write: writeData,
-	owns:  func(config object) string { return textOf(config["path"]) },
-	plan:  planData,
+	forms:      map[string]form{"path": ownedPathForm, "value": dataForm},
+	read:       readData,
+	write:      writeData,
+	owns:       ownedByData,
+	preview:    previewData,
+	expectFree: expectFreeData,
+	plan:       planData,
 }
 
-func planData(config, prior object) (object, []string, error) {
+func ownedByData(data object) []place {
+	if path, isKnown := data["path"].(string); isKnown {
+		return []place{{inData, path}}
+	}
+	return nil
+}
+
+func planData(config, prior object, _ adopted) (object, []string, error) {
+	if config["path"] != prior["path"] {
+		return object{hiddenName: object{}}, nil, nil
+	}
 	return object{hiddenName: plannedHidden("value", config, prior)}, nil, nil
 }
 
@@ -88,6 +103,9 @@ func readData(ctx context.Context, api *client.Manage, prior object) (*found, er
 }
 
 func writeData(ctx context.Context, api *client.Manage, c change) (written, error) {
+	if c.before != nil && c.key != c.priorKey {
+		return moveData(ctx, api, c)
+	}
 	// Another spelling changes only the state. A write would delete hidden values.
 	if c.before != nil {
 		if stored, err := dataForm(c.before.attributes["value"], nil); err == nil && reflect.DeepEqual(stored, c.wanted["value"]) {
@@ -101,6 +119,71 @@ func writeData(ctx context.Context, api *client.Manage, c change) (written, erro
 		result.warnings = append(result.warnings, hiddenChanges()...)
 	}
 	return result, err
+}
+
+// moveData is for a path that moves above or below itself.
+func moveData(ctx context.Context, api *client.Manage, c change) (written, error) {
+	var b batch
+	b.require(inData, c.priorKey, c.before)
+	if isAbove(c.key, c.priorKey) {
+		upper, err := readFree(ctx, api, c.key, c.priorKey)
+		if err != nil {
+			return written{}, err
+		}
+		b.require(inData, c.key, upper)
+	}
+	b.remove("/v1/data" + c.priorKey)
+	b.add("post", "/v1/data"+c.key, orEmpty(c.wanted["value"]))
+	hiddenChanges := watchHiddenAbove(ctx, api, min(c.key, c.priorKey))
+	answer, err := b.send(ctx, api)
+	if err != nil {
+		return written{}, err
+	}
+	return written{warnings: append(answer.Warnings, hiddenChanges()...)}, nil
+}
+
+func previewData(t trial) client.Write {
+	var b batch
+	if t.prior != nil {
+		b.remove("/v1/data" + textOf(t.prior["path"]))
+	}
+	b.add("post", "/v1/data"+textOf(t.config["path"]), orEmpty(t.wanted["value"]))
+	return b.preview()
+}
+
+func expectFreeData(ctx context.Context, api *client.Manage, t trial) error {
+	path, own := textOf(t.config["path"]), textOf(t.prior["path"])
+	if own != "" && (path == own || isAbove(own, path)) {
+		return nil
+	}
+	_, err := readFree(ctx, api, path, own)
+	return err
+}
+
+// readFree reads a path, and refuses it if it has data outside the path `own`. That may be empty.
+func readFree(ctx context.Context, api *client.Manage, path, own string) (*found, error) {
+	data, err := readTree(ctx, api, path)
+	if err != nil || data.version == 0 {
+		return data, err
+	}
+	if !isAbove(path, own) {
+		return nil, refusal{error: errExists}
+	}
+	hidden, err := readHiddenIn(ctx, api, path, data)
+	if err != nil {
+		return nil, err
+	}
+	isFree := !slices.ContainsFunc(slices.Collect(maps.Keys(hidden)), func(at string) bool { return at != own && !isAbove(own, at) })
+	tree := data.attributes["value"]
+	for name := range strings.SplitSeq(own[len(path)+1:], "/") {
+		branch := membersOf(tree)
+		tree = branch[name]
+		isFree = isFree && len(branch) == 1 && tree != nil
+	}
+	if !isFree {
+		return nil, refusal{error: fmt.Errorf("%s has data beside %s. Nothing was written. To manage them here, import %[1]s", path, own)}
+	}
+	return data, nil
 }
 
 // orEmpty returns the document that replaces a path by this tree.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
-	"slices"
+	"regexp"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
@@ -14,26 +14,29 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-const (
-	defaultNetwork = "default"
-	// An import id with this ending leaves /nodes/NAME to others.
-	withoutData = "/without-data"
-)
+// An import id with this ending leaves /nodes/NAME to others.
+const withoutData = "/without-data"
+
+var hostName = regexp.MustCompile(`^[\w.-]{1,253}$`)
 
 var hostKind = kind{
 	name:   "host",
 	key:    "name",
 	schema: hostSchema,
 	forms: map[string]form{
-		"name": nameForm, "addresses": addressesForm, "networks": setForm, "tenant": tenantForm, "mapping": hostMappingForm,
+		"name": nameForm, "addresses": addressesForm, "networks": networksForm, "tenant": tenantForm, "mapping": hostMappingForm,
 		"rules": rulesForm, "data": dataForm, "session": sessionForm, "identity": identityForm, "boot_files": textFilesForm,
 	},
-	read:      readHost,
-	write:     writeHost,
-	imported:  importedHost,
-	owns:      ownedByHost,
-	plan:      planHost,
-	checkPlan: expectNoIgnoredFile,
+	read:       readHost,
+	write:      writeHost,
+	imported:   importedHost,
+	owns:       ownedByHost,
+	preview:    previewHost,
+	expectFree: expectFreeHost,
+	checkNew:   checkHostName,
+	handOver:   handOverHost,
+	plan:       planHost,
+	checkPlan:  expectNoIgnoredFile,
 }
 
 var hostSchema = schema.Schema{
@@ -76,36 +79,35 @@ func dataPathOf(host string) string {
 	return "/nodes/" + host
 }
 
+// checkHostName is only for a new host. A mapping of the key `node` can have made a host with any name.
+func checkHostName(name string) error {
+	if _, err := netip.ParseAddr(name); err == nil || !hostName.MatchString(name) || strings.Trim(name, ".-") == "" {
+		return fmt.Errorf(`%q is not a host name; expected up to 253 letters, digits, ".", "_" and "-" that are not an address`, name)
+	}
+	return nil
+}
+
 // ownedByHost waits with unknown data, which may turn out to be null.
-func ownedByHost(config object) string {
-	if data := config["data"]; data == nil || data == (plain.Unknown{}) {
+func ownedByHost(host object) []place {
+	name, isKnown := host["name"].(string)
+	if !isKnown {
+		return nil
+	}
+	places := []place{{inHosts, name}}
+	if data := host["data"]; data != nil && data != (plain.Unknown{}) {
+		places = append(places, place{inData, dataPathOf(name)})
+	}
+	for _, address := range addressesOf(host["addresses"]) {
+		places = append(places, place{inAddresses, address})
+	}
+	return places
+}
+
+func handOverHost(prior object) string {
+	if prior["data"] == nil {
 		return ""
 	}
-	return dataPathOf(textOf(config["name"]))
-}
-
-func addressesForm(value any, _ object) (any, error) {
-	addresses, err := textsOf(value)
-	for i, written := range addresses {
-		text, _, _ := strings.Cut(written, "@")
-		address, err := netip.ParseAddr(text)
-		if err != nil || address.Zone() != "" {
-			return nil, fmt.Errorf("%q is not an address; expected one such as 10.0.0.5 or 10.0.0.5@red", written)
-		}
-		addresses[i] = address.Unmap().String()
-		if network := networkOf(written); network != defaultNetwork {
-			addresses[i] += "@" + network
-		}
-	}
-	slices.Sort(addresses)
-	return slices.Compact(addresses), err
-}
-
-func networkOf(address string) string {
-	if _, network, ok := strings.Cut(address, "@"); ok {
-		return network
-	}
-	return defaultNetwork
+	return fmt.Sprintf(". To hand over only its data, run `tofu state rm` for the host, and import it as %q", textOf(prior["name"])+withoutData)
 }
 
 func tenantForm(value any, _ object) (any, error) {
@@ -138,7 +140,7 @@ func importedHost(id string) object {
 	return host
 }
 
-func planHost(config, prior object) (computed object, warnings []string, err error) {
+func planHost(config, prior object, a adopted) (computed object, warnings []string, err error) {
 	if config["addresses"] == nil && config["networks"] == nil {
 		return nil, nil, errors.New("set addresses, or the networks in which a DHCP server gives the host its address")
 	}
@@ -146,7 +148,7 @@ func planHost(config, prior object) (computed object, warnings []string, err err
 	if err != nil {
 		return nil, nil, err
 	}
-	computed = object{"differs": object{}, "boot_files_sha256": files.plannedChecksums(membersOf(prior["boot_files_sha256"]))}
+	computed = object{"differs": object{}, checksumsName: files.plannedChecksums(membersOf(prior[checksumsName]))}
 	computed[hiddenName] = plannedHidden("data", config, prior)
 	if prior == nil {
 		return computed, nil, nil
@@ -154,12 +156,19 @@ func planHost(config, prior object) (computed object, warnings []string, err err
 	computed["id"] = prior["id"]
 	if config["instance_id"] == nil {
 		computed["instance_id"] = prior["instance_id"]
-		if files.mayReplace(textOf(prior["instance_id"]), membersOf(prior["boot_files_sha256"])) {
+		if files.mayReplace(textOf(prior["instance_id"]), membersOf(prior[checksumsName])) {
 			computed["instance_id"] = plain.Unknown{}
 		}
 	}
-	if config["addresses"] == nil && len(itemsOf(prior["addresses"])) > 0 {
-		warnings = append(warnings, fmt.Sprintf("the host %q keeps its addresses; to release them, set addresses = []", prior["name"]))
+	if a.keepsFiles(config) && len(membersOf(prior[checksumsName])) > 0 {
+		computed[checksumsName] = prior[checksumsName]
+		warnings = append(warnings, fmt.Sprintf("the host %q keeps its imported boot files; to remove them, set boot_files = {}", prior["name"]))
+	}
+	if a.Data && config["data"] == nil {
+		warnings = append(warnings, fmt.Sprintf("the host %q leaves its imported data to others, so %s stays", prior["name"], dataPathOf(textOf(prior["name"]))))
+	}
+	if plain.IsKnown(config["addresses"]) && plain.IsKnown(config["networks"]) {
+		warnings = append(warnings, addressWarnings(config, prior, a)...)
 	}
 	return computed, warnings, nil
 }

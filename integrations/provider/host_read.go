@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"reflect"
-	"slices"
 	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
@@ -22,17 +21,14 @@ func readHost(ctx context.Context, api *client.Manage, prior object) (*found, er
 		return nil, err
 	}
 	stored := host.attributes
-	host.addresses = distinct(stored["addresses"])
+	host.addresses = addressesOf(stored["addresses"])
 	host.attributes = grantOf(stored)
 	for attribute, member := range map[string]string{"id": "id", "instance_id": "instanceId", "tenant": "tenant", "session": "session"} {
 		host.attributes[attribute] = stored[member]
 	}
 	host.attributes["identity"] = identityOf(stored)
-	host.attributes["networks"] = furtherNetworks(stored, itemsOf(prior["networks"]))
 	host.attributes["differs"] = differingGrants(stored)
-	if prior["addresses"] != nil {
-		host.attributes["addresses"] = host.addresses
-	}
+	readAddresses(prior, stored, host.attributes)
 	if err := readBootFiles(ctx, api, prior, stored, host.attributes); err != nil {
 		return nil, err
 	}
@@ -57,14 +53,6 @@ func identityOf(stored object) any {
 		delete(identity, "claims")
 	}
 	return identity
-}
-
-// furtherNetworks leaves out the networks that a node lists only because the host has an address there.
-func furtherNetworks(stored object, listed []any) []any {
-	return slices.DeleteFunc(distinct(stored["networks"]), func(network any) bool {
-		isThere := func(address any) bool { return networkOf(textOf(address)) == network }
-		return !slices.Contains(listed, network) && slices.ContainsFunc(itemsOf(stored["addresses"]), isThere)
-	})
 }
 
 // differingGrants returns JSON by address. The grant for the next address of a network is under `@NETWORK`.
@@ -98,7 +86,7 @@ func readBootFiles(ctx context.Context, api *client.Manage, prior, stored, attri
 			texts[name] = norm.NFC.String(string(file.Body))
 		}
 	}
-	attributes["boot_files_sha256"] = checksums
+	attributes[checksumsName] = checksums
 	if prior["boot_files"] != nil {
 		attributes["boot_files"] = texts
 	}

@@ -4,54 +4,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"reflect"
 	"slices"
-	"time"
 
 	"metad/integrations/client"
 )
 
-// An apply can move an address from one host to another, and OpenTofu changes both at the same time.
-const (
-	addressWait  = 5 * time.Second
-	addressPause = 250 * time.Millisecond
-)
-
-// batch changes a host together with its data. Unlike the host's own route, it can require that the data are absent.
-type batch struct {
-	If []object `json:"if"`
-	Do []object `json:"do"`
-}
-
-// require adds the condition that a path is still as it was read.
-func (b *batch) require(tree, path string, read *found) {
-	if read == nil || read.version == 0 {
-		b.If = append(b.If, object{"tree": tree, "path": path, "absent": true})
-	} else {
-		b.If = append(b.If, object{"tree": tree, "path": path, "version": read.version})
-	}
-}
-
 func writeHost(ctx context.Context, api *client.Manage, c change) (result written, err error) {
 	var b batch
-	b.require("host", "/"+c.key, c.before)
+	b.require(inHosts, "/"+c.key, c.before)
 	files, err := bootFilesOf(c.config)
 	if err != nil {
 		return written{}, err
 	}
-	target := "/v1/hosts/" + url.PathEscape(c.key)
-	switch {
-	case c.wanted == nil:
-		b.Do = append(b.Do, object{"delete": target})
-	case c.before == nil:
-		b.Do = append(b.Do, object{"put": target, "value": hostDocument(c, files)})
-	default:
-		if err := expectNoHiddenAddress(c); err != nil {
-			return written{}, err
-		}
-		b.Do = append(b.Do, object{"patch": target, "value": hostDocument(c, files)})
+	if c.wanted == nil {
+		b.remove("/v1/hosts/" + c.key)
+	} else if err := addHost(c, files, &b); err != nil {
+		return written{}, err
 	}
 	if result.warnings, err = addData(ctx, api, c, &b); err != nil {
 		return written{}, err
@@ -60,7 +29,7 @@ func writeHost(ctx context.Context, api *client.Manage, c change) (result writte
 	if writesData := len(b.Do) > 1; writesData {
 		hiddenChanges = watchHiddenAbove(ctx, api, dataPathOf(c.key))
 	}
-	answer, err := sendBatch(ctx, api, b)
+	answer, err := b.send(ctx, api)
 	if err != nil {
 		return written{}, err
 	}
@@ -71,24 +40,75 @@ func writeHost(ctx context.Context, api *client.Manage, c change) (result writte
 	return result, nil
 }
 
+func addHost(c change, files bootFiles, b *batch) error {
+	addresses, err := addressesAfter(c)
+	if err != nil {
+		return err
+	}
+	document, operation := hostDocument(c, files), "patch"
+	if c.before == nil {
+		operation = "put"
+	}
+	if c.before == nil || c.config["addresses"] != nil || len(addresses) != len(c.before.addresses) {
+		document["addresses"] = addresses
+	}
+	b.add(operation, "/v1/hosts/"+c.key, document)
+	return nil
+}
+
+func previewHost(t trial) client.Write {
+	var b batch
+	c := change{key: textOf(t.config["name"]), config: t.config, wanted: t.wanted}
+	if old := textOf(t.prior["name"]); t.replaces() {
+		b.remove("/v1/hosts/" + old)
+		if t.prior["data"] != nil {
+			b.remove("/v1/data" + dataPathOf(old))
+		}
+	} else if !t.isNew {
+		c.before = &found{attributes: t.prior}
+	}
+	// The plan has refused invalid files, and without leases there is no error of addresses.
+	files, _ := bootFilesOf(t.config)
+	_ = addHost(c, files, &b)
+	if t.config["data"] != nil {
+		b.add("post", "/v1/data"+dataPathOf(c.key), orEmpty(t.wanted["data"]))
+	}
+	return b.preview()
+}
+
+func expectFreeHost(ctx context.Context, api *client.Manage, t trial) error {
+	name := textOf(t.config["name"])
+	if name != t.prior["name"] {
+		if err := expectAbsent(ctx, api, "/v1/hosts/"+name); err != nil {
+			return err
+		}
+	}
+	if t.config["data"] == nil || (name == t.prior["name"] && t.prior["data"] != nil) {
+		return nil
+	}
+	data, err := readTree(ctx, api, dataPathOf(name))
+	if err == nil && data.version != 0 && !reflect.DeepEqual(data.attributes["value"], t.wanted["data"]) {
+		return refusal{error: otherDataError(name)}
+	}
+	return err
+}
+
 // hostDocument has the members that need a further scope only if they change.
 func hostDocument(c change, files bootFiles) object {
-	before := object{"boot_files_sha256": object{}}
+	before := object{checksumsName: object{}}
 	if c.before != nil {
 		before = c.before.attributes
 	}
 	document := grantDocument(c.wanted)
 	document["networks"], document["tenant"] = c.wanted["networks"], c.wanted["tenant"]
-	if c.before == nil || c.config["addresses"] != nil {
-		document["addresses"] = c.wanted["addresses"]
-	}
 	if c.wanted["session"] != before["session"] {
 		document["session"] = c.wanted["session"]
 	}
 	if identity, _ := identityForm(before["identity"], nil); !reflect.DeepEqual(identity, c.wanted["identity"]) {
 		document["identity"] = c.wanted["identity"]
 	}
-	if !reflect.DeepEqual(files.checksums(), before["boot_files_sha256"]) {
+	// The plan has the present checksums if it leaves the files to others.
+	if present := before[checksumsName]; !reflect.DeepEqual(files.checksums(), present) && !reflect.DeepEqual(c.config[checksumsName], present) {
 		document["cloudInit"] = files.document()
 	}
 	// With files, a node refuses meta-data that name another id. Without, an equal id would end that from a mapped `cloud-init` branch.
@@ -96,23 +116,6 @@ func hostDocument(c change, files bootFiles) object {
 		document["instanceId"] = id
 	}
 	return document
-}
-
-// expectNoHiddenAddress is for a resource that begins to manage the addresses. Its plan has not shown the present ones.
-func expectNoHiddenAddress(c change) error {
-	if c.config["addresses"] == nil || c.before.attributes["addresses"] != nil {
-		return nil
-	}
-	present, err := addressesForm(c.before.addresses, nil)
-	if err != nil {
-		return err
-	}
-	for _, address := range present.([]string) {
-		if !slices.Contains(c.wanted["addresses"].([]string), address) {
-			return fmt.Errorf("it has the address %s, which the plan has not shown. Nothing was written. List it in addresses, or release it", address)
-		}
-	}
-	return nil
 }
 
 // addData adds the change of /nodes/NAME, if the resource owns that path before or after the write.
@@ -136,9 +139,9 @@ func addData(ctx context.Context, api *client.Manage, c change, b *batch) (warni
 			warnings = append(warnings, fmt.Sprintf("%s already had these data; from now on they are removed with the host", path))
 		}
 	}
-	b.require("data", path, data)
+	b.require(inData, path, data)
 	if !reflect.DeepEqual(data.attributes["value"], wanted) {
-		b.Do = append(b.Do, object{"post": "/v1/data" + dataPathOf(url.PathEscape(c.key)), "value": orEmpty(wanted)})
+		b.add("post", "/v1/data"+path, orEmpty(wanted))
 	}
 	return warnings, nil
 }
@@ -146,37 +149,21 @@ func addData(ctx context.Context, api *client.Manage, c change, b *batch) (warni
 // refuseOtherData does not advise to delete the data of a host that exists.
 func refuseOtherData(ctx context.Context, api *client.Manage, c change) error {
 	if c.before == nil {
-		host, err := api.Read(ctx, "/v1/hosts/"+c.key)
-		if err != nil {
+		if err := expectAbsent(ctx, api, "/v1/hosts/"+c.key); err != nil {
 			return err
 		}
-		if host.Found {
-			return errExists
-		}
 	}
-	return fmt.Errorf("%s has other data, which the plan has not shown. Nothing was written. Copy them into data, or delete them", dataPathOf(c.key))
+	return otherDataError(c.key)
 }
 
-func sendBatch(ctx context.Context, api *client.Manage, b batch) (client.Answer, error) {
-	for end := time.Now().Add(addressWait); ; client.Sleep(ctx, addressPause) {
-		answer, err := api.Write(ctx, client.Write{Method: http.MethodPost, Path: "/v1/batch", Body: b})
-		refusal, isRefused := errors.AsType[*client.Refusal](err)
-		switch {
-		case !isRefused || errors.Is(err, client.ErrUnknownOutcome):
-			return answer, err
-		case refusal.Details.Remedy != "takeOver":
-			refusal.Message = refusal.WithoutPosition()
-			return answer, err
-		case time.Now().After(end):
-			return answer, fmt.Errorf("%s. Nothing was written. Release the address there first", causeOf(err))
-		}
-	}
+func otherDataError(host string) error {
+	return fmt.Errorf("%s has other data, which the plan has not shown. Nothing was written. Copy them into data, or delete them", dataPathOf(host))
 }
 
 // readIDs returns the computed attributes, also if it fails.
 func readIDs(ctx context.Context, api *client.Manage, c change, files bootFiles) (object, error) {
-	computed := object{"boot_files_sha256": files.checksums()}
-	if c.before != nil && !files.mayReplace(textOf(c.before.attributes["instance_id"]), membersOf(c.before.attributes["boot_files_sha256"])) {
+	computed := object{checksumsName: files.checksums()}
+	if c.before != nil && !files.mayReplace(textOf(c.before.attributes["instance_id"]), membersOf(c.before.attributes[checksumsName])) {
 		computed["instance_id"] = c.before.attributes["instance_id"]
 		return computed, nil
 	}

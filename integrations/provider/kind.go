@@ -10,8 +10,6 @@ import (
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema/planmodifier"
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema/stringplanmodifier"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"metad/integrations/client"
@@ -34,15 +32,23 @@ type kind struct {
 	read func(ctx context.Context, api *client.Manage, prior object) (*found, error)
 	// write sends one write, which fails with 412 unless the resource is still as in `before`.
 	write func(ctx context.Context, api *client.Manage, c change) (written, error)
+	// owns returns the known places of a resource. The first is that of its key; there are none if that is unknown.
+	owns func(resource object) []place
+	// preview returns a request that the cluster refuses if it would refuse the write.
+	preview func(t trial) client.Write
+	// expectFree returns a refusal if the write would take something from others.
+	expectFree func(ctx context.Context, api *client.Manage, t trial) error
 
 	// The rest is optional.
 
 	// imported returns the `prior` for an import. By default the id is the key.
 	imported func(id string) object
-	// owns returns the path of the data that the resource replaces, or "".
-	owns func(config object) string
+	// checkNew refuses a key that only an existing resource may have.
+	checkNew func(key string) error
+	// handOver continues the advice on how to pass the resource's content to another.
+	handOver func(prior object) string
 	// plan returns the computed attributes, and warnings. `prior` is nil for a new resource.
-	plan func(config, prior object) (object, []string, error)
+	plan func(config, prior object, a adopted) (object, []string, error)
 	// checkPlan refuses an update whose plan can't be carried out with this configuration.
 	checkPlan func(plan, config, prior object) error
 }
@@ -56,19 +62,33 @@ type found struct {
 	// version is that of the read. It is 0 if the resource is empty, so that nothing is stored.
 	version uint64
 	// Only a host has these. `addresses` also has those that the resource does not manage.
-	addresses []any
+	addresses []string
 	data      *found
 }
 
 // change is a write to make.
 type change struct {
-	key string
+	// priorKey differs from key if an update moves the resource.
+	key, priorKey string
 	// before is nil for a new resource.
 	before *found
 	// wanted has the canonical forms of the configuration. It is nil for a removal.
 	wanted object
 	// config is the configuration in its own spelling. It tells null from empty.
 	config object
+}
+
+// trial is a planned write.
+type trial struct {
+	// config has the known part of the configuration, and wanted its canonical forms.
+	config, wanted object
+	// prior is the resource that is updated, or replaced if isNew is set.
+	prior object
+	isNew bool
+}
+
+func (t trial) replaces() bool {
+	return t.isNew && t.prior != nil
 }
 
 // written is the result of a write that was applied.
@@ -82,6 +102,19 @@ type written struct {
 
 func (k kind) describe(resource object) string {
 	return fmt.Sprintf("the %s %q", k.name, resource[k.key])
+}
+
+// overlap tells whether the keys of two resources name the same place, or one a part of the other's.
+func (k kind) overlap(a, b object) bool {
+	first, second := k.owns(a), k.owns(b)
+	return len(first) > 0 && len(second) > 0 && first[0].overlaps(second[0])
+}
+
+// removedBy returns the places that are emptied when `prior` changes to `config`, or is removed. Addresses don't count: they have no
+// content, and their next host waits for them.
+func (k kind) removedBy(prior, config object) []place {
+	kept := k.owns(config)
+	return slices.DeleteFunc(k.owns(prior), func(p place) bool { return p.tree == inAddresses || slices.Contains(kept, p) })
 }
 
 // canonical returns the canonical form of each attribute.
@@ -118,10 +151,18 @@ func (k kind) meanTheSame(name string, a, b any, all object) bool {
 	return reflect.DeepEqual(a, b)
 }
 
+// keyAttribute has no plan modifier: ModifyPlan decides whether another key replaces the resource.
 func keyAttribute(description string) schema.Attribute {
-	return schema.StringAttribute{
-		Required: true, Description: description, PlanModifiers: []planmodifier.String{stringplanmodifier.RequiresReplace()},
+	return schema.StringAttribute{Required: true, Description: description}
+}
+
+// expectAbsent is for the route of a resource that is to be created.
+func expectAbsent(ctx context.Context, api *client.Manage, route string) error {
+	answer, err := api.Read(ctx, route)
+	if err == nil && answer.Found {
+		return refusal{error: errExists}
 	}
+	return err
 }
 
 // readDocument returns nil if the path is missing.

@@ -3,12 +3,14 @@ package provider
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -37,6 +39,8 @@ type lifecycle struct {
 type cluster struct {
 	api    *client.Manage
 	owners *owners
+	// isUnreachable is set when a plan has waited in vain for the cluster. It does so only once.
+	isUnreachable *atomic.Bool
 }
 
 var (
@@ -60,6 +64,10 @@ func (l *lifecycle) Configure(_ context.Context, req resource.ConfigureRequest, 
 
 func (l *lifecycle) ValidateConfig(_ context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
 	config := objectOf(req.Config.Raw)
+	// OpenTofu validates a resource again just before it plans it. Only this call has the configuration without `ignore_changes`.
+	if id, hasID := config["instance_id"]; hasID && id == nil && l.owners != nil {
+		l.owners.omitsInstanceID.Store(textOf(config["name"]), true)
+	}
 	for name, form := range l.forms {
 		if !plain.IsKnown(config[name]) {
 			continue
@@ -68,38 +76,6 @@ func (l *lifecycle) ValidateConfig(_ context.Context, req resource.ValidateConfi
 			resp.Diagnostics.AddAttributeError(path.Root(name), "Invalid "+name, printable(err.Error()))
 		}
 	}
-}
-
-func (l *lifecycle) ModifyPlan(_ context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	if req.Plan.Raw.IsNull() {
-		return
-	}
-	config := objectOf(req.Config.Raw)
-	if err := l.claim(config); err != nil {
-		addError(&resp.Diagnostics, "Cannot plan "+l.describe(config), err)
-		return
-	}
-	if l.plan == nil {
-		return
-	}
-	computed, warnings, err := l.plan(config, objectOf(req.State.Raw))
-	if err != nil {
-		addError(&resp.Diagnostics, "Invalid "+l.name, err)
-		return
-	}
-	addWarnings(&resp.Diagnostics, warnings)
-	resp.Plan.Raw = plain.With(req.Plan.Raw, computed)
-}
-
-func (l *lifecycle) claim(config object) error {
-	if l.owns == nil || l.owners == nil || !plain.IsKnown(config[l.key]) {
-		return nil
-	}
-	// An invalid key has its own error.
-	if owned := l.owns(config); owned != "" && checkPath(owned) == nil {
-		return l.owners.claim(owned, l.describe(config))
-	}
-	return nil
 }
 
 // Read keeps the state's spelling of each attribute whose meaning has not changed.
@@ -112,7 +88,11 @@ func (l *lifecycle) Read(ctx context.Context, req resource.ReadRequest, resp *re
 	case fresh == nil:
 		resp.State.RemoveResource(ctx)
 	default:
+		l.owners.noteState(l.owns(prior))
 		resp.State.Raw = plain.With(req.State.Raw, l.differences(prior, fresh.attributes))
+		n := notesOf(ctx, req.Private, &resp.Diagnostics)
+		n.Adopted.addAddresses(prior, fresh.attributes)
+		n.save(ctx, resp.Private, &resp.Diagnostics)
 	}
 }
 
@@ -142,6 +122,7 @@ func (l *lifecycle) ImportState(ctx context.Context, req resource.ImportStateReq
 		}
 	}
 	resp.State.Raw = plain.As(l.schema.Type().TerraformType(ctx), state)
+	notes{Adopted: adoptedByImport(state)}.save(ctx, resp.Private, &resp.Diagnostics)
 }
 
 func (l *lifecycle) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
@@ -156,11 +137,17 @@ func (l *lifecycle) Create(ctx context.Context, req resource.CreateRequest, resp
 
 func (l *lifecycle) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	prior := objectOf(req.State.Raw)
+	n := notesOf(ctx, req.Private, &resp.Diagnostics)
 	var result written
 	planned, err := l.planned(objectOf(req.Plan.Raw), objectOf(req.Config.Raw), prior)
 	if err == nil {
-		result, err = l.apply(ctx, prior, planned)
+		result, err = l.change(ctx, n, n.Adopted.ownPart(prior, planned), planned)
 	}
+	left := n.Adopted
+	if err == nil {
+		left = adopted{Files: n.Adopted.keepsFiles(planned)}
+	}
+	notes{Adopted: left}.save(ctx, resp.Private, &resp.Diagnostics)
 	if err != nil {
 		addError(&resp.Diagnostics, "Cannot change "+l.describe(prior), err)
 		return
@@ -187,11 +174,40 @@ func (l *lifecycle) planned(plan, config, prior object) (object, error) {
 
 func (l *lifecycle) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	prior := objectOf(req.State.Raw)
-	result, err := l.apply(ctx, prior, nil)
+	n := notesOf(ctx, req.Private, &resp.Diagnostics)
+	notes{Adopted: n.Adopted}.save(ctx, resp.Private, &resp.Diagnostics)
+	own := n.Adopted.ownPart(prior, n.Successor)
+	var result written
+	err := l.expectSuccessor(ctx, own, n.Successor)
+	if err == nil {
+		result, err = l.change(ctx, n, own, nil)
+	}
 	if err != nil {
 		addError(&resp.Diagnostics, "Cannot remove "+l.describe(prior), err)
 	}
 	addWarnings(&resp.Diagnostics, result.warnings)
+}
+
+// expectSuccessor tries a replacement again before its first step. The plan may be old, or made with a credential that only reads.
+func (l *lifecycle) expectSuccessor(ctx context.Context, prior, successor object) error {
+	if successor[l.key] == nil {
+		return nil
+	}
+	if err := l.try(ctx, trial{config: successor, prior: prior, isNew: true}); err != nil {
+		// Without %w: a preview writes nothing, whatever its outcome.
+		return fmt.Errorf("it stays, because %s could not replace it: %v", l.describe(successor), err)
+	}
+	return nil
+}
+
+// change updates or removes a resource, unless that removes what another resource of this apply has claimed.
+func (l *lifecycle) change(ctx context.Context, n notes, prior, config object) (written, error) {
+	end, err := l.owners.beginRemoval(l.removedBy(prior, config), l.ownerOf(cmp.Or(n.Ticket, rand.Text()), prior, config))
+	if err != nil {
+		return written{}, err
+	}
+	defer end()
+	return l.apply(ctx, prior, config)
 }
 
 // apply creates a resource if `prior` is nil, and removes it if `config` is nil.
@@ -202,7 +218,7 @@ func (l *lifecycle) Delete(ctx context.Context, req resource.DeleteRequest, resp
 func (l *lifecycle) apply(ctx context.Context, prior, config object) (result written, err error) {
 	// An interrupt must not cut a write off, or the state would miss it. The client has its own time limit.
 	ctx = context.WithoutCancel(ctx)
-	c := change{key: textOf(prior[l.key]), config: config}
+	c := change{key: textOf(prior[l.key]), priorKey: textOf(prior[l.key]), config: config}
 	if config != nil {
 		c.key = textOf(config[l.key])
 		if c.wanted, err = l.canonical(config); err != nil {

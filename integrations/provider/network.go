@@ -3,7 +3,9 @@ package provider
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
+	"regexp"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
@@ -26,9 +28,32 @@ var networkKind = kind{
 			"reports": switchAttribute("Whether its hosts may report their boot, SSH host keys and password"),
 		},
 	},
-	forms: map[string]form{"name": nameForm, "proxies": setForm, "max_lag": secondsForm, "session": sessionForm},
-	read:  readNetwork,
-	write: writeNetwork,
+	forms:      map[string]form{"name": networkNameForm, "proxies": setForm, "max_lag": secondsForm, "session": sessionForm},
+	read:       readNetwork,
+	write:      writeNetwork,
+	owns:       ownedByNetwork,
+	preview:    previewNetwork,
+	expectFree: expectFreeNetwork,
+}
+
+var networkName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,62}$`)
+
+func checkNetworkName(name string) error {
+	if !networkName.MatchString(name) {
+		return fmt.Errorf(`%q is not the name of a network; expected up to 63 lower-case letters, digits, ".", "_" and "-"`, name)
+	}
+	return nil
+}
+
+func networkNameForm(value any, _ object) (any, error) {
+	return value, checkNetworkName(textOf(value))
+}
+
+func ownedByNetwork(network object) []place {
+	if name, isKnown := network["name"].(string); isKnown {
+		return []place{{inNetworks, name}}
+	}
+	return nil
 }
 
 func switchAttribute(description string) schema.Attribute {
@@ -56,10 +81,24 @@ func readNetwork(ctx context.Context, api *client.Manage, prior object) (*found,
 	return network, nil
 }
 
-func writeNetwork(ctx context.Context, api *client.Manage, c change) (written, error) {
-	body := object{
-		"proxies": c.wanted["proxies"], "maxLag": c.wanted["max_lag"], "session": c.wanted["session"],
-		"neutron": c.wanted["neutron"] == true, "reports": c.wanted["reports"] == true,
+func networkDocument(wanted object) object {
+	return object{
+		"proxies": wanted["proxies"], "maxLag": wanted["max_lag"], "session": wanted["session"],
+		"neutron": wanted["neutron"] == true, "reports": wanted["reports"] == true,
 	}
-	return writeDocument(ctx, api, c, client.Write{Method: http.MethodPut, Path: "/v1/networks/" + c.key, Body: body})
+}
+
+func writeNetwork(ctx context.Context, api *client.Manage, c change) (written, error) {
+	return writeDocument(ctx, api, c, client.Write{Method: http.MethodPut, Path: "/v1/networks/" + c.key, Body: networkDocument(c.wanted)})
+}
+
+func previewNetwork(t trial) client.Write {
+	return client.Write{Method: http.MethodPut, Path: "/v1/networks-preview/" + textOf(t.config["name"]), Body: networkDocument(t.wanted)}
+}
+
+func expectFreeNetwork(ctx context.Context, api *client.Manage, t trial) error {
+	if t.config["name"] == t.prior["name"] {
+		return nil
+	}
+	return expectAbsent(ctx, api, "/v1/networks/"+textOf(t.config["name"]))
 }

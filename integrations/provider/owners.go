@@ -3,36 +3,221 @@ package provider
 import (
 	"fmt"
 	"path"
+	"slices"
 	"sync"
 )
 
-// owners has the data paths of the resources in one plan. Two resources with the same data would take them from each other at each apply.
+// The trees in which a resource can own something. Those of a batch have its words.
+const (
+	inData      = "data"
+	inHosts     = "host"
+	inRanges    = "range"
+	inNetworks  = "network"
+	inAddresses = "address"
+)
+
+// place is a part of the cluster that has one owner. Its name is canonical.
+type place struct {
+	tree, name string
+}
+
+// above returns the places that contain this one.
+func (p place) above() (places []place) {
+	if p.tree == inData {
+		for up := path.Dir(p.name); len(up) > 1; up = path.Dir(up) {
+			places = append(places, place{inData, up})
+		}
+	}
+	return places
+}
+
+func (p place) overlaps(other place) bool {
+	return p == other || slices.Contains(p.above(), other) || slices.Contains(other.above(), p)
+}
+
+func (p place) String() string {
+	if p.tree == inData {
+		return p.name
+	}
+	return fmt.Sprintf("the %s %q", p.tree, p.name)
+}
+
+// owner is one resource of a plan or an apply. OpenTofu never tells a provider its label.
+type owner struct {
+	// before and after describe it. They differ if its key changes.
+	before, after string
+	// prior is its state; nil for a new resource.
+	prior object
+	// advice says how it can give up its places without removing them.
+	advice string
+	// removing is open while its removal runs. It is nil before.
+	removing   chan struct{}
+	hasRemoved bool
+}
+
+// placeIndex finds the owners whose places overlap with a given one.
+type placeIndex struct {
+	at, below map[place][]*owner
+}
+
+func newPlaceIndex() placeIndex {
+	return placeIndex{map[place][]*owner{}, map[place][]*owner{}}
+}
+
+func (index placeIndex) add(places []place, by *owner) {
+	for _, p := range places {
+		index.at[p] = append(index.at[p], by)
+		for _, up := range p.above() {
+			index.below[up] = append(index.below[up], by)
+		}
+	}
+}
+
+// find returns the first of the places that overlaps with one of an owner that counts, and that owner. It is nil if there is none.
+func (index placeIndex) find(places []place, counts func(*owner) bool) (place, *owner) {
+	for _, p := range places {
+		lists := [][]*owner{index.at[p], index.below[p]}
+		for _, up := range p.above() {
+			lists = append(lists, index.at[up])
+		}
+		for _, list := range lists {
+			if i := slices.IndexFunc(list, counts); i >= 0 {
+				return p, list[i]
+			}
+		}
+	}
+	return place{}, nil
+}
+
+// owners knows what the resources of one plan, or of one apply, claim and remove.
+//
+// OpenTofu plans resources in any order, and never says that a plan is complete. So each check is made from both sides, and the
+// later resource fails the plan. A handover between two resources is refused, not carried out: the apply has a new process that hears
+// nothing of unchanged resources, so a removal could not know that it must leave its data.
+//
+// An apply plans each creation and update again. So it makes the same checks for the places that were unknown in the plan.
 type owners struct {
-	mutex sync.Mutex
-	// Each value describes a resource. `below` has one for each ancestor of an owned path.
-	at, below map[string]string
+	mutex                     sync.Mutex
+	claimed, removed, inState placeIndex
+	byTicket                  map[string]*owner
+	// omitsInstanceID has the names of the hosts whose written configuration has no instance_id.
+	omitsInstanceID sync.Map
+	// failure says why a creation will fail. `remover` is a resource that removes something. A plan must not have both.
+	failure error
+	remover *owner
 }
 
 func newOwners() *owners {
-	return &owners{at: map[string]string{}, below: map[string]string{}}
+	return &owners{claimed: newPlaceIndex(), removed: newPlaceIndex(), inState: newPlaceIndex(), byTicket: map[string]*owner{}}
 }
 
-// claim can be repeated: a replacement is planned twice.
-func (o *owners) claim(owned, owner string) error {
+// ownerOf returns the resource that has this ticket. If this process does not know one, `fresh` gets it.
+func (o *owners) ownerOf(ticket string, fresh *owner) *owner {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
-	other := o.below[owned]
-	for up := owned; up != "/" && other == ""; up = path.Dir(up) {
-		if o.at[up] != owner {
-			other = o.at[up]
+	if o.byTicket[ticket] == nil {
+		o.byTicket[ticket] = fresh
+	}
+	return o.byTicket[ticket]
+}
+
+// claim records places that the configuration names, also if it fails: they must not be removed. It waits for their running removals.
+func (o *owners) claim(places []place, by *owner) error {
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	o.claimed.add(places, by)
+	if p, other := o.claimed.find(places, func(other *owner) bool { return other != by }); other != nil {
+		advice := "Keep it in one resource"
+		if p.tree == inData {
+			advice = "Put these data into one resource, or give each its own branch"
 		}
+		return fmt.Errorf("%s overlaps with %s of another resource, so each apply would undo the other. %s", p, other.after, advice)
 	}
-	if other != "" {
-		return fmt.Errorf("%s overlaps with %s, so each apply would undo the other. Put these data into one resource, or give each its own branch", owned, other)
+	for {
+		p, other := o.removed.find(places, func(other *owner) bool { return other != by && !other.hasRemoved })
+		if other == nil {
+			return nil
+		}
+		removing := other.removing
+		if removing == nil {
+			return handoverError(p, other, by)
+		}
+		o.mutex.Unlock()
+		<-removing
+		o.mutex.Lock()
 	}
-	o.at[owned] = owner
-	for up := path.Dir(owned); up != "/"; up = path.Dir(up) {
-		o.below[up] = owner
+}
+
+// planRemoval records places that an apply would empty.
+func (o *owners) planRemoval(places []place, by *owner) error {
+	if len(places) == 0 {
+		return nil
 	}
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	if err := o.addRemoval(places, by); err != nil {
+		return err
+	}
+	o.remover = by
+	return o.expectNoLoss()
+}
+
+// beginRemoval is called before the write that empties the places, and `end` after it.
+func (o *owners) beginRemoval(places []place, by *owner) (end func(), err error) {
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	if err := o.addRemoval(places, by); err != nil {
+		return nil, err
+	}
+	by.removing = make(chan struct{})
+	return func() {
+		o.mutex.Lock()
+		defer o.mutex.Unlock()
+		by.hasRemoved = true
+		close(by.removing)
+	}, nil
+}
+
+func (o *owners) addRemoval(places []place, by *owner) error {
+	if p, other := o.claimed.find(places, func(other *owner) bool { return other != by }); other != nil {
+		return handoverError(p, by, other)
+	}
+	o.removed.add(places, by)
 	return nil
+}
+
+func handoverError(p place, from, to *owner) error {
+	return fmt.Errorf("%s passes from one resource to another: removing it with %s would also take it from %s. Nothing was written. %s",
+		p, from.before, to.after, from.advice)
+}
+
+// willFail records that a resource can't be created now. That refuses only a plan that removes something: any other loses nothing by
+// failing, and the place may be free by its apply.
+func (o *owners) willFail(by *owner, cause error) error {
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	o.failure = fmt.Errorf("the apply would fail for %s: %w", by.after, cause)
+	return o.expectNoLoss()
+}
+
+func (o *owners) expectNoLoss() error {
+	if o.failure == nil || o.remover == nil {
+		return nil
+	}
+	return fmt.Errorf("%w.\n\nThe plan is refused, because it also removes %s, or a part of it", o.failure, o.remover.before)
+}
+
+// noteState records the places of a resource that is refreshed.
+func (o *owners) noteState(places []place) {
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	o.inState.add(places, &owner{})
+}
+
+// areInState tells whether a refreshed resource has one of the places. A tainted resource is planned as a new one, and this is its only trace.
+func (o *owners) areInState(places []place) bool {
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	_, found := o.inState.find(places, func(*owner) bool { return true })
+	return found != nil
 }

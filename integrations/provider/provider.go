@@ -4,7 +4,9 @@ package provider
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
@@ -57,7 +59,7 @@ func (metadProvider) Configure(_ context.Context, req provider.ConfigureRequest,
 		addError(&resp.Diagnostics, "Cannot configure the metad provider", err)
 		return
 	}
-	resp.ResourceData, resp.DataSourceData = cluster{api, newOwners()}, api
+	resp.ResourceData, resp.DataSourceData = cluster{api, newOwners(), new(atomic.Bool)}, api
 }
 
 func connect(config object) (*client.Manage, error) {
@@ -93,9 +95,16 @@ func timeoutOf(config object, standard time.Duration) (time.Duration, error) {
 	if config["timeout"] == nil {
 		return standard, nil
 	}
-	timeout, err := time.ParseDuration(textOf(config["timeout"]))
-	if err != nil || timeout <= 0 {
-		return 0, fmt.Errorf(`timeout: expected a duration such as "90s" or "5m", not %q`, config["timeout"])
+	text, days := textOf(config["timeout"]), uint64(0)
+	// metadctl takes days, and Go does not.
+	if number, rest, hasDays := strings.Cut(text, "d"); hasDays {
+		if parsed, err := strconv.ParseUint(number, 10, 16); err == nil {
+			text, days = "0"+rest, parsed
+		}
+	}
+	timeout, err := time.ParseDuration(text)
+	if timeout += time.Duration(days) * 24 * time.Hour; err != nil || timeout <= 0 {
+		return 0, fmt.Errorf(`timeout: expected a duration such as "90s", "5m" or "1d", not %q`, config["timeout"])
 	}
 	return timeout, nil
 }

@@ -76,27 +76,10 @@ func TestThePlanOfAHost(t *testing.T) {
 		"meta-data with the same id": {"boot_files", object{"meta-data": "instance-id: i-1"}, object{"meta-data": sum("instance-id: i-1")}, "i-1"},
 		"meta-data with another id":  {"boot_files", object{"meta-data": "instance-id: i-2"}, object{"meta-data": sum("instance-id: i-2")}, unknown},
 	} {
-		computed, _, err := planHost(object{"addresses": []any{}, c.attribute: c.files}, prior)
+		computed, _, err := planHost(object{"addresses": []any{}, c.attribute: c.files}, prior, adopted{})
 		want := object{"id": "h-1", "instance_id": c.instanceID, "boot_files_sha256": c.checksums, "differs": object{}, hiddenName: object{}}
 		if err != nil || !reflect.DeepEqual(computed, want) {
 			t.Errorf("%s: %v, %v", name, computed, err)
-		}
-	}
-}
-
-func TestTwoResourcesCannotOwnTheSameData(t *testing.T) {
-	for _, c := range []struct {
-		first, second string
-		overlap       bool
-	}{{"/a", "/a", true}, {"/a", "/a/b/c", true}, {"/a/b/c", "/a", true}, {"/a/b", "/a/c", false}, {"/a", "/ab", false}} {
-		plan := newOwners()
-		for range 2 {
-			if err := plan.claim(c.first, "the first"); err != nil {
-				t.Errorf("%v: %v", c, err)
-			}
-		}
-		if err := plan.claim(c.second, "the second"); (err != nil) != c.overlap || (err != nil && !strings.Contains(err.Error(), "the first")) {
-			t.Errorf("%v: %v", c, err)
 		}
 	}
 }

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 
 	"metad/integrations/client"
-	"metad/integrations/provider/plain"
 )
 
 var rangeKind = kind{
@@ -24,21 +24,32 @@ var rangeKind = kind{
 			"rules":   rulesAttribute,
 		},
 	},
-	forms: map[string]form{"range": rangeForm, "mapping": mappingForm, "rules": rulesForm},
-	read:  readRange,
-	write: writeRange,
+	forms:      map[string]form{"range": rangeForm, "mapping": mappingForm, "rules": rulesForm},
+	read:       readRange,
+	write:      writeRange,
+	owns:       ownedByRange,
+	preview:    previewRange,
+	expectFree: expectFreeRange,
 }
 
 func rangeForm(value any, _ object) (any, error) {
-	text, network, hasNetwork := strings.Cut(textOf(value), "@")
+	text, _, _ := strings.Cut(textOf(value), "@")
 	prefix, err := netip.ParsePrefix(text)
-	if err != nil || (hasNetwork && plain.CheckName(network) != nil) {
+	if err != nil || prefix.Addr().Is4In6() {
 		return nil, fmt.Errorf("%q is not a range; expected one such as 10.0.8.0/24 or 10.0.8.0/24@red", value)
 	}
 	if prefix != prefix.Masked() {
 		return nil, fmt.Errorf("%q has host bits set; the range around it is %s", value, prefix.Masked())
 	}
-	return value, nil
+	network := networkOf(textOf(value))
+	return inNetwork(prefix.String(), network), checkNetworkName(network)
+}
+
+func ownedByRange(resource object) []place {
+	if name, err := rangeForm(resource["range"], nil); err == nil {
+		return []place{{inRanges, textOf(name)}}
+	}
+	return nil
 }
 
 func readRange(ctx context.Context, api *client.Manage, prior object) (*found, error) {
@@ -51,4 +62,17 @@ func readRange(ctx context.Context, api *client.Manage, prior object) (*found, e
 
 func writeRange(ctx context.Context, api *client.Manage, c change) (written, error) {
 	return writeDocument(ctx, api, c, client.Write{Method: http.MethodPut, Path: "/v1/ranges/" + c.key, Body: grantDocument(c.wanted)})
+}
+
+func previewRange(t trial) client.Write {
+	var b batch
+	b.add("put", "/v1/ranges/"+textOf(t.wanted["range"]), grantDocument(t.wanted))
+	return b.preview()
+}
+
+func expectFreeRange(ctx context.Context, api *client.Manage, t trial) error {
+	if slices.Equal(ownedByRange(t.prior), ownedByRange(t.config)) {
+		return nil
+	}
+	return expectAbsent(ctx, api, "/v1/ranges/"+textOf(t.wanted["range"]))
 }

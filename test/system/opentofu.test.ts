@@ -449,7 +449,7 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     expect(await read('/v1/hosts/leased')).toMatchObject({ addresses: ['10.5.0.1@red'], networks: ['red'] });
     await tofu.expectEmptyPlan();
 
-    tofu.write(leased('addresses = ["10.5.0.2@red"]'));
+    tofu.write(host('leased', 'addresses = ["10.5.0.2@red"]'));
     expect(await tofu.fails('apply', '-auto-approve')).toContain('it has the address 10.5.0.1@red');
     tofu.write(leased('addresses = ["10.5.0.1@red"]'));
     await tofu.apply();

@@ -13,7 +13,7 @@ interface Hooks {
 export async function relay(port: number, hooks: Hooks): Promise<{ endpoint: string } & Disposable> {
   const server = createServer(async (incoming, outgoing) => {
     const { method, url: path, headers } = incoming;
-    const isWrite = method !== 'GET';
+    const isWrite = method !== 'GET' && !path?.includes('-preview');
     if (isWrite) await hooks.beforeWrite?.();
     const passed = request({ host: '127.0.0.1', port, method, path, headers, agent: false }, (answer) => {
       const status = answer.statusCode ?? 0;

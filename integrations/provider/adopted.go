@@ -1,0 +1,60 @@
+package provider
+
+import (
+	"maps"
+	"slices"
+)
+
+// adopted has the parts of a host that its state has from an import or a refresh, and not from a configuration. A configuration that
+// lacks them has not dropped them: it leaves them to others. An update ends this, because the state then has the configuration.
+type adopted struct {
+	Data bool `json:"data,omitempty"`
+	// Files outlasts updates until the configuration names boot files: the state keeps the checksums.
+	Files     bool     `json:"files,omitempty"`
+	Addresses []string `json:"addresses,omitempty"`
+}
+
+func adoptedByImport(state object) adopted {
+	a := adopted{Data: state["data"] != nil, Files: len(membersOf(state[checksumsName])) > 0}
+	a.addAddresses(nil, state)
+	return a
+}
+
+// addAddresses adds those that a refresh brings into the state, and forgets those that are gone.
+func (a *adopted) addAddresses(prior, fresh object) {
+	known, listed := a.Addresses, addressesOf(prior["addresses"])
+	a.Addresses = nil
+	for _, address := range addressesOf(fresh["addresses"]) {
+		if slices.Contains(known, address) || !slices.Contains(listed, address) {
+			a.Addresses = append(a.Addresses, address)
+		}
+	}
+}
+
+func (a adopted) keepsFiles(config object) bool {
+	return a.Files && !slices.ContainsFunc(bootFileAttributes, func(name string) bool { return config[name] != nil })
+}
+
+// ownPart returns the state without the data and leases that `config` leaves to others. Without a configuration, all of it is its own.
+func (a adopted) ownPart(prior, config object) object {
+	if prior == nil || config == nil {
+		return prior
+	}
+	own := maps.Clone(prior)
+	if a.Data && config["data"] == nil {
+		own["data"], own[hiddenName] = nil, object{}
+	}
+	if len(a.Addresses) == 0 {
+		return own
+	}
+	addresses, networks := []any{}, slices.Clone(itemsOf(prior["networks"]))
+	for _, address := range addressesOf(prior["addresses"]) {
+		if slices.Contains(a.Addresses, address) && mayBeLease(address, config) {
+			networks = append(networks, networkOf(address))
+		} else {
+			addresses = append(addresses, address)
+		}
+	}
+	own["addresses"], own["networks"] = addresses, networks
+	return own
+}

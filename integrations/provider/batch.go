@@ -1,0 +1,70 @@
+package provider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"metad/integrations/client"
+)
+
+// An apply can move an address from one host to another, and OpenTofu changes both at the same time.
+const (
+	addressWait  = 5 * time.Second
+	addressPause = 250 * time.Millisecond
+)
+
+// batch is several operations as one write, with conditions on several paths.
+type batch struct {
+	If []object `json:"if,omitempty"`
+	Do []object `json:"do"`
+}
+
+// require adds the condition that a path is still as it was read.
+func (b *batch) require(tree, path string, read *found) {
+	if read == nil || read.version == 0 {
+		b.If = append(b.If, object{"tree": tree, "path": path, "absent": true})
+	} else {
+		b.If = append(b.If, object{"tree": tree, "path": path, "version": read.version})
+	}
+}
+
+// add takes the operation "put", "post" or "patch", and a route that is not escaped.
+func (b *batch) add(operation, route string, value any) {
+	b.Do = append(b.Do, object{operation: targetOf(route), "value": value})
+}
+
+func (b *batch) remove(route string) {
+	b.Do = append(b.Do, object{"delete": targetOf(route)})
+}
+
+func targetOf(route string) string {
+	return (&url.URL{Path: route}).EscapedPath()
+}
+
+func (b batch) preview() client.Write {
+	return client.Write{Method: http.MethodPost, Path: "/v1/batch-preview", Body: b}
+}
+
+func (b batch) send(ctx context.Context, api *client.Manage) (client.Answer, error) {
+	for end := time.Now().Add(addressWait); ; client.Sleep(ctx, addressPause) {
+		answer, err := api.Write(ctx, client.Write{Method: http.MethodPost, Path: "/v1/batch", Body: b})
+		refused, isRefused := errors.AsType[*client.Refusal](err)
+		switch {
+		case !isRefused || errors.Is(err, client.ErrUnknownOutcome):
+			return answer, err
+		case refused.Details.Remedy != "takeOver":
+			refused.Message = refused.WithoutPosition()
+			return answer, err
+		case time.Now().After(end):
+			return answer, addressError(err)
+		}
+	}
+}
+
+func addressError(taken error) error {
+	return fmt.Errorf("%s. Nothing was written. Release the address there first", causeOf(taken))
+}

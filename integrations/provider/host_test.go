@@ -1,0 +1,136 @@
+package provider
+
+import (
+	"maps"
+	"reflect"
+	"strings"
+	"testing"
+
+	"metad/integrations/provider/plain"
+)
+
+func list(words string) []any {
+	items := []any{}
+	for word := range strings.FieldsSeq(words) {
+		items = append(items, word)
+	}
+	return items
+}
+
+// connected returns the host "web". "-" stands for an omitted attribute.
+func connected(addresses, networks string) object {
+	host := object{"name": "web"}
+	for name, words := range map[string]string{"addresses": addresses, "networks": networks} {
+		if words != "-" {
+			host[name] = list(words)
+		}
+	}
+	return host
+}
+
+func nodeWithHost(t *testing.T, addresses, networks string, files ...any) *cannedNode {
+	host := object{"id": "h-1", "instanceId": "i-1", "mapping": object{"node": "/nodes/web"}, "files": files}
+	maps.Copy(host, connected(addresses, networks))
+	return newCannedNode(t, object{"/v1/hosts/web": host, "/v1/hosts/web/files/user-data": "theirs", "/v1/data/nodes/web": "1"})
+}
+
+// hostState is the state that an apply of this configuration has left.
+func hostState(config object) object {
+	state := object{"id": "h-1", "instance_id": "i-1", "differs": object{}, checksumsName: object{}, hiddenName: object{}}
+	maps.Copy(state, config)
+	return state
+}
+
+// sentHost returns the document of the host in the only write.
+func sentHost(node *cannedNode) object {
+	sent, _ := plain.Parse([]byte(strings.TrimPrefix(node.written(), "POST /v1/batch ")))
+	if operations := itemsOf(membersOf(sent)["do"]); len(operations) == 1 {
+		return membersOf(membersOf(operations[0])["value"])
+	}
+	return nil
+}
+
+func TestAHostKeepsOnlyTheLeasesInItsNetworks(t *testing.T) {
+	const static, lease, unchanged = "10.0.0.1", "10.0.0.9@red", "no write"
+	for name, c := range map[string]struct {
+		// A host without `before` is imported.
+		before, after object
+		present       string
+		// The addresses of the write; "-" if it leaves them alone.
+		written, warning, err string
+	}{
+		"a lease":                    {connected("-", "red"), connected("-", "red"), lease, unchanged, "", ""},
+		"a lease beside an address":  {connected(static, "red"), connected(static, "red"), static + " " + lease, unchanged, "", ""},
+		"a further network":          {connected("-", "red"), connected("-", "red blue"), lease, "-", "", ""},
+		"another network":            {connected("-", "red"), connected("-", "blue"), lease, "", "released: red", ""},
+		"an earlier lease elsewhere": {connected("-", "blue"), connected("-", "blue"), lease, "", "released: red", ""},
+		"another address":            {connected(static, "red"), connected("10.0.0.2", "red"), static + " " + lease, "10.0.0.2 " + lease, "", ""},
+		"no more leases":             {connected(static, "red"), connected(static, "-"), static + " " + lease, static, "released: red", ""},
+		"a listed address goes":      {connected(lease, "red"), connected("", "red"), lease, "", "", ""},
+		"addresses are left to DHCP": {connected(static+" "+lease, "-"), connected("-", "red"), static + " " + lease, lease, "keeps its addresses", ""},
+		"addresses are added":        {connected("-", "red"), connected(static, "red"), lease, static + " " + lease, "", ""},
+		"a foreign address":          {connected(static, "-"), connected(static, "-"), static + " " + lease, static, "", ""},
+		"drift becomes a lease":      {connected(static, "-"), connected(static, "red"), static + " " + lease, static + " " + lease, "keeps", ""},
+		"an import":                  {nil, connected(static, "red"), static + " " + lease, static + " " + lease, "keeps", ""},
+		"an import elsewhere":        {nil, connected("-", "blue"), lease, "", "released: red", ""},
+		"a lease that no plan shows": {connected("-", "red"), connected("10.0.0.1@red", "-"), lease, unchanged, "", "has the address " + lease},
+	} {
+		networks := networksOf(object{"addresses": list(c.present), "networks": c.before["networks"]})
+		node, host := nodeWithHost(t, c.present, strings.Join(networks, " ")), &instance{kind: hostKind, config: c.after}
+		plan, apply := start(t, node), start(t, node)
+		if c.before == nil {
+			plan.importAs(host, "web/without-data")
+		} else {
+			host.state = hostState(c.before)
+			plan.refresh(host)
+		}
+		if plan.plan(host); !reflect.DeepEqual(host.planned, host.state) {
+			apply.apply(host)
+		}
+		expectText(t, name, plan.warnings, c.warning)
+		expectText(t, name, plan.errors+apply.errors, c.err)
+		if c.written == unchanged {
+			expectText(t, name, node.written(), "")
+		} else if sent := sentHost(node); sent == nil || !reflect.DeepEqual(sent["addresses"], connected(c.written, "-")["addresses"]) {
+			t.Errorf("%s: wrote %s", name, node.written())
+		}
+	}
+}
+
+func TestAnImportLeavesToOthersWhatTheConfigurationLacks(t *testing.T) {
+	node, host := nodeWithHost(t, "", "red", "user-data"), &instance{kind: hostKind, config: connected("-", "red")}
+	plan := start(t, node)
+	plan.importAs(host, "web")
+	plan.plan(host)
+	plan.plan(&instance{kind: dataKind, state: storedAt("/nodes/web"), config: dataAt("/nodes/web")})
+	expectText(t, "the plan", plan.errors, "")
+	expectText(t, "the plan", plan.warnings, "/nodes/web stays")
+	start(t, node).apply(host)
+	if sent := sentHost(node); sent == nil || sent["cloudInit"] != nil || host.state["data"] != nil {
+		t.Fatal(node.written())
+	}
+
+	next := start(t, node)
+	if next.refresh(host); !next.plan(host) || !reflect.DeepEqual(host.planned, host.state) {
+		t.Errorf("%s: planned %v", next.errors, host.planned)
+	}
+	expectText(t, "the next plan", next.warnings, "keeps its imported boot files")
+
+	host.config["boot_files"] = object{}
+	start(t, node).apply(host)
+	expectText(t, "boot_files = {}", node.written(), `"cloudInit":{}`)
+}
+
+func TestIgnoringAllChangesKeepsTheBootFiles(t *testing.T) {
+	for _, ignoresAll := range []bool{true, false} {
+		config := connected("-", "red")
+		if !ignoresAll {
+			config["instance_id"] = "i-1"
+		}
+		host := &instance{kind: hostKind, state: hostState(config), config: config, ignoresAll: ignoresAll}
+		plan := start(t, nodeWithHost(t, "", "red", "user-data"))
+		if plan.refresh(host); !plan.plan(host) || reflect.DeepEqual(host.planned, host.state) != ignoresAll {
+			t.Errorf("%v: %s: planned %v", ignoresAll, plan.errors, host.planned)
+		}
+	}
+}

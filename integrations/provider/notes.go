@@ -1,0 +1,52 @@
+package provider
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"reflect"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+)
+
+const notesKey = "notes"
+
+// notes are the private state of a resource. OpenTofu passes them from call to call, also through a saved plan and a state.
+type notes struct {
+	// Ticket joins the calls for one resource. A replacement is planned twice, and the second call looks like a new resource.
+	Ticket string `json:"ticket,omitempty"`
+	// Successor is the known configuration of the resource that replaces this one, without write-only attributes.
+	Successor object  `json:"successor,omitempty"`
+	Adopted   adopted `json:"adopted,omitzero"`
+}
+
+// privateState is a type that the framework does not export.
+type privateState interface {
+	GetKey(ctx context.Context, key string) ([]byte, diag.Diagnostics)
+	SetKey(ctx context.Context, key string, value []byte) diag.Diagnostics
+}
+
+func notesOf(ctx context.Context, private privateState, diagnostics *diag.Diagnostics) (n notes) {
+	text, problems := private.GetKey(ctx, notesKey)
+	diagnostics.Append(problems...)
+	if len(text) == 0 {
+		return n
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	if err := decoder.Decode(&n); err != nil {
+		addError(diagnostics, "Cannot read the private state", err)
+	}
+	return n
+}
+
+func (n notes) save(ctx context.Context, private privateState, diagnostics *diag.Diagnostics) {
+	var text []byte
+	if !reflect.DeepEqual(n, notes{}) {
+		var err error
+		if text, err = json.Marshal(n); err != nil {
+			addError(diagnostics, "Cannot write the private state", err)
+		}
+	}
+	diagnostics.Append(private.SetKey(ctx, notesKey, text)...)
+}
