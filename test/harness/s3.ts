@@ -39,6 +39,8 @@ export async function serveBucket(socket?: string): Promise<FakeBucket> {
       AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
       AWS_ACCESS_KEY_ID: 'key-id',
       AWS_SECRET_ACCESS_KEY: 'secret-of-the-bucket',
+      // The machine may have a proxy.
+      no_proxy: '*',
     },
     objects: new Map(),
     methods: [],

@@ -41,6 +41,11 @@ function environment(more: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
 }
 
 const run = (...args: string[]): Promise<Ran> => metadctlWith(environment(), ...args);
+/** Without the file that names the place. */
+const filesIn = (place: string): string[] =>
+  readdirSync(place)
+    .filter((name) => name !== '.metad-place')
+    .sort();
 const ok = (text: string) => ({ code: 0, output: expect.stringContaining(text) });
 const failed = (text: string, code = 1) => ({ code, output: expect.stringContaining(text) });
 const nameAt = (stamp: string, of = id): string => `metad-${of}-${stamp}T000000Z-v1-00000000.backup.gz.age`;
@@ -55,7 +60,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     encrypted = `--recipient=${recipientOf(ANN)}`;
     await cluster.form(3, '--manage_token', ADMIN, '--cluster_token', ADMIN, '--propose_timeout', '3s');
     cluster.useToken(ADMIN);
-    await waitUntil(async () => (await manage().cluster.status()).feature_level >= 5, 'feature level 5');
+    await waitUntil(async () => (await manage().cluster.status()).feature_level >= 6, 'feature level 6');
     await manage().data.merge('/', { secret: VALUE });
     const { token } = json(
       await cluster.manage(1, 'PUT', '/v1/credentials/timer', { scopes: { backup: true } }),
@@ -182,7 +187,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
   test('of a folder the newest is chosen, but none from the future, and no cluster by guessing', async () => {
     const place = join(folder, 'new/');
     expect(await run('backup', place)).toEqual(ok('verified, not encrypted'));
-    const [name = ''] = readdirSync(place);
+    const [name = ''] = filesIn(place);
     expect([statSync(place).mode & 0o777, statSync(place + name).mode & 0o777]).toEqual([0o700, 0o600]);
     for (const other of [nameAt('20200101'), nameAt('29990101')]) writeFileSync(place + other, 'planted');
     const { output } = await run('verify', place);
@@ -209,12 +214,12 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     const args = ['backup', folder, encrypted, '--every', '366d', '--keep', '2'];
     const runs = [1, 2, 3].map((node) => metadctlWith(environment(), ...args, ...cluster.endpoints(node)));
     for (const ran of await Promise.all(runs)) expect(ran).toMatchObject({ code: 0 });
-    const names = readdirSync(folder).sort();
+    const names = filesIn(folder);
     expect(names[0]).toBe(nameAt('20200101'));
     for (const name of names.slice(1))
       expect(await run('verify', join(folder, name), '--identity', ANN)).toEqual(ok('is intact'));
     expect(await run(...args)).toEqual(ok('skipped: this period has the backup'));
-    expect(readdirSync(folder).sort()).toEqual(names);
+    expect(filesIn(folder)).toEqual(names);
   });
 
   test('with --identity, a plain backup is not chosen, and a folder without backups is named as one', async () => {
@@ -260,7 +265,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
 
   test('a backup by hand keeps the period of the timers', async () => {
     await run('backup', folder, '--every', '7d');
-    await run('backup', PLACE);
+    await run('backup', `${PLACE}by-hand`);
     expect(await lastBackup()).toMatchObject({
       location: expect.stringContaining(PLACE),
       every_seconds: 7 * 86_400,
@@ -304,7 +309,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
   test('a broken upload is repeated, and a server that is no S3 confirms nothing', async () => {
     bucket.fault = (request) => bucket.methods.length === 1 && Boolean(request.socket.destroy());
     expect(await run('backup', PLACE, encrypted)).toEqual(ok('recorded it'));
-    expect([bucket.methods, bucket.objects.size]).toEqual([['PUT', 'PUT'], 1]);
+    expect([bucket.methods, bucket.objects.size]).toEqual([['PUT', 'PUT', 'GET'], 1]);
     bucket.fault = (_, response) => Boolean(response.end('<html>Sign in</html>'));
     expect(await run('backup', PLACE, encrypted)).toEqual(failed('has not confirmed the object'));
     expect(await run('backups', PLACE)).toEqual(failed('the answer is no listing'));
@@ -345,6 +350,8 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
       [failed('expected a public key', 2), 'backup', PLACE, encrypted.slice(0, -1)],
       [failed('this is a private key', 2), 'backup', PLACE, '--recipient', secret],
       [failed('need a folder', 2), 'backup', join(folder, 'file'), '--keep', '1'],
+      [failed('not a secret', 2), 'backup', PLACE, '--place', secret],
+      [failed('end it in /', 2), 'backup', 's3://bucket/metad.backup'],
       [failed('expected a number', 2), 'backup', PLACE, '--keep', '0'],
       [failed('other URLs are not supported', 2), 'backup', 'gs://bucket/a/'],
       [failed('expected a path or s3://', 2), 'backup', 's3:/bucket/a/'],
@@ -413,7 +420,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
       return found?.overdue ? found : null;
     }, 'an overdue backup');
     expect(await asAdmin('check', 'health')).toMatch(
-      /WARNING +backups: the last one is \d+s old, but one is expected every 1s/,
+      /WARNING +backups: the last one in \S+ is \d+s old, but one is expected every 1s/,
     );
     const metrics = await manage().cluster.metrics();
     expect(metrics).toContain('metad_backup_overdue 1');
@@ -432,10 +439,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     expect(await run('backup', folder, encrypted, '--keep', '1', '--every', '1d')).toEqual(
       ok('is unrecorded, and prunes nothing'),
     );
-    expect(readdirSync(folder).sort()).toEqual([
-      nameAt('20200101'),
-      expect.stringMatching(/-local\.backup\.gz\.age$/),
-    ]);
+    expect(filesIn(folder)).toEqual([nameAt('20200101'), expect.stringMatching(/-local\.backup\.gz\.age$/)]);
     expect(await run('verify', folder, '--identity', ANN)).toEqual(ok('-local.backup.gz.age is intact'));
     expect((await lastBackup())?.time).toBe(before?.time);
   });

@@ -87,10 +87,11 @@ export function copyPrivately(from: string, to: string): void {
 }
 
 /** Creates a directory and its missing parents for this user only, and makes their names durable. */
-export function createDirectory(directory: string, title = 'the data directory'): void {
+export function createDirectory(directory: string, title = 'the data directory', sync = syncDirectory): void {
   for (const missing of missingLevels(directory)) {
     try {
       makeLevel(missing);
+      sync(dirname(missing));
     } catch (error) {
       const reason = refusalReason(missing, error);
       throw new StoreError('io', `cannot create ${title} ${directory}: ${reason}`, {
@@ -115,7 +116,6 @@ function makeLevel(directory: string): void {
     // Another process may have created it in the meantime.
     if (!isDirectory(directory)) throw error;
   }
-  syncDirectory(dirname(directory));
 }
 
 function isDirectory(path: string): boolean {

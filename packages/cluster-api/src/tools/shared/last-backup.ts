@@ -1,16 +1,26 @@
-import type { LastBackup } from '@metad/metad-api/client';
+import type { BackupPlace, ClusterStatus, LastBackup } from '@metad/metad-api/client';
 import type { ClusterView } from './cluster-view.ts';
 import type { Fault } from './member-checks.ts';
 import { formatSpan, printable } from './text.ts';
 
 /**
- * Returns the cluster's record of its last backup, as the leader reports it, or else the member that has applied most.
- * Nodes up to release 0.4.0 report none.
+ * Returns the status with the most current records of backups: the leader's, or else that of the member that has applied
+ * most. Nodes up to release 0.4.0 report none.
  */
-export function lastBackupOf({ asked, leader, members }: ClusterView): LastBackup | null {
+function recordsOf({ asked, leader, members }: ClusterView): ClusterStatus | null {
   const statuses = [asked, ...members.flatMap(({ status }) => status ?? [])];
   statuses.sort((a, b) => (b.last_applied?.index ?? 0) - (a.last_applied?.index ?? 0));
-  return [leader, ...statuses].find((status) => status?.last_backup)?.last_backup ?? null;
+  return [leader, ...statuses].find((status) => status?.last_backup || status?.backup_places) ?? null;
+}
+
+/** Returns the record of the last backup in any place. */
+export function lastBackupOf(view: ClusterView): LastBackup | null {
+  return recordsOf(view)?.last_backup ?? null;
+}
+
+/** Returns the record of each place. There are none below feature level 6. */
+export function backupPlacesOf(view: ClusterView): readonly BackupPlace[] {
+  return recordsOf(view)?.backup_places ?? [];
 }
 
 /** Formats a record as `5m ago, version 31, encrypted`. */
@@ -19,28 +29,43 @@ export function describeBackup({ age_ms, version, encrypted, overdue }: LastBack
   return `${age}, version ${version}, ${encrypted ? 'encrypted' : 'not encrypted'}`;
 }
 
+export function describePlace(place: BackupPlace): string {
+  return `${describeBackup(place)}${place.checked ? '' : ', unchecked'}${place.watched ? '' : ', not watched'}`;
+}
+
 /**
- * Returns a fault if the last backup is overdue. A cluster that has never recorded a backup may be backed up in another
- * way, so it has no fault.
+ * Returns a fault for each place that is overdue, or else one if the last backup anywhere is. A cluster that has never
+ * recorded a backup may be backed up in another way, so it has no fault.
  */
 export function findBackupFaults(view: ClusterView): Fault[] {
+  const overdue = backupPlacesOf(view).filter((place) => place.overdue);
+  if (overdue.length > 0)
+    return overdue.map((place) => {
+      const { fault, remedy } = faultOf(place, view, ` in ${printable(place.name)}`);
+      return {
+        fault,
+        remedy: `${remedy}. If the place is no longer used, run metadctl backup-place retire NAME`,
+      };
+    });
   const last = lastBackupOf(view);
   if (!last?.overdue) return [];
-  if (last.cluster !== view.asked.cluster)
-    return [
-      {
-        fault: 'this cluster was restored, and has no backup of its own',
-        remedy:
-          'a restore drops all credentials, so give the job that makes the backups a new one, and run it',
-      },
-    ];
-  const when = last.age_ms === 0 ? `is dated ${last.time}` : `is ${formatSpan(last.age_ms)} old`;
+  const { fault, remedy } = faultOf(last, view);
   return [
-    {
-      fault: `the last one ${when}, but one is expected every ${formatSpan(last.every_seconds * 1000)}: ${printable(last.location)}`,
-      remedy:
-        'read the log of the job that makes them, as with journalctl -u metad-backup. If they are meant to be rarer, ' +
-        'pass --every to metadctl backup',
-    },
+    { fault: last.cluster === view.asked.cluster ? `${fault}: ${printable(last.location)}` : fault, remedy },
   ];
+}
+
+function faultOf(last: LastBackup, { asked }: ClusterView, where = ''): Fault {
+  if (last.cluster !== asked.cluster)
+    return {
+      fault: `this cluster was restored, and has no backup of its own${where}`,
+      remedy: 'a restore drops all credentials, so give the job that makes the backups a new one, and run it',
+    };
+  const when = last.age_ms === 0 ? `is dated ${last.time}` : `is ${formatSpan(last.age_ms)} old`;
+  return {
+    fault: `the last one${where} ${when}, but one is expected every ${formatSpan(last.every_seconds * 1000)}`,
+    remedy:
+      'read the log of the job that makes them, as with journalctl -u metad-backup. If they are meant to be rarer, ' +
+      'pass --every to metadctl backup',
+  };
 }

@@ -1,7 +1,14 @@
 import { type ClusterView, listNodes } from '../../shared/cluster-view.ts';
 import { findExpiryFaults } from '../../shared/expiries.ts';
 import { testCluster } from '../../shared/health.ts';
-import { describeBackup, findBackupFaults, lastBackupOf } from '../../shared/last-backup.ts';
+import {
+  backupPlacesOf,
+  describeBackup,
+  describePlace,
+  findBackupFaults,
+  lastBackupOf,
+} from '../../shared/last-backup.ts';
+import { printable } from '../../shared/text.ts';
 import { Icon } from '../parts/icon.tsx';
 import { Card } from '../parts/layout.tsx';
 import { Loaded } from '../parts/notice.tsx';
@@ -57,9 +64,20 @@ export function MaintenanceCard() {
 function Backup({ view }: { readonly view: ClusterView }) {
   const last = lastBackupOf(view);
   if (last === null) return <Line tone="muted" text="no backup is recorded" />;
+  const places = backupPlacesOf(view);
   const [overdue] = findBackupFaults(view);
-  const text = `the last backup was made ${describeBackup(last)}`;
-  return overdue ? <Line tone="warn" text={text} remedy={overdue.remedy} /> : <Line text={text} />;
+  const line = (text: string, isOverdue: boolean) =>
+    isOverdue && overdue ? (
+      <Line key={text} tone="warn" text={text} remedy={overdue.remedy} />
+    ) : (
+      <Line key={text} text={text} />
+    );
+  return (
+    <>
+      {line(`the last backup was made ${describeBackup(last)}`, last.overdue)}
+      {places.map((place) => line(`in ${printable(place.name)}: ${describePlace(place)}`, place.overdue))}
+    </>
+  );
 }
 
 /** One finding. Without `tone`, it shows a check mark. */

@@ -1,9 +1,12 @@
-import { statSync } from 'node:fs';
+import { hash } from 'node:crypto';
+import { closeSync, fsyncSync, openSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { StoreError } from '@metad/kv-store';
+import { MAX_PLACE_NAME_LENGTH } from '@metad/metad-api/internal';
 import { reasonOf } from '../../../common/process/reason.ts';
+import { printable } from '../../shared/text.ts';
 import { CommandError } from '../framework/command-error.ts';
 
 export interface TargetFile {
@@ -20,6 +23,15 @@ export interface TargetFile {
 export interface BackupTarget {
   /** An absolute path or a URL. It ends in `/`. */
   readonly location: string;
+  /** A listing may lag behind `store`. These are the pauses before it is read again. */
+  readonly listingPausesMs: readonly number[];
+  /** What to check if a stored file is not in the listing. */
+  readonly missingAdvice: string;
+  /**
+   * Returns the name under which the cluster records the backups here. It is the same on all machines that store to the
+   * same files, and holds no secret. `recorded` are the names that the cluster has.
+   */
+  placeName(recorded: readonly string[]): Promise<string>;
   /** Lists the files whose names start with `namePrefix`. */
   list(namePrefix: string): Promise<TargetFile[]>;
   /**
@@ -27,11 +39,18 @@ export interface BackupTarget {
    * metadctl processes can back up to one target without a lock, as they do when a timer runs one on each voter's
    * machine.
    */
-  store(name: string, content: AsyncIterable<Uint8Array>): Promise<number>;
-  /** A missing file is no error. */
-  remove(name: string): Promise<void>;
+  store(name: string, content: AsyncIterable<Uint8Array>, warn: (text: string) => void): Promise<number>;
+  /** A missing file is no error. A bucket with versioning only hides the file, and keeps its content. */
+  remove(name: string): Promise<'removed' | 'hidden'>;
   /** Opens a stored file. A folder has no such method, because its files are read by their paths. */
   read?(name: string): Promise<Readable>;
+}
+
+/** Makes a valid name of a place from any text that starts and ends without a blank. A long one ends in its hash. */
+export function toPlaceName(text: string): string {
+  const name = printable(text);
+  if (name.length <= MAX_PLACE_NAME_LENGTH) return name;
+  return `${name.slice(0, MAX_PLACE_NAME_LENGTH - 13).toWellFormed()}~${hash('sha256', text).slice(0, 12)}`;
 }
 
 /**
@@ -59,12 +78,15 @@ export async function writePrivately(file: string, content: AsyncIterable<Uint8A
   await pipeline(content, handle.createWriteStream({ flush: true }));
 }
 
-export async function syncFolder(folder: string): Promise<void> {
-  const handle = await open(folder, 'r');
+/** Makes the names in a folder durable, if its file system can. Some shares can't, and the server does it by itself. */
+export function syncFolder(folder: string): void {
+  const fd = openSync(folder, 'r');
   try {
-    await handle.sync();
+    fsyncSync(fd);
+  } catch (error) {
+    if (!['EINVAL', 'ENOTSUP', 'ENOSYS'].includes(Object(error).code)) throw error;
   } finally {
-    await handle.close();
+    closeSync(fd);
   }
 }
 

@@ -3,9 +3,23 @@ import { PassThrough, type Readable } from 'node:stream';
 import { StoreError } from '@metad/kv-store';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { type BackupTarget, type TargetFile, withFileErrors, writePrivately } from './backup-target.ts';
-import { describeConnectionError, documentOf, requestS3, S3Refusal, textsIn } from './s3-request.ts';
-import { readS3Settings, type S3Settings } from './s3-settings.ts';
+import {
+  type BackupTarget,
+  type TargetFile,
+  toPlaceName,
+  withFileErrors,
+  writePrivately,
+} from './backup-target.ts';
+import {
+  describeConnectionError,
+  documentOf,
+  requestS3,
+  S3Refusal,
+  type S3Server,
+  s3ServerOf,
+  textsIn,
+} from './s3-request.ts';
+import { ENCRYPTION_HEADER, readS3Settings } from './s3-settings.ts';
 
 /** S3's limit for one PUT. There is no multipart upload. */
 const MAX_OBJECT_BYTES = 5 * 1024 ** 3;
@@ -14,12 +28,16 @@ const MAX_PREFIX_BYTES = 800;
 const MAX_PAGES = 200;
 
 const NO_S3 = 'check that AWS_ENDPOINT_URL is an S3 endpoint';
+const NO_BUCKET_IN_ENDPOINT = 'AWS_ENDPOINT_URL must name only the server, without the bucket';
 
 /** A backup target that is a prefix in an S3 bucket. It is treated as a folder, whether or not it ends in `/`. */
 export class Bucket implements BackupTarget {
   readonly location: string;
+  /** The listings of Amazon S3 are current, but those of OpenStack Swift may lag. */
+  readonly listingPausesMs = [500, 2_000, 5_000, 10_000];
+  readonly missingAdvice: string;
   readonly #prefix: string;
-  readonly #server: { readonly settings: S3Settings; readonly signal: AbortSignal };
+  readonly #server: S3Server;
 
   /** Throws a CommandError if the URL or the AWS variables are invalid. */
   constructor(url: string, signal: AbortSignal) {
@@ -37,7 +55,16 @@ export class Bucket implements BackupTarget {
         EXIT.usage,
       );
     this.location = `s3://${bucket}/${this.#prefix}`;
-    this.#server = { settings: readS3Settings(bucket, process.env), signal };
+    this.#server = s3ServerOf(readS3Settings(bucket, process.env), signal);
+    this.missingAdvice = this.#server.settings.repeatsBucket
+      ? NO_BUCKET_IN_ENDPOINT
+      : 'check AWS_ENDPOINT_URL, and what removes objects from the bucket';
+  }
+
+  /** Two providers may each have a bucket of this name. */
+  async placeName(): Promise<string> {
+    const { server } = this.#server.settings;
+    return toPlaceName(server === undefined ? this.location : `${this.location}@${server}`);
   }
 
   async list(namePrefix: string): Promise<TargetFile[]> {
@@ -46,9 +73,11 @@ export class Bucket implements BackupTarget {
     const files: TargetFile[] = [];
     let query: Readonly<Record<string, string>> = first;
     for (let pages = 0; pages < MAX_PAGES; pages += 1) {
-      const page = await requestS3(this.#server, { method: 'GET', key: '', query, failure }, documentOf);
+      const page = await this.#readPage(query, failure);
       if (!page.includes('</ListBucketResult>'))
-        throw new CommandError(`${failure}: the answer is no listing; ${NO_S3}`);
+        throw new CommandError(
+          `${failure}: the answer is no listing; ${this.#server.settings.repeatsBucket ? NO_BUCKET_IN_ENDPOINT : NO_S3}`,
+        );
       files.push(...this.#filesIn(page, first.prefix));
       if (textsIn(page, 'IsTruncated')[0] !== 'true') return files;
       const [token] = textsIn(page, 'NextContinuationToken');
@@ -58,6 +87,19 @@ export class Bucket implements BackupTarget {
     throw new CommandError(
       `${failure}: the listing has more than ${MAX_PAGES} pages; remove old backups, or use another prefix`,
     );
+  }
+
+  async #readPage(query: Readonly<Record<string, string>>, failure: string): Promise<string> {
+    try {
+      return await requestS3(this.#server, { method: 'GET', key: '', query, failure }, documentOf);
+    } catch (error) {
+      // The server has taken the request for that of an object. To a key that may not list, it answers 403, which must
+      // not pass for a missing right.
+      const isMisread =
+        error instanceof S3Refusal &&
+        (error.code === 'NoSuchKey' || (this.#server.settings.repeatsBucket && error.status < 500));
+      throw isMisread ? new CommandError(`${error.message}; ${NO_BUCKET_IN_ENDPOINT}`) : error;
+    }
   }
 
   #filesIn(page: string, keyPrefix: string): TargetFile[] {
@@ -76,7 +118,7 @@ export class Bucket implements BackupTarget {
    * Uploads with one signed PUT. Its headers need the size and the hashes of the body, so the content goes into a
    * temporary file first.
    */
-  store(name: string, content: AsyncIterable<Uint8Array>): Promise<number> {
+  store(name: string, content: AsyncIterable<Uint8Array>, warn: (text: string) => void): Promise<number> {
     const failure = `cannot store ${this.location}${name}`;
     const [sha256, md5] = [createHash('sha256'), createHash('md5')];
     let bytes = 0;
@@ -97,29 +139,41 @@ export class Bucket implements BackupTarget {
         this.#server,
         { method: 'PUT', key: this.#prefix + name, body, failure },
         async (response) => {
-          await documentOf(response);
-          // The web console of a store may answer every request with 200.
-          if (response.headers.etag === undefined || response.headers['content-type']?.includes('html'))
+          // PutObject succeeds with a status and no document. Its Content-Type means nothing: Swift sends text/html. But
+          // the web console of a store may answer every request with 200 and a page.
+          if (/<(?:!doctype html|html|error)\b/i.test(await documentOf(response)))
             throw new CommandError(`${failure}: the server has not confirmed the object; ${NO_S3}`);
+          if (ENCRYPTION_HEADER in this.#server.settings.encryption && !response.headers[ENCRYPTION_HEADER])
+            warn('the server has not confirmed the server-side encryption that AWS_S3_SSE asks for');
         },
       );
       return bytes;
     });
   }
 
-  async remove(name: string): Promise<void> {
+  /** It deletes no version: versioning is there to protect the backups from whoever has this key. */
+  async remove(name: string): Promise<'removed' | 'hidden'> {
     const failure = `cannot remove ${this.location}${name}`;
+    const request = { method: 'DELETE', key: this.#prefix + name, failure } as const;
     try {
-      await requestS3(this.#server, { method: 'DELETE', key: this.#prefix + name, failure }, documentOf);
+      return await requestS3(this.#server, request, async (response) => {
+        await documentOf(response);
+        const { 'x-amz-delete-marker': isMarker, 'x-amz-version-id': version = 'null' } = response.headers;
+        return isMarker === 'true' || version !== 'null' ? 'hidden' : 'removed';
+      });
     } catch (error) {
-      if (!(error instanceof S3Refusal && error.code === 'NoSuchKey')) throw error;
+      if (error instanceof S3Refusal && error.code === 'NoSuchKey') return 'removed';
+      throw error;
     }
   }
 
   async read(name: string): Promise<Readable> {
     const failure = `cannot read ${this.location}${name}`;
     const request = { method: 'GET', key: this.#prefix + name, failure } as const;
-    const response = await requestS3(this.#server, request, (arrived) => arrived);
+    const response = await requestS3(this.#server, request, (arrived) => arrived).catch((error: unknown) => {
+      if (!(error instanceof S3Refusal && error.code === 'NoSuchKey')) throw error;
+      throw new CommandError(`${error.message}; if this is a prefix, end it in /`);
+    });
     const body = new PassThrough().once('close', () => response.destroy());
     response.on('error', (error) =>
       body.destroy(new StoreError('io', `${failure}: ${describeConnectionError(error)}; try again`)),

@@ -1,19 +1,34 @@
-import { statSync } from 'node:fs';
-import { readdir, rename, rm } from 'node:fs/promises';
+import { closeSync, constants, openSync, readSync, statSync } from 'node:fs';
+import { readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
+import { Readable } from 'node:stream';
 import { createDirectory } from '@metad/kv-store/internal';
+import { isPlaceName } from '@metad/metad-api/internal';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { CommandError } from '../framework/command-error.ts';
 import {
   type BackupTarget,
   syncFolder,
   type TargetFile,
+  toPlaceName,
   withFileErrors,
   writePrivately,
 } from './backup-target.ts';
 
+/**
+ * Holds the name of the place. A path can't be that name: it means one share or a disk of each machine, and the disk
+ * below the mount point when the share is not mounted. Nor can the host name, which changes with each container.
+ */
+const PLACE_FILE = '.metad-place';
+const MAX_PLACE_FILE_BYTES = 1024;
+
 /** A backup target that is a folder in the file system. A file is written under a temporary name, and then renamed. */
 export class Folder implements BackupTarget {
   readonly location: string;
+  readonly listingPausesMs = [];
+  readonly missingAdvice = 'if this folder is on a share, check that the share is mounted';
 
   constructor(path: string) {
     this.location = join(resolve(path), '/');
@@ -21,7 +36,30 @@ export class Folder implements BackupTarget {
 
   /** Creates the folder, unless it exists. */
   create(): void {
-    createDirectory(resolve(this.location), 'the folder');
+    createDirectory(resolve(this.location), 'the folder', syncFolder);
+  }
+
+  /** A folder without a name gets `PATH@HOST`. It never takes over a record, which may be that of an unmounted share. */
+  placeName(recorded: readonly string[]): Promise<string> {
+    const file = this.location + PLACE_FILE;
+    return withFileErrors(file, async () => {
+      const known = readPlaceFile(file);
+      if (known !== null) return known;
+      const stem = `${this.location}@${hostname()}`;
+      let name = toPlaceName(stem);
+      for (let count = 2; recorded.includes(name); count += 1) name = toPlaceName(`${stem}#${count}`);
+      try {
+        await writeFile(file, `${name}\n`, { flag: 'wx', flush: true });
+        return name;
+      } catch (error) {
+        if (Object(error).code !== 'EEXIST') throw error;
+        // Another machine was faster, or a crash has left the file empty.
+        const other = readPlaceFile(file);
+        if (other !== null) return other;
+        await this.store(PLACE_FILE, Readable.from([Buffer.from(`${name}\n`)]));
+        return name;
+      }
+    });
   }
 
   list(namePrefix: string): Promise<TargetFile[]> {
@@ -43,14 +81,32 @@ export class Folder implements BackupTarget {
         await writePrivately(part, content);
         const { size } = statSync(part);
         await rename(part, file);
-        await syncFolder(this.location);
+        syncFolder(this.location);
         return size;
       }),
     );
   }
 
-  remove(name: string): Promise<void> {
+  async remove(name: string): Promise<'removed'> {
     const file = this.location + name;
-    return withFileErrors(file, () => rm(file, { force: true }), 'remove');
+    await withFileErrors(file, () => rm(file, { force: true }), 'remove');
+    return 'removed';
+  }
+}
+
+/** Returns null if the file is missing, or holds no name. */
+function readPlaceFile(file: string): string | null {
+  let fd: number | undefined;
+  try {
+    // Others may write to a share. A link must not publish a secret of this machine as a name, nor a FIFO hold the job.
+    fd = openSync(file, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    const bytes = Buffer.alloc(MAX_PLACE_FILE_BYTES);
+    const name = bytes.toString('utf8', 0, readSync(fd, bytes)).trim();
+    return isPlaceName(name) ? name : null;
+  } catch (error) {
+    if (['ENOENT', 'ELOOP'].includes(Object(error).code)) return null;
+    throw new CommandError(`cannot read ${file}: ${reasonOf(error)}`);
+  } finally {
+    if (fd !== undefined) closeSync(fd);
   }
 }

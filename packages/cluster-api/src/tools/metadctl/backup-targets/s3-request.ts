@@ -1,7 +1,12 @@
 import { hash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { type ClientRequest, request as httpRequest, type IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
+import {
+  type ClientRequest,
+  Agent as HttpAgent,
+  request as httpRequest,
+  type IncomingMessage,
+} from 'node:http';
+import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../shared/text.ts';
@@ -11,6 +16,19 @@ import type { S3Settings } from './s3-settings.ts';
 // A minimal S3 client for `Bucket`: signed requests, retries, and the little XML that the responses need. It avoids the
 // AWS SDK on purpose. The SDK would ask the instance metadata address for keys, and on a machine of this cluster that
 // address may be metad itself.
+
+export interface S3Server {
+  readonly settings: S3Settings;
+  readonly agent: HttpAgent;
+  readonly signal: AbortSignal;
+}
+
+export function s3ServerOf(settings: S3Settings, signal: AbortSignal): S3Server {
+  const Agent = settings.base.startsWith('https:') ? HttpsAgent : HttpAgent;
+  const proxy = settings.proxy?.url.href;
+  const agent = new Agent({ keepAlive: true, proxyEnv: { HTTP_PROXY: proxy, HTTPS_PROXY: proxy } });
+  return { settings, agent, signal };
+}
 
 export interface S3Request {
   readonly method: 'GET' | 'PUT' | 'DELETE';
@@ -69,33 +87,51 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
  * error. Follows no redirect. Rejects with a CommandError, unless aborted.
  */
 export async function requestS3<T>(
-  { settings, signal }: { readonly settings: S3Settings; readonly signal: AbortSignal },
+  server: S3Server,
   request: S3Request,
   take: (response: IncomingMessage) => T | Promise<T>,
 ): Promise<T> {
+  const { settings, signal } = server;
+  const { proxy } = settings;
+  const through = proxy && `through the proxy ${proxy.url.origin} of ${proxy.variable}`;
   for (let attempt = 0; ; attempt += 1) {
     try {
-      const response = await send(settings, request, signal);
+      const response = await send(server, request);
       const { statusCode = 0 } = response;
       if (statusCode >= 200 && statusCode < 300) return await take(response);
-      throw new S3Refusal(request.failure, response, await documentOf(response));
+      throw new S3Refusal(
+        through ? `${request.failure} ${through}` : request.failure,
+        response,
+        await documentOf(response),
+      );
     } catch (error) {
       signal.throwIfAborted();
       const pauseMs = isTransient(error) ? RETRY_PAUSES_MS[attempt] : undefined;
       if (pauseMs !== undefined) await sleep(pauseMs, undefined, { signal });
       else if (error instanceof CommandError) throw error;
-      else
-        throw new CommandError(
-          `${request.failure}: ${new URL(settings.base).origin}: ${describeConnectionError(error)}`,
-        );
+      else {
+        const route = `${new URL(settings.base).origin}${through ? ` ${through}` : ''}`;
+        throw new CommandError(`${request.failure}: ${route}: ${describeConnectionError(error)}`);
+      }
     }
   }
 }
 
 function isTransient(error: unknown): boolean {
-  if (error instanceof S3Refusal)
-    return [408, 429, 500, 502, 503, 504].includes(error.status) || error.code === 'RequestTimeout';
+  if (error instanceof S3Refusal) return isTransientStatus(error.status) || error.code === 'RequestTimeout';
+  const status = tunnelStatusOf(error);
+  if (status !== undefined) return isTransientStatus(status);
   return !(error instanceof CommandError) && !hasUnknownAuthority(error);
+}
+
+function isTransientStatus(status: number): boolean {
+  return [408, 429, 500, 502, 503, 504].includes(status);
+}
+
+/** The status with which a proxy has refused a tunnel. */
+function tunnelStatusOf(error: unknown): number | undefined {
+  const { code, statusCode } = Object(error);
+  return code === 'ERR_PROXY_TUNNEL' ? statusCode : undefined;
 }
 
 function hasUnknownAuthority(error: unknown): boolean {
@@ -106,13 +142,17 @@ function hasUnknownAuthority(error: unknown): boolean {
 export function describeConnectionError(error: unknown): string {
   if (hasUnknownAuthority(error))
     return 'its certificate is from an unknown authority; name that in AWS_CA_BUNDLE';
+  const status = tunnelStatusOf(error);
+  // In some releases of Node.js, the error's own message has the password of the proxy.
+  if (status !== undefined)
+    return `the proxy answers ${status}${status === 407 ? '; check its user and password' : ''}`;
   const { code } = Object(error);
   return code === 'ECONNRESET' || code === 'EPIPE'
     ? `the connection broke (${code})`
     : reasonOf(error).trim();
 }
 
-async function send(settings: S3Settings, request: S3Request, signal: AbortSignal): Promise<IncomingMessage> {
+async function send({ settings, agent, signal }: S3Server, request: S3Request): Promise<IncomingMessage> {
   const { method, key, query = {}, body } = request;
   const search = Object.entries(query).map(([name, value]) => `${name}=${encode(value)}`);
   const url = new URL(settings.base + key.split('/').map(encode).join('/'));
@@ -126,7 +166,7 @@ async function send(settings: S3Settings, request: S3Request, signal: AbortSigna
     // Some providers refuse an unsigned payload, and Object Lock needs the MD5.
     headers: {
       'x-amz-content-sha256': body?.sha256 ?? hash('sha256', ''),
-      ...(body && { 'content-md5': body.md5 }),
+      ...(body && { 'content-md5': body.md5, ...settings.encryption }),
     },
   }).sign();
   const headers = {
@@ -137,7 +177,14 @@ async function send(settings: S3Settings, request: S3Request, signal: AbortSigna
   };
   const start = url.protocol === 'https:' ? httpsRequest : httpRequest;
   return new Promise((resolve, reject) => {
-    const outgoing = start(url, { method, headers, signal, ca: settings.ca, timeout: IDLE_TIMEOUT_MS });
+    const outgoing = start(url, {
+      method,
+      headers,
+      agent,
+      signal,
+      ca: settings.ca,
+      timeout: IDLE_TIMEOUT_MS,
+    });
     let response: IncomingMessage | undefined;
     outgoing.on('error', reject).once('response', (arrived) => {
       response = arrived;

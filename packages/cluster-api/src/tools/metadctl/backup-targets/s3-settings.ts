@@ -1,16 +1,26 @@
 import { isIP } from 'node:net';
 import { readUserBytes } from '../../../common/files/user-file.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
+import { proxyFor, type S3Proxy } from './s3-proxy.ts';
 
 export interface S3Settings {
   /** The URL of the bucket. It ends in `/`. */
   readonly base: string;
+  /** The host and the port of the endpoint. Undefined: it is Amazon S3, where the name of a bucket is unique. */
+  readonly server: string | undefined;
+  /** Whether the path of the endpoint ends in the bucket. The server then takes that name for a part of each key. */
+  readonly repeatsBucket: boolean;
+  readonly proxy: S3Proxy | undefined;
+  /** The headers of an upload that ask for server-side encryption. */
+  readonly encryption: Readonly<Record<string, string>>;
   readonly region: string;
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   readonly sessionToken?: string;
   readonly ca?: Buffer;
 }
+
+export const ENCRYPTION_HEADER = 'x-amz-server-side-encryption';
 
 const MAX_CA_BYTES = 1024 * 1024;
 
@@ -31,8 +41,14 @@ export function readS3Settings(bucket: string, env: NodeJS.ProcessEnv): S3Settin
   if (!/^[\w-]{1,64}$/.test(region))
     throw invalid(`AWS_REGION: expected a name such as eu-central-1, not ${JSON.stringify(region)}`);
   const sessionToken = readVariable(env, 'AWS_SESSION_TOKEN');
+  const endpoint = readEndpoint(env);
+  const base = baseOf(bucket, endpoint, region, env);
   return {
-    base: baseOf(bucket, region, env),
+    base,
+    server: endpoint?.host,
+    repeatsBucket: endpoint?.pathname.replace(/\/?$/, '/').endsWith(`/${bucket}/`) ?? false,
+    proxy: proxyFor(new URL(base), env),
+    encryption: readEncryption(env),
     region,
     accessKeyId,
     secretAccessKey,
@@ -51,16 +67,33 @@ function readVariable(env: NodeJS.ProcessEnv, name: string): string | undefined 
   throw invalid(`${name}: expected up to 8192 visible ASCII characters without spaces`);
 }
 
-function baseOf(bucket: string, region: string, env: NodeJS.ProcessEnv): string {
+/** No AWS tool has variables for this, so the names follow `AWS_S3_ADDRESSING_STYLE`. */
+function readEncryption(env: NodeJS.ProcessEnv): S3Settings['encryption'] {
+  const key = readVariable(env, 'AWS_S3_SSE_KMS_KEY_ID');
+  const method = readVariable(env, 'AWS_S3_SSE') ?? (key && 'aws:kms');
+  if (method === undefined) return {};
+  if (!['AES256', 'aws:kms', 'aws:kms:dsse'].includes(method))
+    throw invalid('AWS_S3_SSE: expected AES256, aws:kms or aws:kms:dsse');
+  if (key === undefined) return { [ENCRYPTION_HEADER]: method };
+  if (method === 'AES256') throw invalid('AWS_S3_SSE_KMS_KEY_ID needs AWS_S3_SSE=aws:kms, not AES256');
+  return { [ENCRYPTION_HEADER]: method, [`${ENCRYPTION_HEADER}-aws-kms-key-id`]: key };
+}
+
+/** Returns undefined for Amazon S3. */
+function readEndpoint(env: NodeJS.ProcessEnv): URL | undefined {
   const given = readVariable(env, 'AWS_ENDPOINT_URL_S3') ?? readVariable(env, 'AWS_ENDPOINT_URL');
   // An empty variable is probably a mistake in a template. It must not send the backup to Amazon.
   if (given === undefined && (env.AWS_ENDPOINT_URL ?? env.AWS_ENDPOINT_URL_S3) !== undefined)
     throw invalid('AWS_ENDPOINT_URL is empty; name the endpoint, or unset it for Amazon S3');
-  const url = URL.parse(
-    given ?? `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`,
-  );
+  if (given === undefined) return undefined;
+  const url = URL.parse(given);
   if (url === null || !/^https?:$/.test(url.protocol) || url.username || url.password || url.search)
     throw invalid('AWS_ENDPOINT_URL: expected https://HOST or http://HOST, with an optional port');
+  return url;
+}
+
+function baseOf(bucket: string, given: URL | undefined, region: string, env: NodeJS.ProcessEnv): string {
+  const url = given ?? new URL(`https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`);
   const root = url.pathname.replace(/\/?$/, '/');
   // Amazon's certificate does not cover a bucket name with dots.
   const usual = given === undefined && /^[a-z\d-]+$/.test(bucket) ? 'virtual' : 'path';

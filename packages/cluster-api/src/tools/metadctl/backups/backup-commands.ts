@@ -17,15 +17,17 @@ import {
 import { encrypterFor } from './age-encryption.ts';
 import { backUp } from './backup-to-file.ts';
 import { backUpToTarget } from './backup-to-target.ts';
-import { type BackupSourceFlags, OBJECT_URL, targetAt } from './find-backup.ts';
+import { OBJECT_URL, targetAt } from './find-backup.ts';
 import { type ListFlags, list } from './list.ts';
+import { backupPlaceCommand, parsePlaceName } from './place-commands.ts';
 import { type RestoreFlags, restore } from './restore.ts';
-import { verify } from './verify.ts';
+import { type VerifyFlags, verify } from './verify.ts';
 
 /** The commands that take, list, check and restore backups. */
 export const BACKUP_COMMANDS = {
   backup: backupCommand,
   backups: listCommand,
+  'backup-place': backupPlaceCommand,
   restore: restoreCommand,
   verify: verifyCommand,
 };
@@ -47,6 +49,11 @@ function backupCommand(options: ProgramOptions): Command {
       'In a folder or bucket, make only one backup in each period of this length, such as 1d',
       parsePeriod,
     )
+    .option(
+      '--place <name>',
+      'Name of the folder or bucket in status and alerts (default: made from its location)',
+      parsePlaceName,
+    )
     .option('--force', 'Replace the file if it exists')
     .option('--local', 'Save the state of this node as it is. This works without a majority')
     .action((destination: string, flags: BackupFlags, command: Command) =>
@@ -60,49 +67,55 @@ interface BackupFlags {
   readonly keep?: number | 'all';
   /** In milliseconds. */
   readonly every?: number;
+  readonly place?: string;
   readonly force?: boolean;
   readonly local?: boolean;
 }
 
 async function backUpTo(destination: string, flags: BackupFlags, session: ManageSession): Promise<void> {
-  const { recipient, keep = 'all', every: everyMs, force = false, local = false } = flags;
+  const { recipient, keep = 'all', every: everyMs, place, force = false, local = false } = flags;
   const {
     client: { cluster },
     signal,
+    output,
     print,
     warn,
+    show,
   } = session;
   // Removes the temporary files of killed runs. This comes first, so that it also happens if this run is skipped or
   // reaches no node.
   await withFileErrors(tmpdir(), removeAbandonedCopies, 'clean');
   const encrypt = recipient && (await encrypterFor(recipient));
   if (!isUrl(destination) && !destination.endsWith('/') && !isDirectory(destination)) {
-    if (flags.keep !== undefined || everyMs !== undefined)
+    if (flags.keep !== undefined || everyMs !== undefined || place !== undefined)
       throw new CommandError(
-        `--keep and --every need a folder or s3://BUCKET/PREFIX, not ${JSON.stringify(destination)}; end a new folder in /`,
+        `--keep, --every and --place need a folder or s3://BUCKET/PREFIX, not ${JSON.stringify(destination)}; end a new folder in /`,
         EXIT.usage,
       );
     return backUp(cluster, { file: destination, replaces: force, local, encrypt, signal, print });
   }
   if (isUrl(destination) && OBJECT_URL.test(destination))
     throw new CommandError(
-      'metadctl names the backups in a bucket by itself; pass only s3://BUCKET/PREFIX',
+      'metadctl names the backups in a bucket by itself; pass only s3://BUCKET/PREFIX, and end it in / if the prefix ends in .backup, .gz or .age',
       EXIT.usage,
     );
   const target = targetAt(destination, { interruption: () => signal });
   if (target instanceof Folder) target.create();
   else if (!encrypt) warn('without --recipient, whoever can read the bucket can read all data');
-  return backUpToTarget({
+  const report = await backUpToTarget({
     cluster,
     target,
     local,
     encrypt,
     keep: keep === 'all' ? null : keep,
     everyMs,
+    place,
     signal,
-    print,
+    // People see each step at once. A script gets one document at the end.
+    print: output === 'table' ? print : () => undefined,
     warn,
   });
+  show(report, { table: () => '', value: () => report.location });
 }
 
 const MAX_KEEP = 100_000;
@@ -178,7 +191,8 @@ function verifyCommand(options: ProgramOptions): Command {
     )
     .addOption(identityOption())
     .addOption(clusterOption())
-    .action((paths: readonly string[], flags: BackupSourceFlags) => verify(paths, flags, options))
+    .addOption(outputOption())
+    .action((paths: readonly string[], flags: VerifyFlags) => verify(paths, flags, options))
     .addHelpText('after', `${VERIFY_NOTES}${BUCKET_NOTES}\n${EXIT_CODES}`);
 }
 
@@ -187,15 +201,17 @@ const DEFAULT_ADDRESS = '127.0.0.1:21001';
 const EXIT_CODES = 'Exit code: 0 on success, 1 on failure, 2 for invalid arguments.';
 
 const BACKUP_NOTES = `
-In a folder or a bucket, the backup is compressed and gets its own name, and the
-cluster records it for status and check health. Without a majority it is a local
-one. A local backup is not recorded, and removes no older ones.
+In a folder or a bucket, the backup is compressed and gets its own name. If the
+listing there shows it, the cluster records it for status and check health.
+Without a majority, a backup is a local one, with a warning. A local backup is
+not recorded, and removes no older ones.
 `;
 
 const BUCKET_NOTES = `
 A bucket needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Also read are
-AWS_ENDPOINT_URL, AWS_REGION, AWS_SESSION_TOKEN, AWS_CA_BUNDLE and
-AWS_S3_ADDRESSING_STYLE (path or virtual).
+AWS_ENDPOINT_URL, AWS_REGION, AWS_SESSION_TOKEN, AWS_CA_BUNDLE,
+AWS_S3_ADDRESSING_STYLE (path or virtual), AWS_S3_SSE (AES256 or aws:kms),
+AWS_S3_SSE_KMS_KEY_ID, HTTPS_PROXY, HTTP_PROXY and NO_PROXY.
 `;
 
 const VERIFY_NOTES = `

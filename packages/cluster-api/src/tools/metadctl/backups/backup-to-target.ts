@@ -1,130 +1,153 @@
 import type { Readable } from 'node:stream';
-import type { BackupRecord, ManagedCluster } from '@metad/metad-api/client';
+import type { ManagedCluster } from '@metad/metad-api/client';
 import { reasonOf } from '../../../common/process/reason.ts';
-import { formatSpan } from '../../shared/text.ts';
-import type { BackupTarget } from '../backup-targets/backup-target.ts';
-import { CommandError, statusOf } from '../framework/command-error.ts';
-import type { ManageSession } from '../framework/manage-command.ts';
+import { plural } from '../../shared/text.ts';
+import { CommandError } from '../framework/command-error.ts';
 import type { Encrypt } from './age-encryption.ts';
 import {
   backupNameOf,
   findExpired,
   findSamePeriod,
   listBackups,
-  MAX_SKEW_MS,
   type StoredBackup,
+  UNKNOWN_CLUSTER,
 } from './catalogue.ts';
-import { packed, summary, withVerifiedCopy } from './download.ts';
+import { checkStored, type StoredCheck } from './check-stored.ts';
+import { packed, summary, type VerifiedCopy, withVerifiedCopy } from './download.ts';
+import { type BackupStatus, type RecordOptions, readBackupStatus, recordBackup } from './record-backup.ts';
 
-export interface TargetOptions extends Pick<ManageSession, 'signal' | 'print' | 'warn'> {
-  readonly cluster: Pick<ManagedCluster, 'backup' | 'lastBackup' | 'recordBackup'>;
-  readonly target: BackupTarget;
+export interface TargetOptions extends RecordOptions {
+  readonly cluster: RecordOptions['cluster'] & Pick<ManagedCluster, 'backup'>;
   readonly local: boolean;
   readonly encrypt: Encrypt | undefined;
   /** How many backups to keep (`--keep`). Null keeps all. */
   readonly keep: number | null;
-  /** The period in which one backup is enough (`--every`). */
-  readonly everyMs: number | undefined;
 }
 
 type PlannedBackup = Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted'>;
 
-/** Until `--every` has named a period, the cluster expects a backup each day. */
-const USUAL_PERIOD_S = 86_400;
+/** `-o json` prints it with the description of the content, so the field names are public. */
+export interface TargetReport {
+  readonly location: string;
+  /** Whether the place has another backup that makes this one needless. The other fields then describe that one. */
+  readonly skipped: boolean;
+  readonly bytes: number;
+  readonly encrypted: boolean;
+  readonly local: boolean;
+  /** Whether the listing of the place shows it. */
+  readonly checked: boolean;
+  readonly recorded: boolean;
+  readonly place: string | null;
+  /** How many older backups were pruned. A bucket with versioning only hides them. */
+  readonly removed: number;
+  readonly hidden: number;
+}
 
 /**
- * Stores a verified backup in a folder or a bucket, records it in the cluster, and prunes old backups, in this order.
- * Once the backup is stored, a later failure is only a warning.
+ * Stores a verified backup in a folder or a bucket, looks for it there, records it in the cluster, and prunes old
+ * backups, in this order. Once the backup is found, a later failure is only a warning.
  *
  * Each voter may run this from a timer, and there is no lock between them. They need none: names are unique, files
  * appear atomically, and the backups of one period count as one when pruning.
  */
-export async function backUpToTarget(options: TargetOptions): Promise<void> {
-  const { target, local, encrypt, everyMs, print } = options;
-  const startedMs = performance.now();
+export async function backUpToTarget(options: TargetOptions): Promise<TargetReport> {
+  const { warn } = options;
   const status = await readBackupStatus(options);
+  const { backup, copy } = await storeUnlessNeedless(status, options);
+  if (copy === undefined) return skip(backup, 'this period has the backup', options);
+  const check = await checkStored(backup, status.now ?? Date.now, options);
+  if (check.type === 'superseded') return skip(check.by, 'another job has replaced this backup by', options);
+  if (check.type === 'unchecked')
+    warn(
+      `the server has confirmed the backup, but nothing shows that restore would find it; run metadctl verify with a key that may read. The cause: ${check.reason}`,
+    );
+  const report = { ...reportOf(backup, options), checked: check.type === 'found', ...copy.fields };
+  if (backup.isLocal || copy.manifest.cluster === null) return report;
+  const { cluster, version, bytes, isEncrypted: encrypted } = backup;
+  const record = {
+    cluster,
+    location: report.location,
+    version,
+    checksum: copy.manifest.checksum,
+    bytes,
+    encrypted,
+  };
+  const listing = check.type === 'found' ? check.listing : null;
+  const recorded = await recordBackup({ record, listing }, status, options);
+  return { ...report, ...recorded, ...(await prune(backup, check, status.now, options)) };
+}
+
+function reportOf(backup: StoredBackup, { target }: TargetOptions) {
+  const { name, bytes, isEncrypted: encrypted, isLocal: local, version, cluster } = backup;
+  const effects = { checked: true, recorded: false, place: null, removed: 0, hidden: 0 };
+  return {
+    location: target.location + name,
+    skipped: false,
+    bytes,
+    encrypted,
+    local,
+    ...effects,
+    version,
+    cluster,
+  };
+}
+
+function skip(other: StoredBackup, reason: string, options: TargetOptions): TargetReport {
+  const report = { ...reportOf(other, options), skipped: true };
+  options.print(`skipped: ${reason} ${report.location}`);
+  return report;
+}
+
+/** Returns the new backup with its `copy`, or else the backup that this period has. */
+async function storeUnlessNeedless(
+  status: BackupStatus,
+  options: TargetOptions,
+): Promise<{ readonly backup: StoredBackup; readonly copy?: Omit<VerifiedCopy, 'content'> }> {
+  const { target, local, encrypt, print, warn } = options;
+  const startedMs = performance.now();
   const wanted = {
     time: Math.floor((status.now ?? Date.now)() / 1000) * 1000,
     isLocal: local,
     isEncrypted: encrypt !== undefined,
   };
-  const periodHasBackup = periodCheck(options);
-  if (await periodHasBackup(status.cluster, wanted)) return;
+  const findInPeriod = periodCheck(options);
+  const earlier = await findInPeriod(status.cluster, wanted);
+  if (earlier !== undefined) return { backup: earlier };
   const { body, isLocal } = await openDownload(options);
-  const stored = await withVerifiedCopy(body, async (copy) => {
+  return withVerifiedCopy(body, async (copy) => {
     const { manifest } = copy;
     const planned = { ...wanted, isLocal };
     // Another voter may have finished meanwhile.
-    if (await periodHasBackup(manifest.cluster, planned)) return null;
+    const other = await findInPeriod(manifest.cluster, planned);
+    if (other !== undefined) return { backup: other };
     const name = backupNameOf(manifest, planned);
-    const bytes = await target.store(name, packed(copy, options));
+    const bytes = await target.store(name, packed(copy, options), warn);
     const verdict = `verified, ${encrypt ? 'encrypted' : 'not encrypted'}`;
     print(`${summary(target.location + name, { bytes, startedMs, verdict })}\n${copy.lines}`);
-    return { ...manifest, ...planned, name, bytes };
+    const cluster = manifest.cluster ?? UNKNOWN_CLUSTER;
+    return { backup: { ...planned, name, bytes, cluster, version: manifest.version }, copy };
   });
-  if (stored === null || stored.isLocal || stored.cluster === null) return;
-  const { cluster, name, version, checksum, bytes, isEncrypted: encrypted } = stored;
-  const location = target.location + name;
-  // A manual backup, without `--every`, must not change the period at which the cluster expects backups.
-  const every_seconds = everyMs === undefined ? (status.periodS ?? USUAL_PERIOD_S) : everyMs / 1000;
-  await record({ cluster, location, version, checksum, bytes, encrypted, every_seconds }, options);
-  await prune({ ...stored, cluster }, status.now, options);
 }
 
 /**
- * Returns a function that tests whether the target already has a backup for this period. The files in the target decide
+ * Returns a function that finds the backup which the target already has for this period. The files in the target decide
  * that, not the cluster's record of its last backup. So a second target, or an emptied one, gets its own backups.
  *
- * If the S3 key may write but not list, the function warns once and returns false.
+ * If the S3 key may write but not list, the function warns once and finds none.
  */
-function periodCheck({ target, everyMs, print, warn, signal }: TargetOptions) {
+function periodCheck({ target, everyMs, warn, signal }: TargetOptions) {
   let canList = true;
-  return async (cluster: string | null, planned: PlannedBackup): Promise<boolean> => {
-    if (everyMs === undefined || cluster === null || !canList) return false;
+  return async (cluster: string | null, planned: PlannedBackup): Promise<StoredBackup | undefined> => {
+    if (everyMs === undefined || cluster === null || !canList) return undefined;
     try {
-      const existing = findSamePeriod(await listBackups(target, cluster), planned, everyMs);
-      if (existing !== undefined)
-        print(`skipped: this period has the backup ${target.location}${existing.name}`);
-      return existing !== undefined;
+      return findSamePeriod(await listBackups(target, cluster), planned, everyMs);
     } catch (error) {
       if (signal.aborted || !(error instanceof CommandError)) throw error;
       warn(`--every has no effect: ${reasonOf(error)}`);
       canList = false;
-      return false;
+      return undefined;
     }
   };
-}
-
-/** What the cluster reports before a backup. A node of release 0.4.0 or earlier reports none of this. */
-interface BackupStatus {
-  readonly cluster: string | null;
-  /**
-   * Returns the cluster's time (the median of the voters' clocks), by which backups are dated and pruned. If each
-   * machine used its own clock, the backups of a machine that is ahead would count as the newest, and displace those of
-   * all others.
-   */
-  readonly now?: (() => number) | undefined;
-  /** The period of the last recorded backup, in seconds. */
-  readonly periodS?: number | undefined;
-}
-
-async function readBackupStatus({ cluster, signal, warn }: TargetOptions): Promise<BackupStatus> {
-  try {
-    const answer = await cluster.lastBackup({ signal });
-    const status = { cluster: answer.cluster, periodS: answer.last_backup?.every_seconds };
-    if (answer.now === null) return status;
-    const offset = Date.parse(answer.now) - performance.now();
-    const now = (): number => offset + performance.now();
-    const skew = Date.now() - now();
-    if (Math.abs(skew) > MAX_SKEW_MS)
-      warn(
-        `this machine's clock is ${formatSpan(Math.abs(skew))} ${skew > 0 ? 'ahead of' : 'behind'} the cluster's time, which dates the backups`,
-      );
-    return { ...status, now };
-  } catch (error) {
-    if (statusOf(error) === 404) return { cluster: null };
-    throw error;
-  }
 }
 
 /**
@@ -149,45 +172,32 @@ async function openDownload({
   }
 }
 
-/**
- * Writes the last-backup record, which `status` and `check health` show. A restore keeps the record. It then has
- * another cluster's id and counts as overdue, which is right: the restored cluster refuses the credential of the backup
- * timers until it is renewed.
- */
-async function record(backup: BackupRecord, { cluster, signal, print, warn }: TargetOptions): Promise<void> {
-  try {
-    await cluster.recordBackup(backup, { signal });
-    print('recorded it in the cluster');
-  } catch (error) {
-    signal.throwIfAborted();
-    const reason =
-      statusOf(error) === 404 ? 'the node runs an earlier release; upgrade all nodes' : reasonOf(error);
-    const isUnknown = Object(error).kind === 'unknownOutcome';
-    warn(`the backup is stored, but ${isUnknown ? 'may be unrecorded' : 'unrecorded'}: ${reason}`);
-  }
-}
-
-/** Removes this cluster's backups beyond `keep`. */
+/** Removes this cluster's backups beyond `keep`, and counts them. */
 async function prune(
-  stored: Pick<StoredBackup, 'cluster' | 'name' | 'time'>,
+  stored: StoredBackup,
+  check: StoredCheck,
   now: BackupStatus['now'],
   { target, keep, everyMs, signal, print, warn }: TargetOptions,
-): Promise<void> {
-  if (keep === null) return;
-  if (now === undefined)
-    return warn("the backup is stored, but older ones remain: the node has not told the cluster's time");
-  let removed = 0;
+): Promise<Pick<TargetReport, 'removed' | 'hidden'>> {
+  const counts = { removed: 0, hidden: 0 };
+  if (keep === null) return counts;
   try {
-    const backups = await listBackups(target, stored.cluster);
-    for (const { name } of findExpired(backups, { keep, everyMs, stored, now: now() })) {
+    if (now === undefined) throw new CommandError("the node has not told the cluster's time");
+    if (check.type !== 'found') throw new CommandError('--keep needs the right to list');
+    for (const { name } of findExpired(check.listing, { keep, everyMs, stored, now: now() })) {
       signal.throwIfAborted();
-      await target.remove(name);
-      removed += 1;
+      counts[await target.remove(name)] += 1;
     }
   } catch (error) {
     if (signal.aborted || !(error instanceof CommandError)) throw error;
     warn(`the backup is stored, but older ones remain: ${reasonOf(error)}`);
   } finally {
+    const { removed, hidden } = counts;
     if (removed > 0) print(`removed ${removed} older ${removed === 1 ? 'backup' : 'backups'}`);
+    if (hidden > 0)
+      print(
+        `marked ${plural(hidden, 'older backup')} as deleted; the bucket keeps all versions until a lifecycle rule removes them`,
+      );
   }
+  return counts;
 }

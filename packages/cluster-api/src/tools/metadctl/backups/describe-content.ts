@@ -6,12 +6,20 @@ import type { LogId, Membership } from '@metad/raft-core';
 // there: `checksum` covers the bytes of a backup file, `digest` the applied log entries, and `content` the stored
 // values, mappings and rules.
 
-/** Describes the content of a verified backup, one property on each line. */
-export function backupLines(file: string, manifest: SnapshotManifest): string {
+export interface BackupDescription {
+  /** For people: one property on each line. */
+  readonly lines: string;
+  /** For `-o json`, so the names are public. */
+  readonly fields: Content & Readonly<Record<string, unknown>>;
+}
+
+/** Describes the content of a verified backup. */
+export function describeContent(file: string, manifest: SnapshotManifest): BackupDescription {
   const { version, featureLevel, digest, cluster, meta, checksum } = manifest;
-  return table([
+  const content = readContent(file);
+  const lines = table([
     ['version', String(version)],
-    ...contentRows(file),
+    ...contentRows(content),
     ['log id', formatLogId(meta.last)],
     ['cluster', cluster ?? 'unknown'],
     ['members', formatMembers(meta.membership)],
@@ -19,37 +27,44 @@ export function backupLines(file: string, manifest: SnapshotManifest): string {
     ['digest', digest],
     ['checksum', checksum],
   ]);
+  const origin = { log_id: meta.last, cluster, members: membersOf(meta.membership) };
+  return { lines, fields: { version, ...content, ...origin, feature_level: featureLevel, digest, checksum } };
 }
 
-/** Describes the content of a state that no process writes to. */
-export function contentRows(stateFile: string): [string, string][] {
+export function backupLines(file: string, manifest: SnapshotManifest): string {
+  return describeContent(file, manifest).lines;
+}
+
+type Content = ReturnType<typeof readContent>;
+
+/** Counts and hashes the content of a state that no process writes to. */
+export function readContent(stateFile: string) {
   const state = StateDatabase.open(stateFile);
   try {
-    return state.read((view) => [
-      ['leaves', String(view.count('data'))],
-      ['mappings', `${view.count('mapping')} names`],
-      ['rules', `for ${countOf(view.eachRules())} clients`],
-      ['content', digestOf(view)],
-    ]);
+    return state.read((view) => ({
+      leaves: view.count('data'),
+      mappings: view.count('mapping'),
+      rules: countOf(view.eachRules()),
+      content: digestOf(view),
+    }));
   } finally {
     state.close();
   }
+}
+
+export function contentRows({ leaves, mappings, rules, content }: Content): [string, string][] {
+  return [
+    ['leaves', String(leaves)],
+    ['mappings', `${mappings} names`],
+    ['rules', `for ${rules} clients`],
+    ['content', content],
+  ];
 }
 
 function countOf(items: Iterable<unknown>): number {
   let count = 0;
   for (const _ of items) count += 1;
   return count;
-}
-
-/** Returns the hash that `contentRows` shows as `content`. `verify` compares backups by it. */
-export function contentDigest(stateFile: string): string {
-  const state = StateDatabase.open(stateFile);
-  try {
-    return state.read(digestOf);
-  } finally {
-    state.close();
-  }
 }
 
 /**
@@ -70,12 +85,17 @@ export function formatLogId({ term, leader, index }: LogId): string {
   return index === 0 ? 'none' : `index ${index} of term ${term}, leader ${leader}`;
 }
 
-export function formatMembers({ configs, nodes }: Membership): string {
-  if (nodes.size === 0) return 'none';
+export function membersOf({ configs, nodes }: Membership) {
   const voters = new Set(configs.flat());
-  return [...nodes]
-    .map(([node, { addr }]) => `${node}=${addr}${voters.has(node) ? '' : ' (learner)'}`)
-    .join(', ');
+  return [...nodes].map(([id, { addr }]) => ({ id, address: addr, voter: voters.has(id) }));
+}
+
+export function formatMembers(membership: Membership): string {
+  const members = membersOf(membership);
+  return (
+    members.map(({ id, address, voter }) => `${id}=${address}${voter ? '' : ' (learner)'}`).join(', ') ||
+    'none'
+  );
 }
 
 /** Formats names and values in two columns, indented. */

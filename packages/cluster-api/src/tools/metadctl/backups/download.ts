@@ -8,7 +8,7 @@ import { formatBytes } from '../../shared/text.ts';
 import { withFileErrors, writePrivately } from '../backup-targets/backup-target.ts';
 import { CommandError } from '../framework/command-error.ts';
 import type { Encrypt } from './age-encryption.ts';
-import { backupLines } from './describe-content.ts';
+import { type BackupDescription, describeContent } from './describe-content.ts';
 
 /** Writes a backup from a node to a new file, and verifies it. */
 export async function download(body: Readable, file: string): Promise<SnapshotManifest> {
@@ -40,10 +40,8 @@ export function writeAnew(file: string, content: AsyncIterable<Uint8Array>): Pro
   });
 }
 
-export interface VerifiedCopy {
+export interface VerifiedCopy extends BackupDescription {
   readonly manifest: SnapshotManifest;
-  /** The description of the backup for the user, from `backupLines`. */
-  readonly lines: string;
   /** Can be read once. */
   readonly content: Readable;
 }
@@ -63,9 +61,9 @@ export async function withVerifiedCopy<T>(
   try {
     const copy = await withTemporaryCopy({ name: 'the downloaded backup' }, async (file) => {
       const manifest = await download(body, file);
-      const lines = backupLines(file, manifest);
+      const description = describeContent(file, manifest);
       content = (await open(file)).createReadStream({ highWaterMark: CHUNK_BYTES });
-      return { manifest, lines, content };
+      return { ...description, manifest, content };
     });
     return await use(copy);
   } finally {

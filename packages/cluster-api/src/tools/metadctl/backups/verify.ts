@@ -6,15 +6,22 @@ import { formatBytes } from '../../shared/text.ts';
 import { isDirectory } from '../backup-targets/backup-target.ts';
 import { CommandError } from '../framework/command-error.ts';
 import type { ProgramOptions } from '../framework/manage-command.ts';
+import { formatDocument, type OutputForm } from '../framework/output.ts';
 import {
-  backupLines,
-  contentDigest,
+  type BackupDescription,
   contentRows,
+  describeContent,
   formatLogId,
   formatMembers,
+  membersOf,
+  readContent,
   table,
 } from './describe-content.ts';
 import { type BackupSourceFlags, backupFinder, isBackupFolder } from './find-backup.ts';
+
+export interface VerifyFlags extends BackupSourceFlags {
+  readonly output?: OutputForm;
+}
 
 /**
  * Reads backups or one data directory completely, and prints what they contain. Several backups must be of the same cluster
@@ -22,44 +29,44 @@ import { type BackupSourceFlags, backupFinder, isBackupFolder } from './find-bac
  */
 export async function verify(
   paths: readonly string[],
-  flags: BackupSourceFlags,
+  { output = 'table', ...flags }: VerifyFlags,
   options: ProgramOptions,
 ): Promise<void> {
-  const { print } = options;
+  // People see each result at once. A script gets one document, and none after a failure.
+  const print = output === 'table' ? options.print : () => undefined;
   const findBackup = await backupFinder(paths, flags, options);
   const backups: VerifiedBackup[] = [];
+  const items: { readonly location: string; readonly type: string }[] = [];
   for (const path of paths) {
     if (!isDirectory(path) || isBackupFolder(path, flags)) {
       const input = await findBackup(path);
-      const report = { name: inputName(input.path), isCompared: paths.length > 1, print };
-      backups.push(await withBackupFile(input, (file) => verifyFile(file, report)));
-    } else if (paths.length === 1) verifyDirectory(path, print);
+      const backup = await withBackupFile(input, (file) => verifyFile(file, inputName(input.path), print));
+      backups.push(backup);
+      items.push({ location: input.path, type: 'backup', ...backup.fields });
+    } else if (paths.length === 1) items.push(verifyDirectory(path, print));
     else
       throw new CommandError(`${path} is a directory; verify it alone, because only backups can be compared`);
   }
   const [first, ...others] = backups;
-  if (first === undefined || others.length === 0) return;
-  for (const other of others) expectEqual(first, other);
-  print(`all ${backups.length} backups have the same data`);
+  if (first !== undefined && others.length > 0) {
+    for (const other of others) expectEqual(first, other);
+    print(`all ${backups.length} backups have the same data`);
+  }
+  const value = () => items.map(({ location }) => location).join('\n');
+  if (output !== 'table') options.print(formatDocument(items, output, { table: value, value }));
 }
 
-interface VerifiedBackup {
+interface VerifiedBackup extends Pick<BackupDescription, 'fields'> {
   readonly name: string;
   readonly manifest: SnapshotManifest;
-  /** See `contentDigest`. Null: there is no other backup to compare with. */
-  readonly content: string | null;
 }
 
-interface FileReport extends Pick<ProgramOptions, 'print'> {
-  readonly name: string;
-  readonly isCompared: boolean;
-}
-
-function verifyFile(file: string, { name, isCompared, print }: FileReport): VerifiedBackup {
+function verifyFile(file: string, name: string, print: (text: string) => void): VerifiedBackup {
   const manifest = verifyBackup(file);
+  const { lines, fields } = describeContent(file, manifest);
   print(`${name} is intact: a backup of ${formatBytes(manifest.bytes)}`);
-  print(backupLines(file, manifest));
-  return { name, manifest, content: isCompared ? contentDigest(file) : null };
+  print(lines);
+  return { name, manifest, fields };
 }
 
 function expectEqual(one: VerifiedBackup, other: VerifiedBackup): void {
@@ -72,7 +79,7 @@ function expectEqual(one: VerifiedBackup, other: VerifiedBackup): void {
     );
   }
   if (one.manifest.digest !== other.manifest.digest) throw difference(one, other, 'their digests');
-  if (one.content !== other.content) throw difference(one, other, 'their content');
+  if (one.fields.content !== other.fields.content) throw difference(one, other, 'their content');
 }
 
 function difference(one: VerifiedBackup, other: VerifiedBackup, where: string): CommandError {
@@ -82,14 +89,15 @@ function difference(one: VerifiedBackup, other: VerifiedBackup, where: string): 
   );
 }
 
-function verifyDirectory(path: string, print: (text: string) => void): void {
+function verifyDirectory(path: string, print: (text: string) => void) {
   const { identity, initial, version, featureLevel, digest, snapshot, stateFile } = readDirectory(path);
   const membership = initial.memberships.at(-1)?.membership;
+  const content = readContent(stateFile);
   print(`${path} is intact: the data directory of ${identity ? `node ${identity.node}` : 'no node yet'}`);
   print(
     table([
       ['version', String(version)],
-      ...contentRows(stateFile),
+      ...contentRows(content),
       ['applied', formatLogId(initial.applied)],
       ['log', formatLog(initial)],
       ['snapshot', snapshot === null ? 'none' : formatLogId(snapshot)],
@@ -99,6 +107,18 @@ function verifyDirectory(path: string, print: (text: string) => void): void {
       ['digest', digest],
     ]),
   );
+  return {
+    location: path,
+    type: 'data_directory',
+    node: identity?.node ?? null,
+    version,
+    ...content,
+    log_id: initial.applied,
+    cluster: identity?.cluster ?? null,
+    members: membership ? membersOf(membership) : [],
+    feature_level: featureLevel,
+    digest,
+  };
 }
 
 function formatLog({ compacted, lastLog }: InitialState): string {

@@ -11,7 +11,7 @@ import {
   isUnwell,
   summarizeInvited,
 } from '../../shared/invited-learner-checks.ts';
-import { describeBackup, lastBackupOf } from '../../shared/last-backup.ts';
+import { backupPlacesOf, describeBackup, describePlace, lastBackupOf } from '../../shared/last-backup.ts';
 import { formatBytes, printable } from '../../shared/text.ts';
 import { formatDocument, formatTable, type OutputForm } from '../framework/output.ts';
 
@@ -42,6 +42,7 @@ export function formatStatus(view: ClusterView, layout: StatusOptions): string {
     changing: isChanging,
     fault_tolerance: faultTolerance,
     last_backup: lastBackupOf(view),
+    backup_places: backupPlacesOf(view),
     members: all.map((member) => documentOf(member, lastEraseVersion)),
   };
   return formatDocument(document, layout.output, {
@@ -67,6 +68,7 @@ function tableOf(
     ...(omittedCount > 0 ? [`${summarizeInvited(view)}; --all shows the ${omittedCount} without a row`] : []),
     ...(isChanging ? ['a change of the voters is in progress'] : []),
     ...(backup === null ? [] : [`last backup: ${describeBackup(backup)}`]),
+    ...backupPlacesOf(view).map((place) => `  in ${printable(place.name)}: ${describePlace(place)}`),
     ...(isWorking ? [describeTolerance(view)] : []),
   ].join('\n');
 }

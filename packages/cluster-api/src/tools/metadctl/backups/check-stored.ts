@@ -1,0 +1,69 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { reasonOf } from '../../../common/process/reason.ts';
+import type { BackupTarget } from '../backup-targets/backup-target.ts';
+import { S3Refusal } from '../backup-targets/s3-request.ts';
+import { CommandError } from '../framework/command-error.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+import { isFuture, listBackups, type StoredBackup } from './catalogue.ts';
+
+// A backup counts only if `restore` would find it. So a stored backup is looked up in the listing that `restore` reads.
+// It is not downloaded again: a job's key often may not read, and the server has checked the hashes of the upload.
+
+export type StoredCheck =
+  /** `listing` has the backups of its cluster, the oldest first. */
+  | { readonly type: 'found'; readonly listing: readonly StoredBackup[] }
+  /** The key may store, but not list. The server's confirmation is all that can be known. */
+  | { readonly type: 'unchecked'; readonly reason: string }
+  /** Another machine has stored a later backup meanwhile, and has pruned this one. */
+  | { readonly type: 'superseded'; readonly by: StoredBackup };
+
+type Stored = Pick<StoredBackup, 'cluster' | 'name' | 'bytes' | 'time'>;
+
+interface CheckOptions extends Pick<ManageSession, 'signal' | 'warn'> {
+  readonly target: Pick<BackupTarget, 'location' | 'list' | 'remove' | 'listingPausesMs' | 'missingAdvice'>;
+}
+
+/** Looks for a backup that was just stored. Throws a CommandError if `restore` would not find it whole. */
+export async function checkStored(
+  stored: Stored,
+  now: () => number,
+  options: CheckOptions,
+): Promise<StoredCheck> {
+  const { target, signal } = options;
+  try {
+    for (let attempt = 0; ; attempt += 1) {
+      const listing = (await listBackups(target)).filter(({ cluster }) => cluster === stored.cluster);
+      const found = listing.find(({ name }) => name === stored.name);
+      if (found?.bytes === stored.bytes) return { type: 'found', listing };
+      const later = listing.findLast(
+        (one) => !one.isLocal && one.time > stored.time && !isFuture(one, now()),
+      );
+      if (found === undefined && later !== undefined) return { type: 'superseded', by: later };
+      const pauseMs = target.listingPausesMs[attempt];
+      if (pauseMs !== undefined) await sleep(pauseMs, undefined, { signal });
+      else if (found === undefined) throw new CommandError(`the listing lacks it; ${target.missingAdvice}`);
+      else {
+        await removeDamaged(stored, options);
+        throw new CommandError(`it has ${found.bytes} bytes there, not ${stored.bytes}; check the storage`);
+      }
+    }
+  } catch (error) {
+    if (signal.aborted || !(error instanceof CommandError)) throw error;
+    // Without a code, the refusal is not from an S3 server.
+    if (error instanceof S3Refusal && error.status === 403 && error.code !== '')
+      return { type: 'unchecked', reason: error.message };
+    throw new CommandError(
+      `restore would not find the backup ${target.location}${stored.name}, so it is unrecorded, and prunes nothing: ${error.message}`,
+    );
+  }
+}
+
+/** Otherwise `restore` would choose the damaged file, and `--every` would take it for the backup of its period. */
+async function removeDamaged({ name }: Stored, { target, warn }: CheckOptions): Promise<void> {
+  try {
+    await target.remove(name);
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    warn(`the damaged backup remains: ${reasonOf(error)}`);
+  }
+}
