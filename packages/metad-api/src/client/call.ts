@@ -1,4 +1,5 @@
 import type { AttemptResult } from './answer.ts';
+import { Attempts, type AttemptsOptions, READ_PATIENCE_MS, WRITE_PATIENCE_MS } from './attempts.ts';
 import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import { preferCurrent } from './current-node.ts';
 import type { NodeAnswer, Outgoing } from './exchange.ts';
@@ -14,10 +15,12 @@ export interface CallOptions {
 }
 
 /** One call of a client method: its request, its time limit, and how to read the answers of its attempts. */
-export interface CallPlan<T> {
+export interface CallPlan<T> extends Pick<AttemptsOptions, 'knowledgeOf'> {
   readonly outgoing: Outgoing;
   /** Only a write can have an unknown outcome. */
   readonly isWrite: boolean;
+  /** Whether to find a current node before the first attempt. With several endpoints, that costs a probe. */
+  readonly choosesNode?: boolean;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   readonly classify: (answer: NodeAnswer) => AttemptResult<T>;
@@ -40,14 +43,16 @@ interface Failure {
 export async function call<T>(connection: Connection, plan: CallPlan<T>): Promise<T> {
   const deadlineMs = performance.now() + plan.timeoutMs;
   const search = { ...plan, deadlineMs, classify: (attempt: Attempt) => classify(attempt, plan) };
+  // A short call keeps most of its time for the other nodes.
+  const patienceMs = Math.min(plan.isWrite ? WRITE_PATIENCE_MS : READ_PATIENCE_MS, plan.timeoutMs / 4);
+  const attempts = new Attempts(connection, { ...plan, deadlineMs, patienceMs });
+  if (plan.choosesNode) await attempts.chooseNode();
   let failures = 0;
   let mayHaveApplied = false;
   let reported: Failure | null = null;
   for (;;) {
     const leftMs = deadlineMs - performance.now();
-    const timeLimitMs = Math.max(1, Math.min(plan.outgoing.timeLimitMs, leftMs));
-    const first = await connection.ask({ ...plan.outgoing, timeLimitMs }, plan.signal);
-    const { attempt, outcome } = await preferCurrent(connection, first, search);
+    const { attempt, outcome } = await preferCurrent(connection, await attempts.send(), search);
     if (outcome.type === 'done') return outcome.value;
     if (outcome.type === 'refused') {
       const coversAllAttempts = plan.refusesAll?.(outcome.error) ?? false;
@@ -59,7 +64,7 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
     connection.moveOn(attempt);
     const pauseMs = connection.pauseMs(failures);
     // An attempt that the call's own deadline cut short says less than the failure before it.
-    const wasCutShort = attempt.result.type === 'failed' && timeLimitMs < plan.outgoing.timeLimitMs;
+    const wasCutShort = attempt.result.type === 'failed' && leftMs < plan.outgoing.timeLimitMs;
     if (reported === null || !wasCutShort) reported = { attempt, reason: outcome.reason };
     if (performance.now() + pauseMs >= deadlineMs) throw givenUp(reported, mayHaveApplied);
     await pause(pauseMs, connection.signals(plan.signal));

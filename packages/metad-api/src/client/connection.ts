@@ -3,6 +3,7 @@ import { createTransport } from '#platform';
 import type { ExchangeLimits, NoAnswer, NodeAnswer, Outgoing, Signals, Transport } from './exchange.ts';
 import { MetadError } from './metad-error.ts';
 import { type Backoff, NodeRing, pauseAfterMs, type RingNode } from './node-ring.ts';
+import { type Port, Probes } from './probes.ts';
 import type { Session } from './session.ts';
 
 /** Options of both clients. */
@@ -16,7 +17,10 @@ export interface ConnectionOptions {
   readonly startAt?: 'random' | 'first' | undefined;
   /** Time limit of a call with all its attempts. */
   readonly timeoutMs?: number | undefined;
-  /** Time limit for the answer of one node; then the next node is tried. A long poll gets its own time on top. */
+  /**
+   * Time limit for the answer of one node; then the next node is tried. A long poll gets its own time on top. A node that
+   * hangs is left sooner.
+   */
   readonly attemptTimeoutMs?: number | undefined;
   /** Time limit for connecting to one node; then the next node is tried. Default 3 seconds. */
   readonly connectTimeoutMs?: number | undefined;
@@ -54,6 +58,8 @@ export function isIdleClose({ result }: Attempt): boolean {
 
 /** The connections of one client to the nodes. It decides which node is used next. */
 export class Connection {
+  readonly port: Port;
+  readonly probes: Probes;
   readonly #ring: NodeRing;
   readonly #limits: ExchangeLimits;
   readonly #backoff: Backoff;
@@ -65,7 +71,9 @@ export class Connection {
   #version = 0;
 
   /** Without a session, requests have no session token. */
-  constructor(options: ConnectionOptions, session: Session | null = null) {
+  constructor(options: ConnectionOptions, session: Session | null = null, port: Port = 'metadata') {
+    this.port = port;
+    this.probes = new Probes(port, (node, outgoing) => this.#send(node, outgoing, undefined));
     this.#session = session;
     this.#ring = new NodeRing(options.endpoints, options.startAt ?? 'random');
     this.#limits = {
@@ -112,13 +120,19 @@ export class Connection {
     signal: AbortSignal | Signals | undefined,
     node = this.current,
   ): Promise<Attempt> {
-    const options = { limits: this.#limits, signals: this.signals(signal) };
-    const send = (request: Outgoing): Promise<NodeAnswer | NoAnswer> => {
-      const target = node.url.pathname.replace(/\/$/, '') + request.target;
-      const headers = { ...this.#headers, ...request.headers };
-      return this.#transport.exchange(node.url, { ...request, target, headers }, options);
-    };
+    const send = (request: Outgoing) => this.#send(node, request, signal);
     return { node, result: await (this.#session?.ask(outgoing, send) ?? send(outgoing)) };
+  }
+
+  #send(
+    { url }: RingNode,
+    request: Outgoing,
+    signal: AbortSignal | Signals | undefined,
+  ): Promise<NodeAnswer | NoAnswer> {
+    const target = url.pathname.replace(/\/$/, '') + request.target;
+    const headers = { ...this.#headers, ...request.headers };
+    const options = { limits: this.#limits, signals: this.signals(signal) };
+    return this.#transport.exchange(url, { ...request, target, headers }, options);
   }
 
   /** The number of nodes. */
@@ -131,6 +145,11 @@ export class Connection {
     const nowMs = performance.now();
     const waitMs = retryAfterMs(attempt);
     this.#ring.moveOn(attempt.node, { nowMs, notBeforeMs: waitMs === 0 ? 0 : nowMs + waitMs });
+  }
+
+  /** All other nodes, whether or not they have failed lately. */
+  othersThan(node: RingNode): RingNode[] {
+    return this.#ring.othersThan(node);
   }
 
   /** The nodes that may be asked in place of this one. */

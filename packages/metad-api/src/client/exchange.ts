@@ -12,6 +12,8 @@ export interface Outgoing {
   readonly body?: string | undefined;
   /** Time limit from the start to the last byte of the answer. For a download, to its first byte. */
   readonly timeLimitMs: number;
+  /** Maximum pause within the body of the answer. Default: none, and for a download 60 seconds. Browsers ignore it. */
+  readonly maxPauseMs?: number | undefined;
   /** Whether the caller reads the body of a successful answer. */
   readonly isDownload?: boolean;
 }
@@ -31,6 +33,8 @@ export interface NodeAnswer {
   readonly bytes?: Uint8Array;
   /** The body of a download. The caller must read or destroy it. */
   readonly body?: Readable;
+  /** Returns why the node has not sent all of `body`. Null so far, and also if the caller has ended it. */
+  readonly bodyFailure?: () => string | null;
 }
 
 /** The attempt got no answer, or only part of one. */

@@ -1,4 +1,3 @@
-import type { Readable } from 'node:stream';
 import { randomKey } from '#platform';
 import {
   type AttemptResult,
@@ -14,8 +13,10 @@ import {
   versionOf,
   warningDetailsOf,
 } from './answer.ts';
+import type { Knowledge } from './attempts.ts';
 import { type CallOptions, type CallPlan, call } from './call.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
+import { type DownloadPlan, download } from './download.ts';
 import type { NodeAnswer, Outgoing } from './exchange.ts';
 import { MetadError } from './metad-error.ts';
 import type { Warned } from './problem-details.ts';
@@ -94,7 +95,8 @@ export interface WriteRequest {
   readonly isVersioned?: boolean | undefined;
 }
 
-interface CallParts<T> extends Pick<CallPlan<T>, 'isWrite' | 'classify' | 'refusesAll'> {
+interface CallParts<T>
+  extends Pick<CallPlan<T>, 'isWrite' | 'classify' | 'refusesAll' | 'choosesNode' | 'knowledgeOf'> {
   readonly outgoing: Omit<Outgoing, 'timeLimitMs'>;
   readonly options: CallOptions;
   readonly attemptTimeoutMs?: number | undefined;
@@ -106,6 +108,8 @@ interface AskRequest {
   readonly body?: unknown;
   /** Whether the request makes a version, whose author is the client's. */
   readonly hasAuthor?: boolean;
+  /** Rates the document of a node. If it knows too little, the other nodes are asked. */
+  readonly knowledgeOf?: (document: unknown) => Knowledge;
 }
 
 const JSON_HEADERS = { accept: 'application/json', 'content-type': 'application/json' };
@@ -120,7 +124,11 @@ export class ManageCalls {
 
   constructor({ token, author, beforeWrite, headers, ...options }: ManageConnectionOptions) {
     const authorization = token === undefined ? {} : { authorization: `Bearer ${token}` };
-    this.#connection = new Connection({ ...options, headers: { ...headers, ...authorization } });
+    this.#connection = new Connection(
+      { ...options, headers: { ...headers, ...authorization } },
+      null,
+      'manage',
+    );
     this.#timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     this.#attemptTimeoutMs = options.attemptTimeoutMs ?? DEFAULT_ATTEMPT_TIMEOUT_MS;
     this.#author = author;
@@ -207,16 +215,28 @@ export class ManageCalls {
     });
   }
 
-  /** Sends a request whose answer is JSON without a version of the state, such as a request to `/v1/cluster`. */
+  /**
+   * Sends a request whose answer is JSON without a version of the state, such as a request to `/v1/cluster`. It goes to
+   * a current node: any node would answer a read from its own view. And a change has no idempotency key, so it must not
+   * lie at a hung node, which would apply it on waking up.
+   */
   ask(
-    { method, target, body, hasAuthor = false }: AskRequest,
+    { method, target, body, hasAuthor = false, knowledgeOf }: AskRequest,
     { attemptTimeoutMs, ...options }: CallOptions & { readonly attemptTimeoutMs?: number },
   ): Promise<unknown> {
     const isWrite = method !== 'GET';
     const author =
       hasAuthor && this.#author !== undefined ? { 'x-metad-author': headerText(this.#author) } : {};
     const outgoing = { method, target, headers: { ...JSON_HEADERS, ...author }, body: JSON.stringify(body) };
-    return this.#call({ outgoing, isWrite, options, classify: classifyDocument, attemptTimeoutMs });
+    return this.#call({
+      outgoing,
+      isWrite,
+      options,
+      classify: classifyDocument,
+      attemptTimeoutMs,
+      choosesNode: true,
+      knowledgeOf: knowledgeOf && ((answer) => knowledgeOf(documentOf(answer))),
+    });
   }
 
   /** Reads a plain text without a version of the state, such as the node's metrics. */
@@ -237,23 +257,13 @@ export class ManageCalls {
     return watch(this.#connection, path, { ...options, tree, attemptTimeoutMs: WATCH_ATTEMPT_TIMEOUT_MS });
   }
 
-  /**
-   * Downloads a file from the first node that has it. Each node is tried once, since it may need long to make the file. An
-   * error of the returned body is the one of the connection.
-   */
-  async download(target: string, options: CallOptions): Promise<Readable> {
-    const { timeoutMs: timeLimitMs = DOWNLOAD_TIMEOUT_MS, signal } = options;
-    for (let others = this.#connection.size - 1; ; others -= 1) {
-      const outgoing = { method: 'GET', target, headers: JSON_HEADERS, timeLimitMs, isDownload: true };
-      const attempt = await this.#connection.ask(outgoing, signal);
-      const { result, node } = attempt;
-      if (result.type === 'answer' && result.body !== undefined) return result.body;
-      const classified = result.type === 'answer' ? classifyProblem<never>(result) : result;
-      if (classified.type === 'refused') throw classified.error;
-      const reason = classified.type === 'failed' ? classified.reason : '';
-      if (others <= 0) throw new MetadError('unavailable', `${node.url.origin}: ${reason}`);
-      this.#connection.moveOn(attempt);
-    }
+  download<T>(
+    target: string,
+    { timeoutMs: timeLimitMs = DOWNLOAD_TIMEOUT_MS, signal }: CallOptions,
+    plan: Omit<DownloadPlan<T>, 'outgoing' | 'signal'>,
+  ): Promise<T> {
+    const outgoing = { method: 'GET', target, headers: JSON_HEADERS, timeLimitMs, isDownload: true };
+    return download(this.#connection, { ...plan, outgoing, signal });
   }
 
   close(): void {
@@ -266,8 +276,11 @@ export class ManageCalls {
     attemptTimeoutMs = this.#attemptTimeoutMs,
     ...plan
   }: CallParts<T>): Promise<T> {
-    if (plan.isWrite && this.#beforeWrite) await this.#beforeWrite();
+    const check = plan.isWrite ? this.#beforeWrite : undefined;
+    if (check) await check();
     return call(this.#connection, {
+      // metadctl's check skips a hung endpoint, which may belong to another cluster. So the write must not go there.
+      choosesNode: check !== undefined,
       ...plan,
       outgoing: { ...outgoing, timeLimitMs: attemptTimeoutMs },
       timeoutMs: options.timeoutMs ?? this.#timeoutMs,

@@ -1,7 +1,9 @@
 import type { Readable } from 'node:stream';
+import { KNOWLEDGE, type Knowledge } from './attempts.ts';
 import type { PlaceOfBackup, PlaceState } from './backup-places.ts';
 import type { CallOptions } from './call.ts';
 import { isRecord } from './documents.ts';
+import type { DownloadPlan } from './download.ts';
 import { targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls } from './manage-call.ts';
 import { MetadError } from './metad-error.ts';
@@ -179,6 +181,8 @@ const LAST_BACKUP = '/v1/cluster/last-backup';
 const SNAPSHOT_TIMEOUT_MS = 30 * 60_000;
 const SNAPSHOT_LIMITS = { timeoutMs: SNAPSHOT_TIMEOUT_MS, attemptTimeoutMs: SNAPSHOT_TIMEOUT_MS };
 
+type BackupOptions = CallOptions & { readonly local?: boolean };
+
 export interface FileSizes {
   readonly bytes_before: number;
   readonly bytes: number;
@@ -236,9 +240,12 @@ export class ManagedCluster {
     this.#calls = calls;
   }
 
-  /** Reads what one node knows. */
+  /** Reads what one node knows. Of several endpoints, the one that knows most answers. */
   async status(options: CallOptions = {}): Promise<ClusterStatus> {
-    const document = await this.#calls.ask({ method: 'GET', target: '/v1/cluster/status' }, options);
+    const document = await this.#calls.ask(
+      { method: 'GET', target: '/v1/cluster/status', knowledgeOf },
+      options,
+    );
     return expectDocument(document, isStatusAnswer, 'the status of a node').Ok;
   }
 
@@ -246,7 +253,10 @@ export class ManagedCluster {
   async members(
     options: CallOptions & { readonly attemptTimeoutMs?: number } = {},
   ): Promise<{ readonly asked: ClusterStatus; readonly others: readonly ClusterStatus[] }> {
-    const document = await this.#calls.ask({ method: 'GET', target: '/v1/cluster/members' }, options);
+    const document = await this.#calls.ask(
+      { method: 'GET', target: '/v1/cluster/members', knowledgeOf },
+      options,
+    );
     const [asked, ...others] = expectDocument(document, isStatusList, 'a list of members').Ok;
     return { asked, others };
   }
@@ -320,16 +330,32 @@ export class ManagedCluster {
 
   /**
    * Downloads a backup. `local` saves the state of the node that answers, which needs no majority. Without it, the backup
-   * has every write that was acknowledged before. The caller must read or destroy the stream.
+   * has every write that was acknowledged before. The caller must read or destroy the stream. The stream fails if its
+   * node does; `withBackup` then goes on with another node.
    */
-  backup({ local = false, ...options }: CallOptions & { readonly local?: boolean } = {}): Promise<Readable> {
-    const consistency = local ? 'local' : 'linearizable';
-    return this.#calls.download(`/v1/cluster/backup?consistency=${consistency}`, options);
+  backup(options: BackupOptions = {}): Promise<Readable> {
+    return this.#backup(options, { read: (body) => Promise.resolve(body), returnsBody: true });
+  }
+
+  /**
+   * Like `backup`, but passes the stream to `read`, and returns its result. If the node stops sending and `read` rejects
+   * for that reason, it is called again with a new backup from another node. So it must start over each time.
+   */
+  withBackup<T>(read: (body: Readable) => Promise<T>, options: BackupOptions = {}): Promise<T> {
+    return this.#backup(options, { read, returnsBody: false });
+  }
+
+  #backup<T>(
+    { local = false, ...options }: BackupOptions,
+    reading: Pick<DownloadPlan<T>, 'read' | 'returnsBody'>,
+  ): Promise<T> {
+    const target = `/v1/cluster/backup?consistency=${local ? 'local' : 'linearizable'}`;
+    return this.#calls.download(target, options, { ...reading, choosesNode: !local });
   }
 
   /** Reads the id of the cluster, its time and its last recorded backup, as one node knows them. Needs `backup` or `metrics`. */
   async lastBackup(options: CallOptions = {}): Promise<BackupStatus> {
-    const document = await this.#calls.ask({ method: 'GET', target: LAST_BACKUP }, options);
+    const document = await this.#calls.ask({ method: 'GET', target: LAST_BACKUP, knowledgeOf }, options);
     return expectDocument(document, isBackupStatus, 'the last backup').Ok;
   }
 
@@ -379,6 +405,14 @@ export class ManagedCluster {
       attemptTimeoutMs: CHANGE_TIMEOUT_MS,
     });
   }
+}
+
+/** Rates a status, a list that begins with one, or a part of one. */
+function knowledgeOf(document: unknown): Knowledge {
+  const [own] = [Object(document).Ok].flat();
+  const { cluster, state, removed, current_leader, stale }: Partial<ClusterStatus> = Object(own);
+  if (cluster === null || state === 'Shutdown' || removed) return KNOWLEDGE.none;
+  return current_leader === null || stale ? KNOWLEDGE.outdated : KNOWLEDGE.full;
 }
 
 function isInvitation(document: unknown): document is { readonly Ok: Invitation } {

@@ -5,22 +5,22 @@ import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import http from 'node:http';
 import https from 'node:https';
-import { addAbortSignal, type Readable } from 'node:stream';
+import { addAbortSignal } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type {
   ExchangeOptions,
   NoAnswer,
   NodeAnswer,
   Outgoing,
-  Signals,
   Transport,
   TransportOptions,
 } from './exchange.ts';
 
 /** Idle connections that are kept for later requests, per node. */
 const MAX_IDLE_CONNECTIONS = 8;
-/** Maximum pause within a download. */
-const SILENCE_MS = 60_000;
+const MAX_DOWNLOAD_PAUSE_MS = 60_000;
+/** A pause is counted in this many ticks of a timer, so that a stall of this process counts as only one of them. */
+const PAUSE_TICKS = 4;
 
 /** The reason why the client itself gave up a request. */
 class ExchangeError extends Error {}
@@ -101,16 +101,12 @@ function exchange(
     );
     request.on('response', (incoming) => {
       if (outgoing.isDownload && incoming.statusCode === 200) {
-        const { headers } = incoming;
-        resolve({
-          type: 'answer',
-          status: 200,
-          headers,
-          text: '',
-          body: withTimeoutAndAbort(incoming, signals),
-        });
+        const bodyFailure = watchBody(incoming, outgoing.maxPauseMs ?? MAX_DOWNLOAD_PAUSE_MS);
+        const body = addAbortSignal(AbortSignal.any([...signals]), incoming);
+        resolve({ type: 'answer', status: 200, headers: incoming.headers, text: '', body, bodyFailure });
         return;
       }
+      if (outgoing.maxPauseMs !== undefined) watchBody(incoming, outgoing.maxPauseMs);
       collect(incoming, limits.maxResponseBytes).then(resolve, (cause: unknown) => {
         request.destroy();
         const reason = `sent an incomplete answer: ${reasonOf(cause)}`;
@@ -131,12 +127,29 @@ function open(agent: http.Agent, node: URL, { method, target, headers, body }: O
   return node.protocol === 'https:' ? https.request(node, options) : http.request(node, options);
 }
 
-/** Ends the body when a signal is aborted, or when the node sends nothing for a while. */
-function withTimeoutAndAbort(incoming: http.IncomingMessage, signals: Signals): Readable {
-  incoming.setTimeout(SILENCE_MS, () =>
-    incoming.destroy(new ExchangeError(`no data for ${SILENCE_MS / 1000} s`)),
-  );
-  return addAbortSignal(AbortSignal.any([...signals]), incoming);
+/** Ends a body in which the node pauses for too long. Returns `NodeAnswer.bodyFailure`. */
+function watchBody(incoming: http.IncomingMessage, maxPauseMs: number): () => string | null {
+  const { socket } = incoming;
+  let failure: string | null = null;
+  let [bytes, quietTicks] = [socket.bytesRead, 0];
+  const timer = setInterval(() => {
+    // Unread data mean that the caller is slow, not the node.
+    const isQuiet = socket.bytesRead === bytes && incoming.readableLength === 0 && !incoming.complete;
+    [bytes, quietTicks] = [socket.bytesRead, isQuiet ? quietTicks + 1 : 0];
+    if (quietTicks < PAUSE_TICKS) return;
+    failure = `no data for ${Math.round(maxPauseMs)} ms`;
+    incoming.destroy(new ExchangeError(failure));
+  }, maxPauseMs / PAUSE_TICKS).unref();
+  const noteClose = (): void => {
+    if (!incoming.complete && !incoming.destroyed) failure = 'the connection was closed';
+  };
+  // It must run before the listener of Node.js, which destroys the body.
+  socket.prependOnceListener('close', noteClose);
+  incoming.once('close', () => {
+    clearInterval(timer);
+    socket.off('close', noteClose);
+  });
+  return () => failure;
 }
 
 async function collect(incoming: http.IncomingMessage, maxBytes: number): Promise<NodeAnswer> {

@@ -44,11 +44,15 @@ export class NodeRing {
     if (isNext) this.#turn = (this.#nodes.indexOf(failed) + 1) % this.#nodes.length;
   }
 
-  /** The other nodes that may be asked now, in the order in which they follow this one. */
-  alternativesTo(node: RingNode, nowMs: number): RingNode[] {
+  /** The other nodes, in the order in which they follow this one. */
+  othersThan(node: RingNode): RingNode[] {
     const turn = this.#nodes.indexOf(node);
-    const others = this.#nodes.map((_, step) => this.#at(turn + step)).slice(1);
-    return others.filter(
+    return this.#nodes.map((_, step) => this.#at(turn + step)).slice(1);
+  }
+
+  /** Those of the other nodes that may be asked now. */
+  alternativesTo(node: RingNode, nowMs: number): RingNode[] {
+    return this.othersThan(node).filter(
       ({ notBeforeMs, coolsDownUntilMs }) => Math.max(notBeforeMs, coolsDownUntilMs) <= nowMs,
     );
   }

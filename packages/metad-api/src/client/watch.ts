@@ -9,6 +9,7 @@ import {
   unusable,
   versionOf,
 } from './answer.ts';
+import { Attempts, READ_PATIENCE_MS } from './attempts.ts';
 import { type Claim, claimedVersion, claimQuery } from './claim.ts';
 import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import { preferCurrent } from './current-node.ts';
@@ -198,11 +199,18 @@ class Watcher {
     });
     if (isStale(first.result) && !this.#wasLastAnswerStale)
       onFailure?.({ endpoint: first.node.url.href, reason: 'is stale: it may miss writes', retryMs: 0 });
-    const classified = await preferCurrent(this.#connection, first, {
+    const deadlineMs = Number.POSITIVE_INFINITY;
+    const attempts = new Attempts(this.#connection, {
+      outgoing: read,
+      signal,
+      deadlineMs,
+      patienceMs: READ_PATIENCE_MS,
+    });
+    const classified = await preferCurrent(this.#connection, await attempts.confirm(first), {
       outgoing: read,
       classify: classifyAttempt,
       signal,
-      deadlineMs: Number.POSITIVE_INFINITY,
+      deadlineMs,
     });
     this.#wasLastAnswerStale = isStale(classified.attempt.result);
     return classified;

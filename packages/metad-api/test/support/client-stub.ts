@@ -39,9 +39,15 @@ export interface Received {
 
 export type StubHandler = (received: Received, response: http.ServerResponse) => void;
 
+const PROBES: ReadonlySet<string> = new Set(['/current', '/favicon.ico']);
+
 /** A stub of a node. The test chooses its answers. */
 export class StubNode {
+  /** Without the probes. */
   readonly received: Received[] = [];
+  probes = 0;
+  /** What the probes of a client find. */
+  health: 'current' | 'stale' | 'hung' = 'current';
   readonly #server: http.Server;
   #handler: StubHandler;
 
@@ -53,10 +59,21 @@ export class StubNode {
       request.on('end', () => {
         const { method = '', url: target = '', headers } = request;
         const received = { method, target, headers, body: Buffer.concat(chunks).toString() };
+        if (PROBES.has(target)) {
+          this.probes += 1;
+          return this.#answerProbe(target, response);
+        }
         this.received.push(received);
         this.#handler(received, response);
       });
     });
+  }
+
+  #answerProbe(target: string, response: http.ServerResponse): void {
+    if (this.health === 'hung') return;
+    const isStale = this.health === 'stale';
+    if (target === '/current') response.writeHead(isStale ? 503 : 200).end();
+    else response.writeHead(404, isStale ? { 'x-metad-stale': 'true' } : {}).end();
   }
 
   static async start(handler: StubHandler): Promise<StubNode> {

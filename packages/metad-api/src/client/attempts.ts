@@ -1,0 +1,158 @@
+import type { Attempt, Connection } from './connection.ts';
+import type { NodeAnswer, Outgoing, Signals } from './exchange.ts';
+import { pause, type RingNode } from './node-ring.ts';
+import { HEALTH, type Health, type ProbeOptions } from './probes.ts';
+
+/** How long a node may fail its probes during a read, before the call leaves it for a better one. */
+export const READ_PATIENCE_MS = 4000;
+/**
+ * The same for a write or a download, which cost more to repeat. Within this time a stale node refuses a write by
+ * itself, and then the outcome is known.
+ */
+export const WRITE_PATIENCE_MS = 7000;
+/** If the replacement of a node stops answering too, the request itself is the likely cause. So it gets this much longer. */
+const REPLACEMENT_FACTOR = 4;
+/** How long the node in use may take for a probe, before the others are probed too. */
+const HEAD_START_MS = 1000;
+
+/** How much the node that has sent an answer knows about its cluster. Higher is better. */
+export const KNOWLEDGE = {
+  /** It has no state, or none that counts. */
+  none: 0,
+  /** It is a member, but out of touch with the leader. */
+  outdated: 1,
+  full: 2,
+} as const;
+export type Knowledge = (typeof KNOWLEDGE)[keyof typeof KNOWLEDGE];
+
+export interface AttemptsOptions {
+  readonly outgoing: Outgoing;
+  readonly signal: AbortSignal | undefined;
+  /** In the time of `performance.now()`. */
+  readonly deadlineMs: number;
+  /** It also limits each wait for probes. */
+  readonly patienceMs: number;
+  /** For a request that each node answers from its own view: rates a successful answer. */
+  readonly knowledgeOf?: ((answer: NodeAnswer) => Knowledge) | undefined;
+}
+
+/**
+ * The attempts of one call. It keeps a single node from holding up the call: by hanging, or by answering from a state
+ * that is empty or outdated. With one endpoint it sends no probe. Methods reject only with the reason of an aborted
+ * signal.
+ */
+export class Attempts {
+  readonly #connection: Connection;
+  readonly #options: AttemptsOptions;
+  #replacement: RingNode | null = null;
+
+  constructor(connection: Connection, options: AttemptsOptions) {
+    this.#connection = connection;
+    this.#options = options;
+  }
+
+  /** Moves the client to a current node, or else to one that answers. */
+  async chooseNode(): Promise<void> {
+    const connection = this.#connection;
+    if (connection.size === 1) return;
+    const node = connection.current;
+    const options = this.#probeOptions();
+    const limitMs = Math.min(HEAD_START_MS, options.limitMs);
+    if ((await connection.probes.healthOf(node, { ...options, limitMs })) === HEALTH.current) return;
+    const best = await connection.probes.findBest([node, ...connection.othersThan(node)], options);
+    if (best !== null) connection.use(best.node);
+  }
+
+  /** Like `Connection.ask`. The result may come from another node, and the client then goes on with that one. */
+  async send(node = this.#connection.current, outgoing = this.#options.outgoing): Promise<Attempt> {
+    return this.confirm(await this.#sendWatched(node, outgoing), outgoing);
+  }
+
+  /**
+   * If the node knows too little for its answer to count, asks the others, and returns the best answer. A wiped or
+   * stale node does not know a credential that the cluster has, so its 401 or 403 is not final. It has not applied the
+   * request either, so a write can be sent again.
+   */
+  async confirm(first: Attempt, outgoing = this.#options.outgoing): Promise<Attempt> {
+    const connection = this.#connection;
+    if (connection.size === 1 || connection.port !== 'manage') return first;
+    let best = { attempt: first, knowledge: await this.#rate(first) };
+    for (let others = connection.othersThan(first.node); best.knowledge < KNOWLEDGE.full; ) {
+      const next = await connection.probes.findBest(others, this.#probeOptions());
+      if (next === null) break;
+      const attempt = await this.#sendWatched(next.node, outgoing);
+      others = others.filter((node) => node !== next.node);
+      // A failure says nothing against the answer at hand, unless that one is useless.
+      const isSuccess = attempt.result.type === 'answer' && attempt.result.status === 200;
+      if (!isSuccess && best.knowledge > KNOWLEDGE.none) continue;
+      const knowledge = await this.#rate(attempt);
+      if (knowledge > best.knowledge) best = { attempt, knowledge };
+    }
+    if (best.attempt !== first) connection.use(best.attempt.node);
+    return best.attempt;
+  }
+
+  async #rate({ node, result }: Attempt): Promise<Knowledge> {
+    if (result.type === 'failed') return KNOWLEDGE.full;
+    if (result.status === 200) return this.#options.knowledgeOf?.(result) ?? KNOWLEDGE.full;
+    if (result.status !== 401 && result.status !== 403) return KNOWLEDGE.full;
+    const health = await this.#connection.probes.healthOf(node, this.#probeOptions());
+    return health === HEALTH.current ? KNOWLEDGE.full : KNOWLEDGE.none;
+  }
+
+  /** Sends the request to one node. It fails early if the node fails its probes, and another node does better. */
+  async #sendWatched(node: RingNode, request: Outgoing): Promise<Attempt> {
+    const connection = this.#connection;
+    const { signal, deadlineMs } = this.#options;
+    const timeLimitMs = Math.max(1, Math.min(request.timeLimitMs, deadlineMs - performance.now()));
+    if (connection.size === 1) return connection.ask({ ...request, timeLimitMs }, signal, node);
+    const patienceMs = this.#options.patienceMs * (node === this.#replacement ? REPLACEMENT_FACTOR : 1);
+    // Two signals, because the body of a download outlives the watch.
+    const [left, ended] = [new AbortController(), new AbortController()];
+    const signals = signal === undefined ? [left.signal] : [signal, left.signal];
+    const outcome = await Promise.race([
+      connection.ask({ maxPauseMs: patienceMs, ...request, timeLimitMs }, signals, node),
+      this.#findReplacement(node, patienceMs, connection.signals(ended.signal)),
+    ]).finally(() => ended.abort());
+    if ('result' in outcome) return outcome;
+    left.abort();
+    this.#replacement = outcome.replacement;
+    connection.use(outcome.replacement);
+    const reason =
+      outcome.health === HEALTH.unresponsive ? 'does not answer' : 'is stale, and has not answered';
+    return {
+      node,
+      result: { type: 'failed', reason, cause: undefined, mayHaveArrived: true, wasIdleClose: false },
+    };
+  }
+
+  /** Probes a node until it has not been current for `patienceMs`, and another node is better. */
+  async #findReplacement(
+    node: RingNode,
+    patienceMs: number,
+    signals: Signals,
+  ): Promise<{ readonly replacement: RingNode; readonly health: Health }> {
+    const { probes } = this.#connection;
+    const stepMs = patienceMs / 4;
+    // The last step is for the search below.
+    const nextEndMs = () => performance.now() + patienceMs - stepMs;
+    for (let endMs = nextEndMs(); ; ) {
+      await pause(stepMs, signals);
+      const limitMs = Math.max(endMs - performance.now(), stepMs) + 1;
+      if ((await probes.healthOf(node, { limitMs, signals })) === HEALTH.current) endMs = nextEndMs();
+      if (performance.now() < endMs) continue;
+      // The node is probed once more beside the others, because it may be this process that has stalled.
+      const [health, best] = await Promise.all([
+        probes.healthOf(node, { limitMs: stepMs, signals }),
+        probes.findBest(this.#connection.othersThan(node), { ...this.#probeOptions(), signals }),
+      ]);
+      if (best !== null && best.health > health) return { replacement: best.node, health };
+    }
+  }
+
+  #probeOptions(): ProbeOptions {
+    const { patienceMs, deadlineMs, signal } = this.#options;
+    const limitMs = Math.max(1, Math.min(patienceMs, deadlineMs - performance.now()));
+    return { limitMs, signals: this.#connection.signals(signal) };
+  }
+}
