@@ -21,6 +21,7 @@ import {
 import { formatBytes } from '../shared/text.ts';
 import { isDirectory, isUrl } from './backup-targets/backup-target.ts';
 import { backUp } from './backups/backup-to-file.ts';
+import type { BackupSource } from './backups/take-backup.ts';
 import { CommandError, EXIT } from './framework/command-error.ts';
 import { ContextFile } from './framework/context-file.ts';
 import type { ProgramOptions } from './framework/manage-command.ts';
@@ -204,7 +205,9 @@ function takeBackup(port: Port, print: Print, command: Command): Promise<void> {
   if (isUrl(command.processedArgs[0]) || isDirectory(command.processedArgs[0]))
     throw new CommandError('a folder or a bucket needs the manage port; name it with --endpoints');
   const path = `/backup?consistency=${local ? 'local' : 'linearizable'}`;
-  const source = { backup: () => ask(port, { path, headersTimeoutMs: COPY_TIMEOUT_MS }) };
+  const source: BackupSource = {
+    withBackup: async (read) => read(await ask(port, { path, headersTimeoutMs: COPY_TIMEOUT_MS })),
+  };
   return backUp(source, {
     file: command.processedArgs[0],
     replaces: force,

@@ -3,30 +3,25 @@ import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { isatty } from 'node:tty';
-import type { ManagedCluster } from '@metad/metad-api/client';
 import { isStream, openOutput, writerOf } from '../../../common/backup-streams/descriptors.ts';
 import { syncFolder, withFileErrors } from '../backup-targets/backup-target.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { Encrypt } from './age-encryption.ts';
 import { backupLines } from './describe-content.ts';
 import { download, packed, summary, type VerifiedCopy, withVerifiedCopy, writeAnew } from './download.ts';
+import { type BackupSource, type TakeOptions, takeBackup } from './take-backup.ts';
 
-export interface BackUpOptions {
+export interface BackUpOptions extends TakeOptions {
   /** A file or a pipe. `-` is standard output. */
   readonly file: string;
   /** Whether to replace an existing file. */
   readonly replaces: boolean;
-  /** Whether to save the state of this node without asking the other nodes. */
-  readonly local: boolean;
   /** If set, the backup is compressed and encrypted. */
   readonly encrypt?: Encrypt | undefined;
-  readonly signal: AbortSignal;
   readonly print: (text: string) => void;
   /** The last word of the summary for a plain file. The default is `verified`. */
   readonly verdict?: string;
 }
-
-type BackupSource = Pick<ManagedCluster, 'backup'>;
 
 /**
  * Downloads a backup to one file or a pipe, and verifies it. If that fails, a file is unchanged and a pipe gets no
@@ -40,7 +35,7 @@ export async function backUp(cluster: BackupSource, options: BackUpOptions): Pro
 const ENCRYPTED = 'verified, encrypted';
 
 async function backUpToFile(cluster: BackupSource, options: BackUpOptions): Promise<void> {
-  const { file, replaces, local, encrypt, signal, print, verdict = 'verified' } = options;
+  const { file, replaces, encrypt, print, verdict = 'verified' } = options;
   const found = statSync(file, { throwIfNoEntry: false });
   if (found && !found.isFile())
     throw new CommandError(`${file} is neither a file nor a pipe; choose another name`);
@@ -49,15 +44,14 @@ async function backUpToFile(cluster: BackupSource, options: BackUpOptions): Prom
   }
   const startedMs = performance.now();
   const part = `${file}.part`;
-  const body = await cluster.backup({ local, signal });
   const takeEncrypted = async (copy: VerifiedCopy): Promise<string> => {
     await writeAnew(part, packed(copy, options));
     return copy.lines;
   };
   try {
-    const lines = encrypt
-      ? await withVerifiedCopy(body, takeEncrypted)
-      : backupLines(part, await download(body, part));
+    const lines = await takeBackup(cluster, options, async (body) =>
+      encrypt ? withVerifiedCopy(body, takeEncrypted) : backupLines(part, await download(body, part)),
+    );
     const { size: bytes } = statSync(part);
     await withFileErrors(file, async () => {
       renameSync(part, file);
@@ -66,7 +60,6 @@ async function backUpToFile(cluster: BackupSource, options: BackUpOptions): Prom
     print(summary(file, { bytes, startedMs, verdict: encrypt ? ENCRYPTED : verdict }));
     print(lines);
   } catch (error) {
-    body.destroy();
     if (lstatSync(part, { throwIfNoEntry: false })?.isFile()) await rm(part, { force: true });
     throw error;
   }
@@ -74,7 +67,7 @@ async function backUpToFile(cluster: BackupSource, options: BackUpOptions): Prom
 
 /** Goes through a temporary copy, so that the backup is verified first, and a slow reader does not hold up the node. */
 async function backUpToStream(cluster: BackupSource, options: BackUpOptions): Promise<void> {
-  const { file, local, encrypt, signal } = options;
+  const { file, encrypt, signal } = options;
   const name = file === '-' ? 'standard output' : file;
   // Opened first, so that the reader of a FIFO sees its end if the download fails.
   const fd = await withFileErrors(name, () => openOutput(file, signal));
@@ -91,13 +84,14 @@ async function backUpToStream(cluster: BackupSource, options: BackUpOptions): Pr
       yield chunk;
     }
   }
+  const send = async (copy: VerifiedCopy): Promise<void> => {
+    await withFileErrors(name, () => pipeline(counted(copy), output, { signal }));
+    const done = summary(name, { bytes, startedMs, verdict: encrypt ? ENCRYPTED : 'verified' });
+    // Standard output may carry the backup, also through a process substitution.
+    process.stderr.write(`${done}\n${copy.lines}\n`);
+  };
   try {
-    await withVerifiedCopy(await cluster.backup({ local, signal }), async (copy) => {
-      await withFileErrors(name, () => pipeline(counted(copy), output, { signal }));
-      const done = summary(name, { bytes, startedMs, verdict: encrypt ? ENCRYPTED : 'verified' });
-      // Standard output may carry the backup, also through a process substitution.
-      process.stderr.write(`${done}\n${copy.lines}\n`);
-    });
+    await takeBackup(cluster, options, (body) => withVerifiedCopy(body, send));
   } finally {
     output.destroy();
   }
