@@ -134,7 +134,7 @@ describe('move', () => {
     expect(await metadctl('member', 'move', ...moves(), '--endpoints', endpoints)).toEqual({
       code: 5,
       output: expect.stringMatching(
-        /^told .*\n.*ECONNREFUSED.* When these nodes run, repeat this command\n$/,
+        /^told .*\n(.*a node was not told: .*ECONNREFUSED.*\n){2}.*no leader has recorded the addresses yet/,
       ),
     });
     await cluster.kill9(1);

@@ -16,7 +16,7 @@ import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { hideProgress, showProgress, waitUntil } from '../framework/progress.ts';
 import { readValidInvitations, refuseInvited } from './invitations.ts';
-import { readCluster } from './read-cluster.ts';
+import { readCluster, readStartingCluster } from './read-cluster.ts';
 
 /** How long to wait for a leader, or for a new member that doesn't answer. */
 const PATIENCE_MS = 30_000;
@@ -209,8 +209,10 @@ export class MemberChanges {
 
   /** Waits until there is a leader, and no other change in progress. */
   #waitUntilStable(): Promise<ClusterView> {
-    const startedAt = performance.now();
+    let startedAt: number | undefined;
     return this.#until((view) => {
+      // The first view may have waited for a node to start.
+      startedAt ??= performance.now();
       const { asked, leader, isChanging } = view;
       const nonMemberFault = findNonMemberFault(view);
       if (nonMemberFault !== null)
@@ -230,8 +232,8 @@ export class MemberChanges {
 
   /** Reads the cluster until `findObstacle` returns null. */
   #until(findObstacle: (view: ClusterView) => string | null): Promise<ClusterView> {
-    const { client, signal } = this.#session;
-    return waitUntil(() => readCluster(client.cluster, { signal }), findObstacle, { signal });
+    const session = this.#session;
+    return waitUntil(() => readStartingCluster(session), findObstacle, { signal: session.signal });
   }
 
   /**

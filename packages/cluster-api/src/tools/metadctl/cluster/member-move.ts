@@ -36,8 +36,11 @@ const NOTES = `
 This works without a leader. If all nodes have moved, name the manage ports of all
 of them in --endpoints: each one is told, and the next leader records the addresses.`;
 
-/** Tells every node in `--endpoints`. Each remembers the addresses until they are recorded. */
-async function tellEachNode(addresses: Addresses, { eachNode, signal, print }: ManageSession): Promise<void> {
+/** Tells every node in `--endpoints`. Each remembers the addresses until they are recorded, so the others may be enough if one fails. */
+async function tellEachNode(
+  addresses: Addresses,
+  { eachNode, signal, print, warn }: ManageSession,
+): Promise<void> {
   const nodes = eachNode();
   const outcomes = await Promise.allSettled(
     nodes.map(async ({ client }) => {
@@ -52,12 +55,8 @@ async function tellEachNode(addresses: Addresses, { eachNode, signal, print }: M
   const told = nodes.filter((_, at) => outcomes[at]?.status === 'fulfilled');
   for (const { endpoint } of told) print(`told ${new URL(endpoint).host}`);
   const failures = outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? [outcome.reason] : []));
-  if (failures.length === 0) return;
   if (failures.length === nodes.length) throw failures[0];
-  throw new CommandError(
-    `${failures.map(reasonOf).join('; ')}. When these nodes run, repeat this command`,
-    EXIT.unavailable,
-  );
+  for (const failure of failures) warn(`a node was not told: ${reasonOf(failure)}`);
 }
 
 async function waitUntilRecorded(addresses: Addresses, { client, signal }: ManageSession): Promise<void> {

@@ -1,8 +1,15 @@
 import { Command } from 'commander';
+import { reasonOf } from '../../../common/process/reason.ts';
 import { SETTINGS } from '../../../server/for-tools.ts';
 import { formatBytes } from '../../shared/text.ts';
+import { CommandError } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../framework/manage-command.ts';
 import { hideProgress } from '../framework/progress.ts';
 import { invitationCommands } from './invitations.ts';
 import { MemberChanges } from './member-changes.ts';
@@ -66,21 +73,30 @@ export function memberCommand(options: ProgramOptions): Command {
   const shrink = manageCommand(
     'shrink',
     'Give free space in the files back to the disk, on one endpoint after the other.',
-  ).action((_: unknown, command: Command) =>
-    withClient(command, options, async ({ eachNode, signal, print }) => {
-      for (const { client } of eachNode()) {
-        const { id } = await client.cluster.status({ signal });
-        const { bytes_before, bytes } = await client.cluster.shrink({ signal });
-        print(`node ${id}: from ${formatBytes(bytes_before)} to ${formatBytes(bytes)}`);
-      }
-    }),
-  );
+  ).action((_: unknown, command: Command) => withClient(command, options, shrinkEach));
 
   const member = new Command('member').description('Add, remove and replace nodes.');
   const changes = [add, promote, demote, remove, replace, moveCommand(options)];
   for (const command of [...changes, ...invitationCommands(options), snapshot, shrink])
     member.addCommand(command);
   return member.addHelpText('after', NOTES);
+}
+
+/** A node that fails does not keep the others from shrinking. The command fails in the end. */
+async function shrinkEach({ eachNode, signal, print, warn }: ManageSession): Promise<void> {
+  const failures: unknown[] = [];
+  for (const { client } of eachNode()) {
+    try {
+      const { id } = await client.cluster.status({ signal });
+      const { bytes_before, bytes } = await client.cluster.shrink({ signal });
+      print(`node ${id}: from ${formatBytes(bytes_before)} to ${formatBytes(bytes)}`);
+    } catch (error) {
+      if (signal.aborted || error instanceof CommandError) throw error;
+      failures.push(error);
+    }
+  }
+  for (const failure of failures.slice(1)) warn(reasonOf(failure));
+  if (failures.length > 0) throw failures[0];
 }
 
 const parseId = flagParser(SETTINGS.shape.id);

@@ -1,16 +1,53 @@
 import { type CallOptions, type ManagedCluster, MetadError } from '@metad/metad-api/client';
 import { type ClusterView, viewOf } from '../../shared/cluster-view.ts';
-import { CommandError } from '../framework/command-error.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
-import type { ClusterSplit } from '../framework/same-cluster-check.ts';
+import { waitUntil } from '../framework/progress.ts';
+import { type ClusterSplit, type EndpointStatus, findSplit } from '../framework/same-cluster-check.ts';
 
 /** Reading the status takes a moment. An operator should not wait longer to learn that no node answers. */
 const ANSWER_TIMEOUT_MS = 10_000;
 /** Longer than a node waits for the other members. It leaves time for the next endpoint if a node hangs. */
 const ATTEMPT_TIMEOUT_MS = 4_000;
+/** How long a member may take to start, while only empty nodes answer. */
+const START_PATIENCE_MS = 60_000;
 
-/** Asks one node for the members. Throws a CommandError when the node has no cluster yet. */
+/** Asks one node for the members. Throws a CommandError when no node that answers has a cluster. */
 export async function readCluster(cluster: ManagedCluster, options: CallOptions): Promise<ClusterView> {
+  return expectCluster(await readView(cluster, options));
+}
+
+/**
+ * Like `readCluster`, but waits while only empty nodes answer, and another endpoint may be a member that is starting.
+ * After a restore, the empty nodes are often up before the restored one.
+ */
+export async function readStartingCluster({
+  client,
+  signal,
+  probeEndpoints,
+}: ManageSession): Promise<ClusterView> {
+  const read = async () => {
+    const view = await readView(client.cluster, { signal });
+    const awaited = view.members.length > 0 ? [] : (await probeEndpoints()).filter((one) => !isEmpty(one));
+    return { view, awaited: awaited.map(({ host }) => host).join(', ') };
+  };
+  const { view } = await waitUntil(
+    read,
+    ({ awaited }) => (awaited === '' ? null : `waiting for ${awaited}`),
+    {
+      signal,
+      patienceMs: START_PATIENCE_MS,
+      giveUp: (obstacle) =>
+        new CommandError(
+          `no node that answers has a cluster, after ${START_PATIENCE_MS / 1000} s of ${obstacle}; start a member`,
+          EXIT.unavailable,
+        ),
+    },
+  );
+  return expectCluster(view);
+}
+
+async function readView(cluster: ManagedCluster, options: CallOptions): Promise<ClusterView> {
   const read = async (): Promise<ClusterView> => {
     const { asked, others } = await cluster
       .members({ timeoutMs: ANSWER_TIMEOUT_MS, attemptTimeoutMs: ATTEMPT_TIMEOUT_MS, ...options })
@@ -22,27 +59,43 @@ export async function readCluster(cluster: ManagedCluster, options: CallOptions)
   const hasMemberTimedOut = first.members.some(
     ({ isConnected, noAnswer }) => isConnected && noAnswer?.cause === 'timeout',
   );
-  const view = hasMemberTimedOut ? await read() : first;
-  const { asked } = view;
-  if (view.members.length === 0)
-    throw new CommandError(
-      `node ${asked.id} has no cluster: ${asked.waits_for ?? 'it waits to be added to one'}`,
-    );
-  return view;
+  return hasMemberTimedOut ? await read() : first;
+}
+
+function expectCluster(view: ClusterView): ClusterView {
+  if (view.members.length > 0) return view;
+  const { id, waits_for } = view.asked;
+  throw new CommandError(`node ${id} has no cluster: ${waits_for ?? 'it waits to be added to one'}`);
+}
+
+function isEmpty({ status }: EndpointStatus): boolean {
+  return status !== null && Object.keys(status.membership_config.membership.nodes).length === 0;
 }
 
 export interface EndpointsView extends ClusterView {
   /** Set if other endpoints belong to other clusters. */
   readonly split: ClusterSplit | null;
+  /** The ids of the endpoints that run without a cluster, and are no members. */
+  readonly standbys: readonly number[];
 }
 
 /**
- * Like `readCluster`, and also checks that all endpoints belong to one cluster. The check comes second: `readCluster`
- * may wait for nodes to start, and an earlier check would miss those nodes.
+ * Adds what the other endpoints say to a view. The view must be read first: reading it may wait for nodes to start, and
+ * an earlier probe would miss those nodes.
  */
-export async function readEndpoints({ client, signal, findSplit }: ManageSession): Promise<EndpointsView> {
-  const view = await readCluster(client.cluster, { signal });
-  return { ...view, split: await findSplit() };
+export async function compareEndpoints(view: ClusterView, session: ManageSession): Promise<EndpointsView> {
+  const endpoints = await session.probeEndpoints();
+  const standbys = endpoints
+    .filter(isEmpty)
+    .flatMap(({ status }) => status?.id ?? [])
+    .filter((id) => ![...view.members, ...view.invited].some((member) => member.id === id));
+  return { ...view, split: findSplit(endpoints), standbys };
+}
+
+/** Like `readCluster`, and also checks that all endpoints belong to one cluster. */
+export async function readEndpoints(session: ManageSession): Promise<EndpointsView> {
+  const { client, signal } = session;
+  return compareEndpoints(await readCluster(client.cluster, { signal }), session);
 }
 
 function explainNotFound(error: unknown): never {

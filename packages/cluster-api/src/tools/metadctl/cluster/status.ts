@@ -14,7 +14,7 @@ import {
 } from '../framework/manage-command.ts';
 import { hideProgress, waitUntil } from '../framework/progress.ts';
 import { describeSplit } from '../framework/same-cluster-check.ts';
-import { type EndpointsView, readEndpoints } from './read-cluster.ts';
+import { compareEndpoints, type EndpointsView, readEndpoints, readStartingCluster } from './read-cluster.ts';
 import { formatStatus } from './status-output.ts';
 
 const WATCH_MS = 2_000;
@@ -30,7 +30,7 @@ export function statusCommand(options: ProgramOptions): Command {
     .option('--all', 'Show a row for each invited learner, also if there are many')
     .action((flags: { wait?: true; watch?: true; all?: true }, command: Command) =>
       withClient(command, options, async (session) => {
-        const read = () => readEndpoints(session);
+        const read = async () => compareEndpoints(await readStartingCluster(session), session);
         const awaited = flags.wait ? await waitUntil(read, explaining(findWaitReason), session) : null;
         const format = (view: EndpointsView) =>
           formatStatus(view, {
@@ -39,7 +39,7 @@ export function statusCommand(options: ProgramOptions): Command {
             isWorking: findProblem(view) === null,
           });
         if (flags.watch) return watchStatus(session, format);
-        const view = awaited ?? (await read());
+        const view = awaited ?? (await readEndpoints(session));
         session.print(format(view));
         const problem = findProblem(view);
         if (problem !== null) throw new CommandError(problem);
@@ -55,7 +55,7 @@ interface WaitReason {
 
 /** Returns what `--wait` waits for, or null. */
 function findWaitReason(view: EndpointsView): WaitReason | null {
-  const { leader, isChanging, members, split } = view;
+  const { leader, isChanging, members, split, standbys } = view;
   // Waiting can't help here: separate clusters never merge, and a node outside the cluster does not come back by
   // itself. So `--wait` ends, and the command fails at once.
   if (split !== null || findNonMemberFault(view) !== null) return null;
@@ -66,6 +66,16 @@ function findWaitReason(view: EndpointsView): WaitReason | null {
     return {
       what: `waiting for ${listNodes(laggingMembers)}`,
       why: checkMembers(NOT_CAUGHT_UP, view, laggingMembers),
+    };
+  // After a restore, the cluster is whole only when the empty nodes have been added.
+  const [standby] = standbys;
+  if (standby !== undefined)
+    return {
+      what: `waiting for node ${standby} to be added`,
+      why: {
+        fault: 'it is in --endpoints, but has no cluster',
+        remedy: `run metadctl member add ${standby} ADDRESS, or leave it out of --endpoints`,
+      },
     };
   const laggingLearners = view.invited.filter((learner) => isCatchingUp(learner, view));
   return laggingLearners.length === 0

@@ -10,10 +10,10 @@ import { CommandError, EXIT } from './command-error.ts';
 import { ContextFile } from './context-file.ts';
 import { formatDocument, forStream, OUTPUT_FORMS, type OutputForm, type TextForms } from './output.ts';
 import {
-  type ClusterSplit,
   type EndpointClient,
+  type EndpointStatus,
   expectOneCluster,
-  findSplit,
+  probeEndpoints,
   probeTimes,
 } from './same-cluster-check.ts';
 
@@ -39,10 +39,10 @@ export interface ManageSession {
   /** Returns a separate client for each endpoint, for a request that every node must get. */
   readonly eachNode: () => EndpointClient[];
   /**
-   * Asks whether the endpoints belong to several clusters. `client` and those of `eachNode` check that by themselves
-   * before the first write.
+   * Asks each of several endpoints for its status. `client` and those of `eachNode` do that by themselves before the
+   * first write, and refuse endpoints of several clusters.
    */
-  readonly findSplit: () => Promise<ClusterSplit | null>;
+  readonly probeEndpoints: () => Promise<EndpointStatus[]>;
   /** Aborted when the user interrupts the command. */
   readonly signal: AbortSignal;
   readonly output: OutputForm;
@@ -150,7 +150,7 @@ export async function withClient<T>(
     return await act({
       client: open({ beforeWrite }),
       eachNode: () => openEach({ beforeWrite }),
-      findSplit: () => findSplit(probes, { signal, timeoutMs: statusMs }),
+      probeEndpoints: () => probeEndpoints(probes, { signal, timeoutMs: statusMs }),
       signal,
       output,
       print,

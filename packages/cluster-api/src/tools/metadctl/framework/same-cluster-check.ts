@@ -1,4 +1,4 @@
-import type { MetadManageClient } from '@metad/metad-api/client';
+import type { ClusterStatus, MetadManageClient } from '@metad/metad-api/client';
 import { CommandError, EXIT } from './command-error.ts';
 
 // Checks that all `--endpoints` belong to the same cluster. Restoring one backup on several nodes makes several
@@ -52,21 +52,32 @@ const REMEDY =
   'name the nodes of one cluster in --endpoints. If a backup was restored on several nodes, keep one of them: stop the ' +
   'others, move their data directories aside, start them with --standby, and run metadctl member add for each';
 
-/** Compares the cluster ids of all endpoints. An endpoint without an answer or without a cluster does not count. */
-export async function findSplit(
+/** What one endpoint says of itself. */
+export interface EndpointStatus {
+  /** `HOST:PORT` */
+  readonly host: string;
+  /** Null: it gave none. */
+  readonly status: ClusterStatus | null;
+}
+
+/** Asks all endpoints for their status. Returns an empty list for a single endpoint, which needs no comparison. */
+export async function probeEndpoints(
   nodes: readonly EndpointClient[],
   options: ProbeOptions,
-): Promise<ClusterSplit | null> {
-  if (nodes.length < 2) return null;
-  const answers = await Promise.allSettled(
-    nodes.map(async ({ endpoint, client }) => ({
-      host: new URL(endpoint).host,
-      cluster: (await client.cluster.status(options)).cluster,
-    })),
-  );
+): Promise<EndpointStatus[]> {
+  if (nodes.length < 2) return [];
+  const answers = await Promise.allSettled(nodes.map(({ client }) => client.cluster.status(options)));
   options.signal.throwIfAborted();
-  const known = answers.flatMap((answer) =>
-    answer.status === 'fulfilled' && answer.value.cluster ? [answer.value] : [],
+  return nodes.map(({ endpoint }, at) => {
+    const answer = answers[at];
+    return { host: new URL(endpoint).host, status: answer?.status === 'fulfilled' ? answer.value : null };
+  });
+}
+
+/** Compares the cluster ids of all endpoints. An endpoint without an answer or without a cluster does not count. */
+export function findSplit(endpoints: readonly EndpointStatus[]): ClusterSplit | null {
+  const known = endpoints.flatMap(({ host, status }) =>
+    status?.cluster ? [{ host, cluster: status.cluster }] : [],
   );
   const { size } = new Set(known.map(({ cluster }) => cluster));
   if (size < 2) return null;
@@ -83,6 +94,6 @@ export async function expectOneCluster(
   nodes: readonly EndpointClient[],
   options: ProbeOptions,
 ): Promise<void> {
-  const split = await findSplit(nodes, options);
+  const split = findSplit(await probeEndpoints(nodes, options));
   if (split !== null) throw new CommandError(`nothing was changed: ${describeSplit(split)}`);
 }
