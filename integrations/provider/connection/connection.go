@@ -22,11 +22,7 @@ import (
 	"metad/integrations/client"
 )
 
-const (
-	maxFileBytes = 1 << 20
-	// Longer than a node waits for a leader and then for a commit.
-	attemptTimeout = 10 * time.Second
-)
+const maxFileBytes = 1 << 20
 
 var (
 	tokenPattern  = regexp.MustCompile(`^[!-~]+$`)
@@ -54,7 +50,6 @@ func Open(given Settings) (*client.Manage, error) {
 		return nil, err
 	}
 	options := client.ManageOptions{Author: author(), Timeout: settings.Timeout}
-	options.AttemptTimeout = attemptTimeout
 	if options.Token, err = settings.token(); err != nil {
 		return nil, err
 	}
