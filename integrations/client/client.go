@@ -102,6 +102,8 @@ type request struct {
 	body   []byte
 	// How long the node may hold the request.
 	hold time.Duration
+	// The longest pause within the body of the answer. 0 allows any.
+	maxPause time.Duration
 }
 
 type response struct {
@@ -114,6 +116,8 @@ func (c *Client) exchange(ctx context.Context, node *url.URL, r request) (respon
 	limit := r.hold + c.options.AttemptTimeout
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s", limit))
 	defer cancel()
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
 	target := node.JoinPath((&url.URL{Path: r.path}).EscapedPath())
 	target.RawQuery = r.query.Encode()
 	outgoing, err := http.NewRequestWithContext(ctx, r.method, target.String(), bytes.NewReader(r.body))
@@ -126,7 +130,13 @@ func (c *Client) exchange(ctx context.Context, node *url.URL, r request) (respon
 		return response{}, err
 	}
 	defer incoming.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(incoming.Body, maxAnswerBytes+1))
+	var source io.Reader = incoming.Body
+	if r.maxPause > 0 {
+		timer := time.AfterFunc(r.maxPause, func() { abort(fmt.Errorf("the answer has stopped for %s", r.maxPause)) })
+		defer timer.Stop()
+		source = notifyingReader{source, func() { timer.Reset(r.maxPause) }}
+	}
+	body, err := io.ReadAll(io.LimitReader(source, maxAnswerBytes+1))
 	if err != nil {
 		return response{}, err
 	}
@@ -134,4 +144,14 @@ func (c *Client) exchange(ctx context.Context, node *url.URL, r request) (respon
 		return response{}, fmt.Errorf("the answer is larger than %d MiB", maxAnswerBytes>>20)
 	}
 	return response{incoming.StatusCode, incoming.Header, body}, nil
+}
+
+type notifyingReader struct {
+	io.Reader
+	onRead func()
+}
+
+func (n notifyingReader) Read(buffer []byte) (int, error) {
+	defer n.onRead()
+	return n.Reader.Read(buffer)
 }

@@ -16,17 +16,26 @@ import (
 	"time"
 )
 
+const (
+	// Longer than a node waits for a leader and then for a commit.
+	minAttemptTimeout = 10 * time.Second
+	maxAttemptTimeout = 5 * time.Minute
+	// An unresponsive node delays the first write by this time.
+	compareTimeout = 1500 * time.Millisecond
+)
+
 // ManageOptions configures a Manage. Only Nodes is required.
 type ManageOptions struct {
 	Options
 	Token string
 	// Author names the sender in the history, unless it has a credential.
 	Author string
-	// Timeout limits a call with all its attempts. Default 30 s.
+	// Timeout limits a call with all its attempts. Default 30 s. By default one attempt may take half of it.
 	Timeout time.Duration
 }
 
-// Manage sends requests to the manage ports of one cluster. It stays with a node until that fails. It is safe for concurrent use.
+// Manage sends requests to the manage ports of one cluster. It stays with a node until that fails or hangs. It is
+// safe for concurrent use.
 type Manage struct {
 	client  *Client
 	header  http.Header
@@ -35,6 +44,8 @@ type Manage struct {
 	// The nodes that `admit` has accepted.
 	admitted sync.Map
 	cluster  atomic.Pointer[string]
+	// Whether `expectOneCluster` has passed.
+	isOneCluster atomic.Bool
 }
 
 // Write is a request that changes the state.
@@ -59,6 +70,12 @@ type Answer struct {
 
 // NewManage checks the options. It sends no request.
 func NewManage(options ManageOptions) (*Manage, error) {
+	if options.Timeout == 0 {
+		options.Timeout = 30 * time.Second
+	}
+	if options.AttemptTimeout == 0 {
+		options.AttemptTimeout = min(max(options.Timeout/2, minAttemptTimeout), maxAttemptTimeout)
+	}
 	client, err := New(options.Options)
 	if err != nil {
 		return nil, err
@@ -70,9 +87,6 @@ func NewManage(options ManageOptions) (*Manage, error) {
 	}
 	if options.Author != "" {
 		header.Set("X-Metad-Author", options.Author)
-	}
-	if options.Timeout == 0 {
-		options.Timeout = 30 * time.Second
 	}
 	return &Manage{client: client, header: header, timeout: options.Timeout}, nil
 }
@@ -106,6 +120,9 @@ func (m *Manage) Write(ctx context.Context, write Write) (Answer, error) {
 		r.body = body
 		r.header.Set("Content-Type", "application/json")
 	}
+	if err := m.expectOneCluster(ctx); err != nil {
+		return Answer{}, err
+	}
 	return m.call(ctx, r)
 }
 
@@ -122,18 +139,11 @@ func (m *Manage) call(ctx context.Context, r request) (Answer, error) {
 		}
 		return Answer{}, err
 	}
-	first := int(m.current.Load())
-	for attempt := 0; ctx.Err() == nil; attempt++ {
-		index := (first + attempt) % len(nodes)
-		var answer Answer
-		err := m.admit(ctx, nodes[index])
-		if err == nil {
-			var connections atomic.Int32
-			trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connections.Add(1) }}
-			answer, err = m.attempt(httptrace.WithClientTrace(ctx, trace), nodes[index], r)
-			mayBeApplied = mayBeApplied || (r.method != http.MethodGet && leavesDoubt(err, connections.Load()))
-		}
-		if err == nil || !isTransient(err) {
+	index, replacement := int(m.current.Load()), -1
+	for tried := 1; ctx.Err() == nil; tried++ {
+		answer, isInDoubt, err := m.try(ctx, index, index == replacement, r)
+		mayBeApplied = mayBeApplied || isInDoubt
+		if err == nil || !(isTransient(err) || m.isUninformedDenial(ctx, index, err)) {
 			m.current.Store(int64(index))
 			if err != nil {
 				return fail(err)
@@ -143,10 +153,16 @@ func (m *Manage) call(ctx context.Context, r request) (Answer, error) {
 		if ctx.Err() == nil || failures[index] == nil {
 			failures[index] = fmt.Errorf("%s: %w", nodes[index].Host, err)
 		}
-		if tried := attempt + 1; tried%len(nodes) == 0 {
-			if areAllUntrusted(failures) {
-				return fail(errors.Join(failures...))
-			}
+		if areAllUntrusted(failures) {
+			return fail(errors.Join(failures...))
+		}
+		if denial := commonDenial(failures); denial != nil {
+			return fail(denial)
+		}
+		index = (index + 1) % len(nodes)
+		if left, ok := errors.AsType[replacedNode](err); ok {
+			index, replacement = left.replacement, left.replacement
+		} else if tried%len(nodes) == 0 {
 			Sleep(ctx, m.client.options.Backoff.After(tried/len(nodes)))
 		}
 	}
@@ -154,6 +170,30 @@ func (m *Manage) call(ctx context.Context, r request) (Answer, error) {
 		return fail(ctx.Err())
 	}
 	return fail(fmt.Errorf("no node has served the request within %s:\n%w", m.timeout, errors.Join(failures...)))
+}
+
+// try sends the request to one node. It also tells whether a failed write may have been applied.
+func (m *Manage) try(ctx context.Context, index int, isReplacement bool, r request) (answer Answer, isInDoubt bool, err error) {
+	ctx, leave := context.WithCancelCause(ctx)
+	defer leave(nil)
+	node := m.client.nodes[index]
+	if len(m.client.nodes) > 1 {
+		r.maxPause = m.patience()
+		if isReplacement {
+			r.maxPause *= replacementFactor
+		}
+		go m.watchNode(ctx, index, r.maxPause, leave)
+	}
+	if err = m.admit(ctx, node, r.maxPause); err == nil {
+		var connections atomic.Int32
+		trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connections.Add(1) }}
+		answer, err = m.attempt(httptrace.WithClientTrace(ctx, trace), node, r)
+		isInDoubt = r.method != http.MethodGet && leavesDoubt(err, connections.Load())
+	}
+	if left, ok := errors.AsType[replacedNode](context.Cause(ctx)); ok && err != nil && isTransient(err) {
+		err = left
+	}
+	return answer, isInDoubt, err
 }
 
 func (m *Manage) attempt(ctx context.Context, node *url.URL, r request) (Answer, error) {
@@ -180,11 +220,11 @@ func (m *Manage) attempt(ctx context.Context, node *url.URL, r request) (Answer,
 
 // admit checks a node before its first request. At a metadata port everything would look deleted, and a node of another
 // cluster would apply a write again. Only the scope `metrics` may see the cluster's id.
-func (m *Manage) admit(ctx context.Context, node *url.URL) error {
+func (m *Manage) admit(ctx context.Context, node *url.URL, maxPause time.Duration) error {
 	if _, isKnown := m.admitted.Load(node); isKnown {
 		return nil
 	}
-	reply, err := m.client.exchange(ctx, node, request{method: http.MethodGet, path: "/v1/cluster/status", header: m.header})
+	reply, err := m.client.exchange(ctx, node, request{method: http.MethodGet, path: "/v1/cluster/status", header: m.header, maxPause: maxPause})
 	if err != nil {
 		return err
 	}
@@ -200,12 +240,47 @@ func (m *Manage) admit(ctx context.Context, node *url.URL) error {
 	default:
 		m.cluster.CompareAndSwap(nil, &status.Ok.Cluster)
 		if known := *m.cluster.Load(); known != status.Ok.Cluster {
-			return wrongNode(fmt.Sprintf("%s is in the cluster %q, but another endpoint is in %q; list the nodes of one cluster",
-				node.Host, status.Ok.Cluster, known))
+			return otherCluster{wrongNode(fmt.Sprintf("%s is in the cluster %q, but another endpoint is in %q; list the nodes of one cluster",
+				node.Host, status.Ok.Cluster, known))}
 		}
 	}
 	m.admitted.Store(node, true)
 	return nil
+}
+
+// expectOneCluster compares the clusters of all nodes that answer soon. A write would reach only one of several.
+func (m *Manage) expectOneCluster(ctx context.Context) error {
+	if len(m.client.nodes) == 1 || m.isOneCluster.Load() {
+		return nil
+	}
+	limited, cancel := context.WithTimeout(ctx, min(compareTimeout, m.patience()))
+	defer cancel()
+	results := make(chan error, len(m.client.nodes))
+	for _, node := range m.client.nodes {
+		go func() { results <- m.admit(limited, node, 0) }()
+	}
+	for range m.client.nodes {
+		if other, ok := errors.AsType[otherCluster](<-results); ok {
+			return other
+		}
+	}
+	m.isOneCluster.Store(ctx.Err() == nil)
+	return nil
+}
+
+// commonDenial returns a denial if each node has been tried, and all that have answered deny the sender.
+func commonDenial(failures []error) error {
+	var denial error
+	for _, err := range failures {
+		refusal, isAnswer := errors.AsType[*Refusal](err)
+		if err == nil || (isAnswer && !isDenial(refusal)) {
+			return nil
+		}
+		if isAnswer {
+			denial = refusal
+		}
+	}
+	return denial
 }
 
 // isTransient tells whether another node, or a later attempt, may succeed.
@@ -214,7 +289,8 @@ func isTransient(err error) bool {
 		return refusal.isTransient
 	}
 	_, isWrong := errors.AsType[wrongNode](err)
-	return !isWrong
+	_, isOther := errors.AsType[otherCluster](err)
+	return !isWrong && !isOther
 }
 
 // leavesDoubt tells whether a write that has failed in this way may have been applied. The error is only that of the last

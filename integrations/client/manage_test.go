@@ -20,6 +20,7 @@ const hangUp = 0
 type scriptedNodes struct {
 	mutex    sync.Mutex
 	statuses []int
+	isStale  bool
 	// Each request's idempotency key, condition and body.
 	requests []string
 }
@@ -28,6 +29,12 @@ func (s *scriptedNodes) start(t *testing.T, cluster string) *httptest.Server {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/v1/cluster/status" {
 			fmt.Fprintf(w, `{"Ok": {"cluster": %q}}`, cluster)
+			return
+		}
+		if r.URL.Path == "/current" {
+			if s.isStale {
+				w.WriteHeader(http.StatusServiceUnavailable)
+			}
 			return
 		}
 		body, _ := io.ReadAll(r.Body)
@@ -110,7 +117,10 @@ func TestAWriteThatReachesNoNodeIsNotApplied(t *testing.T) {
 
 func TestAWriteIsNotRepeatedInAnotherCluster(t *testing.T) {
 	own, other := scriptedNodes{statuses: []int{504}}, scriptedNodes{statuses: []int{200}}
-	_, err := manageOf(t, time.Minute, own.start(t, "own"), other.start(t, "other")).Write(t.Context(), someWrite)
+	manage := manageOf(t, time.Minute, own.start(t, "own"), other.start(t, "other"))
+	// As if the other node had been down during the comparison.
+	manage.isOneCluster.Store(true)
+	_, err := manage.Write(t.Context(), someWrite)
 	if !errors.Is(err, ErrUnknownOutcome) || len(other.requests) > 0 {
 		t.Error(err, other.requests)
 	}

@@ -68,3 +68,6 @@ type wrongNode string
 func (w wrongNode) Error() string {
 	return string(w)
 }
+
+// otherCluster is an endpoint in another cluster than the first one that has answered.
+type otherCluster struct{ wrongNode }

@@ -1,0 +1,108 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+)
+
+// The time of a request can't tell a hung node from one that works on a large request, but a probe beside it can. The
+// Node.js client follows the same rules, in attempts.ts.
+const (
+	// How long a node may fail its probes before a call leaves it. Within this time a stale node refuses a write by itself,
+	// and then the outcome is known.
+	maxPatience = 7 * time.Second
+	// If the replacement of a node stops answering too, the request itself is the likely cause. So it gets this much longer.
+	replacementFactor = 4
+)
+
+// health is what a probe shows of a node. Higher is better.
+type health int
+
+const (
+	unresponsive health = iota
+	// The node is cut off, wiped or quarantined, or the cluster has no quorum.
+	notCurrent
+	current
+)
+
+// replacedNode is the failure of a node that a call has left for a better one.
+type replacedNode struct {
+	error
+	replacement int
+}
+
+func (m *Manage) patience() time.Duration {
+	return min(maxPatience, m.timeout/4)
+}
+
+func (m *Manage) probe(ctx context.Context, index int, limit time.Duration) health {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	reply, err := m.client.exchange(ctx, m.client.nodes[index], request{method: http.MethodGet, path: "/current", header: m.header})
+	switch {
+	// A proxy answers 502 or 504 for a node that does not.
+	case err != nil || reply.status == http.StatusBadGateway || reply.status == http.StatusGatewayTimeout:
+		return unresponsive
+	case reply.status == http.StatusOK:
+		return current
+	}
+	return notCurrent
+}
+
+// findBest probes all other nodes at once. It returns the first that proves current, or else the first that answers.
+func (m *Manage) findBest(ctx context.Context, except int) (int, health) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type result struct {
+		index  int
+		health health
+	}
+	results := make(chan result, len(m.client.nodes))
+	for index := range m.client.nodes {
+		if index != except {
+			go func() { results <- result{index, m.probe(ctx, index, m.patience())} }()
+		}
+	}
+	best := result{except, unresponsive}
+	for left := len(m.client.nodes) - 1; left > 0 && best.health < current; left-- {
+		if next := <-results; next.health > best.health {
+			best = next
+		}
+	}
+	return best.index, best.health
+}
+
+// watchNode probes a node until the context ends. It calls leave when the node has not been current for the time of
+// patience, and another node is better.
+func (m *Manage) watchNode(ctx context.Context, index int, patience time.Duration, leave context.CancelCauseFunc) {
+	step := patience / 4
+	end := time.Now().Add(patience)
+	for Sleep(ctx, step); ctx.Err() == nil; Sleep(ctx, step) {
+		own := m.probe(ctx, index, max(time.Until(end), step))
+		if own == current {
+			end = time.Now().Add(patience)
+		}
+		if time.Now().Before(end) {
+			continue
+		}
+		if replacement, found := m.findBest(ctx, index); found > own {
+			reason := "does not answer"
+			if own == notCurrent {
+				reason = "is stale, and has not answered"
+			}
+			leave(replacedNode{errors.New(reason), replacement})
+			return
+		}
+	}
+}
+
+// isUninformedDenial tells whether a node has refused the sender, but may not know the cluster's credentials.
+func (m *Manage) isUninformedDenial(ctx context.Context, index int, err error) bool {
+	return len(m.client.nodes) > 1 && isDenial(err) && m.probe(ctx, index, m.patience()) != current
+}
+
+func isDenial(err error) bool {
+	return HasStatus(err, http.StatusUnauthorized) || HasStatus(err, http.StatusForbidden)
+}
