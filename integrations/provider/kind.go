@@ -78,19 +78,6 @@ type change struct {
 	config object
 }
 
-// trial is a planned write.
-type trial struct {
-	// config has the known part of the configuration, and wanted its canonical forms.
-	config, wanted object
-	// prior is the resource that is updated, or replaced if isNew is set.
-	prior object
-	isNew bool
-}
-
-func (t trial) replaces() bool {
-	return t.isNew && t.prior != nil
-}
-
 // written is the result of a write that was applied.
 type written struct {
 	warnings []string

@@ -188,18 +188,6 @@ func (l *lifecycle) Delete(ctx context.Context, req resource.DeleteRequest, resp
 	addWarnings(&resp.Diagnostics, result.warnings)
 }
 
-// expectSuccessor tries a replacement again before its first step. The plan may be old, or made with a credential that only reads.
-func (l *lifecycle) expectSuccessor(ctx context.Context, prior, successor object) error {
-	if successor[l.key] == nil {
-		return nil
-	}
-	if err := l.try(ctx, trial{config: successor, prior: prior, isNew: true}); err != nil {
-		// Without %w: a preview writes nothing, whatever its outcome.
-		return fmt.Errorf("it stays, because %s could not replace it: %v", l.describe(successor), err)
-	}
-	return nil
-}
-
 // change updates or removes a resource, unless that removes what another resource of this apply has claimed.
 func (l *lifecycle) change(ctx context.Context, n notes, prior, config object) (written, error) {
 	end, err := l.owners.beginRemoval(l.removedBy(prior, config), l.ownerOf(cmp.Or(n.Ticket, rand.Text()), prior, config))

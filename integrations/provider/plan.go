@@ -3,17 +3,12 @@ package provider
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"maps"
-	"net/http"
-	"slices"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"metad/integrations/client"
 	"metad/integrations/provider/plain"
 )
 
@@ -129,100 +124,4 @@ func (l *lifecycle) planComputed(config, prior object, a adopted, resp *resource
 		resp.Plan.Raw = plain.With(resp.Plan.Raw, computed)
 	}
 	return computed, err
-}
-
-// knownPart returns a configuration that can be tried. Unknown values in data become empty, and other unknown attributes null.
-func (l *lifecycle) knownPart(config object) object {
-	known := object{}
-	for name, value := range config {
-		switch {
-		case plain.IsKnown(value):
-			known[name] = value
-		case name == "value" || name == "data":
-			known[name] = withoutUnknown(value)
-		}
-	}
-	return known
-}
-
-func withoutUnknown(value any) any {
-	switch value := value.(type) {
-	case plain.Unknown:
-		return ""
-	case []any:
-		items := make([]any, len(value))
-		for i, item := range value {
-			items[i] = withoutUnknown(item)
-		}
-		return items
-	case object:
-		members := object{}
-		for name, member := range value {
-			members[name] = withoutUnknown(member)
-		}
-		return members
-	}
-	return value
-}
-
-// refusal is a reason why a write would fail, which the cluster has given or shown.
-type refusal struct {
-	error
-	// isInvalid is set if no other write can help.
-	isInvalid bool
-}
-
-// try asks the cluster whether the write would succeed. It returns a refusal, or an error that has prevented the answer.
-func (l *lifecycle) try(ctx context.Context, t trial) error {
-	var err error
-	if t.wanted, err = l.canonical(t.config); err != nil {
-		return refusal{err, true}
-	}
-	_, err = l.api.Write(ctx, l.preview(t))
-	answer, isAnswered := errors.AsType[*client.Refusal](err)
-	if !isAnswered && err != nil {
-		return err
-	}
-	status := http.StatusOK
-	if isAnswered {
-		status = answer.Status
-	}
-	if slices.Contains([]int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusRequestURITooLong}, status) {
-		return refusal{errors.New(answer.WithoutPosition()), true}
-	}
-	if err := l.expectFree(ctx, l.api, t); err != nil {
-		return err
-	}
-	switch {
-	// A node before 0.4.0 has no previews.
-	case status == http.StatusOK || status == http.StatusNotFound:
-		return nil
-	case status != http.StatusConflict && status != http.StatusInsufficientStorage:
-		return answer
-	// Another write of the same apply may resolve a conflict, for example by releasing an address. A replacement can't take that risk.
-	case !t.replaces():
-		return nil
-	case answer.Details.Remedy == "takeOver":
-		return refusal{error: addressError(answer)}
-	}
-	return refusal{error: errors.New(answer.WithoutPosition())}
-}
-
-// tryInPlan lets a plan pass that can't be tried: its cluster may not exist yet, and its credential may only read.
-func (l *lifecycle) tryInPlan(ctx context.Context, self *owner, t trial, diagnostics *diag.Diagnostics) error {
-	if t.config[l.key] == nil || l.isUnreachable.Load() {
-		return nil
-	}
-	err := l.try(ctx, t)
-	refused, isRefused := errors.AsType[refusal](err)
-	_, isAnswered := errors.AsType[*client.Refusal](err)
-	switch {
-	case isRefused && (refused.isInvalid || t.replaces()):
-		return refused
-	case isRefused && (t.prior != nil || !l.owners.areInState(l.owns(t.config)[:1])):
-		return l.owners.willFail(self, refused)
-	case err != nil && !isRefused && !isAnswered && !l.isUnreachable.Swap(true):
-		addWarnings(diagnostics, []string{"the cluster does not answer, so it has not checked the planned writes"})
-	}
-	return nil
 }

@@ -1,0 +1,141 @@
+package provider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"metad/integrations/client"
+	"metad/integrations/provider/plain"
+)
+
+// trial is a planned write. The cluster judges it in advance, because only the cluster knows its limits and what is taken.
+type trial struct {
+	// config has the known part of the configuration, and wanted its canonical forms.
+	config, wanted object
+	// prior is the resource that is updated, or replaced if isNew is set.
+	prior object
+	isNew bool
+}
+
+func (t trial) replaces() bool {
+	return t.isNew && t.prior != nil
+}
+
+// knownPart returns a configuration that can be tried. Unknown values in data become empty, and other unknown attributes null.
+func (l *lifecycle) knownPart(config object) object {
+	known := object{}
+	for name, value := range config {
+		switch {
+		case plain.IsKnown(value):
+			known[name] = value
+		case name == "value" || name == "data":
+			known[name] = withoutUnknown(value)
+		}
+	}
+	return known
+}
+
+func withoutUnknown(value any) any {
+	switch value := value.(type) {
+	case plain.Unknown:
+		return ""
+	case []any:
+		items := make([]any, len(value))
+		for i, item := range value {
+			items[i] = withoutUnknown(item)
+		}
+		return items
+	case object:
+		members := object{}
+		for name, member := range value {
+			members[name] = withoutUnknown(member)
+		}
+		return members
+	}
+	return value
+}
+
+// refusal is a reason why a write would fail, which the cluster has given or shown.
+type refusal struct {
+	error
+	// isInvalid is set if no other write can help.
+	isInvalid bool
+}
+
+// try asks the cluster whether the write would succeed. It returns a refusal, or an error that has prevented the answer.
+func (l *lifecycle) try(ctx context.Context, t trial) error {
+	var err error
+	if t.wanted, err = l.canonical(t.config); err != nil {
+		return refusal{err, true}
+	}
+	_, err = l.api.Write(ctx, l.preview(t))
+	answer, status := answerIn(err), http.StatusOK
+	if answer != nil {
+		status = answer.Status
+	} else if err != nil {
+		return err
+	}
+	if slices.Contains([]int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusRequestURITooLong}, status) {
+		return refusal{errors.New(answer.WithoutPosition()), true}
+	}
+	if err := l.expectFree(ctx, l.api, t); err != nil {
+		return err
+	}
+	switch {
+	// A node before 0.4.0 has no previews.
+	case status == http.StatusOK || status == http.StatusNotFound:
+		return nil
+	case status != http.StatusConflict && status != http.StatusInsufficientStorage:
+		return answer
+	// Another write of the same apply may resolve a conflict, for example by releasing an address. A replacement can't take that risk.
+	case !t.replaces():
+		return nil
+	case answer.Details.Remedy == "takeOver":
+		return refusal{error: addressError(answer)}
+	}
+	return refusal{error: errors.New(answer.WithoutPosition())}
+}
+
+// answerIn returns nil unless a node has judged the request. A node that is busy, or has no quorum, has not.
+func answerIn(err error) *client.Refusal {
+	answer, isRefused := errors.AsType[*client.Refusal](err)
+	if !isRefused || answer.Status == http.StatusTooManyRequests || (answer.Status >= 500 && answer.Status != http.StatusInsufficientStorage) {
+		return nil
+	}
+	return answer
+}
+
+// tryInPlan lets a plan pass that can't be tried: its cluster may not exist yet, and its credential may only read.
+func (l *lifecycle) tryInPlan(ctx context.Context, self *owner, t trial, diagnostics *diag.Diagnostics) error {
+	if t.config[l.key] == nil || l.isUnreachable.Load() {
+		return nil
+	}
+	err := l.try(ctx, t)
+	refused, isRefused := errors.AsType[refusal](err)
+	switch {
+	case isRefused && (refused.isInvalid || t.replaces()):
+		return refused
+	case isRefused && (t.prior != nil || !l.owners.areInState(l.owns(t.config)[:1])):
+		return l.owners.willFail(self, refused)
+	case err != nil && !isRefused && answerIn(err) == nil && !l.isUnreachable.Swap(true):
+		addWarnings(diagnostics, []string{"the cluster can't be reached, so it has not checked the planned writes"})
+	}
+	return nil
+}
+
+// expectSuccessor tries a replacement again before its first step. The plan may be old, or made with a credential that only reads.
+func (l *lifecycle) expectSuccessor(ctx context.Context, prior, successor object) error {
+	if successor[l.key] == nil {
+		return nil
+	}
+	if err := l.try(ctx, trial{config: successor, prior: prior, isNew: true}); err != nil {
+		// Without %w: a preview writes nothing, whatever its outcome.
+		return fmt.Errorf("it stays, because %s could not replace it: %v", l.describe(successor), err)
+	}
+	return nil
+}
