@@ -1,0 +1,187 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, test, vi } from 'vitest';
+import { whyNoReleases } from '../e2e/upgrades/earlier-releases.ts';
+import { useCluster } from '../harness/cluster.ts';
+import { json, send, versionOf } from '../harness/http.ts';
+import { skipFor } from '../skips.ts';
+import {
+  host,
+  installEarlierProvider,
+  installProvider,
+  missingTofu,
+  resource,
+  Workspace,
+} from './opentofu/workspace.ts';
+
+// What a configuration owns, and what it leaves to others. `opentofu-refactor` has random cases.
+
+const cluster = useCluster();
+vi.setConfig({ testTimeout: 600_000 });
+let env: NodeJS.ProcessEnv;
+
+const open = (configuration: string) => Workspace.open(cluster.scratch('state'), env, configuration);
+const version = async (): Promise<number> => versionOf(await cluster.manage(1, 'GET', '/v1/fleet'));
+const read = async (path: string) => json(await cluster.manage(1, 'GET', path));
+const data = (label: string, path: string, more = '') =>
+  resource('metad_data', `path = "${path}"\nvalue = { a = 1 }\n${more}`, label);
+const importing = (to: string, id: string) => `import {\nto = ${to}\nid = "${id}"\n}\n`;
+const forgetting = (from: string) => `removed {\nfrom = ${from}\nlifecycle { destroy = false }\n}\n`;
+
+async function write(method: string, path: string, body?: unknown): Promise<void> {
+  expect(await cluster.manage(1, method, path, body)).toMatchObject({ status: 200 });
+}
+
+/** Resolves to the output of the plan. */
+async function refusalOf(tofu: Workspace, configuration: string): Promise<string> {
+  tofu.write(configuration);
+  return await tofu.fails('plan');
+}
+
+async function expectNoWrite(tofu: Workspace, configuration: string): Promise<void> {
+  const before = await version();
+  tofu.write(configuration);
+  await tofu.apply();
+  await tofu.expectEmptyPlan();
+  expect(await version()).toBe(before);
+}
+
+describe('the provider', skipFor(missingTofu), () => {
+  beforeAll(async () => {
+    await cluster.form(1);
+    const endpoints = `127.0.0.1:${cluster.node(1).ports.manage}`;
+    env = { ...(await installProvider(cluster.scratch('home'))), METADCTL_ENDPOINTS: endpoints };
+  });
+
+  test('takes a host from the machine that has its lease in the earlier network', async () => {
+    const headers = { 'X-Metad-Network': 'red', 'X-Forwarded-For': '10.1.0.5' };
+    const guest = () => send({ port: cluster.node(1).ports.metadata, path: '/self/node/secret', headers });
+    const tenant = (name: string) =>
+      host('moving', `networks = ["${name}"]\ntenant = "${name}"\ndata = { secret = "of ${name}" }`);
+    await write('PUT', '/v1/networks/red', { proxies: ['127.0.0.1'] });
+    const tofu = await open(tenant('red'));
+    await tofu.apply();
+    await write('PUT', '/v1/hosts/moving/addresses/10.1.0.5@red');
+    expect((await guest()).text).toContain('of red');
+    tofu.write(tenant('blue'));
+    expect(await tofu.apply()).toContain('its addresses there are released: red');
+    expect((await guest()).text).not.toContain('of blue');
+    expect(await read('/v1/hosts/moving')).toMatchObject({ addresses: [], networks: ['blue'] });
+    await tofu.expectEmptyPlan();
+  });
+
+  test("moves a host's data to a metad_data and back, without a write", async () => {
+    const web = (more: string) => host('web', `addresses = ["10.2.0.1"]\n${more}`);
+    const tofu = await open(web('data = { a = 1 }'));
+    await tofu.apply();
+    const apart = web('') + data('web', '/nodes/web') + importing('metad_data.web', '/nodes/web');
+    expect(await refusalOf(tofu, apart)).toContain('import it as "web/without-data"');
+    await tofu.ok('state', 'rm', 'metad_host.web');
+    await expectNoWrite(tofu, apart + importing('metad_host.web', 'web/without-data'));
+    expect(await refusalOf(tofu, web('data = { a = 1 }'))).toContain('passes from one resource to another');
+    await expectNoWrite(tofu, web('data = { a = 1 }') + forgetting('metad_data.web'));
+  });
+
+  test('splits and merges data, without a write', async () => {
+    const whole = resource('metad_data', 'path = "/split"\nvalue = { b = { a = 1 }, c = { a = 1 } }');
+    const parts = data('b', '/split/b') + data('c', '/split/c');
+    const tofu = await open(whole);
+    await tofu.apply();
+    expect(await refusalOf(tofu, parts)).toContain('passes from one resource to another');
+    const imports = importing('metad_data.b', '/split/b') + importing('metad_data.c', '/split/c');
+    await expectNoWrite(tofu, parts + imports + forgetting('metad_data.it'));
+    const forgotten = forgetting('metad_data.b') + forgetting('metad_data.c');
+    await expectNoWrite(tofu, whole + forgotten + importing('metad_data.it', '/split'));
+  });
+
+  test.for(['ignore_changes = all', 'ignore_changes = [boot_files]', ''])(
+    'imports a host without touching the files and data that its configuration lacks: %s',
+    async (lifecycle) => {
+      const document = { addresses: ['10.3.0.1'], data: { a: 1 }, cloudInit: { 'user-data': '#!/bin/sh' } };
+      await write('PUT', '/v1/hosts/found', document);
+      const configuration = host('found', `addresses = ["10.3.0.1"]\nlifecycle {\n${lifecycle}\n}`);
+      await expectNoWrite(await open(configuration), configuration + importing('metad_host.found', 'found'));
+    },
+  );
+
+  test('with ignore_changes = all, keeps write-only files and those of others', async () => {
+    const files = 'boot_files_wo = { user-data = "#!/bin/sh" }';
+    const configuration = host('ignored', `addresses = []\n${files}\nlifecycle { ignore_changes = all }`);
+    const tofu = await open(configuration);
+    await tofu.apply();
+    await write('PATCH', '/v1/hosts/ignored', { cloudInit: { 'vendor-data': '#!/bin/sh' } });
+    await expectNoWrite(tofu, configuration);
+  });
+
+  test('removes no host whose successor the cluster would refuse', async () => {
+    const named = (name: string, more = 'addresses = ["10.4.0.1"]') =>
+      resource('metad_host', `name = "${name}"\ndata = { a = 1 }\n${more}`);
+    await write('PUT', '/v1/hosts/taken', { addresses: ['10.4.0.2'] });
+    const tofu = await open(named('web-1'));
+    await tofu.apply();
+    for (const [configuration, message] of [
+      [named('web-1 '), '"web-1 " is not a host name'],
+      [named('taken'), 'it exists'],
+      [named('web-2', 'addresses = ["10.4.0.2"]'), 'belongs to the host "taken"'],
+      [named('web-2', 'addresses = []\nboot_files = { meta-data = "[" }'), 'meta-data'],
+    ] as const)
+      expect(await refusalOf(tofu, configuration)).toContain(message);
+
+    tofu.write(named('web-2'));
+    await tofu.plan();
+    await write('PUT', '/v1/data/nodes/web-2', 'theirs');
+    expect(await tofu.fails('apply', 'saved')).toContain('it stays, because the host "web-2" could not');
+    expect(await read('/v1/data/nodes/web-1')).toEqual({ a: '1' });
+  });
+
+  test('replaces a tainted resource beside a removal', async () => {
+    const tofu = await open(data('tainted', '/tainted') + data('other', '/other'));
+    await tofu.apply();
+    await tofu.ok('taint', 'metad_data.tainted');
+    tofu.write(data('tainted', '/tainted'));
+    expect(await tofu.apply()).toContain('1 added, 0 changed, 2 destroyed');
+  });
+
+  test('plans new resources for a cluster that does not run yet', async () => {
+    await cluster.add(2);
+    const endpoints = `endpoints = ["127.0.0.1:${cluster.node(2).ports.manage}"]`;
+    const tofu = await open(`provider "metad" {\n${endpoints}\ntimeout = "1s"\n}\n${data('it', '/early')}`);
+    expect(await tofu.plan()).toContain('it has not checked the planned writes');
+  });
+
+  test('opens a state of 0.5.0 with an empty plan, and goes on', skipFor(whyNoReleases()), async () => {
+    const all = (release: number) =>
+      host(
+        'fixed',
+        `addresses = ["10.5.0.1@default", "FD00:5::1@old"]
+         networks = ["spare"]
+         tenant = "shop"
+         rules = { "/nodes/fixed" = "allow" }
+         data = { release = ${release} }
+         identity = { audiences = ["vault"] }
+         boot_files = { meta-data = "instance-id: i-5" }
+         boot_files_wo = { user-data = "#!/bin/echo ${release}" }`,
+      ) +
+      host('leased', `networks = ["old"]\ntenant = "t${release}"`) +
+      host('imported', 'addresses = ["10.5.0.3"]') +
+      resource('metad_data', `path = "/old"\nvalue = [${release}, true]`) +
+      resource('metad_network', `name = "old"\nmax_lag = ${release}`) +
+      resource('metad_range', `range = "FD00:6::/64@default"\nmapping = { role = "/roles/${release}" }`);
+    const earlier = { ...env, ...(await installEarlierProvider(cluster.scratch('home'), '0.5.0')) };
+    await write('PUT', '/v1/hosts/imported', { addresses: ['10.5.0.3'] });
+    const first = all(1) + importing('metad_host.imported', 'imported/without-data');
+    const old = await Workspace.open(cluster.scratch('state'), earlier, first);
+    await old.apply();
+    await write('PUT', '/v1/hosts/leased/addresses/10.5.0.2@old');
+
+    rmSync(join(old.folder, '.terraform.lock.hcl'));
+    const tofu = await Workspace.open(old.folder, env, all(1));
+    expect(await tofu.ok('version')).not.toContain('metad v0.5.0');
+    await tofu.ok('plan', '-detailed-exitcode', '-refresh=false');
+    await tofu.expectEmptyPlan();
+    tofu.write(all(2));
+    expect(await tofu.apply()).toContain('0 added, 5 changed, 0 destroyed');
+    expect(await read('/v1/hosts/leased')).toMatchObject({ addresses: ['10.5.0.2@old'] });
+    await tofu.expectEmptyPlan();
+  });
+});
