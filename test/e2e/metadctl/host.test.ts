@@ -113,7 +113,7 @@ test('host add --cloud-init gives a host the files of a folder, and host edit re
   const edited = await run('host', 'edit', 'web-4', '--cloud-init', folder);
   expect(edited.output).toContain('- file web-4/vendor-data');
   expect(edited.output).toContain('vendor-data.yaml is ignored; rename it to vendor-data');
-  const warning = 'warning: network-config: ethernets.eth0.optional: ';
+  const warning = 'warning: network-config: line 2: ethernets.eth0.optional: ';
   expect(edited.output).toContain(warning);
   expect((await run('host', 'show', 'web-4')).output).toContain(warning);
   expect(await read('/latest/meta-data/instance-id')).toBe('i-4');

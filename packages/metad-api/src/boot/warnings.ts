@@ -1,12 +1,20 @@
 import type { Steps } from '../steps.ts';
-import { MAX_PUBLIC_KEYS, publicKeysIn, readMetaData } from './files/meta-data.ts';
+import { findJsonFaultLine } from './files/json-faults.ts';
+import {
+  findWrongPublicKey,
+  MAX_PUBLIC_KEYS,
+  metaDataLocator,
+  publicKeysIn,
+  readMetaData,
+} from './files/meta-data.ts';
+import type { Locate } from './files/places.ts';
 import {
   findUserDataFault,
   MAX_CHECKED_JSON_BYTES,
   MAX_UNPACKED_BYTES,
   unpackedText,
 } from './files/user-data.ts';
-import { isList, isYamlMap, keyOf, textOf, type YamlMap } from './files/value.ts';
+import { isList, isYamlMap, textOf, type YamlMap } from './files/value.ts';
 import { translateNetwork } from './network/translation.ts';
 import { ec2Warnings } from './views/ec2.ts';
 import { isBlank, openStackWarnings } from './views/openstack.ts';
@@ -31,8 +39,8 @@ const CHECKS: Readonly<Record<string, Check>> = {
 
 /**
  * Returns warnings about everything in a host's boot files (`user-data` and the other files for cloud-init) that guests
- * would ignore or fail on. Each warning starts with the name of its file. Warnings are never stored: they are made anew
- * from the files.
+ * would ignore or fail on. Each warning starts with the name of its file, and quotes no value. Warnings are never
+ * stored: they are made anew from the files.
  */
 export function* bootWarnings(files: Files): Steps<string[]> {
   return [...(yield* bootWarningsByFile(files)).values()].flat();
@@ -78,42 +86,35 @@ function* checkMetaData(bytes: Buffer): Iterable<string> {
   const read = readMetaData(bytes);
   if (read.type === 'problem') return;
   const { fields, repeated, oddSpace } = read.value;
+  const locate = metaDataLocator(bytes);
   if (oddSpace !== null) yield `the file ${oddSpace}`;
-  for (const key of repeated) yield `${key}: occurs twice; only the last one counts`;
+  for (const place of repeated) yield `${place}: occurs twice; only the last one counts`;
   for (const [wrong, right] of MISSPELT)
-    if (fields.has(wrong) && !fields.has(right)) yield `${wrong}: agents ignore this key; write ${right}`;
+    if (fields.has(wrong) && !fields.has(right))
+      yield `${locate([wrong])}: agents ignore this key; write ${right}`;
   if (fields.has('local-hostname') && !/^[\w.-]{1,253}$/.test(textOf(fields.get('local-hostname')) ?? ''))
-    yield 'local-hostname: expected a name such as web-1 or web-1.example.com';
-  yield* checkKeys(fields);
-  yield* ec2Warnings(fields);
-  yield* openStackWarnings(fields);
+    yield `${locate(['local-hostname'])}: expected a name such as web-1 or web-1.example.com`;
+  yield* checkKeys(fields, locate);
+  yield* ec2Warnings(fields, locate);
+  yield* openStackWarnings(fields, locate);
 }
 
-function* checkKeys(metaData: YamlMap): Iterable<string> {
-  const keys = publicKeysIn(metaData);
-  if (keys.size === MAX_PUBLIC_KEYS)
-    yield `public-keys: EC2 and OpenStack get only the first ${MAX_PUBLIC_KEYS}`;
-  // The text may be a private key, so the warning does not quote it.
-  const [wrong] = [...keys].find(([, key]) => !/(?:^|\s)(?:ssh|ecdsa|sk)-\S{1,60}\s+AAAA/.test(key)) ?? [];
-  if (wrong !== undefined)
-    yield `${keyOf('public-keys', wrong)}: expected a public key such as "ssh-ed25519 AAAA…"`;
+function* checkKeys(metaData: YamlMap, locate: Locate): Iterable<string> {
+  if (publicKeysIn(metaData).size === MAX_PUBLIC_KEYS)
+    yield `${locate(['public-keys'])}: EC2 and OpenStack get only the first ${MAX_PUBLIC_KEYS}`;
+  const wrong = findWrongPublicKey(metaData);
+  if (wrong !== undefined) yield `${locate(wrong)}: expected a public key such as "ssh-ed25519 AAAA…"`;
   const given = metaData.get('public-keys');
   if ((isList(given) || isYamlMap(given)) && [...given.values()].some(isYamlMap))
-    yield 'public-keys: under NoCloud, cloud-init takes only a text, a list of keys, or a map of keys or lists';
+    yield `${locate(['public-keys'])}: under NoCloud, cloud-init takes only a text, a list of keys, or a map of keys or lists`;
 }
 
 function* checkNetworkData(bytes: Buffer): Iterable<string> {
   if (bytes.length === 0 || bytes.length > MAX_CHECKED_JSON_BYTES) return;
+  const [json, effect] = [bytes.toString(), 'so OpenStack guests fail or get no network'];
+  const line = findJsonFaultLine(json);
   if (isBlank(bytes))
     yield 'the file has only white space, and counts as empty: under OpenStack, the guest uses DHCP';
-  else if (!hasLinks(bytes.toString()))
-    yield 'the file is not JSON with a list "links", so OpenStack guests fail or get no network';
-}
-
-function hasLinks(json: string): boolean {
-  try {
-    return Array.isArray(JSON.parse(json).links);
-  } catch {
-    return false;
-  }
+  else if (line !== null) yield `the file is not valid JSON in line ${line}, ${effect}`;
+  else if (!Array.isArray(JSON.parse(json)?.links)) yield `the file has no list "links", ${effect}`;
 }

@@ -17,20 +17,22 @@ test.for<[string, string | Buffer, string]>([
   ['user-data', Buffer.from('#!/bin/sh\necho ü\n', 'latin1'), 'not UTF-8'],
   ['user-data', btoa('#cloud-config\n'), 'is base64'],
   ['user-data', '#!/bin/sh\r\ndate\r\n', 'CRLF'],
-  ['user-data', '{"ignition": {"version": "3.3.0"},}', 'not valid JSON'],
+  ['user-data', '{"ignition": {"version": "3.3.0"},\n}', 'not valid JSON in line 2'],
   ['user-data', '#cloud-config\na: b: c\n', 'line 2'],
-  ['user-data', '#cloud-config\nruncmd: [a]\nruncmd: [b]\n', 'runcmd twice'],
+  ['user-data', '#cloud-config\nruncmd: [a]\nruncmd: [b]\n', 'twice .line 3: runcmd'],
   ['user-data', '#cloud-config\npackages:\n\u00a0\u00a0- nginx\n', 'no-break space or the like in line 3'],
   ['meta-data', 'a: 1\nb: {c:\u00a02}', 'no-break space or the like in line 2'],
   ['vendor-data', gzipSync('#'.repeat(1024 * 1024 + 1)), 'OpenStack leaves it out'],
-  ['meta-data', 'public-keys: ~/.ssh/id_rsa.pub', 'public-keys.0: expected a public key'],
+  ['meta-data', 'public-keys: ~/.ssh/id_rsa.pub', 'line 1: public-keys.0.: expected a public key'],
   ['meta-data', 'public_keys: []', 'write public-keys'],
   ['meta-data', 'local-hostname: web 1', 'local-hostname: expected'],
   ['meta-data', 'meta: text', 'meta: OpenStack leaves it out'],
   ['meta-data', 'network: {name: red}', 'EC2 source fails'],
   ['meta-data', 'a: {"..": 1}', 'a...: EC2 leaves it out'],
   ['network_data.json', '\n', 'only white space'],
-  ['network_data.json', 'links: []', 'not JSON'],
+  ['network_data.json', 'links: []', 'not valid JSON in line 1'],
+  ['network_data.json', 'null', 'no list "links"'],
+  ['meta-data', 'public-keys:\n  ann: ssh-rsa AAAA\n  bob: [x]', 'line 3: public-keys.bob: expected'],
 ])('%s (%#)', ([name, content, warning]) => {
   expect(warningsOf({ [name]: content })).toEqual([expect.stringMatching(`^${name}: .*${warning}`)]);
 });
@@ -69,7 +71,7 @@ test('a write and a host have the warnings, but only for senders that may read t
   const written = await port.must('PUT /v1/hosts/web', host);
   const header = JSON.parse(written.headers.get('x-metad-warning') ?? '');
   expect([header[0], header.at(-1)]).toEqual([
-    expect.stringContaining('network-config: key0: '),
+    expect.stringContaining('network-config: line 2: key0: '),
     expect.stringContaining('more warnings'),
   ]);
   const shown = await port.get<{ warnings: string[] }>('/v1/hosts/web');

@@ -1,7 +1,8 @@
 import { badRequest, type Checked, ok, type Refused, refuse } from '../../http/problem.ts';
 import { cachedByContent } from './cached-by-content.ts';
+import type { Key, Locate } from './places.ts';
 import { isList, isYamlMap, textOf, type Value, type YamlMap } from './value.ts';
-import { readYaml } from './yaml-file.ts';
+import { readYaml, type YamlFile } from './yaml-file.ts';
 
 /**
  * Limits the time of parsing, in tokens of the YAML lexer. It must never shrink: stored files are parsed again when
@@ -13,7 +14,7 @@ const MAX_YAML_TOKENS = 4000;
 export interface MetaData {
   readonly instanceId: string | null;
   readonly fields: YamlMap;
-  /** Keys that occur twice in a map. */
+  /** The places of the keys that occur twice in a map. */
   readonly repeated: readonly string[];
   /**
    * Whether the file has forms that YAML 1.2 forbids, but cloud-init's parser PyYAML allows. Releases of metad up to
@@ -37,7 +38,9 @@ function parse(bytes: Buffer): Checked<MetaData> {
     return invalid(oddSpace ?? 'must be YAML with lines such as "local-hostname: web-1"');
   const instanceId = textOf(fields.get('instance-id')) ?? null;
   if (instanceId === null && fields.has('instance-id'))
-    return invalid('has an instance-id that is empty or not text; write one such as i-1, or remove the line');
+    return invalid(
+      `has an instance-id that is empty or not text (${file.locate(['instance-id'])}); write one such as i-1, or remove the line`,
+    );
   return ok<MetaData>({
     instanceId,
     fields,
@@ -45,6 +48,15 @@ function parse(bytes: Buffer): Checked<MetaData> {
     hasPyYamlOnlyForms: file.hasPyYamlOnlyForms,
     oddSpace,
   });
+}
+
+/** Parses a valid file again when its first key is located. The cache keeps no places, because only warnings need them. */
+export function metaDataLocator(bytes: Buffer): Locate {
+  let file: YamlFile | undefined;
+  return (key) => {
+    file ??= readYaml(bytes, MAX_YAML_TOKENS);
+    return file.type === 'read' ? file.locate(key) : 'the file';
+  };
 }
 
 function invalid(reason: string): Refused {
@@ -82,6 +94,15 @@ export function publicKeysIn(metaData: YamlMap): ReadonlyMap<string, string> {
     }
   }
   return keys;
+}
+
+/** Returns the first entry of `public-keys` with a line that is no public key. */
+export function findWrongPublicKey(metaData: YamlMap): Key | undefined {
+  const given = metaData.get('public-keys') ?? [];
+  const isWrong = (line: string) => !/(?:^|\s)(?:ssh|ecdsa|sk)-\S{1,60}\s+AAAA/.test(line);
+  for (const [name, value] of (isYamlMap(given) || isList(given) ? given : linesIn(given)).entries())
+    if (linesIn(value).some(isWrong)) return ['public-keys', name];
+  return undefined;
 }
 
 const MAX_NAME_CHARACTERS = 100;

@@ -9,7 +9,7 @@ import {
   type Scalar,
   visit,
 } from 'yaml';
-import { quoted } from './value.ts';
+import { lineOf } from './places.ts';
 
 // cloud-init parses with PyYAML's SafeLoader, which follows YAML 1.1 and drops the whole file at its first error. Our
 // library follows YAML 1.2. This file finds the documents that our library reads but PyYAML refuses. No message quotes
@@ -89,10 +89,6 @@ export function findPyYamlFault(document: Document, text: string): string | null
   return `has ${first.what} in line ${lineOf(text, first.offset)}, so cloud-init can't read it; ${first.remedy}`;
 }
 
-export function lineOf(text: string, offset: number): number {
-  return text.slice(0, offset).split('\n').length;
-}
-
 type NodeFault = readonly [what: string, remedy: string] | null;
 
 function findAnchorFault(node: Node, anchors: Map<string, Node>): NodeFault {
@@ -111,11 +107,11 @@ function findTagFault(node: Node): NodeFault {
   const name = tag.startsWith(STANDARD_TAGS) ? tag.slice(STANDARD_TAGS.length) : '';
   const takes = Object.hasOwn(SCALAR_TAGS, name) ? SCALAR_TAGS[name] : undefined;
   if (takes === undefined && !/^(?:seq|omap|pairs|map|set)$/.test(name))
-    return [`the unknown tag ${quoted(name === '' ? tag : `!!${name}`)}`, QUOTE];
+    return ['an unknown tag, or unquoted text that starts with "!"', QUOTE];
   const fits = isScalar(node)
     ? takes?.(node.source ?? '')
     : (isSeq(node) ? /^(?:seq|omap|pairs)$/ : /^(?:map|set)$/).test(name);
-  return fits ? null : [`a value that does not fit !!${name}`, 'correct it, or remove the tag'];
+  return fits ? null : ['a value that does not fit its tag', 'correct it, or remove the tag'];
 }
 
 function findPlainFault(
@@ -129,7 +125,7 @@ function findPlainFault(
   if (node.tag === '!' && isInFlow && text === '') return ['an unquoted "!"', QUOTE];
   if (node.tag !== undefined) return null;
   if (isKey && text === '') return ['a colon without a key', QUOTE];
-  if (!isKey && (text === '=' || text === '<<')) return [`an unquoted "${text}"`, QUOTE];
+  if (!isKey && (text === '=' || text === '<<')) return ['a lone "=" or "<<"', QUOTE];
   if (/^\d{4}-\d\d-\d\d$|:/.test(text) && TIMESTAMP.test(text) && !isRealTime(text))
     return ['a date or time that does not exist', QUOTE];
   return /^[-+]?0[xb]_+$/.test(text) ? ['a number without digits', QUOTE] : null;

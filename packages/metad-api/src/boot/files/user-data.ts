@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { gunzipSync } from 'node:zlib';
+import { findJsonFaultLine } from './json-faults.ts';
 import { isYamlMap } from './value.ts';
 import { readYaml } from './yaml-file.ts';
 
@@ -62,13 +63,8 @@ export function findUserDataFault(bytes: Buffer): string | null {
 
 function findIgnitionFault(content: Buffer): string | null {
   if (content.length > MAX_CHECKED_JSON_BYTES) return null;
-  try {
-    JSON.parse(content.toString());
-    return null;
-  } catch {
-    // The parser's message would quote the file, which may have secrets.
-    return 'is not valid JSON, so Ignition stops the boot';
-  }
+  const line = findJsonFaultLine(content.toString());
+  return line === null ? null : `is not valid JSON in line ${line}, so Ignition stops the boot`;
 }
 
 function findConfigFault(content: Buffer): string | null {
@@ -79,6 +75,6 @@ function findConfigFault(content: Buffer): string | null {
   const [repeated] = file.repeated;
   return (
     file.findCloudInitFault() ??
-    (repeated === undefined ? null : `has ${repeated} twice; only the last one counts`)
+    (repeated === undefined ? null : `has a key twice (${repeated}); only the last one counts`)
   );
 }

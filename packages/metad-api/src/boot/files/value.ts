@@ -70,18 +70,3 @@ export function jsonOf(value: Value): string {
     (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
 }
-
-const MAX_QUOTED_CHARACTERS = 60;
-
-/** Quotes a user's text for a message: escaped, and cut if it is long. */
-export function quoted(text: string): string {
-  const isLong = text.length > MAX_QUOTED_CHARACTERS;
-  return jsonOf(isLong ? `${text.slice(0, MAX_QUOTED_CHARACTERS).toWellFormed()}...` : text);
-}
-
-/** Names a field or a list item in a message, such as `ethernets.lan.routes[0]`. */
-export function keyOf(parent: string, name: string | number): string {
-  if (typeof name === 'number') return `${parent}[${name}]`;
-  const shown = /^[\w.-]{1,60}$/.test(name) ? name : quoted(name);
-  return parent === '' ? shown : `${parent}.${shown}`;
-}

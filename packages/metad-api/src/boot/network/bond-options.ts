@@ -1,6 +1,6 @@
 import { Literal, textOf } from '../files/value.ts';
-import type { BondOptions } from './link.ts';
-import type { Field, Section } from './section.ts';
+import type { BondOptions, Member } from './link.ts';
+import { type Field, readAll, type Section } from './section.ts';
 
 /** The bonding modes. The index of each is its number in the Linux driver. */
 const MODES = [
@@ -40,6 +40,13 @@ const OPTIONS = new Map(
   }),
 );
 const DRIVER_NAMES = new Set(OPTIONS.values());
+
+export function readMembers(list: Field): Member[] {
+  return readAll(list.items(), (member) => {
+    const id = member.text();
+    return id === undefined ? undefined : { key: member.key, id };
+  });
+}
 
 /** Reads `params` of version 1, or `parameters` of version 2. */
 export function readBondOptions(section: Section, version: 1 | 2): BondOptions {

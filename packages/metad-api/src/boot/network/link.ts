@@ -1,7 +1,8 @@
+import type { Key } from '../files/places.ts';
 import type { Address, Prefix } from './addresses.ts';
 
 // The model of a guest's network, into which both versions of `network-config` are read. A link is a NIC, a bond or a
-// VLAN. Each `key` is the source location of an item, such as `ethernets.lan.routes[0]`, for warnings.
+// VLAN. Each `key` is the place of an item in the file, for warnings.
 
 export interface Network {
   readonly links: readonly Link[];
@@ -14,18 +15,23 @@ export type Link = LinkBase &
     | { readonly type: 'physical' }
     | {
         readonly type: 'bond';
-        /** The ids of the NICs in the bond. */
-        readonly members: readonly string[];
+        readonly members: readonly Member[];
         /** By the names of the Linux bonding driver, with underscores. */
         readonly options: BondOptions;
       }
     | { readonly type: 'vlan'; readonly parent: string; readonly vlanId: number }
   );
 
+/** A NIC in a bond. */
+export interface Member {
+  readonly key: Key;
+  readonly id: string;
+}
+
 export type BondOptions = ReadonlyMap<string, string | number | boolean>;
 
 export interface LinkBase extends Addressing {
-  readonly key: string;
+  readonly key: Key;
   /** Other links refer to this. */
   readonly id: string;
   /** Undefined: the NIC keeps the name that it has. */
@@ -37,7 +43,7 @@ export interface LinkBase extends Addressing {
 }
 
 export interface Addressing {
-  readonly addresses: readonly (Prefix & { readonly key: string })[];
+  readonly addresses: readonly (Prefix & { readonly key: Key })[];
   readonly dynamic: readonly Dynamic[];
   readonly routes: readonly Route[];
   readonly dns: Dns;
@@ -50,7 +56,7 @@ export interface Dynamic {
 }
 
 export interface Route {
-  readonly key: string;
+  readonly key: Key;
   readonly to: Prefix;
   /** Undefined: the destination is on the link. */
   readonly via: Address | undefined;
@@ -60,12 +66,12 @@ export interface Route {
 }
 
 export interface Dns {
-  readonly key: string;
+  readonly key: Key;
   readonly servers: readonly Address[];
   readonly search: readonly string[];
 }
 
-export const NO_DNS: Dns = { key: '', servers: [], search: [] };
+export const NO_DNS: Dns = { key: [], servers: [], search: [] };
 
 export function hasDns({ servers, search }: Dns): boolean {
   return servers.length + search.length > 0;
@@ -74,7 +80,7 @@ export function hasDns({ servers, search }: Dns): boolean {
 export function joinDns(parts: readonly Dns[]): Dns {
   const servers = new Map(parts.flatMap((dns) => dns.servers).map((server) => [String(server), server]));
   return {
-    key: parts.find(hasDns)?.key ?? '',
+    key: parts.find(hasDns)?.key ?? [],
     servers: [...servers.values()],
     search: [...new Set(parts.flatMap((dns) => dns.search))],
   };

@@ -1,4 +1,3 @@
-import { quoted } from '../files/value.ts';
 import type { Link } from './link.ts';
 import type { Findings } from './section.ts';
 
@@ -23,7 +22,7 @@ export function novaLinks(links: readonly Link[], findings: Findings): NovaLink[
   for (const type of ['physical', 'bond', 'vlan']) {
     for (const link of links.filter((one) => one.type === type)) {
       let next: NovaLink | undefined;
-      if (translated.has(link.id)) findings.fault(link.key, `another link is called ${quoted(link.id)}, too`);
+      if (translated.has(link.id)) findings.fault(link.key, 'another link has the same name');
       else if (link.type === 'physical') next = nic(link, findings);
       else if (link.type === 'vlan')
         next = vlan(
@@ -59,8 +58,8 @@ function bond(
   const { id, key, name, mtu } = link;
   const members = link.members.flatMap(
     (member) =>
-      nicOf(member) ??
-      findings.gap(key, `OpenStack leaves out its member ${quoted(member)}, which is no NIC there`) ??
+      nicOf(member.id) ??
+      findings.gap(member.key, 'OpenStack leaves out this member, which is no NIC there') ??
       [],
   );
   if (members.length === 0) return findings.drop(key, 'OpenStack leaves out a bond without members');
@@ -95,18 +94,15 @@ function vlan(
 ): NovaLink | undefined {
   const { id, key, mtu, vlanId } = link;
   if (parent === undefined)
-    return findings.drop(
-      key,
-      `OpenStack leaves it out, because ${quoted(link.parent)} is no NIC or bond there`,
-    );
+    return findings.drop(key, 'OpenStack leaves it out, because its link is no NIC or bond there');
   const name = `${parent.name ?? 'NIC'}.${vlanId}`;
   if (name.length > MAX_NAME_CHARACTERS)
     findings.gap(
       key,
-      `under OpenStack, cloud-init calls it ${quoted(name)}, which is too long for Linux; shorten the name of its link`,
+      'under OpenStack, cloud-init calls it LINK.ID, which is too long for Linux; shorten the name of its link',
     );
   else if (parent.name === undefined || name !== link.name)
-    findings.gap(key, `under OpenStack, cloud-init names it after its link: ${quoted(name)}`);
+    findings.gap(key, 'under OpenStack, cloud-init names it after its link and its id, as in eth0.7');
   // cloud-init fails without the field `vlan_mac_address`, but takes null.
   const mac = link.mac ?? parent.mac ?? null;
   return {

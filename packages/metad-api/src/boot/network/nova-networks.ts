@@ -1,3 +1,4 @@
+import type { Key } from '../files/places.ts';
 import { type Address, contains, defaultDestination, netmaskOf, type Prefix } from './addresses.ts';
 import { type Dns, hasDns, type Link, type Route } from './link.ts';
 import type { Findings } from './section.ts';
@@ -48,10 +49,10 @@ export function novaNetworks(link: Link, findings: Findings): object[] {
   });
 }
 
-function checkedNetmask(prefix: Prefix, key: string, findings: Findings): string {
+function checkedNetmask(prefix: Prefix, key: Key, findings: Findings): string {
   const netmask = netmaskOf(prefix);
   if (netmask === '255.255.255.255')
-    findings.gap(key, `guests get the netmask ${netmask}, although Nova's schema does not allow it`);
+    findings.gap(key, "guests get the netmask of a single address, although Nova's schema does not allow it");
   return netmask;
 }
 
@@ -130,5 +131,6 @@ function checkAdvertisements(
       key,
       'under OpenStack, its static IPv6 address turns router advertisements off; add "accept-ra: false" if you want that',
     );
-  else if (acceptsRa !== undefined && acceptsUnderOpenStack !== acceptsRa) findings.gap(`${key}.accept-ra`);
+  else if (acceptsRa !== undefined && acceptsUnderOpenStack !== acceptsRa)
+    findings.gap([...key, 'accept-ra']);
 }

@@ -1,14 +1,5 @@
-import {
-  EMPTY_MAP,
-  isList,
-  isYamlMap,
-  keyOf,
-  Literal,
-  quoted,
-  textOf,
-  type Value,
-  type YamlMap,
-} from '../files/value.ts';
+import type { Key, Locate } from '../files/places.ts';
+import { EMPTY_MAP, isList, isYamlMap, Literal, textOf, type Value, type YamlMap } from '../files/value.ts';
 import { type Address, parseAddress } from './addresses.ts';
 
 // Helpers for reading a parsed `network-config`. A `Field` is one value and a `Section` is one map. They never throw:
@@ -22,7 +13,7 @@ const MAX_TEXT_CHARACTERS = 255;
  */
 const MAX_ITEMS = 1000;
 
-/** The warnings about one file and its translation into OpenStack's `network_data.json`. Each starts with a key. */
+/** The warnings about one file and its translation into OpenStack's `network_data.json`. Each starts with its place. */
 export class Findings {
   /** Mistakes in the file itself, which NoCloud serves unchanged. */
   readonly faults: string[] = [];
@@ -30,10 +21,15 @@ export class Findings {
   readonly gaps: string[] = [];
   /** Whether an address or a whole link is missing in the translation. */
   isIncomplete = false;
+  readonly #locate: Locate;
   #items = 0;
 
+  constructor(locate: Locate) {
+    this.#locate = locate;
+  }
+
   /** Counts the items of a list. Returns false, with a warning, if the file has too many. */
-  admits(key: string, items: number): boolean {
+  admits(key: Key, items: number): boolean {
     const isWithinLimit = this.#items + items <= MAX_ITEMS;
     if (isWithinLimit) this.#items += items;
     else
@@ -44,16 +40,16 @@ export class Findings {
     return isWithinLimit;
   }
 
-  fault(key: string, text: string): undefined {
-    this.faults.push(`${key}: ${text}`);
+  fault(key: Key, text: string): undefined {
+    this.faults.push(`${this.#locate(key)}: ${text}`);
   }
 
-  gap(key: string, text = "OpenStack's format can't express it, so only NoCloud gets it"): undefined {
-    this.gaps.push(`${key}: ${text}`);
+  gap(key: Key, text = "OpenStack's format can't express it, so only NoCloud gets it"): undefined {
+    this.gaps.push(`${this.#locate(key)}: ${text}`);
   }
 
   /** Like `gap`, for a whole link or address that is left out. It also marks the translation as incomplete. */
-  drop(key: string, text?: string): undefined {
+  drop(key: Key, text?: string): undefined {
     this.isIncomplete = true;
     this.gap(key, text);
   }
@@ -61,11 +57,11 @@ export class Findings {
 
 /** A value of the file, or a missing one. Its readers return undefined for a missing value, and warn of a wrong one. */
 export class Field {
-  readonly key: string;
+  readonly key: Key;
   readonly value: Value | undefined;
   readonly findings: Findings;
 
-  constructor(key: string, value: Value | undefined, findings: Findings) {
+  constructor(key: Key, value: Value | undefined, findings: Findings) {
     this.key = key;
     this.value = value instanceof Literal && value.json === 'null' ? undefined : value;
     this.findings = findings;
@@ -81,8 +77,7 @@ export class Field {
     if (this.value === undefined) return undefined;
     const text = textOf(this.value);
     const parsed = text === undefined || text.length > MAX_TEXT_CHARACTERS ? undefined : parse(text);
-    const given = text === undefined ? '' : `, not ${quoted(text)}`;
-    return parsed ?? this.findings.fault(this.key, `expected ${expected}${given}`);
+    return parsed ?? this.findings.fault(this.key, `expected ${expected}`);
   }
 
   text(): string | undefined {
@@ -126,7 +121,7 @@ export class Field {
     const { key, value = [], findings } = this;
     if (isList(value))
       return findings.admits(key, value.length)
-        ? value.map((item, i) => new Field(keyOf(key, i), item, findings))
+        ? value.map((item, i) => new Field([...key, i], item, findings))
         : [];
     findings.fault(key, 'expected a list');
     findings.isIncomplete = true;
@@ -152,12 +147,12 @@ export class Field {
 
 /** A map of the file. It remembers the keys that were read, so that no other key is lost without a warning. */
 export class Section {
-  readonly key: string;
+  readonly key: Key;
   readonly findings: Findings;
   readonly #map: YamlMap;
   readonly #unread: Set<string>;
 
-  constructor(key: string, map: YamlMap, findings: Findings) {
+  constructor(key: Key, map: YamlMap, findings: Findings) {
     this.key = key;
     this.findings = findings;
     this.#map = map;
@@ -170,7 +165,7 @@ export class Section {
 
   get(name: string): Field {
     this.#unread.delete(name);
-    return new Field(keyOf(this.key, name), this.#map.get(name), this.findings);
+    return new Field([...this.key, name], this.#map.get(name), this.findings);
   }
 
   unread(): string[] {

@@ -35,25 +35,26 @@ export const translateNetwork = cachedByContent(translate, (translated) => JSON.
 const USES_DHCP = 'under OpenStack, the guest gets no network_data.json and uses DHCP';
 
 function translate(bytes: Buffer): Translation {
-  const findings = new Findings();
-  const { faults, gaps } = findings;
   const file = readYaml(bytes, MAX_YAML_TOKENS);
+  if (file.type === 'tooLarge')
+    return { networkData: undefined, faults: [], gaps: [`the file ${file.reason}; ${USES_DHCP}`] };
+  if (file.type !== 'read') return { networkData: undefined, faults: [`the file ${file.reason}`], gaps: [] };
+  const findings = new Findings(file.locate);
+  const { faults, gaps } = findings;
   let networkData: string | undefined;
-  if (file.type === 'tooLarge') gaps.push(`the file ${file.reason}; ${USES_DHCP}`);
-  else if (file.type !== 'read') faults.push(`the file ${file.reason}`);
-  else if (!isYamlMap(file.value))
+  if (!isYamlMap(file.value))
     faults.push(`the file ${file.oddSpace ?? 'must be YAML with lines such as "version: 2"'}`);
   else if (file.value.size > 0) {
     const fault = file.findCloudInitFault() ?? file.oddSpace;
     if (fault !== null) faults.push(`the file ${fault}`);
-    for (const key of file.repeated) findings.fault(key, 'occurs twice; only the last one counts');
+    for (const place of file.repeated) faults.push(`${place}: occurs twice; only the last one counts`);
     networkData = translateRoot(file.value, findings);
   }
   return { networkData, faults, gaps };
 }
 
 function translateRoot(top: YamlMap, findings: Findings): string | undefined {
-  const outer = new Section('', top, findings);
+  const outer = new Section([], top, findings);
   const root = outer.has('network') ? outer.get('network').section() : outer;
   if (root !== outer)
     for (const [, { key }] of outer.rest()) findings.fault(key, 'is ignored outside of "network"');

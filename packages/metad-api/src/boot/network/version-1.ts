@@ -1,6 +1,6 @@
-import { quoted, textOf } from '../files/value.ts';
+import { textOf } from '../files/value.ts';
 import { type Address, contains, defaultDestination, type Prefix, parsePrefix } from './addresses.ts';
-import { readBondOptions } from './bond-options.ts';
+import { readBondOptions, readMembers } from './bond-options.ts';
 import {
   type Addressing,
   type Dns,
@@ -66,7 +66,7 @@ export function readVersion1(root: Section): Network {
     if (link === undefined) continue;
     const isKnown = links.some(({ id }) => id === link);
     if (isKnown) findings.fault(dns.key, `${IGNORED}; move it to the dns_nameservers of a subnet`);
-    else findings.gap(dns.key, `OpenStack leaves it out, because it has no link ${quoted(link)}`);
+    else findings.gap(dns.key, 'OpenStack leaves it out, because it has no link of that name');
   }
   const dnsOf = (id: string | undefined) => servers.filter(({ link }) => link === id).map(({ dns }) => dns);
   const routesOf = Map.groupBy(routes, linkOf);
@@ -86,15 +86,12 @@ function readLink(type: string, entry: Section): Link | undefined {
   if (id === undefined) return findings.drop(key, 'OpenStack leaves it out');
   if (type === 'physical') return { type, ...readCommon(id, entry) };
   if (type === 'bond') {
-    const members = readAll(entry.get('bond_interfaces').required().items(), (member) => member.text());
+    const members = readMembers(entry.get('bond_interfaces').required());
     const options = readBondOptions(entry.get('params').required().section(), 1);
     return { type, members, options, ...readCommon(id, entry) };
   }
   if (type !== 'vlan')
-    return findings.drop(
-      key,
-      `OpenStack's format has no type ${quoted(type)}, so only NoCloud gets ${quoted(id)}`,
-    );
+    return findings.drop(key, "OpenStack's format has no links of this type, so only NoCloud gets it");
   const parent = entry.get('vlan_link').required().text();
   const vlanId = entry.get('vlan_id').required().number(0, 4094);
   if (parent === undefined || vlanId === undefined) return findings.drop(key, 'OpenStack leaves it out');

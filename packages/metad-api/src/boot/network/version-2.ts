@@ -1,6 +1,7 @@
+import type { Key } from '../files/places.ts';
 import { isYamlMap, jsonOf, textOf } from '../files/value.ts';
 import { bitsOf, defaultDestination, parseAddress, parsePrefix } from './addresses.ts';
-import { readBondOptions } from './bond-options.ts';
+import { readBondOptions, readMembers } from './bond-options.ts';
 import {
   type Addressing,
   type Dynamic,
@@ -85,7 +86,7 @@ function readEthernet(id: string, device: Section): Link | undefined {
 function readBond(id: string, device: Section): Link {
   return {
     type: 'bond',
-    members: readAll(device.get('interfaces').items(), (member) => member.text()),
+    members: readMembers(device.get('interfaces')),
     options: readBondOptions(device.get('parameters').section(), 2),
     ...readCommon(device, { id, name: id, mac: device.get('macaddress').mac() }),
   };
@@ -140,7 +141,7 @@ function finishDevice(device: Section): void {
   device.finish(DEFAULTS);
 }
 
-function warnOfUnknown(key: string, findings: Findings): void {
+function warnOfUnknown(key: Key, findings: Findings): void {
   findings.fault(key, 'netplan 1.1 refuses a file with this key; check its spelling');
   // The unknown key may have been meant to give an address.
   findings.isIncomplete = true;
@@ -155,7 +156,7 @@ function readAddress(field: Field): Addressing['addresses'][number] | undefined 
   const prefix = written.parse('an address such as 10.0.0.5/24', parsePrefix);
   if (prefix === undefined) findings.isIncomplete = true;
   else if (!/\/\d+$/.test(textOf(written.value) ?? ''))
-    findings.fault(key, `netplan takes no netmask; write /${prefix.length}`);
+    findings.fault(key, 'netplan takes no netmask; write a prefix length such as /24');
   return prefix && { ...prefix, key };
 }
 

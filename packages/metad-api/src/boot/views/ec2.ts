@@ -1,10 +1,10 @@
 import { publicKeysIn } from '../files/meta-data.ts';
+import type { Key, Locate } from '../files/places.ts';
 import {
   EMPTY_MAP,
   isList,
   isYamlMap,
   jsonOf,
-  keyOf,
   textOf,
   type Value,
   valueAt,
@@ -122,19 +122,19 @@ function isListable(key: string): boolean {
 }
 
 /** Names the keys that this view leaves out, or that break its consumers. */
-export function* ec2Warnings(metaData: YamlMap): Iterable<string> {
-  yield* unlistedIn(new Map([...metaData].filter(([name]) => name !== 'public-keys')), '');
+export function* ec2Warnings(metaData: YamlMap, locate: Locate): Iterable<string> {
+  yield* unlistedIn(new Map([...metaData].filter(([name]) => name !== 'public-keys')), [], locate);
   if (isYamlMap(metaData.get('network')) && !isYamlMap(valueAt(metaData, 'network', 'interfaces', 'macs')))
-    yield "network: cloud-init's EC2 source fails unless this key has interfaces.macs; rename it";
+    yield `${locate(['network'])}: cloud-init's EC2 source fails unless this key has interfaces.macs; rename it`;
   if (metaData.has('placement') && !isYamlMap(metaData.get('placement')))
-    yield 'placement: EC2 leaves it out, because it must be a map such as {availability-zone: a}';
+    yield `${locate(['placement'])}: EC2 leaves it out, because it must be a map such as {availability-zone: a}`;
 }
 
-function* unlistedIn(value: Value, parent: string): Iterable<string> {
+function* unlistedIn(value: Value, parent: Key, locate: Locate): Iterable<string> {
   if (!isYamlMap(value) && !isList(value)) return;
   for (const [name, child] of value.entries()) {
-    const key = keyOf(parent, name);
-    if (isListable(String(name))) yield* unlistedIn(child, key);
-    else yield `${key}: EC2 leaves it out, because agents can't request this name`;
+    const key = [...parent, name];
+    if (isListable(String(name))) yield* unlistedIn(child, key, locate);
+    else yield `${locate(key)}: EC2 leaves it out, because agents can't request this name`;
   }
 }

@@ -1,4 +1,5 @@
 import { publicKeysIn } from '../files/meta-data.ts';
+import type { Locate } from '../files/places.ts';
 import { unpackedText } from '../files/user-data.ts';
 import {
   isList,
@@ -117,10 +118,11 @@ function metaDataOf(seed: Seed): YamlMap {
 }
 
 /** Names the keys that this view leaves out. */
-export function openStackWarnings(metaData: YamlMap): string[] {
+export function openStackWarnings(metaData: YamlMap, locate: Locate): string[] {
   return [...metaData]
     .filter((field) => !fits(field))
     .map(
-      ([name]) => `${name}: OpenStack leaves it out, because this key has another meaning there; rename it`,
+      ([name]) =>
+        `${locate([name])}: OpenStack leaves it out, because this key has another meaning there; rename it`,
     );
 }

@@ -252,11 +252,7 @@ function instanceIdIn(metaData: Buffer, given: string | undefined): Checked<stri
   if (!LABEL.safeParse(instanceId).success)
     return refuse(badRequest('meta-data: expected an instance-id of 1 to 255 printable characters'));
   if ((given ?? instanceId) === instanceId) return ok(instanceId);
-  return refuse(
-    badRequest(
-      `meta-data has the instance-id ${JSON.stringify(instanceId)}, but "instanceId" is another; give one of them`,
-    ),
-  );
+  return refuse(badRequest('meta-data has another instance-id than "instanceId"; give one of them'));
 }
 
 /** Returns the command that binds an address to a host, or that releases it if `bind` is null. */
