@@ -46,7 +46,9 @@ func Of(value tftypes.Value) any {
 	case value.As(&members) == nil:
 		object := make(Object, len(members))
 		for name, member := range members {
-			object[name] = Of(member)
+			if object[name] = Of(member); isDynamic(value.Type(), name) {
+				object[name] = withoutPlaceholders(object[name])
+			}
 		}
 		return object
 	}
@@ -93,15 +95,25 @@ func As(wanted tftypes.Type, value any) tftypes.Value {
 }
 
 // With replaces some attributes of an object. The others keep their exact types, which a plain value does not have.
+// A dynamic attribute keeps the kinds of its collections, so that its sensitive parts stay hidden.
 func With(object tftypes.Value, changed Object) tftypes.Value {
 	var members map[string]tftypes.Value
 	must(object.As(&members))
 	members = maps.Clone(members)
 	objectType := object.Type().(tftypes.Object)
 	for name, value := range changed {
-		members[name] = As(objectType.AttributeTypes[name], value)
+		if old := members[name]; isDynamic(objectType, name) && old.IsKnown() && !old.IsNull() && value != nil && IsKnown(value) {
+			members[name] = fit(old, value)
+		} else {
+			members[name] = As(objectType.AttributeTypes[name], value)
+		}
 	}
 	return tftypes.NewValue(objectType, members)
+}
+
+func isDynamic(parent tftypes.Type, attribute string) bool {
+	object, ok := parent.(tftypes.Object)
+	return ok && object.AttributeTypes[attribute].Is(tftypes.DynamicPseudoType)
 }
 
 // IsKnown tells whether no part of the value is Unknown.
@@ -166,9 +178,13 @@ func typeOf(value any) tftypes.Type {
 	return tftypes.String
 }
 
+// itemType returns nil beyond the end of a tuple.
 func itemType(list tftypes.Type, index int) tftypes.Type {
 	switch list := list.(type) {
 	case tftypes.Tuple:
+		if index >= len(list.ElementTypes) {
+			return nil
+		}
 		return list.ElementTypes[index]
 	case tftypes.Set:
 		return list.ElementType

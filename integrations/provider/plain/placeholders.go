@@ -1,0 +1,142 @@
+package plain
+
+import (
+	"encoding/json"
+	"maps"
+	"strings"
+)
+
+// The cluster may hold what the types of a state can't: a list with a gap, or a map whose members differ in shape. `fit` gives such
+// parts a placeholder. `Of` turns it back, so the rest of the provider never sees one, and none is ever written.
+const (
+	placeholder = "(metad: "
+	absentText  = placeholder + "absent)"
+	// It precedes the JSON of a branch where the type needs a string.
+	jsonPrefix = placeholder + "JSON) "
+	// These two are names, and have a slash, which no stored name has.
+	//
+	// The only member of a list's last item. It has the members that are no items.
+	restName = placeholder + "rest)/"
+	// It precedes the JSON of a path below a map, and of the value there. Without a value, the path is absent.
+	patchPrefix = placeholder + "patch) "
+)
+
+// absent stands for a member or an item that the type requires, but the value lacks.
+type absent struct{}
+
+// escaped also wraps each stored text that looks like a placeholder.
+func escaped(value any) any {
+	switch value := value.(type) {
+	case absent:
+		return absentText
+	case string:
+		if strings.HasPrefix(value, placeholder) {
+			return jsonPlaceholder(value)
+		}
+	case []any:
+		return mapped(value, escaped)
+	case Object:
+		object := make(Object, len(value))
+		for name, member := range value {
+			object[name] = escaped(member)
+		}
+		return object
+	}
+	return value
+}
+
+func jsonPlaceholder(value any) string {
+	text, err := json.Marshal(value)
+	must(err)
+	return jsonPrefix + string(text)
+}
+
+func patchName(path string, value any) string {
+	patch := []any{path, value}
+	if value == (absent{}) {
+		patch = patch[:1]
+	}
+	return patchPrefix + strings.TrimPrefix(jsonPlaceholder(patch), jsonPrefix)
+}
+
+// withoutPlaceholders is the reverse of fit.
+func withoutPlaceholders(value any) any {
+	if value = restored(value); value == (absent{}) {
+		return Object{}
+	}
+	return value
+}
+
+func restored(value any) any {
+	switch value := value.(type) {
+	case string:
+		if value == absentText {
+			return absent{}
+		}
+		if text, ok := strings.CutPrefix(value, jsonPrefix); ok {
+			if parsed, err := Parse([]byte(text)); err == nil {
+				return parsed
+			}
+		}
+	case []any:
+		return restoredList(value)
+	case Object:
+		return restoredObject(value)
+	}
+	return value
+}
+
+func restoredObject(members Object) any {
+	object := restoredMembers(members)
+	for name := range members {
+		text, isPatch := strings.CutPrefix(name, patchPrefix)
+		if !isPatch || !strings.HasPrefix(text, `["/`) {
+			continue
+		}
+		if parsed, err := Parse([]byte(text)); err == nil {
+			patch := append(parsed.([]any), absent{})
+			delete(object, name)
+			patched(object, strings.Split(patch[0].(string), "/")[1:], patch[1])
+		}
+	}
+	return object
+}
+
+// patched changes an object in place.
+func patched(tree any, names []string, value any) any {
+	if len(names) == 0 {
+		return value
+	}
+	object, isObject := tree.(Object)
+	if !isObject {
+		list, _ := tree.([]any)
+		object = byIndex(list)
+	}
+	if object[names[0]] = patched(object[names[0]], names[1:], value); object[names[0]] == (absent{}) {
+		delete(object, names[0])
+	}
+	return object
+}
+
+func restoredList(list []any) any {
+	if len(list) == 0 {
+		return list
+	}
+	last, _ := list[len(list)-1].(Object)
+	if rest, hasRest := last[restName].(Object); hasRest {
+		items := restoredMembers(byIndex(list[:len(list)-1]))
+		maps.Copy(items, restoredMembers(rest))
+		return items
+	}
+	return listIfIndexed(restoredMembers(byIndex(list)))
+}
+
+func restoredMembers(members Object) Object {
+	object := make(Object, len(members))
+	for name, member := range members {
+		if member = restored(member); member != (absent{}) {
+			object[name] = member
+		}
+	}
+	return object
+}
