@@ -2,6 +2,7 @@ package plain
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"regexp"
@@ -17,6 +18,11 @@ func Stored(value any) (any, error) {
 	switch value := value.(type) {
 	case nil:
 		return "", nil
+	case json.Number:
+		// OpenTofu could not save the state after the write.
+		if strings.HasSuffix(string(value), "Inf") {
+			return nil, errors.New("a number is infinite; look for a division by zero")
+		}
 	case []any:
 		return Stored(byIndex(value))
 	case Object:
