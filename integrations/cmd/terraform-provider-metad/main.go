@@ -3,6 +3,7 @@ package main
 
 import (
 	"log"
+	"os"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6/tf6server"
@@ -14,6 +15,10 @@ import (
 var version = "dev"
 
 func main() {
+	// At lower levels, the plugin framework logs the path of each part of a value. The path into a set has the item, which may be a secret.
+	if err := os.Setenv("TF_LOG_SDK_FRAMEWORK", "warn"); err != nil {
+		log.Fatal(err)
+	}
 	if err := tf6server.Serve(provider.Address, func() tfprotov6.ProviderServer { return provider.NewServer(version) }); err != nil {
 		log.Fatal(err)
 	}
