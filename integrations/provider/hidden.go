@@ -22,7 +22,7 @@ const hiddenName = "hidden_sha256"
 
 var hiddenAttribute = schema.MapAttribute{
 	Computed: true, ElementType: types.StringType,
-	Description: "The checksum of each hidden value in the data, by path. A change of the data deletes them",
+	Description: "The SHA-256 checksum, by path, of each value that a branch hides in the data. A change of the data deletes these values",
 }
 
 // plannedHidden keeps the hidden values unless the attribute with the data changes its meaning.

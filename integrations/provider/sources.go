@@ -38,8 +38,8 @@ func (*dataSource) Metadata(_ context.Context, req datasource.MetadataRequest, r
 func (*dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema.Description = "Reads a value, or a branch with everything below it"
 	resp.Schema.Attributes = map[string]schema.Attribute{
-		"path":  schema.StringAttribute{Required: true, Description: "A path such as /roles/web/port"},
-		"value": schema.DynamicAttribute{Computed: true, Description: "A string, or lists and objects of strings"},
+		"path":  schema.StringAttribute{Required: true, Description: "The path to read, such as /roles/web/port"},
+		"value": schema.DynamicAttribute{Computed: true, Description: "The data at the path: a string, or lists and objects of strings. It is not marked as sensitive"},
 	}
 }
 
@@ -73,17 +73,17 @@ func (*hostSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *d
 	list := func(description string) schema.Attribute {
 		return schema.ListAttribute{Computed: true, ElementType: types.StringType, Description: description}
 	}
-	resp.Schema.Description = "Reads a host with its report"
+	resp.Schema.Description = "Reads a host, and what its guest has reported. The attributes of a report are null until it arrives"
 	resp.Schema.Attributes = map[string]schema.Attribute{
 		"name":               schema.StringAttribute{Required: true, Description: "Name of the host"},
 		"wait_for":           schema.StringAttribute{Optional: true, Description: `Wait until the host has reported its "boot" or its "password"`},
 		"timeout":            schema.StringAttribute{Optional: true, Description: `Time limit of the wait. Default: "10m"`},
-		"id":                 text("The id of this life of the host"),
-		"instance_id":        text("cloud-init's instance-id"),
+		"id":                 text("The id of the host. A host that is removed and added again gets another"),
+		"instance_id":        text("The instance-id for cloud-init"),
 		"tenant":             text("The tenant, or the OpenStack project"),
-		"addresses":          list("Each is ADDRESS or ADDRESS@NETWORK"),
+		"addresses":          list("The addresses of the host, each as ADDRESS or ADDRESS@NETWORK"),
 		"networks":           list("All networks of the host"),
-		"booted_at":          text("The time of the boot report"),
+		"booted_at":          text("The time at which the guest has reported its boot"),
 		"hostname":           text("The hostname that the guest has reported"),
 		"fqdn":               text("The FQDN that the guest has reported"),
 		"ssh_host_keys":      list("The SSH host keys that the guest has reported"),

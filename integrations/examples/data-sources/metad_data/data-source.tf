@@ -1,0 +1,7 @@
+data "metad_data" "port" {
+  path = "/roles/web/port"
+}
+
+output "port" {
+  value = tonumber(data.metad_data.port.value)
+}

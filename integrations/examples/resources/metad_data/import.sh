@@ -1,0 +1,1 @@
+tofu import metad_data.web /roles/web

@@ -1,0 +1,1 @@
+tofu import metad_network.red red
