@@ -23,8 +23,8 @@ var dataKind = kind{
 	schema: schema.Schema{
 		Description: "A value, or a branch with everything below it",
 		Attributes: map[string]schema.Attribute{
-			"path":     keyAttribute("A path such as /roles/web"),
-			"value":    schema.DynamicAttribute{Required: true, Description: "A string, number, boolean, list or object"},
+			"path":     keyAttribute("The path of the data, such as /roles/web"),
+			"value":    schema.DynamicAttribute{Required: true, Description: "A string, number, boolean, list or object. It replaces everything at the path"},
 			hiddenName: hiddenAttribute,
 		},
 	},

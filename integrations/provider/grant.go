@@ -19,7 +19,7 @@ import (
 
 var (
 	mappingAttribute = schema.DynamicAttribute{
-		Optional: true, Description: "The keys of /self. Each has a path, a list of layers, or an object with more keys",
+		Optional: true, Description: "An object with the keys of /self. Each has a path, a list of paths as layers, or an object with more keys",
 	}
 	rulesAttribute = schema.MapAttribute{
 		Optional: true, ElementType: types.StringType,

@@ -40,19 +40,19 @@ var hostKind = kind{
 }
 
 var hostSchema = schema.Schema{
-	Description: "A machine that reads metadata",
+	Description: "A machine that reads metadata, with its addresses, its view of the data and its boot files",
 	Attributes: map[string]schema.Attribute{
 		"name": keyAttribute("Name of the host"),
 		"addresses": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType,
-			Description: "Each is ADDRESS or ADDRESS@NETWORK. Without this attribute, the addresses are left to a DHCP server",
+			Description: "The fixed addresses, each as ADDRESS or ADDRESS@NETWORK. Set this, or networks, or both",
 		},
-		"networks": schema.SetAttribute{Optional: true, ElementType: types.StringType, Description: "Further networks in which a DHCP server may bind an address"},
+		"networks": schema.SetAttribute{Optional: true, ElementType: types.StringType, Description: "The networks in which a DHCP server may give the host an address"},
 		"tenant":   schema.StringAttribute{Optional: true, Description: "The tenant, or the OpenStack project"},
 		"mapping":  mappingAttribute,
 		"rules":    rulesAttribute,
 		"data":     schema.DynamicAttribute{Optional: true, Description: "The content of /nodes/NAME. Without this attribute, that path is left to others"},
-		"session":  schema.StringAttribute{Optional: true, Description: `Session mode: "off", "reported" or "required"`},
+		"session":  schema.StringAttribute{Optional: true, Description: `Session mode: "off", "reported" or "required". Default: that of the network`},
 		"identity": schema.SingleNestedAttribute{
 			Optional: true, Description: "Lets the host ask for identity tokens",
 			Attributes: map[string]schema.Attribute{
@@ -60,13 +60,13 @@ var hostSchema = schema.Schema{
 				"claims":    schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: "Further claims of its tokens"},
 			},
 		},
-		"boot_files":           schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: "Boot files by name, as text"},
+		"boot_files":           schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: "Boot files as text, by name: user-data, vendor-data, meta-data, network-config or network_data.json"},
 		"boot_files_base64":    schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: "Boot files by name, in base64"},
 		"boot_files_wo":        schema.MapAttribute{Optional: true, WriteOnly: true, ElementType: types.StringType, Description: "Like boot_files, but in neither the state nor the plan"},
 		"boot_files_base64_wo": schema.MapAttribute{Optional: true, WriteOnly: true, ElementType: types.StringType, Description: "Like boot_files_base64, but in neither the state nor the plan"},
-		"boot_files_sha256":    schema.MapAttribute{Computed: true, ElementType: types.StringType, Description: "The checksum of each boot file"},
+		"boot_files_sha256":    schema.MapAttribute{Computed: true, ElementType: types.StringType, Description: "The SHA-256 checksum of each boot file, by name"},
 		"instance_id":          schema.StringAttribute{Optional: true, Computed: true, Description: "cloud-init's instance-id. Default: that in meta-data, or a random one"},
-		"id":                   schema.StringAttribute{Computed: true, Description: "The id of this life of the host"},
+		"id":                   schema.StringAttribute{Computed: true, Description: "The id of the host. A host that is removed and added again gets another"},
 		hiddenName:             hiddenAttribute,
 		"differs": schema.MapAttribute{
 			Computed: true, ElementType: types.StringType,
