@@ -4,7 +4,6 @@ package provider
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -95,18 +94,7 @@ func timeoutOf(config object, standard time.Duration) (time.Duration, error) {
 	if config["timeout"] == nil {
 		return standard, nil
 	}
-	text, days := textOf(config["timeout"]), uint64(0)
-	// metadctl takes days, and Go does not.
-	if number, rest, hasDays := strings.Cut(text, "d"); hasDays {
-		if parsed, err := strconv.ParseUint(number, 10, 16); err == nil {
-			text, days = "0"+rest, parsed
-		}
-	}
-	timeout, err := time.ParseDuration(text)
-	if timeout += time.Duration(days) * 24 * time.Hour; err != nil || timeout <= 0 {
-		return 0, fmt.Errorf(`timeout: expected a duration such as "90s", "5m" or "1d", not %q`, config["timeout"])
-	}
-	return timeout, nil
+	return connection.ParseTimeout(textOf(config["timeout"]))
 }
 
 func (metadProvider) Resources(context.Context) []func() resource.Resource {
