@@ -34,7 +34,6 @@ var hostKind = kind{
 	preview:    previewHost,
 	expectFree: expectFreeHost,
 	checkNew:   checkHostName,
-	handOver:   handOverHost,
 	plan:       planHost,
 	checkPlan:  expectNoIgnoredFile,
 }
@@ -103,11 +102,8 @@ func ownedByHost(host object) []place {
 	return places
 }
 
-func handOverHost(prior object) string {
-	if prior["data"] == nil {
-		return ""
-	}
-	return fmt.Sprintf(". To hand over only its data, run `tofu state rm` for the host, and import it as %q", textOf(prior["name"])+withoutData)
+func adviceToKeepData(prior object) string {
+	return fmt.Sprintf("To leave the data of the host to others, run `tofu state rm` for it, and import it as %q", textOf(prior["name"])+withoutData)
 }
 
 func tenantForm(value any, _ object) (any, error) {
@@ -164,8 +160,10 @@ func planHost(config, prior object, a adopted) (computed object, warnings []stri
 		computed[checksumsName] = prior[checksumsName]
 		warnings = append(warnings, fmt.Sprintf("the host %q keeps its imported boot files; to remove them, set boot_files = {}", prior["name"]))
 	}
-	if a.Data && config["data"] == nil {
-		warnings = append(warnings, fmt.Sprintf("the host %q leaves its imported data to others, so %s stays", prior["name"], dataPathOf(textOf(prior["name"]))))
+	if path := dataPathOf(textOf(prior["name"])); config["data"] == nil && a.Data {
+		warnings = append(warnings, fmt.Sprintf("the host %q leaves its imported data to others, so %s stays", prior["name"], path))
+	} else if config["data"] == nil && prior["data"] != nil {
+		warnings = append(warnings, fmt.Sprintf("removing data from the host %q deletes %s. %s", prior["name"], path, adviceToKeepData(prior)))
 	}
 	if plain.IsKnown(config["addresses"]) && plain.IsKnown(config["networks"]) {
 		warnings = append(warnings, addressWarnings(config, prior, a)...)

@@ -134,3 +134,12 @@ func TestIgnoringAllChangesKeepsTheBootFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestThePlanSaysThatRemovingDataDeletesThem(t *testing.T) {
+	host := &instance{kind: hostKind, state: hostState(hostNamed("web", "1")), config: hostNamed("web", nil)}
+	plan, node := start(t, nodeWithHost(t, "", "")), nodeWithHost(t, "", "")
+	plan.plan(host)
+	expectText(t, "the plan", plan.warnings, "deletes /nodes/web")
+	start(t, node).apply(host)
+	expectText(t, "the apply", node.written(), `{"post":"/v1/data/nodes/web","value":{}}`)
+}

@@ -45,8 +45,6 @@ type kind struct {
 	imported func(id string) object
 	// checkNew refuses a key that only an existing resource may have.
 	checkNew func(key string) error
-	// handOver continues the advice on how to pass the resource's content to another.
-	handOver func(prior object) string
 	// plan returns the computed attributes, and warnings. `prior` is nil for a new resource.
 	plan func(config, prior object, a adopted) (object, []string, error)
 	// checkPlan refuses an update whose plan can't be carried out with this configuration.

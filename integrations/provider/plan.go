@@ -27,7 +27,7 @@ func (l *lifecycle) ModifyPlan(ctx context.Context, req resource.ModifyPlanReque
 		err = l.owners.planRemoval(l.removedBy(prior, nil), self)
 	case prior == nil:
 		if self.prior != nil {
-			n.Successor = l.knownPart(config)
+			n.Successor = knownPart(config)
 			maps.DeleteFunc(n.Successor, func(name string, _ any) bool { return l.schema.Attributes[name].IsWriteOnly() })
 		}
 		err = l.planCreation(ctx, self, n.Adopted, config, resp)
@@ -58,8 +58,8 @@ func (l *lifecycle) ownerOf(ticket string, prior, config object) *owner {
 		after = "a new metad_" + l.name
 	}
 	advice := "For a new label, add a moved block. Otherwise keep the content with a removed block or `tofu state rm`, and import the new resource"
-	if l.handOver != nil && prior != nil {
-		advice += l.handOver(prior)
+	if prior["data"] != nil {
+		advice += ". " + adviceToKeepData(prior)
 	}
 	return l.owners.ownerOf(ticket, &owner{before: before, after: after, prior: prior, advice: advice})
 }
@@ -94,7 +94,7 @@ func (l *lifecycle) planCreation(ctx context.Context, self *owner, a adopted, co
 	if _, err := l.planComputed(config, nil, adopted{}, resp); err != nil {
 		return err
 	}
-	return l.tryInPlan(ctx, self, trial{config: l.knownPart(config), prior: replaced, isNew: true}, &resp.Diagnostics)
+	return l.tryInPlan(ctx, self, trial{config: knownPart(config), prior: replaced, isNew: true}, &resp.Diagnostics)
 }
 
 func (l *lifecycle) planUpdate(ctx context.Context, self *owner, a adopted, config object, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) error {
@@ -109,7 +109,7 @@ func (l *lifecycle) planUpdate(ctx context.Context, self *owner, a adopted, conf
 	if err != nil || resp.Plan.Raw.Equal(req.State.Raw) {
 		return err
 	}
-	planned := l.knownPart(config)
+	planned := knownPart(config)
 	planned[checksumsName] = computed[checksumsName]
 	return l.tryInPlan(ctx, self, trial{config: planned, prior: prior}, &resp.Diagnostics)
 }

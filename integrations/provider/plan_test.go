@@ -116,6 +116,8 @@ func TestThePlanRefusesNamesThatANodeWouldRefuse(t *testing.T) {
 		{hostKind, hostNamed(strings.Repeat("a", 254), nil), "is not a host name"},
 		{hostKind, hostNamed("_Web.1-", nil), ""},
 		{hostKind, hostNamed("web", nil, "10.0.0.1@Red"), "not the name of a network"},
+		{hostKind, hostNamed("web", nil, "10.0.0.1@Red", plain.Unknown{}), "not the name of a network"},
+		{hostKind, hostNamed("web", object{"a/b": plain.Unknown{}}), "is not a single name"},
 		{hostKind, object{"name": "web", "networks": []any{""}}, "not the name of a network"},
 		{networkKind, object{"name": "-red"}, "not the name of a network"},
 		{rangeKind, object{"range": "10.0.0.0/8@"}, "not the name of a network"},

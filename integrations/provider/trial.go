@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 
@@ -26,15 +27,23 @@ func (t trial) replaces() bool {
 	return t.isNew && t.prior != nil
 }
 
-// knownPart returns a configuration that can be tried. Unknown values in data become empty, and other unknown attributes null.
-func (l *lifecycle) knownPart(config object) object {
+// knownPart returns a configuration that can be tried. Unknown values in data become empty, so that their paths count. Other
+// attributes lose their unknown members.
+func knownPart(config object) object {
 	known := object{}
+	isUnknown := func(part any) bool { return !plain.IsKnown(part) }
 	for name, value := range config {
-		switch {
-		case plain.IsKnown(value):
-			known[name] = value
+		switch items, members := slices.Clone(itemsOf(value)), maps.Clone(membersOf(value)); {
 		case name == "value" || name == "data":
 			known[name] = withoutUnknown(value)
+		case plain.IsKnown(value):
+			known[name] = value
+		case items != nil:
+			known[name] = slices.DeleteFunc(items, isUnknown)
+		// An identity is invalid without its audiences.
+		case members != nil && name != "identity":
+			maps.DeleteFunc(members, func(_ string, member any) bool { return isUnknown(member) })
+			known[name] = members
 		}
 	}
 	return known
