@@ -49,7 +49,7 @@ func (f fitter) loosely(like tftypes.Type, value any) tftypes.Value {
 }
 
 func (f fitter) asTuple(like tftypes.Type, value any) tftypes.Value {
-	list, rest := f.split(value)
+	list, rest := split(value, f.maxItems)
 	items := []tftypes.Value{}
 	for i, item := range list {
 		items = append(items, f.loosely(itemType(like, i), item))
@@ -118,11 +118,13 @@ func (f fitter) exactly(wanted tftypes.Type, value any, path string, patch func(
 }
 
 func (f fitter) exactItems(wanted tftypes.Type, value any, path string, patch func(path string, value any)) []any {
-	list, rest := f.split(value)
+	tuple, _ := wanted.(tftypes.Tuple)
+	// An item must not be both absent and in the rest.
+	list, rest := split(value, max(f.maxItems, len(tuple.ElementTypes)))
 	for name, member := range rest {
 		patch(path+"/"+name, member)
 	}
-	for itemType(wanted, len(list)) != nil && wanted.Is(tftypes.Tuple{}) {
+	for len(list) < len(tuple.ElementTypes) {
 		list = append(slices.Clip(list), absent{})
 	}
 	items := []any{}
@@ -137,7 +139,7 @@ func (f fitter) exactItems(wanted tftypes.Type, value any, path string, patch fu
 }
 
 // split returns the part of a branch that fits into a list. The rest is nil if these items alone stand for the branch.
-func (f fitter) split(branch any) (items []any, rest Object) {
+func split(branch any, maxItems int) (items []any, rest Object) {
 	object, isObject := branch.(Object)
 	if !isObject {
 		return branch.([]any), nil
@@ -145,7 +147,7 @@ func (f fitter) split(branch any) (items []any, rest Object) {
 	rest = Object{}
 	for name, member := range object {
 		index, err := strconv.Atoi(name)
-		if err != nil || index < 0 || index >= f.maxItems || strconv.Itoa(index) != name {
+		if err != nil || index < 0 || index >= maxItems || strconv.Itoa(index) != name {
 			rest[name] = member
 			continue
 		}

@@ -150,6 +150,10 @@ func TestPlaceholdersStandOnlyForWhatDoesNotFit(t *testing.T) {
 		{numbers, `[1]`, `{"0": 1, "20240131": 2}`, `[1, {"(metad: rest)/": {"20240131": 2}}]`},
 		{numbers, `[1]`, `{"0": 1}`, `[1, {"(metad: rest)/": {}}]`},
 		{tftypes.Map{ElementType: texts}, `{"a": {}}`, `{"a": {}, "b": "x"}`, `{"a": {}, "b": null, "(metad: patch) [\"/b\",\"x\"]": null}`},
+		{
+			tftypes.Map{ElementType: tftypes.Tuple{ElementTypes: []tftypes.Type{tftypes.Number}}}, `{}`, `{"a": {"0": 1, "b": 2}}`,
+			`{"a": [1], "(metad: patch) [\"/a/b\",2]": null}`,
+		},
 		{users, `{"a": {"id": 1}}`, `{"a": {}}`, `{"a": {"id": null}, "(metad: patch) [\"/a/id\"]": null}`},
 	} {
 		state := refreshed(t, stateOf(c.like, parsed(t, c.old)), parsed(t, c.new))

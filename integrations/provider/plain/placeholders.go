@@ -3,6 +3,7 @@ package plain
 import (
 	"encoding/json"
 	"maps"
+	"slices"
 	"strings"
 )
 
@@ -88,7 +89,7 @@ func restored(value any) any {
 
 func restoredObject(members Object) any {
 	object := restoredMembers(members)
-	for name := range members {
+	for _, name := range slices.Sorted(maps.Keys(members)) {
 		text, isPatch := strings.CutPrefix(name, patchPrefix)
 		if !isPatch || !strings.HasPrefix(text, `["/`) {
 			continue
