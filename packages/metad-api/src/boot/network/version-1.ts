@@ -9,7 +9,6 @@ import {
   type Link,
   type LinkBase,
   type Network,
-  NO_DNS,
   type Route,
 } from './link.ts';
 import { type Field, readAll, type Section } from './section.ts';
@@ -178,9 +177,8 @@ function readRoute(route: Section, subnetMetric: number | undefined): Route | un
 }
 
 function readDns(servers: Field, search: Field): Dns {
-  if (servers.value === undefined && search.value === undefined) return NO_DNS;
   return {
-    key: servers.value === undefined ? search.key : servers.key,
+    key: servers.value === undefined && search.value !== undefined ? search.key : servers.key,
     servers: readAll(servers.words(), (server) => server.address()),
     search: readAll(search.words(), (domain) => domain.text()),
   };
