@@ -35,6 +35,11 @@ func (a adopted) keepsFiles(config object) bool {
 	return a.Files && !slices.ContainsFunc(bootFileAttributes, func(name string) bool { return config[name] != nil })
 }
 
+// after returns what is still adopted after an update. `planned` has the state's data if `ignore_changes` names them.
+func (a adopted) after(planned, config object) adopted {
+	return adopted{Data: a.Data && planned["data"] != nil && config["data"] == nil, Files: a.keepsFiles(planned)}
+}
+
 // ownPart returns the state without the data and leases that `config` leaves to others. Without a configuration, all of it is its own.
 func (a adopted) ownPart(prior, config object) object {
 	if prior == nil || config == nil {

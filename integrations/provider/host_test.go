@@ -143,3 +143,10 @@ func TestThePlanSaysThatRemovingDataDeletesThem(t *testing.T) {
 	start(t, node).apply(host)
 	expectText(t, "the apply", node.written(), `{"post":"/v1/data/nodes/web","value":{}}`)
 }
+
+func TestImportedDataStayOthersWhileTheyAreIgnored(t *testing.T) {
+	imported, with, without := adopted{Data: true}, hostNamed("web", "1"), hostNamed("web", nil)
+	if !imported.after(with, without).Data || imported.after(with, with).Data || imported.after(without, without).Data {
+		t.Error("expected them to stay adopted only if the state has them, and the configuration does not")
+	}
+}

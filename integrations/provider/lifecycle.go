@@ -145,7 +145,7 @@ func (l *lifecycle) Update(ctx context.Context, req resource.UpdateRequest, resp
 	}
 	left := n.Adopted
 	if err == nil {
-		left = adopted{Files: n.Adopted.keepsFiles(planned)}
+		left = n.Adopted.after(planned, objectOf(req.Config.Raw))
 	}
 	notes{Adopted: left}.save(ctx, resp.Private, &resp.Diagnostics)
 	if err != nil {
