@@ -71,9 +71,17 @@ export async function writeSample(node: Node): Promise<string | null> {
 const LAST_BACKUP = '/v1/cluster/last-backup';
 
 async function recordBackup(node: Node): Promise<void> {
-  const { cluster } = (json(await manage(node, 'GET', LAST_BACKUP)) as { Ok: { cluster: string } }).Ok;
+  const { cluster, backup_places: places } = (
+    json(await manage(node, 'GET', LAST_BACKUP)) as { Ok: { cluster: string; backup_places?: unknown } }
+  ).Ok;
   const backup = { location: 's3://backups/metad/sample', version: 1, checksum: 'a'.repeat(64), bytes: 2 };
-  await writerOf(node)('POST', LAST_BACKUP, { cluster, ...backup, encrypted: true, every_seconds: 3600 });
+  const record = { cluster, ...backup, encrypted: true, every_seconds: 3600 };
+  const write = writerOf(node);
+  await write('POST', LAST_BACKUP, record);
+  if (places === undefined) return;
+  for (const name of ['s3://backups/metad/', 'retired'])
+    await write('POST', LAST_BACKUP, { ...record, place: { name, scheduled: true, checked: true } });
+  await write('DELETE', '/v1/cluster/backup-places?name=retired');
 }
 
 /** Each kind of record, and each command on them. */

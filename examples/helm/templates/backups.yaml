@@ -53,9 +53,14 @@ spec:
                 - { name: METADCTL_ENDPOINTS, value: {{ join "," $endpoints | quote }} }
                 - { name: METADCTL_CA, value: /etc/metad/secret/ca.crt }
                 - { name: METADCTL_TOKEN_FILE, value: /etc/metad/secret/token }
-                {{- range list "ACCESS_KEY_ID" "SECRET_ACCESS_KEY" "SESSION_TOKEN" "REGION" "ENDPOINT_URL" "CA_BUNDLE" "S3_ADDRESSING_STYLE" }}
+                {{- range list "ACCESS_KEY_ID" "SECRET_ACCESS_KEY" "SESSION_TOKEN" "REGION" "ENDPOINT_URL" "CA_BUNDLE" "S3_ADDRESSING_STYLE" "S3_SSE" "S3_SSE_KMS_KEY_ID" }}
                 - name: AWS_{{ . }}
                   valueFrom:
                     secretKeyRef: { name: {{ quote $backups.secret }}, key: AWS_{{ . }}, optional: true }
+                {{- end }}
+                {{- range list "HTTPS_PROXY" "HTTP_PROXY" "NO_PROXY" }}
+                - name: {{ . }}
+                  valueFrom:
+                    secretKeyRef: { name: {{ quote $backups.secret }}, key: {{ . }}, optional: true }
                 {{- end }}
 {{- end }}

@@ -49,6 +49,9 @@ export function clusterFlows(stage: Stage): void {
     await tab.sees('version 7, not encrypted');
     await tab.go('#/guests');
     await tab.sees(/^the last backup was made \d+s ago, version 7, not encrypted/);
+    const place = { name: '<b>far</b>', scheduled: true, checked: true };
+    await client.cluster.recordBackup({ ...backup, every_seconds: 3600, place });
+    await tab.sees(/^in <b>far<\/b>: \d+s ago, version 7/);
   });
 
   test('makes an invitation, shows it once, and revokes it', async () => {

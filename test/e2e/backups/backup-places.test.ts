@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer, request as forward } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { hostname } from 'node:os';
@@ -32,6 +32,7 @@ const ended = (code: number, text: string | RegExp) => ({
 const records = () => cluster.client().cluster.lastBackup();
 const places = async () => (await records()).backup_places ?? [];
 const names = async () => (await places()).map(({ name }) => name);
+const documentOf = ({ output }: Ran) => JSON.parse(output.replace(/^metadctl: warning: .*\n/gm, ''));
 
 async function plantOld(): Promise<void> {
   const name = `metad-${(await records()).cluster}-20200101T000000Z-v1-00000000.backup.gz`;
@@ -215,4 +216,29 @@ test('only the bucket is reached through a proxy, whose password is never shown'
   );
   expect(refused).toEqual(ended(1, `through the proxy http://${host} of https_proxy: the proxy answers 407`));
   expect(refused.output).not.toContain('hush');
+});
+
+test('backup and verify print one document for scripts', async () => {
+  const stored = documentOf(await run('backup', folder, '--every', '366d', '-o', 'json'));
+  const { location, checksum, content } = stored;
+  expect(stored).toMatchObject({ skipped: false, checked: true, recorded: true, place: (await names())[0] });
+  expect((await records()).last_backup).toMatchObject({ location, checksum, bytes: stored.bytes });
+  expect(documentOf(await run('backup', folder, '--every', '366d', '-o', 'json'))).toMatchObject({
+    location,
+    skipped: true,
+    recorded: false,
+  });
+  const file = join(folder, 'file');
+  const written = documentOf(await run('backup', file, '-o', 'json'));
+  expect(written).toMatchObject({ location: file, encrypted: false, local: false, leaves: 1, content });
+  expect(documentOf(await run('verify', file, '-o', 'json'))).toMatchObject([
+    { location: file, type: 'backup', checksum: written.checksum, members: [{ id: 1, voter: true }] },
+  ]);
+  expect((await run('verify', folder, '-o', 'value')).output).toBe(`${location}\n`);
+  const data = cluster.scratch('data');
+  await run('restore', file, '--data_dir', data);
+  expect(documentOf(await run('verify', data, '-o', 'json'))).toMatchObject([
+    { type: 'data_directory', node: 1, content },
+  ]);
+  expect(readdirSync(folder)).toHaveLength(3);
 });

@@ -91,7 +91,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
   });
 
   test('a backup in a bucket is recorded without a version, opens with age and gzip, and restores', async () => {
-    await run('backup', cluster.scratch('earlier'));
+    await run('backup', cluster.scratch('earlier'), '--place', 'earlier');
     const version = await cluster.version(1);
     const { output } = await run('backup', PLACE, encrypted, '--recipient', recipientOf(BOB));
     const [[key = '', object = Buffer.alloc(0)] = []] = bucket.objects;
@@ -142,6 +142,8 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     );
     expect(await cluster.client([9]).cluster.metrics()).toContain('metad_backup_overdue 1');
     await metadctlOk('backup', folder, ...restored);
+    expect(await metadctlOk('check', 'health', ...restored)).toContain('no backup of its own in earlier');
+    await metadctlOk('backup', cluster.scratch('later'), '--place', 'earlier', ...restored);
     expect(await metadctlOk('check', 'health', ...restored)).not.toContain('backups');
     await cluster.kill9(9);
   });

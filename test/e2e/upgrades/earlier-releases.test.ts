@@ -3,9 +3,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
-import { BACKUPS_LEVEL, PEER_QUERY_LEVEL } from '@metad/kv-store/internal';
+import { BACKUP_PLACES_LEVEL, BACKUPS_LEVEL, PEER_QUERY_LEVEL } from '@metad/kv-store/internal';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { isLong, isShortPass } from '../../effort.ts';
+import { untilHighestLevel } from '../../faults/feature-level.ts';
 import { agreedState, Cluster } from '../../harness/cluster.ts';
 import { json, send, versionOf } from '../../harness/http.ts';
 import { metadctl, metadctlFailure, metadctlOk } from '../../harness/metadctl.ts';
@@ -162,12 +163,21 @@ async function followRollouts(release: Release): Promise<void> {
   ]);
 }
 
-/** Node 1 is new, and node 2 is old. Both give backups, which the cluster records only from level 5 on. */
+/** Node 1 is new, and node 2 is old. Both give backups, which the cluster records only from level 5 on, and by place from 6 on. */
 async function backUpEarly(folder: string, release: Release): Promise<void> {
   const backUp = (id: number, ...flags: string[]) =>
     metadctlOk('backup', folder, ...flags, ...cluster.endpoints(id));
+  const hasPlaces = RELEASES[release].level >= BACKUP_PLACES_LEVEL;
+  if (!hasPlaces) {
+    const retire = ['backup-place', 'retire', 'any', ...cluster.endpoints(1)];
+    expect(await metadctlFailure(...retire)).toContain('need feature level 6');
+    await expect(cluster.client([1]).cluster.retireBackupPlace('any')).rejects.toThrow(
+      'needs feature level 6',
+    );
+  }
   if (RELEASES[release].level >= BACKUPS_LEVEL) {
-    for (const id of [1, 2]) expect(await backUp(id)).toContain('recorded it in the cluster');
+    for (const id of [1, 2])
+      expect(await backUp(id)).toContain(`recorded it in the cluster${hasPlaces ? ', for the place' : '\n'}`);
     return;
   }
   expect(await backUp(1)).toContain('unrecorded: recording a backup needs feature level 5');
@@ -186,14 +196,20 @@ async function backUpLate(folder: string): Promise<void> {
     const { dataDir, addr } = await restored.add(1);
     await metadctlOk('restore', folder, '--data_dir', dataDir, '--advertise_cluster', addr);
     await restored.form(1);
+    await untilHighestLevel(restored);
     expect(await restored.read(1, 'old/b/c')).toBe('2');
     for (const one of [restored, cluster])
-      expect(await metadctlOk('backup', folder, ...one.endpoints(1))).toContain('recorded it in the cluster');
+      expect(await metadctlOk('backup', folder, ...one.endpoints(1))).toContain(
+        'recorded it in the cluster, for the place',
+      );
   } finally {
     await restored.close();
   }
   for (const id of [2, 3])
-    await waitUntil(async () => (await cluster.client([id]).cluster.lastBackup()).last_backup, 'the record');
+    await waitUntil(
+      async () => (await cluster.client([id]).cluster.lastBackup()).backup_places?.[0],
+      'the record',
+    );
 }
 
 test.for(releases)(

@@ -12,7 +12,7 @@ import {
   isUnwell,
   summarizeInvited,
 } from '../../shared/invited-learner-checks.ts';
-import { lastBackupOf } from '../../shared/last-backup.ts';
+import { backupPlacesOf, lastBackupOf } from '../../shared/last-backup.ts';
 import { formatBytes, formatSpan, printable } from '../../shared/text.ts';
 import { Badge, Card, Facts, PageHead, Table } from '../parts/layout.tsx';
 import { Empty, Loaded } from '../parts/notice.tsx';
@@ -152,6 +152,12 @@ function Summary({ view }: { readonly view: ClusterView }) {
   // The leader may be known, although it does not answer.
   const leaderId = leader?.id ?? asked.current_leader;
   const backup = lastBackupOf(view);
+  const overduePlaces = backupPlacesOf(view).filter(({ overdue }) => overdue).length;
+  const overdueNote = backup?.overdue
+    ? 'overdue, '
+    : overduePlaces > 0
+      ? `${count(overduePlaces, 'place')} overdue; `
+      : '';
   // Each tile is a name, a value, a note and a CSS class for the value's colour.
   const tiles = [
     leaderId === null
@@ -181,8 +187,8 @@ function Summary({ view }: { readonly view: ClusterView }) {
       : [
           'Last backup',
           `${formatSpan(backup.age_ms)} ago`,
-          `${backup.overdue ? 'overdue, ' : ''}version ${backup.version}, ${backup.encrypted ? 'encrypted' : 'not encrypted'}`,
-          backup.overdue ? 'warn' : '',
+          `${overdueNote}version ${backup.version}, ${backup.encrypted ? 'encrypted' : 'not encrypted'}`,
+          overdueNote && 'warn',
         ],
     ['Release', printable(asked.release), `feature level ${asked.feature_level}`, ''],
   ];

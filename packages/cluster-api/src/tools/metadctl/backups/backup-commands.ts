@@ -92,7 +92,16 @@ async function backUpTo(destination: string, flags: BackupFlags, session: Manage
         `--keep, --every and --place need a folder or s3://BUCKET/PREFIX, not ${JSON.stringify(destination)}; end a new folder in /`,
         EXIT.usage,
       );
-    return backUp(cluster, { file: destination, replaces: force, local, encrypt, signal, print });
+    return backUp(cluster, {
+      file: destination,
+      replaces: force,
+      local,
+      encrypt,
+      signal,
+      output,
+      print,
+      warn,
+    });
   }
   if (isUrl(destination) && OBJECT_URL.test(destination))
     throw new CommandError(

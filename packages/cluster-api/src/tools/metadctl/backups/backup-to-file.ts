@@ -6,8 +6,9 @@ import { isatty } from 'node:tty';
 import { isStream, openOutput, writerOf } from '../../../common/backup-streams/descriptors.ts';
 import { syncFolder, withFileErrors } from '../backup-targets/backup-target.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
+import { formatDocument, type OutputForm } from '../framework/output.ts';
 import type { Encrypt } from './age-encryption.ts';
-import { backupLines } from './describe-content.ts';
+import { type BackupDescription, describeContent } from './describe-content.ts';
 import { download, packed, summary, type VerifiedCopy, withVerifiedCopy, writeAnew } from './download.ts';
 import { type BackupSource, type TakeOptions, takeBackup } from './take-backup.ts';
 
@@ -18,6 +19,7 @@ export interface BackUpOptions extends TakeOptions {
   readonly replaces: boolean;
   /** If set, the backup is compressed and encrypted. */
   readonly encrypt?: Encrypt | undefined;
+  readonly output?: OutputForm;
   readonly print: (text: string) => void;
   /** The last word of the summary for a plain file. The default is `verified`. */
   readonly verdict?: string;
@@ -32,10 +34,26 @@ export async function backUp(cluster: BackupSource, options: BackUpOptions): Pro
   await (isPiped ? backUpToStream : backUpToFile)(cluster, options);
 }
 
-const ENCRYPTED = 'verified, encrypted';
+interface Written extends BackupDescription {
+  readonly bytes: number;
+  readonly startedMs: number;
+  readonly isLocal: boolean;
+}
+
+/** Formats the result in the form of `--output`. `name` is what people call the file. */
+function report(name: string, written: Written, options: BackUpOptions): string {
+  const { file, encrypt, output = 'table', verdict = 'verified' } = options;
+  const { bytes, startedMs, isLocal, lines, fields } = written;
+  const document = { location: file, bytes, encrypted: encrypt !== undefined, local: isLocal, ...fields };
+  return formatDocument(document, output, {
+    table: () =>
+      `${summary(name, { bytes, startedMs, verdict: encrypt ? 'verified, encrypted' : verdict })}\n${lines}`,
+    value: () => file,
+  });
+}
 
 async function backUpToFile(cluster: BackupSource, options: BackUpOptions): Promise<void> {
-  const { file, replaces, encrypt, print, verdict = 'verified' } = options;
+  const { file, replaces, encrypt, print } = options;
   const found = statSync(file, { throwIfNoEntry: false });
   if (found && !found.isFile())
     throw new CommandError(`${file} is neither a file nor a pipe; choose another name`);
@@ -44,21 +62,23 @@ async function backUpToFile(cluster: BackupSource, options: BackUpOptions): Prom
   }
   const startedMs = performance.now();
   const part = `${file}.part`;
-  const takeEncrypted = async (copy: VerifiedCopy): Promise<string> => {
+  const takeEncrypted = async (copy: VerifiedCopy): Promise<BackupDescription> => {
     await writeAnew(part, packed(copy, options));
-    return copy.lines;
+    return copy;
   };
   try {
-    const lines = await takeBackup(cluster, options, async (body) =>
-      encrypt ? withVerifiedCopy(body, takeEncrypted) : backupLines(part, await download(body, part)),
-    );
+    const taken = await takeBackup(cluster, options, async (body, isLocal) => ({
+      ...(encrypt
+        ? await withVerifiedCopy(body, takeEncrypted)
+        : describeContent(part, await download(body, part))),
+      isLocal,
+    }));
     const { size: bytes } = statSync(part);
-    await withFileErrors(file, async () => {
+    await withFileErrors(file, () => {
       renameSync(part, file);
-      await syncFolder(dirname(file));
+      syncFolder(dirname(file));
     });
-    print(summary(file, { bytes, startedMs, verdict: encrypt ? ENCRYPTED : verdict }));
-    print(lines);
+    print(report(file, { ...taken, bytes, startedMs }, options));
   } catch (error) {
     if (lstatSync(part, { throwIfNoEntry: false })?.isFile()) await rm(part, { force: true });
     throw error;
@@ -84,14 +104,15 @@ async function backUpToStream(cluster: BackupSource, options: BackUpOptions): Pr
       yield chunk;
     }
   }
-  const send = async (copy: VerifiedCopy): Promise<void> => {
+  const send = async (copy: VerifiedCopy, isLocal: boolean): Promise<void> => {
     await withFileErrors(name, () => pipeline(counted(copy), output, { signal }));
-    const done = summary(name, { bytes, startedMs, verdict: encrypt ? ENCRYPTED : 'verified' });
     // Standard output may carry the backup, also through a process substitution.
-    process.stderr.write(`${done}\n${copy.lines}\n`);
+    process.stderr.write(`${report(name, { ...copy, bytes, startedMs, isLocal }, options)}\n`);
   };
   try {
-    await takeBackup(cluster, options, (body) => withVerifiedCopy(body, send));
+    await takeBackup(cluster, options, (body, isLocal) =>
+      withVerifiedCopy(body, (copy) => send(copy, isLocal)),
+    );
   } finally {
     output.destroy();
   }

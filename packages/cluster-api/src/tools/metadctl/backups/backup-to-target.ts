@@ -1,5 +1,3 @@
-import type { Readable } from 'node:stream';
-import type { ManagedCluster } from '@metad/metad-api/client';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { plural } from '../../shared/text.ts';
 import { CommandError } from '../framework/command-error.ts';
@@ -15,9 +13,10 @@ import {
 import { checkStored, type StoredCheck } from './check-stored.ts';
 import { packed, summary, type VerifiedCopy, withVerifiedCopy } from './download.ts';
 import { type BackupStatus, type RecordOptions, readBackupStatus, recordBackup } from './record-backup.ts';
+import { type BackupSource, takeBackup } from './take-backup.ts';
 
 export interface TargetOptions extends RecordOptions {
-  readonly cluster: RecordOptions['cluster'] & Pick<ManagedCluster, 'backup'>;
+  readonly cluster: RecordOptions['cluster'] & BackupSource;
   readonly local: boolean;
   readonly encrypt: Encrypt | undefined;
   /** How many backups to keep (`--keep`). Null keeps all. */
@@ -113,8 +112,7 @@ async function storeUnlessNeedless(
   const findInPeriod = periodCheck(options);
   const earlier = await findInPeriod(status.cluster, wanted);
   if (earlier !== undefined) return { backup: earlier };
-  const { body, isLocal } = await openDownload(options);
-  return withVerifiedCopy(body, async (copy) => {
+  const store = async (copy: VerifiedCopy, isLocal: boolean) => {
     const { manifest } = copy;
     const planned = { ...wanted, isLocal };
     // Another voter may have finished meanwhile.
@@ -126,7 +124,10 @@ async function storeUnlessNeedless(
     print(`${summary(target.location + name, { bytes, startedMs, verdict })}\n${copy.lines}`);
     const cluster = manifest.cluster ?? UNKNOWN_CLUSTER;
     return { backup: { ...planned, name, bytes, cluster, version: manifest.version }, copy };
-  });
+  };
+  return takeBackup(options.cluster, options, (body, isLocal) =>
+    withVerifiedCopy(body, (copy) => store(copy, isLocal)),
+  );
 }
 
 /**
@@ -148,28 +149,6 @@ function periodCheck({ target, everyMs, warn, signal }: TargetOptions) {
       return undefined;
     }
   };
-}
-
-/**
- * Starts the download. A backup matters most when the quorum is lost, so it then falls back to the state of one node.
- * The name marks such a backup as local, because the old data of a cut-off node must not displace complete backups.
- */
-async function openDownload({
-  cluster,
-  local,
-  signal,
-  warn,
-}: TargetOptions): Promise<{ readonly body: Readable; readonly isLocal: boolean }> {
-  try {
-    return { body: await cluster.backup({ local, signal }), isLocal: local };
-  } catch (error) {
-    if (local || signal.aborted || Object(error).kind !== 'unavailable') throw error;
-    const body = await cluster.backup({ local: true, signal });
-    warn(
-      `this is a local backup: it may lack recent writes, is unrecorded, and prunes nothing. The cause: ${reasonOf(error)}`,
-    );
-    return { body, isLocal: true };
-  }
 }
 
 /** Removes this cluster's backups beyond `keep`, and counts them. */

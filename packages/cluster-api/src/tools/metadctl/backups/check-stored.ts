@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { reasonOf } from '../../../common/process/reason.ts';
 import type { BackupTarget } from '../backup-targets/backup-target.ts';
 import { S3Refusal } from '../backup-targets/s3-request.ts';
 import { CommandError } from '../framework/command-error.ts';
@@ -19,8 +18,8 @@ export type StoredCheck =
 
 type Stored = Pick<StoredBackup, 'cluster' | 'name' | 'bytes' | 'time'>;
 
-interface CheckOptions extends Pick<ManageSession, 'signal' | 'warn'> {
-  readonly target: Pick<BackupTarget, 'location' | 'list' | 'remove' | 'listingPausesMs' | 'missingAdvice'>;
+interface CheckOptions extends Pick<ManageSession, 'signal'> {
+  readonly target: Pick<BackupTarget, 'location' | 'list' | 'listingPausesMs' | 'missingAdvice'>;
 }
 
 /** Looks for a backup that was just stored. Throws a CommandError if `restore` would not find it whole. */
@@ -34,7 +33,8 @@ export async function checkStored(
     for (let attempt = 0; ; attempt += 1) {
       const listing = (await listBackups(target)).filter(({ cluster }) => cluster === stored.cluster);
       const found = listing.find(({ name }) => name === stored.name);
-      if (found?.bytes === stored.bytes) return { type: 'found', listing };
+      // A server that encrypts may list a larger size.
+      if (found !== undefined && found.bytes >= stored.bytes) return { type: 'found', listing };
       const later = listing.findLast(
         (one) => !one.isLocal && one.time > stored.time && !isFuture(one, now()),
       );
@@ -42,10 +42,10 @@ export async function checkStored(
       const pauseMs = target.listingPausesMs[attempt];
       if (pauseMs !== undefined) await sleep(pauseMs, undefined, { signal });
       else if (found === undefined) throw new CommandError(`the listing lacks it; ${target.missingAdvice}`);
-      else {
-        await removeDamaged(stored, options);
-        throw new CommandError(`it has ${found.bytes} bytes there, not ${stored.bytes}; check the storage`);
-      }
+      else
+        throw new CommandError(
+          `it has only ${found.bytes} of ${stored.bytes} bytes there; verify it, and remove it if it is damaged`,
+        );
     }
   } catch (error) {
     if (signal.aborted || !(error instanceof CommandError)) throw error;
@@ -55,15 +55,5 @@ export async function checkStored(
     throw new CommandError(
       `restore would not find the backup ${target.location}${stored.name}, so it is unrecorded, and prunes nothing: ${error.message}`,
     );
-  }
-}
-
-/** Otherwise `restore` would choose the damaged file, and `--every` would take it for the backup of its period. */
-async function removeDamaged({ name }: Stored, { target, warn }: CheckOptions): Promise<void> {
-  try {
-    await target.remove(name);
-  } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
-    warn(`the damaged backup remains: ${reasonOf(error)}`);
   }
 }

@@ -31,10 +31,6 @@ export function describeContent(file: string, manifest: SnapshotManifest): Backu
   return { lines, fields: { version, ...content, ...origin, feature_level: featureLevel, digest, checksum } };
 }
 
-export function backupLines(file: string, manifest: SnapshotManifest): string {
-  return describeContent(file, manifest).lines;
-}
-
 type Content = ReturnType<typeof readContent>;
 
 /** Counts and hashes the content of a state that no process writes to. */

@@ -12,7 +12,6 @@ const NEW = fileOf('20200102');
 
 /** Checks `NEW` in a target that gives these listings one after the other. */
 function check(...listings: (TargetFile[] | Error)[]) {
-  const removed: string[] = [];
   const target = {
     location: '/backups/',
     listingPausesMs: listings.slice(1).map(() => 0),
@@ -22,19 +21,15 @@ function check(...listings: (TargetFile[] | Error)[]) {
       if (listing instanceof Error) throw listing;
       return listing;
     },
-    async remove(name: string) {
-      removed.push(name);
-      return 'removed' as const;
-    },
   };
-  const options = { target, signal: new AbortController().signal, warn: expect.unreachable };
+  const options = { target, signal: new AbortController().signal };
   const now = () => Date.parse('2020-02-01');
-  return { removed, result: checkStored(parseBackupName(NEW) ?? expect.unreachable(), now, options) };
+  return checkStored(parseBackupName(NEW) ?? expect.unreachable(), now, options);
 }
 
 test('a listing that lags is read again', async () => {
-  const { result } = check([], [], [fileOf('20200101', { cluster: 'other' }), NEW]);
-  expect(await result).toMatchObject({ type: 'found', listing: [NEW] });
+  const listing = [fileOf('20200101', { cluster: 'other' }), NEW];
+  expect(await check([], [], listing)).toMatchObject({ type: 'found', listing: [NEW] });
 });
 
 test('no older, local, future or foreign backup stands in for a missing one', async () => {
@@ -44,24 +39,21 @@ test('no older, local, future or foreign backup stands in for a missing one', as
     fileOf('29990101'),
     fileOf('20200103', { cluster: 'other' }),
   ];
-  await expect(check(others, others).result).rejects.toThrow(/would not find .*lacks it; look there/);
+  await expect(check(others, others)).rejects.toThrow(/would not find .*lacks it; look there/);
 });
 
 test('a backup that a later one has pruned is no failure', async () => {
-  expect(await check([fileOf('20200103')]).result).toMatchObject({
-    type: 'superseded',
-    by: fileOf('20200103'),
-  });
+  const by = fileOf('20200103');
+  expect(await check([by])).toMatchObject({ type: 'superseded', by });
 });
 
-test('a backup of the wrong size is removed, so that restore does not choose it', async () => {
-  const { result, removed } = check([fileOf('20200101'), { ...NEW, bytes: 4 }]);
-  await expect(result).rejects.toThrow('it has 4 bytes there, not 10');
-  expect(removed).toEqual([NEW.name]);
+test('a cut backup does not count, but one with a larger size does', async () => {
+  await expect(check([{ ...NEW, bytes: 4 }])).rejects.toThrow('it has only 4 of 10 bytes there');
+  expect(await check([{ ...NEW, bytes: 42 }])).toMatchObject({ type: 'found' });
 });
 
-test('a listing that fails proves nothing, and removes nothing', async () => {
-  const { result, removed } = check(new CommandError('cannot list'));
-  await expect(result).rejects.toThrow(/unrecorded, and prunes nothing: cannot list/);
-  expect(removed).toEqual([]);
+test('a listing that fails proves nothing', async () => {
+  await expect(check(new CommandError('cannot list'))).rejects.toThrow(
+    /unrecorded, and prunes nothing: cannot list/,
+  );
 });
