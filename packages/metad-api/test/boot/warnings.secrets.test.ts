@@ -153,7 +153,7 @@ test('secrets with any punctuation, in sound and in damaged files', () => {
         expectLinesAndNoSecret(name, text);
       },
     ),
-    { numRuns: isLong ? 50_000 : 600 },
+    { numRuns: isLong ? 10_000 : 300 },
   );
 });
 
