@@ -157,8 +157,10 @@ export const CHAPTERS: readonly Chapter[] = [
       'metadctl backup shop.backup',
       'metadctl verify shop.backup',
       'metadctl restore shop.backup --data_dir new-data',
-      'metadctl backup daily/ --keep 7 | grep -v "^ "',
+      'metadctl backup daily/ --keep 7 --place daily | grep -v "^ "',
       'metadctl backups daily -o value',
+      'metadctl backup-place list -o value',
+      'metadctl backup-place retire daily',
     ],
   },
   {
