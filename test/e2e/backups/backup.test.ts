@@ -282,9 +282,9 @@ describe('a cluster of three', () => {
         (await metadctl('status', ...three.endpoints(3))).output.includes('the cluster has no leader'),
       'a status without a leader',
     );
-    expect(await metadctl('backup', to, ...three.endpoints(3))).toEqual({
-      code: 5,
-      output: expect.stringMatching(/^metadctl: .*answered 503.*\n$/),
+    expect(await metadctl('backup', `${to}.first`, ...three.endpoints(3))).toEqual({
+      code: 0,
+      output: expect.stringMatching(/warning: this is a local backup: .*answered 503/),
     });
     await three.kill9(3);
     three.launch(3, '--cluster_token_file', tokenFile);
