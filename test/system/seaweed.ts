@@ -3,14 +3,21 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { waitUntil } from '../harness/wait-until.ts';
+import { skipFor } from '../skips.ts';
+import { BUCKET, type Keys, type S3Server, signedCurl } from './s3-server.ts';
 import { sh } from './shell.ts';
 
-export const BUCKET = 'backups';
+const hasWeed = (await sh('command -v weed || true')) !== '';
+export const WITH_SEAWEED = skipFor(
+  hasWeed ? null : 'weed is not on the PATH, but in conda-forge: seaweedfs',
+);
+
 /** The first key may do everything. The second is no admin, so the bucket's policy binds it. */
 export const OWNER = { AWS_ACCESS_KEY_ID: 'your-key-id', AWS_SECRET_ACCESS_KEY: 'your-secret-key' };
 export const WRITER = { AWS_ACCESS_KEY_ID: 'writer', AWS_SECRET_ACCESS_KEY: 'secret-of-the-writer' };
+const DROPPER = { AWS_ACCESS_KEY_ID: 'dropper', AWS_SECRET_ACCESS_KEY: 'secret-of-the-dropper' };
 
-const identityOf = (name: string, key: typeof OWNER) => ({
+const identityOf = (name: string, key: Keys) => ({
   name,
   credentials: [{ accessKey: key.AWS_ACCESS_KEY_ID, secretKey: key.AWS_SECRET_ACCESS_KEY }],
 });
@@ -20,6 +27,7 @@ const CONFIG = {
   identities: [
     { ...identityOf('owner', OWNER), actions: ['Admin', 'Read', 'Write', 'List'] },
     { ...identityOf('writer', WRITER), actions: ['Read', 'Write', 'List'] },
+    { ...identityOf('dropper', DROPPER), actions: ['Write'] },
   ],
 };
 
@@ -35,16 +43,8 @@ const NO_DELETION = {
   ],
 };
 
-export interface Seaweed {
-  /** Its S3 API. */
-  readonly socket: string;
-  /** Sends signed requests with curl. `path` may have curl's ranges, such as `[1-9]`. Returns the bodies. */
-  curl(path: string, ...flags: string[]): Promise<string>;
-  stop(): Promise<void>;
-}
-
 /** Starts SeaweedFS on the loopback of a namespace without a way out. Its bucket forbids deletion below `locked/`. */
-export async function startSeaweed(): Promise<Seaweed> {
+export async function startSeaweed(): Promise<S3Server> {
   const folder = mkdtempSync('/var/tmp/metad-seaweed-');
   const socket = join(folder, 's3.sock');
   writeFileSync(join(folder, 's3.json'), JSON.stringify(CONFIG));
@@ -58,14 +58,7 @@ export async function startSeaweed(): Promise<Seaweed> {
   const isolated = ['unshare', '--net', '--mount', 'bash', '-ec', script];
   const child = spawn('setpriv', ['--pdeathsig', 'KILL', ...isolated], { cwd: folder, stdio: 'ignore' });
   const exited = once(child, 'exit');
-  const user = `${OWNER.AWS_ACCESS_KEY_ID}:${OWNER.AWS_SECRET_ACCESS_KEY}`;
-  const curl = (path: string, ...flags: string[]): Promise<string> =>
-    sh(
-      `curl --silent --show-error --fail-with-body --fail-early --noproxy '*' --unix-socket ${socket} --user ${user} \\
-        --aws-sigv4 aws:amz:us-east-1:s3 -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$@"`,
-      ...flags,
-      `http://127.0.0.1/${BUCKET}${path}`,
-    );
+  const curl = signedCurl(socket, OWNER);
   await waitUntil(async () => typeof (await curl('', '-X', 'PUT')) === 'string', 'the bucket', 120_000);
   await curl(
     '?policy=',
@@ -78,6 +71,8 @@ export async function startSeaweed(): Promise<Seaweed> {
   );
   return {
     socket,
+    owner: OWNER,
+    dropper: DROPPER,
     curl,
     async stop() {
       child.kill('SIGKILL');

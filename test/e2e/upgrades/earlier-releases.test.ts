@@ -163,7 +163,7 @@ async function followRollouts(release: Release): Promise<void> {
   ]);
 }
 
-/** Node 1 is new, and node 2 is old. Both give backups, which the cluster records only from level 5 on, and by place from 6 on. */
+/** Node 1 is new, and node 2 is old. The cluster records their backups from level 5 on, and by place from 6 on. */
 async function backUpEarly(folder: string, release: Release): Promise<void> {
   const backUp = (id: number, ...flags: string[]) =>
     metadctlOk('backup', folder, ...flags, ...cluster.endpoints(id));
