@@ -6,6 +6,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { LONG_ONLY } from '../../skips.ts';
 
 const cluster = useCluster();
 
@@ -53,4 +54,15 @@ test('the restore runbook works when an empty node is up before the restored one
   expect(await waiting.exited, waiting.log).toMatchObject({ code: 0 });
   expect(waiting.log).toMatch(/waiting for node 2 to be added.*metadctl member add 2/);
   expect(await cluster.read(2, 'kept')).toBe('yes');
+});
+
+test('a spare node among the endpoints does not stop status --wait', LONG_ONLY, async () => {
+  const nodes = [await cluster.add(5), await cluster.add(6)];
+  cluster.launch(6, '--standby');
+  await cluster.start(5);
+  await cluster.listening(6);
+  const endpoints = nodes.map(({ ports }) => `127.0.0.1:${ports.manage}`).join();
+  const waiting = new ScriptProcess(METADCTL, ['status', '--wait', '--endpoints', endpoints], PATIENT);
+  expect(await waiting.exited, waiting.log).toMatchObject({ code: 0 });
+  expect(waiting.log).toContain('node 6 is no member');
 });

@@ -20,6 +20,8 @@ import { formatStatus } from './status-output.ts';
 const WATCH_MS = 2_000;
 /** `--wait` prints its reasons only after this time. */
 const QUIET_MS = 2_000;
+/** How long `--wait` waits for an empty endpoint to be added. It may be a spare, so it must not stop the command. */
+const STANDBY_PATIENCE_MS = 10_000;
 const CLEAR_SCREEN = '\u001b[H\u001b[J';
 
 /** `status`: the members and their state, as the node that answers sees them. */
@@ -31,7 +33,13 @@ export function statusCommand(options: ProgramOptions): Command {
     .action((flags: { wait?: true; watch?: true; all?: true }, command: Command) =>
       withClient(command, options, async (session) => {
         const read = async () => compareEndpoints(await readStartingCluster(session), session);
-        const awaited = flags.wait ? await waitUntil(read, explaining(findWaitReason), session) : null;
+        const awaited = flags.wait
+          ? await waitUntil(read, explaining(withStandbys(findWaitReason)), session)
+          : null;
+        for (const id of awaited?.standbys ?? []) {
+          const { fault, remedy } = standbyFault(id);
+          session.warn(`node ${id} is no member: ${fault}. To repair it, ${remedy}`);
+        }
         const format = (view: EndpointsView) =>
           formatStatus(view, {
             output: session.output,
@@ -55,7 +63,7 @@ interface WaitReason {
 
 /** Returns what `--wait` waits for, or null. */
 function findWaitReason(view: EndpointsView): WaitReason | null {
-  const { leader, isChanging, members, split, standbys } = view;
+  const { leader, isChanging, members, split } = view;
   // Waiting can't help here: separate clusters never merge, and a node outside the cluster does not come back by
   // itself. So `--wait` ends, and the command fails at once.
   if (split !== null || findNonMemberFault(view) !== null) return null;
@@ -67,29 +75,38 @@ function findWaitReason(view: EndpointsView): WaitReason | null {
       what: `waiting for ${listNodes(laggingMembers)}`,
       why: checkMembers(NOT_CAUGHT_UP, view, laggingMembers),
     };
-  // After a restore, the cluster is whole only when the empty nodes have been added.
-  const [standby] = standbys;
-  if (standby !== undefined)
-    return {
-      what: `waiting for node ${standby} to be added`,
-      why: {
-        fault: 'it is in --endpoints, but has no cluster',
-        remedy: `run metadctl member add ${standby} ADDRESS, or leave it out of --endpoints`,
-      },
-    };
   const laggingLearners = view.invited.filter((learner) => isCatchingUp(learner, view));
   return laggingLearners.length === 0
     ? null
     : { what: `waiting for ${listNodes(laggingLearners)} to catch up`, why: null };
 }
 
+type FindWaitReason = (view: EndpointsView) => WaitReason | null;
+
+/** Wraps `find`, and then waits a while for empty endpoints. After a restore, these are about to be added. */
+function withStandbys(find: FindWaitReason): FindWaitReason {
+  let patientUntil: number | undefined;
+  return (view) => {
+    const [reason, [id]] = [find(view), view.standbys];
+    if (reason !== null || id === undefined || findProblem(view) !== null) return reason;
+    patientUntil ??= performance.now() + STANDBY_PATIENCE_MS;
+    if (performance.now() > patientUntil) return null;
+    return { what: `waiting for node ${id} to be added`, why: standbyFault(id) };
+  };
+}
+
+function standbyFault(id: number): Fault {
+  return {
+    fault: 'it is in --endpoints, but has no cluster',
+    remedy: `run metadctl member add ${id} ADDRESS, or leave it out of --endpoints`,
+  };
+}
+
 /**
  * Wraps `find`, and writes each new reason to standard error once `QUIET_MS` have passed. Unlike the progress line,
  * that also reaches the log of a script.
  */
-function explaining(
-  find: (view: EndpointsView) => WaitReason | null,
-): (view: EndpointsView) => string | null {
+function explaining(find: FindWaitReason): (view: EndpointsView) => string | null {
   const quietUntil = performance.now() + QUIET_MS;
   let last = '';
   return (view) => {
