@@ -187,8 +187,11 @@ func (o *owners) addRemoval(places []place, by *owner) error {
 }
 
 func handoverError(p place, from, to *owner) error {
-	return fmt.Errorf("%s passes from one resource to another: removing it with %s would also take it from %s. Nothing was written. %s",
-		p, from.before, to.after, from.advice)
+	cause := fmt.Sprintf("removing it with %s would also take it from %s", from.before, to.after)
+	if from.before == to.after {
+		cause = "the apply would remove it for the old one, although the new one names it"
+	}
+	return fmt.Errorf("%s passes from one resource to another: %s. Nothing was written. %s", p, cause, from.advice)
 }
 
 // willFail records that a resource can't be created now. That refuses only a plan that removes something: any other loses nothing by

@@ -57,7 +57,7 @@ func (l *lifecycle) ownerOf(ticket string, prior, config object) *owner {
 	case !plain.IsKnown(config[l.key]):
 		after = "a new metad_" + l.name
 	}
-	advice := "For a new label, add a moved block. Otherwise keep the content with a removed block or `tofu state rm`, and import the new resource"
+	advice := "For a new label or index, add a moved block. Otherwise keep the content with a removed block or `tofu state rm`, and import the new resource"
 	if prior["data"] != nil {
 		advice += ". " + adviceToKeepData(prior)
 	}

@@ -61,7 +61,7 @@ func TestAPlanIsTheSameInEachOrder(t *testing.T) {
 		"a split":                      {[]instance{moved("/a", "/a/b"), created("/a/c")}, passes},
 		"two removals of one path":     {[]instance{removed("/a"), removed("/a")}, ""},
 		"a forced replacement":         {[]instance{{kind: dataKind, state: storedAt("/a"), config: dataAt("/a"), isForced: true}}, ""},
-		"a new label of a host":        {[]instance{host(bare, nil), host(nil, bare)}, "moved block"},
+		"a new label of a host":        {[]instance{host(bare, nil), host(nil, bare)}, "names it. Nothing was written. For a new label or index, add a moved block"},
 		"a new label of a network":     {relabelled(networkKind, "red", "red"), passes},
 		"a new label of a range":       {relabelled(rangeKind, "FD00::/64@default", "fd00::/64"), passes},
 		"a range in another network":   {relabelled(rangeKind, "fd00::/64@red", "fd00::/64"), ""},
