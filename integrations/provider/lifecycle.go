@@ -164,6 +164,12 @@ func (l *lifecycle) planned(plan, config, prior object) (object, error) {
 	}
 	result := object{}
 	for name, value := range plan {
+		if (name == "value" || name == "data") && plain.IsKnown(value) {
+			if at := plain.StrayNull(value, config[name], prior[name]); at != "" {
+				return nil, fmt.Errorf("ignore_changes can't keep %s%s, because its type can't hold what the cluster has. "+
+					"Nothing was written. Correct the data there, or ignore all of %[1]s", name, at)
+			}
+		}
 		if l.schema.Attributes[name].IsWriteOnly() || !plain.IsKnown(value) {
 			value = config[name]
 		}

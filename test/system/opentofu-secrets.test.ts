@@ -85,6 +85,7 @@ const DRIFTS: readonly (readonly [value: string, below: string, body?: unknown])
   [GROUPS, 'a/0'],
   [GROUPS, 'c', 'x'],
   ['tomap({ a = toset([var.secret, "ann"]) })', 'a/0'],
+  ['tomap({ a = toset([{ password = var.secret }]) })', 'a/1/password', 'x'],
   ['tomap({ a = { password = var.secret, tags = tomap({}), note = null } })', 'a/tags/b', 'x'],
 ];
 
@@ -152,6 +153,33 @@ describe('the provider', skipFor(missingTofu), () => {
       ann: { password: SECRET, uid: '3' },
       bob: { password: SECRET, uid: '2' },
     });
+
+    await write('POST', '/partly/ann/uid', 'none');
+    expect(await tofu.fails('apply', '-auto-approve')).toContain("ignore_changes can't keep value/ann/uid");
+    expect(await read('/partly/ann/uid')).toBe('none');
+  });
+
+  test('keeps ignoring one member of a map or a list whose members are collections', async () => {
+    const values = [
+      'tomap({ 0 = toset([var.secret]), 1 = toset(["b"]) })',
+      'tolist([toset([var.secret]), toset(["b"])])',
+      'tolist([tolist([var.secret]), tolist(["b"])])',
+    ];
+    const ignoring = (value: string, i: number) => {
+      const ignored = `lifecycle { ignore_changes = [value[${value.startsWith('tomap') ? '"0"' : 0}]] }`;
+      return resource('metad_data', `path = "/nested/${i}"\nvalue = ${value}\n${ignored}`, `d${i}`);
+    };
+    const tofu = await open(values.map(ignoring).join(''));
+    await tofu.apply();
+    for (const i of values.keys())
+      await write('POST', `/nested/${i}`, [
+        [SECRET, 'a', 'a'],
+        ['z', 'y'],
+      ]);
+    expectNoSecret(tofu, await tofu.apply(), await tofu.ok('show'));
+    const expected = { 0: { 0: SECRET, 1: 'a', 2: 'a' }, 1: { 0: 'b' } };
+    expect(await read('/nested')).toEqual({ ...values.map(() => expected) });
+    await tofu.expectEmptyPlan();
   });
 
   test('hides a sensitive member that an import block brings into the state', async () => {
@@ -235,10 +263,10 @@ describe('the provider', skipFor(missingTofu), () => {
       resource('metad_data', `path = "/numbers"\nvalue = [${list}]`) +
       host('numbers', `addresses = []\ndata = { all = [${list}] }`);
     const tofu = await open(configuration([...numbers.keys()].join()));
-    await tofu.plan();
+    expect(await tofu.plan()).toContain('may have rounded a large number');
     await tofu.apply('saved');
     expect(await read('/numbers')).toEqual({ ...[...numbers.values()] });
-    await tofu.expectEmptyPlan();
+    expect(await tofu.ok('plan', '-detailed-exitcode')).not.toContain('Warning');
 
     tofu.write(withVariables(configuration('pow(2, 65)')));
     await tofu.apply();

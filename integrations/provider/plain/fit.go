@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 )
@@ -12,16 +13,35 @@ import (
 // OpenTofu never tells a provider which parts of a value are sensitive. It remembers their paths, and the path into a map is
 // another than that into an object or a list. So a refresh must keep each map a map, each object an object and each list a list,
 // or the secrets in them are printed.
+//
+// The members of a map or a list should also keep their type. `ignore_changes` copies one from the state into the configuration, and
+// OpenTofu crashes if it has another type than the members beside it.
 
 // fit converts a value so that each path of `like` leads to the same place in it.
 func fit(like tftypes.Value, value any) tftypes.Value {
-	return fitter{maxItems: longestList(Of(like))}.loosely(like.Type(), value)
+	f := fitter{maxItems: longestList(Of(like)), sets: map[string]bool{}}
+	must(tftypes.Walk(like, func(_ *tftypes.AttributePath, part tftypes.Value) (bool, error) {
+		if part.Type().Is(tftypes.Set{}) {
+			f.sets[setKey(part.Type(), Of(part))] = true
+		}
+		return true, nil
+	}))
+	return f.loosely(like.Type(), value)
 }
 
 type fitter struct {
 	// No path of `like` has a higher index. This bounds the gaps.
 	maxItems int
+	// sets has the key of each set in `like`. Their items are in OpenTofu's order.
+	sets map[string]bool
 }
+
+func setKey(set tftypes.Type, items any) string {
+	return fmt.Sprintf("%v %#v", set, items)
+}
+
+// unordered stands for a branch that its set can't hold. A patch would show the secrets in it.
+type unordered struct{}
 
 // loosely keeps only the kinds of collections. `like` is nil for a new part.
 func (f fitter) loosely(like tftypes.Type, value any) tftypes.Value {
@@ -38,9 +58,15 @@ func (f fitter) loosely(like tftypes.Type, value any) tftypes.Value {
 		}
 	case tftypes.Map:
 		if isObject {
-			return f.asMap(definite(like).(tftypes.Map), object)
+			return f.asMap(like, object)
 		}
 	case tftypes.List, tftypes.Set, tftypes.Tuple:
+		if _, isList := value.([]any); (isList && like.Is(tftypes.List{})) || f.staysInOrder(like, value) {
+			wanted, fits := definite(like, true), true
+			if items := f.exactly(wanted, value, "", func(string, any) { fits = false }); fits {
+				return As(wanted, items)
+			}
+		}
 		if isBranch(value) {
 			return f.asTuple(like, value)
 		}
@@ -60,14 +86,39 @@ func (f fitter) asTuple(like tftypes.Type, value any) tftypes.Value {
 	return tftypes.NewValue(tftypes.Tuple{ElementTypes: mapped(items, tftypes.Value.Type)}, items)
 }
 
-// asMap keeps the type of the members. With another, OpenTofu crashes if `ignore_changes` names one of them.
-func (f fitter) asMap(wanted tftypes.Map, object Object) tftypes.Value {
-	members := map[string]tftypes.Value{}
-	patch := func(path string, value any) { members[patchName(path, value)] = As(wanted.ElementType, nil) }
-	for name, member := range object {
-		members[name] = As(wanted.ElementType, f.exactly(wanted.ElementType, member, "/"+name, patch))
+// asMap keeps the type of the members. Only if one of their sets can't hold its items, the sets become lists.
+func (f fitter) asMap(like tftypes.Map, object Object) tftypes.Value {
+	wanted := definite(like, true).(tftypes.Map)
+	members, needsLists := Object{}, false
+	patch := func(path string, value any) {
+		members[patchName(path, value)] = nil
+		needsLists = needsLists || value == (unordered{})
 	}
-	return tftypes.NewValue(wanted, members)
+	for name, member := range object {
+		members[name] = f.exactly(wanted.ElementType, member, "/"+name, patch)
+	}
+	if needsLists {
+		return f.asMap(definite(like, false).(tftypes.Map), object)
+	}
+	return As(wanted, members)
+}
+
+// staysInOrder tells whether a set of this type comes back from OpenTofu as the same list.
+func (f fitter) staysInOrder(wanted tftypes.Type, value any) bool {
+	items, isList := value.([]any)
+	if !isList || !wanted.Is(tftypes.Set{}) {
+		return false
+	}
+	if !itemType(wanted, 0).Is(tftypes.String) {
+		return f.sets[setKey(wanted, items)]
+	}
+	texts := mapped(items, func(item any) string { return fmt.Sprint(item) })
+	for i, item := range items {
+		if item == nil || isBranch(item) || strings.HasPrefix(texts[i], placeholder) || (i > 0 && texts[i-1] >= texts[i]) {
+			return false
+		}
+	}
+	return true
 }
 
 // exactly returns a value of this type. It passes each part that the type can't hold to `patch`.
@@ -111,6 +162,15 @@ func (f fitter) exactly(wanted tftypes.Type, value any, path string, patch func(
 	case tftypes.List, tftypes.Tuple:
 		if isBranch(value) {
 			return f.exactItems(wanted, value, path, patch)
+		}
+	case tftypes.Set:
+		switch {
+		case f.staysInOrder(wanted, value):
+			return f.exactItems(wanted, value, path, patch)
+		case wanted.ElementType.Is(tftypes.String) && value != (absent{}):
+			return []any{wholePrefix + jsonOf(value)}
+		case isBranch(value):
+			value = unordered{}
 		}
 	}
 	patch(path, value)
@@ -163,19 +223,23 @@ func split(branch any, maxItems int) (items []any, rest Object) {
 	return items, rest
 }
 
-// definite replaces two types that can't hold a stored tree: a set, which has no order, and the open type of a null or an empty collection.
-func definite(open tftypes.Type) tftypes.Type {
+// definite replaces the open type of a null or an empty collection, which can't hold a stored tree. It can also turn sets into lists.
+func definite(open tftypes.Type, keepsSets bool) tftypes.Type {
+	inner := func(part tftypes.Type) tftypes.Type { return definite(part, keepsSets) }
 	switch open := open.(type) {
 	case tftypes.Map:
-		return tftypes.Map{ElementType: definite(open.ElementType)}
+		return tftypes.Map{ElementType: inner(open.ElementType)}
 	case tftypes.List, tftypes.Set:
-		return tftypes.List{ElementType: definite(itemType(open, 0))}
+		if keepsSets && open.Is(tftypes.Set{}) {
+			return tftypes.Set{ElementType: inner(itemType(open, 0))}
+		}
+		return tftypes.List{ElementType: inner(itemType(open, 0))}
 	case tftypes.Tuple:
-		return tftypes.Tuple{ElementTypes: mapped(open.ElementTypes, definite)}
+		return tftypes.Tuple{ElementTypes: mapped(open.ElementTypes, inner)}
 	case tftypes.Object:
 		types := map[string]tftypes.Type{}
 		for name, member := range open.AttributeTypes {
-			types[name] = definite(member)
+			types[name] = inner(member)
 		}
 		return tftypes.Object{AttributeTypes: types}
 	}

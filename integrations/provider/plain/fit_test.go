@@ -139,12 +139,16 @@ func TestEachPathOfAStateSurvivesDrift(t *testing.T) {
 func TestPlaceholdersStandOnlyForWhatDoesNotFit(t *testing.T) {
 	texts, numbers := tftypes.Map{ElementType: tftypes.String}, tftypes.List{ElementType: tftypes.Number}
 	users := tftypes.Map{ElementType: tftypes.Object{AttributeTypes: map[string]tftypes.Type{"id": tftypes.Number}}}
+	textSets, numberSets := tftypes.Map{ElementType: tftypes.Set{ElementType: tftypes.String}}, tftypes.Map{ElementType: tftypes.Set{ElementType: tftypes.Number}}
 	for _, c := range []struct {
 		like            tftypes.Type
 		old, new, shown string
 	}{
 		{texts, `{"a": "x"}`, `{"a": "x", "b": "y"}`, `{"a": "x", "b": "y"}`},
 		{texts, `{"a": "x"}`, `{"a": "x", "b": {"c": 1}}`, `{"a": "x", "b": "(metad: JSON) {\"c\":1}"}`},
+		{textSets, `{"a": ["x"]}`, `{"a": ["x", "y"]}`, `{"a": ["x", "y"]}`},
+		{textSets, `{"a": ["x"]}`, `{"a": ["x", "x"], "b": "y"}`, `{"a": ["(metad: whole) [\"x\",\"x\"]"], "b": ["(metad: whole) \"y\""]}`},
+		{numberSets, `{"a": [1]}`, `{"a": [2, 1]}`, `{"a": [2, 1]}`},
 		{numbers, `[1, 2]`, `[1, 2, 3]`, `[1, 2, 3]`},
 		{tftypes.DynamicPseudoType, `["a", 2]`, `{"1": 2}`, `["(metad: absent)", 2]`},
 		{numbers, `[1]`, `{"0": 1, "20240131": 2}`, `[1, {"(metad: rest)/": {"20240131": 2}}]`},
@@ -164,6 +168,25 @@ func TestPlaceholdersStandOnlyForWhatDoesNotFit(t *testing.T) {
 		}
 		if !reflect.DeepEqual(valueIn(state), parsed(t, c.new)) {
 			t.Errorf("%s comes back as %#v", c.new, valueIn(state))
+		}
+	}
+}
+
+func TestARefreshKeepsTheTypeOfMembers(t *testing.T) {
+	texts, numbers := tftypes.Set{ElementType: tftypes.String}, tftypes.Set{ElementType: tftypes.Number}
+	for _, c := range []struct {
+		like     tftypes.Type
+		old, new string
+	}{
+		{tftypes.Map{ElementType: texts}, `{"a": ["x"]}`, `{"a": ["z", "y"]}`},
+		{tftypes.Map{ElementType: numbers}, `{"a": [1, 2], "b": [3]}`, `{"a": [1, 2]}`},
+		{tftypes.List{ElementType: texts}, `[["x"]]`, `[["x"], ["z", "y"]]`},
+		{tftypes.List{ElementType: tftypes.List{ElementType: tftypes.String}}, `[["a"], ["b"]]`, `[["a"], [1]]`},
+	} {
+		var attributes map[string]tftypes.Value
+		must(refreshed(t, stateOf(c.like, parsed(t, c.old)), parsed(t, c.new)).As(&attributes))
+		if got := attributes["value"].Type(); !got.Equal(c.like) {
+			t.Errorf("%s has the type %v", c.new, got)
 		}
 	}
 }

@@ -14,6 +14,8 @@ const (
 	absentText  = placeholder + "absent)"
 	// It precedes the JSON of a branch where the type needs a string.
 	jsonPrefix = placeholder + "JSON) "
+	// The only item of a set of strings. It precedes the JSON of what the cluster has instead, such as items in another order.
+	wholePrefix = placeholder + "whole) "
 	// These two are names, and have a slash, which no stored name has.
 	//
 	// The only member of a list's last item. It has the members that are no items.
@@ -47,9 +49,13 @@ func escaped(value any) any {
 }
 
 func jsonPlaceholder(value any) string {
+	return jsonPrefix + jsonOf(value)
+}
+
+func jsonOf(value any) string {
 	text, err := json.Marshal(value)
 	must(err)
-	return jsonPrefix + string(text)
+	return string(text)
 }
 
 func patchName(path string, value any) string {
@@ -57,7 +63,26 @@ func patchName(path string, value any) string {
 	if value == (absent{}) {
 		patch = patch[:1]
 	}
-	return patchPrefix + strings.TrimPrefix(jsonPlaceholder(patch), jsonPrefix)
+	return patchPrefix + jsonOf(patch)
+}
+
+// StrayNull returns the path of a null that is in a plan, but in neither the configuration nor the state; "" if there is none.
+// `ignore_changes` copies a member of a map without its patch. Writing the null in it would empty what is left to others.
+func StrayNull(plan, config, state any) string {
+	configured, stored := partsOf(config), partsOf(state)
+	isEmptyIn := func(parts Object, name string) bool {
+		part, isPresent := parts[name]
+		return isPresent && (part == nil || part == "")
+	}
+	for name, part := range partsOf(plan) {
+		if part == nil && !isEmptyIn(configured, name) && !isEmptyIn(stored, name) {
+			return "/" + name
+		}
+		if below := StrayNull(part, configured[name], stored[name]); below != "" {
+			return "/" + name + below
+		}
+	}
+	return ""
 }
 
 // withoutPlaceholders is the reverse of fit.
@@ -122,6 +147,11 @@ func patched(tree any, names []string, value any) any {
 func restoredList(list []any) any {
 	if len(list) == 0 {
 		return list
+	}
+	if text, _ := list[0].(string); len(list) == 1 && strings.HasPrefix(text, wholePrefix) {
+		if parsed, err := Parse([]byte(text[len(wholePrefix):])); err == nil {
+			return parsed
+		}
 	}
 	last, _ := list[len(list)-1].(Object)
 	if rest, hasRest := last[restName].(Object); hasRest {

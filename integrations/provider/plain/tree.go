@@ -113,6 +113,15 @@ func WithLists(tree any) any {
 	return listIfIndexed(object)
 }
 
+// partsOf returns the members of an object, or the items of a list by index.
+func partsOf(value any) Object {
+	if list, isList := value.([]any); isList {
+		return byIndex(list)
+	}
+	members, _ := value.(Object)
+	return members
+}
+
 func byIndex(list []any) Object {
 	object := make(Object, len(list))
 	for i, item := range list {
