@@ -151,6 +151,12 @@ test('a key that may only store gets its backups recorded as unchecked', async (
   expect(await run('backup-place', 'list')).toEqual(ended(0, /1d +\d+s ago.*, unchecked/));
 });
 
+test('a listing that is refused for another reason than a missing right records nothing', async () => {
+  bucket.fault = ({ method }, response) => method === 'GET' && refuse(response, 403, 'SignatureDoesNotMatch');
+  expect(await run('backup', PLACE)).toEqual(ended(1, /restore would not find.*SignatureDoesNotMatch/));
+  expect(await places()).toEqual([]);
+});
+
 test('an upload is judged by its status and body, and versions that stay are not called removed', async () => {
   await plantOld();
   bucket.fault = ({ method }, response) => {

@@ -70,7 +70,19 @@ export async function listBackups(
   return files
     .flatMap((file) => parseBackupName(file) ?? [])
     .filter((backup) => cluster === undefined || backup.cluster === cluster)
-    .sort((a, b) => a.time - b.time || a.version - b.version || (a.name < b.name ? -1 : 1));
+    .sort(byAge);
+}
+
+type Dated = Pick<StoredBackup, 'name' | 'time' | 'version'>;
+
+/** The names order the backups of one second and version, so that all jobs agree on which is the newest. */
+function byAge(a: Dated, b: Dated): number {
+  return a.time - b.time || a.version - b.version || Number(a.name > b.name) - Number(a.name < b.name);
+}
+
+/** Whether the job that has stored `backup` may have pruned `other`. */
+export function mayHavePruned(backup: StoredBackup, other: Dated, now: number): boolean {
+  return byAge(backup, other) > 0 && !backup.isLocal && !isFuture(backup, now);
 }
 
 export function isFuture({ time }: StoredBackup, now: number): boolean {

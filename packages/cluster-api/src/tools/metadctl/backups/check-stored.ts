@@ -3,7 +3,7 @@ import type { BackupTarget } from '../backup-targets/backup-target.ts';
 import { S3Refusal } from '../backup-targets/s3-request.ts';
 import { CommandError } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
-import { isFuture, listBackups, type StoredBackup } from './catalogue.ts';
+import { listBackups, mayHavePruned, type StoredBackup } from './catalogue.ts';
 
 // A backup counts only if `restore` would find it. So a stored backup is looked up in the listing that `restore` reads.
 // It is not downloaded again: a job's key often may not read, and the server has checked the hashes of the upload.
@@ -16,7 +16,7 @@ export type StoredCheck =
   /** Another machine has stored a later backup meanwhile, and has pruned this one. */
   | { readonly type: 'superseded'; readonly by: StoredBackup };
 
-type Stored = Pick<StoredBackup, 'cluster' | 'name' | 'bytes' | 'time'>;
+type Stored = Pick<StoredBackup, 'cluster' | 'name' | 'bytes' | 'time' | 'version'>;
 
 interface CheckOptions extends Pick<ManageSession, 'signal'> {
   readonly target: Pick<BackupTarget, 'location' | 'list' | 'listingPausesMs' | 'missingAdvice'>;
@@ -35,9 +35,7 @@ export async function checkStored(
       const found = listing.find(({ name }) => name === stored.name);
       // A server that encrypts may list a larger size.
       if (found !== undefined && found.bytes >= stored.bytes) return { type: 'found', listing };
-      const later = listing.findLast(
-        (one) => !one.isLocal && one.time > stored.time && !isFuture(one, now()),
-      );
+      const later = listing.findLast((one) => mayHavePruned(one, stored, now()));
       if (found === undefined && later !== undefined) return { type: 'superseded', by: later };
       const pauseMs = target.listingPausesMs[attempt];
       if (pauseMs !== undefined) await sleep(pauseMs, undefined, { signal });
@@ -49,8 +47,8 @@ export async function checkStored(
     }
   } catch (error) {
     if (signal.aborted || !(error instanceof CommandError)) throw error;
-    // Without a code, the refusal is not from an S3 server.
-    if (error instanceof S3Refusal && error.status === 403 && error.code !== '')
+    // Any other 403, such as that of a proxy or for a wrong signature, would also stop a key that may read.
+    if (error instanceof S3Refusal && error.code === 'AccessDenied')
       return { type: 'unchecked', reason: error.message };
     throw new CommandError(
       `restore would not find the backup ${target.location}${stored.name}, so it is unrecorded, and prunes nothing: ${error.message}`,

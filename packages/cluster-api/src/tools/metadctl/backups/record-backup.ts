@@ -5,7 +5,7 @@ import { formatSpan } from '../../shared/text.ts';
 import type { BackupTarget } from '../backup-targets/backup-target.ts';
 import { CommandError, statusOf } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
-import { isFuture, MAX_SKEW_MS, parseBackupName, type StoredBackup } from './catalogue.ts';
+import { MAX_SKEW_MS, mayHavePruned, parseBackupName, type StoredBackup } from './catalogue.ts';
 
 // Reads and writes the cluster's records of its backups, which `status`, `check health` and the metrics show.
 
@@ -147,10 +147,7 @@ function warnOfMissing(
     const last = parseBackupName({ name: posix.basename(location), bytes: 0 });
     if (last === null || cluster !== record.cluster || location !== target.location + last.name) return false;
     const isLater = (one: StoredBackup) =>
-      one.time > last.time &&
-      !one.isLocal &&
-      !isFuture(one, now()) &&
-      target.location + one.name !== record.location;
+      mayHavePruned(one, last, now()) && target.location + one.name !== record.location;
     return !listing.some((one) => one.name === last.name || isLater(one));
   });
   if (missing !== undefined)

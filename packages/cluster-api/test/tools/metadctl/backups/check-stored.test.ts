@@ -47,6 +47,12 @@ test('a backup that a later one has pruned is no failure', async () => {
   expect(await check([by])).toMatchObject({ type: 'superseded', by });
 });
 
+test('so is one that a backup of the same second has pruned', async () => {
+  const twin = (checksum: string) => ({ ...NEW, name: NEW.name.replace('v1-00000000', checksum) });
+  expect(await check([twin('v1-ffffffff')])).toMatchObject({ type: 'superseded' });
+  await expect(check([twin('v0-ffffffff')])).rejects.toThrow('lacks it');
+});
+
 test('a cut backup does not count, but one with a larger size does', async () => {
   await expect(check([{ ...NEW, bytes: 4 }])).rejects.toThrow('it has only 4 of 10 bytes there');
   expect(await check([{ ...NEW, bytes: 42 }])).toMatchObject({ type: 'found' });
