@@ -1,6 +1,13 @@
 import type { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ManagedCluster } from '@metad/metad-api/client';
 import { reasonOf } from '../../../common/process/reason.ts';
+import { BACKUP_BUSY } from '../../../server/for-tools.ts';
+import { hideProgress, showProgress } from '../framework/progress.ts';
+
+/** How long to wait for the backup of another job. A node drops a client that has stopped reading much sooner. */
+const BUSY_PATIENCE_MS = 10 * 60_000;
+const BUSY_PAUSE_MS = 1000;
 
 export type BackupSource = Pick<ManagedCluster, 'withBackup'>;
 
@@ -23,14 +30,39 @@ export async function takeBackup<T>(
   { local, signal, warn }: TakeOptions,
   read: (body: Readable, isLocal: boolean) => Promise<T>,
 ): Promise<T> {
+  const take = (isLocal: boolean) =>
+    whenFree(() => cluster.withBackup((body) => read(body, isLocal), { local: isLocal, signal }), signal);
   try {
-    return await cluster.withBackup((body) => read(body, local), { local, signal });
+    return await take(local);
   } catch (error) {
-    if (local || warn === undefined || signal.aborted || Object(error).kind !== 'unavailable') throw error;
-    const result = await cluster.withBackup((body) => read(body, true), { local: true, signal });
+    // A node says that it is busy only after the quorum has confirmed the read.
+    if (local || warn === undefined || signal.aborted || !isUnavailable(error) || isBusy(error)) throw error;
+    const result = await take(true);
     warn(
       `this is a local backup: it may lack recent writes, is unrecorded, and prunes nothing. The cause: ${reasonOf(error)}`,
     );
     return result;
   }
+}
+
+/** A node gives one backup at a time, and the timers of several jobs often start together. */
+async function whenFree<T>(take: () => Promise<T>, signal: AbortSignal): Promise<T> {
+  const deadlineMs = performance.now() + BUSY_PATIENCE_MS;
+  for (;;) {
+    try {
+      return await take();
+    } catch (error) {
+      if (!isBusy(error) || performance.now() > deadlineMs) throw error;
+    }
+    showProgress('waiting for another backup to end');
+    await sleep(BUSY_PAUSE_MS, undefined, { signal }).finally(hideProgress);
+  }
+}
+
+function isUnavailable(error: unknown): boolean {
+  return Object(error).kind === 'unavailable';
+}
+
+function isBusy(error: unknown): boolean {
+  return isUnavailable(error) && reasonOf(error).includes(BACKUP_BUSY);
 }

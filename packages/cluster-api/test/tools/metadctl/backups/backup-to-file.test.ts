@@ -15,6 +15,7 @@ import { buildSnapshot, Store } from '@metad/kv-store';
 import { MetadManageClient } from '@metad/metad-api/client';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { waitFor } from '../../../../../../test/wait-for.ts';
+import { BACKUP_BUSY } from '../../../../src/server/for-tools.ts';
 import { backUp } from '../../../../src/tools/metadctl/backups/backup-to-file.ts';
 
 // The node sends damaged or incomplete backups. Only a complete one may be stored under the requested name.
@@ -52,7 +53,14 @@ async function port(listener: RequestListener): Promise<URL> {
 async function run(url: URL, signal = interrupt.signal, replaces = false): Promise<void> {
   const client = new MetadManageClient({ endpoints: [url.href] });
   try {
-    await backUp(client.cluster, { file, replaces, local: false, signal, print: () => undefined });
+    await backUp(client.cluster, {
+      file,
+      replaces,
+      local: false,
+      signal,
+      print: () => undefined,
+      warn: () => undefined,
+    });
   } finally {
     client.close();
   }
@@ -62,6 +70,21 @@ test('a complete backup is stored', async () => {
   await run(await port((_, response) => response.end(whole)));
   expect(readFileSync(file).equals(whole)).toBe(true);
   expect(readdirSync(dir)).toEqual(['metad.backup']);
+});
+
+test.each([
+  ['with a quorum', ['busy'], ['linearizable', 'linearizable']],
+  ['without one', ['no quorum', 'busy'], ['linearizable', 'local', 'local']],
+])('the backup of another job is waited for, %s', async (_, refusals, expected) => {
+  const asked: unknown[] = [];
+  const url = await port((request, response) => {
+    const refusal = refusals[asked.length];
+    asked.push(request.url?.split('=')[1]);
+    if (refusal === undefined) response.end(whole);
+    else response.writeHead(503).end(JSON.stringify({ message: refusal === 'busy' ? BACKUP_BUSY : refusal }));
+  });
+  await run(url);
+  expect(asked).toEqual(expected);
 });
 
 test('a link or a file with the temporary name is replaced, not written to', async () => {
