@@ -1,6 +1,9 @@
+import { once } from 'node:events';
 import { renameSync } from 'node:fs';
+import { createServer, request as forward } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctlOk, metadctlWith } from '../../harness/metadctl.ts';
 
@@ -34,6 +37,44 @@ test.each(['status', 'status --wait', 'check health', 'put /new VERSION', 'membe
     expect(await cluster.version(1)).toBe(version);
   },
 );
+
+test('a backup warns that it has only one of the clusters', async () => {
+  expect(await metadctlWith(PATIENT, 'backup', join(cluster.scratch('one'), 'backup'), ...endpoints)).toEqual(
+    {
+      code: 0,
+      output: expect.stringMatching(/warning: the backup is of only one cluster: .*2 different clusters/),
+    },
+  );
+});
+
+/** Starts a proxy for a node, which answers 502 by itself where `fails` says so. Returns its URL. */
+async function proxyOf(id: number, fails: (path: string | undefined) => boolean): Promise<string> {
+  const proxy = createServer((request, response) => {
+    const { method, url: path, headers } = request;
+    if (fails(path)) return void response.writeHead(502).end();
+    const options = { host: '127.0.0.1', port: cluster.node(id).ports.manage, method, path, headers };
+    const outgoing = forward({ ...options, agent: false }, (answer) =>
+      answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
+    );
+    request.pipe(outgoing.on('error', () => response.destroy()));
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => proxy.close().closeAllConnections());
+  return `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+}
+
+test('an endpoint that has missed the comparison is compared before it gets a write', async () => {
+  let statuses = 0;
+  const late = await proxyOf(2, (path) => path === '/v1/cluster/status' && ++statuses === 1);
+  // It fails its probes, so the write goes to the late one, however slow that is.
+  const other = await proxyOf(1, (path) => path === '/current');
+  const version = await cluster.version(2);
+  expect(await metadctlWith(PATIENT, 'put', '/new', 'x', '--endpoints', `${late},${other}`)).toEqual({
+    code: 1,
+    output: expect.stringContaining('the write was not sent: the endpoints belong to 2 different clusters'),
+  });
+  expect(await cluster.version(2)).toBe(version);
+});
 
 test('an invalid time for the comparison is refused', async () => {
   expect(await metadctlWith({ METADCTL_PROBE_MS: '2s' }, 'put', '/new', 'x', ...endpoints)).toEqual({

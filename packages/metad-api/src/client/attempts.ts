@@ -1,5 +1,5 @@
 import type { Attempt, Connection } from './connection.ts';
-import type { NodeAnswer, Outgoing, Signals } from './exchange.ts';
+import type { NoAnswer, NodeAnswer, Outgoing, Signals } from './exchange.ts';
 import { pause, type RingNode } from './node-ring.ts';
 import { HEALTH, type Health, type ProbeOptions } from './probes.ts';
 
@@ -14,6 +14,7 @@ export const WRITE_PATIENCE_MS = 7000;
 const REPLACEMENT_FACTOR = 4;
 /** How long the node in use may take for a probe, before the others are probed too. */
 const HEAD_START_MS = 1000;
+const NO_ANSWER = 'does not answer';
 
 /** How much the node that has sent an answer knows about its cluster. Higher is better. */
 export const KNOWLEDGE = {
@@ -34,17 +35,23 @@ export interface AttemptsOptions {
   readonly patienceMs: number;
   /** For a request that each node answers from its own view: rates a successful answer. */
   readonly knowledgeOf?: ((answer: NodeAnswer) => Knowledge) | undefined;
+  /**
+   * Makes it a guarded write: one that must reach neither a hung node, which would apply it on waking up, nor a node for
+   * which this function rejects. It has no effect with one endpoint.
+   */
+  readonly guard?: ((endpoint: URL) => Promise<void>) | undefined;
 }
 
 /**
  * The attempts of one call. It keeps a single node from holding up the call: by hanging, or by answering from a state
  * that is empty or outdated. With one endpoint it sends no probe. Methods reject only with the reason of an aborted
- * signal.
+ * signal, or of the guard.
  */
 export class Attempts {
   readonly #connection: Connection;
   readonly #options: AttemptsOptions;
   #replacement: RingNode | null = null;
+  #isFirst = true;
 
   constructor(connection: Connection, options: AttemptsOptions) {
     this.#connection = connection;
@@ -104,6 +111,8 @@ export class Attempts {
   async #sendWatched(node: RingNode, request: Outgoing): Promise<Attempt> {
     const connection = this.#connection;
     const { signal, deadlineMs } = this.#options;
+    if (connection.size > 1 && !(await this.#admits(node)))
+      return { node, result: noAnswer(NO_ANSWER, false), wasSkipped: true };
     const timeLimitMs = Math.max(1, Math.min(request.timeLimitMs, deadlineMs - performance.now()));
     if (connection.size === 1) return connection.ask({ ...request, timeLimitMs }, signal, node);
     const patienceMs = this.#options.patienceMs * (node === this.#replacement ? REPLACEMENT_FACTOR : 1);
@@ -118,12 +127,21 @@ export class Attempts {
     left.abort();
     this.#replacement = outcome.replacement;
     connection.use(outcome.replacement);
-    const reason =
-      outcome.health === HEALTH.unresponsive ? 'does not answer' : 'is stale, and has not answered';
-    return {
-      node,
-      result: { type: 'failed', reason, cause: undefined, mayHaveArrived: true, wasIdleClose: false },
-    };
+    const reason = outcome.health === HEALTH.unresponsive ? NO_ANSWER : 'is stale, and has not answered';
+    return { node, result: noAnswer(reason, true) };
+  }
+
+  async #admits(node: RingNode): Promise<boolean> {
+    const { guard } = this.#options;
+    if (guard === undefined) return true;
+    // `chooseNode` has probed the first one. If no node answers, the request is sent anyway, and shows the cause.
+    const needsProbe = !this.#isFirst;
+    this.#isFirst = false;
+    const { probes } = this.#connection;
+    if (needsProbe && (await probes.healthOf(node, this.#probeOptions())) === HEALTH.unresponsive)
+      return false;
+    await guard(node.url);
+    return true;
   }
 
   /** Probes a node until it has not been current for `patienceMs`, and another node is better. */
@@ -155,4 +173,8 @@ export class Attempts {
     const limitMs = Math.max(1, Math.min(patienceMs, deadlineMs - performance.now()));
     return { limitMs, signals: this.#connection.signals(signal) };
   }
+}
+
+function noAnswer(reason: string, mayHaveArrived: boolean): NoAnswer {
+  return { type: 'failed', reason, cause: undefined, mayHaveArrived, wasIdleClose: false };
 }

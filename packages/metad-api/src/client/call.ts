@@ -15,12 +15,14 @@ export interface CallOptions {
 }
 
 /** One call of a client method: its request, its time limit, and how to read the answers of its attempts. */
-export interface CallPlan<T> extends Pick<AttemptsOptions, 'knowledgeOf'> {
+export interface CallPlan<T> extends Pick<AttemptsOptions, 'knowledgeOf' | 'guard'> {
   readonly outgoing: Outgoing;
   /** Only a write can have an unknown outcome. */
   readonly isWrite: boolean;
   /** Whether to find a current node before the first attempt. With several endpoints, that costs a probe. */
   readonly choosesNode?: boolean;
+  /** Set for a write that would take effect twice. It is not sent again after an attempt with an unknown outcome. */
+  readonly isUnrepeatable?: boolean | undefined;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   readonly classify: (answer: NodeAnswer) => AttemptResult<T>;
@@ -37,8 +39,8 @@ interface Failure {
 }
 
 /**
- * Tries one node after another until one answers or the time is up. The request must be idempotent, as it may be sent
- * more than once. Rejects with a `MetadError`, or with the reason of an aborted signal.
+ * Tries one node after another until one answers or the time is up. The request may be sent more than once, unless it
+ * `isUnrepeatable`. Rejects with a `MetadError`, or with the reason of an aborted signal.
  */
 export async function call<T>(connection: Connection, plan: CallPlan<T>): Promise<T> {
   const deadlineMs = performance.now() + plan.timeoutMs;
@@ -52,7 +54,12 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
   let reported: Failure | null = null;
   for (;;) {
     const leftMs = deadlineMs - performance.now();
-    const { attempt, outcome } = await preferCurrent(connection, await attempts.send(), search);
+    const sent = await attempts.send().catch((error: unknown) => {
+      // The guard's refusal of this node says nothing about the earlier attempts.
+      const isAborted = connection.signals(plan.signal).some(({ aborted }) => aborted);
+      throw mayHaveApplied && reported !== null && !isAborted ? givenUp(reported, true) : error;
+    });
+    const { attempt, outcome } = await preferCurrent(connection, sent, search);
     if (outcome.type === 'done') return outcome.value;
     if (outcome.type === 'refused') {
       const coversAllAttempts = plan.refusesAll?.(outcome.error) ?? false;
@@ -60,12 +67,19 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
     }
     mayHaveApplied ||= plan.isWrite && outcome.mayHaveApplied;
     if (isIdleClose(attempt)) continue;
+    if (plan.isUnrepeatable && outcome.mayHaveApplied)
+      throw givenUp(
+        { attempt, reason: outcome.reason },
+        true,
+        'the change may have been made, so it is not repeated',
+      );
     failures += 1;
     connection.moveOn(attempt);
     const pauseMs = connection.pauseMs(failures);
     // An attempt that the call's own deadline cut short says less than the failure before it.
     const wasCutShort = attempt.result.type === 'failed' && leftMs < plan.outgoing.timeLimitMs;
-    if (reported === null || !wasCutShort) reported = { attempt, reason: outcome.reason };
+    if (reported === null || !(wasCutShort || attempt.wasSkipped))
+      reported = { attempt, reason: outcome.reason };
     if (performance.now() + pauseMs >= deadlineMs) throw givenUp(reported, mayHaveApplied);
     await pause(pauseMs, connection.signals(plan.signal));
   }
@@ -82,18 +96,18 @@ function afterAttempts(error: MetadError, mayHaveApplied: boolean): MetadError {
   return new MetadError(kind, message, { status, version, details, mayHaveApplied });
 }
 
-function givenUp({ attempt, reason }: Failure, mayHaveApplied: boolean): MetadError {
+function givenUp(
+  { attempt, reason }: Failure,
+  mayHaveApplied: boolean,
+  summary = 'no node completed the call in time',
+): MetadError {
   const { node, result } = attempt;
   const kind = mayHaveApplied ? 'unknownOutcome' : 'unavailable';
   const status = result.type === 'answer' ? result.status : null;
   const cause = result.type === 'failed' ? result.cause : undefined;
-  return new MetadError(
-    kind,
-    `no node completed the call in time; last failure: ${node.url.origin}: ${reason}`,
-    {
-      status,
-      cause,
-      mayHaveApplied,
-    },
-  );
+  return new MetadError(kind, `${summary}; last failure: ${node.url.origin}: ${reason}`, {
+    status,
+    cause,
+    mayHaveApplied,
+  });
 }

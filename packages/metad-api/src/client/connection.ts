@@ -46,6 +46,8 @@ const MAX_RETRY_AFTER_MS = 30_000;
 export interface Attempt {
   readonly node: RingNode;
   readonly result: NodeAnswer | NoAnswer;
+  /** Set if the request was held back, because the node does not answer its probe. */
+  readonly wasSkipped?: true;
 }
 
 /**

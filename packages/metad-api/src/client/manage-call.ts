@@ -40,6 +40,8 @@ export interface ManageConnectionOptions extends ConnectionOptions {
   readonly author?: string | undefined;
   /** @internal For metadctl: runs before each call that changes something. If it rejects, the call is not sent. */
   readonly beforeWrite?: (() => Promise<void>) | undefined;
+  /** @internal For metadctl: the same before each attempt, with its node. It does not run with one endpoint. */
+  readonly beforeWriteTo?: CallPlan<unknown>['guard'];
 }
 
 export interface ManageReadOptions extends CallOptions {
@@ -96,13 +98,16 @@ export interface WriteRequest {
 }
 
 interface CallParts<T>
-  extends Pick<CallPlan<T>, 'isWrite' | 'classify' | 'refusesAll' | 'choosesNode' | 'knowledgeOf'> {
+  extends Pick<
+    CallPlan<T>,
+    'isWrite' | 'classify' | 'refusesAll' | 'choosesNode' | 'knowledgeOf' | 'isUnrepeatable'
+  > {
   readonly outgoing: Omit<Outgoing, 'timeLimitMs'>;
   readonly options: CallOptions;
   readonly attemptTimeoutMs?: number | undefined;
 }
 
-interface AskRequest {
+interface AskRequest extends Pick<CallPlan<unknown>, 'isUnrepeatable'> {
   readonly method: 'GET' | 'POST' | 'DELETE';
   readonly target: string;
   readonly body?: unknown;
@@ -121,8 +126,9 @@ export class ManageCalls {
   readonly #attemptTimeoutMs: number;
   readonly #author: string | undefined;
   readonly #beforeWrite: (() => Promise<void>) | undefined;
+  readonly #beforeWriteTo: ManageConnectionOptions['beforeWriteTo'];
 
-  constructor({ token, author, beforeWrite, headers, ...options }: ManageConnectionOptions) {
+  constructor({ token, author, beforeWrite, beforeWriteTo, headers, ...options }: ManageConnectionOptions) {
     const authorization = token === undefined ? {} : { authorization: `Bearer ${token}` };
     this.#connection = new Connection(
       { ...options, headers: { ...headers, ...authorization } },
@@ -133,6 +139,7 @@ export class ManageCalls {
     this.#attemptTimeoutMs = options.attemptTimeoutMs ?? DEFAULT_ATTEMPT_TIMEOUT_MS;
     this.#author = author;
     this.#beforeWrite = beforeWrite;
+    this.#beforeWriteTo = beforeWriteTo;
   }
 
   get version(): number {
@@ -221,7 +228,7 @@ export class ManageCalls {
    * lie at a hung node, which would apply it on waking up.
    */
   ask(
-    { method, target, body, hasAuthor = false, knowledgeOf }: AskRequest,
+    { method, target, body, hasAuthor = false, knowledgeOf, isUnrepeatable }: AskRequest,
     { attemptTimeoutMs, ...options }: CallOptions & { readonly attemptTimeoutMs?: number },
   ): Promise<unknown> {
     const isWrite = method !== 'GET';
@@ -234,6 +241,7 @@ export class ManageCalls {
       options,
       classify: classifyDocument,
       attemptTimeoutMs,
+      isUnrepeatable,
       choosesNode: true,
       knowledgeOf: knowledgeOf && ((answer) => knowledgeOf(documentOf(answer))),
     });
@@ -276,12 +284,12 @@ export class ManageCalls {
     attemptTimeoutMs = this.#attemptTimeoutMs,
     ...plan
   }: CallParts<T>): Promise<T> {
-    const check = plan.isWrite ? this.#beforeWrite : undefined;
-    if (check) await check();
+    if (plan.isWrite && this.#beforeWrite) await this.#beforeWrite();
+    const isGuarded = plan.isWrite && (plan.choosesNode || this.#beforeWriteTo !== undefined);
+    const guard = async (endpoint: URL) => this.#beforeWriteTo?.(endpoint);
     return call(this.#connection, {
-      // metadctl's check skips a hung endpoint, which may belong to another cluster. So the write must not go there.
-      choosesNode: check !== undefined,
       ...plan,
+      ...(isGuarded ? { choosesNode: true, guard } : {}),
       outgoing: { ...outgoing, timeLimitMs: attemptTimeoutMs },
       timeoutMs: options.timeoutMs ?? this.#timeoutMs,
       signal: options.signal,

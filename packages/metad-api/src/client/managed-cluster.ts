@@ -266,9 +266,9 @@ export class ManagedCluster {
     return this.#calls.text('/metrics', options);
   }
 
-  /** Makes this voter the leader. Null: the one with the most complete log. */
+  /** Makes this voter the leader. Null: the one with the most complete log; that is not repeated after a lost answer. */
   transferLeader(to: number | null, options: CallOptions = {}): Promise<void> {
-    return this.#change('transfer-leader', to, options);
+    return this.#change('transfer-leader', to, { ...options, isUnrepeatable: to === null });
   }
 
   /** Adds a node that receives the log but does not vote, or records the new address of a member. */
@@ -285,10 +285,13 @@ export class ManagedCluster {
     }
   }
 
-  /** Makes an invitation, with which learners join by themselves. Needs `admin` and feature level 4. */
+  /**
+   * Makes an invitation, with which learners join by themselves. It is not repeated after a lost answer. Needs `admin` and
+   * feature level 4.
+   */
   async invite(terms: InvitationTerms = {}, options: CallOptions = {}): Promise<NewInvitation> {
     const document = await this.#calls.ask(
-      { method: 'POST', target: INVITATIONS, body: terms, hasAuthor: true },
+      { method: 'POST', target: INVITATIONS, body: terms, hasAuthor: true, isUnrepeatable: true },
       options,
     );
     return expectDocument(document, isNewInvitation, 'an invitation').Ok;
@@ -397,8 +400,12 @@ export class ManagedCluster {
     return expectDocument(document, isFileSizes, 'the sizes of files').Ok;
   }
 
-  async #change(name: string, body: unknown, options: CallOptions): Promise<void> {
-    const request = { method: 'POST', target: `/v1/cluster/${name}`, body } as const;
+  async #change(
+    name: string,
+    body: unknown,
+    { isUnrepeatable, ...options }: CallOptions & { readonly isUnrepeatable?: boolean },
+  ): Promise<void> {
+    const request = { method: 'POST', target: `/v1/cluster/${name}`, body, isUnrepeatable } as const;
     await this.#calls.ask(request, {
       timeoutMs: CHANGE_TIMEOUT_MS,
       ...options,

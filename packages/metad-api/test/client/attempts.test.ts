@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { classifyProblem, done } from '../../src/client/answer.ts';
-import { call } from '../../src/client/call.ts';
+import { type CallPlan, call } from '../../src/client/call.ts';
 import { Connection } from '../../src/client/connection.ts';
 import type { NodeAnswer } from '../../src/client/exchange.ts';
 import { pause, type RingNode } from '../../src/client/node-ring.ts';
@@ -28,7 +28,10 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** Writes to nodes with these behaviours. Returns the indices of the nodes that got the request, and the outcome. */
-async function write(nodes: readonly Behaviour[], { timeoutMs = 20_000, choosesNode = false } = {}) {
+async function write(
+  nodes: readonly Behaviour[],
+  { timeoutMs = 20_000, ...plan }: Partial<CallPlan<string>> = {},
+) {
   const endpoints = nodes.map((_, index) => `http://127.0.0.1/${index}`);
   const connection = new Connection({ endpoints, startAt: 'first' }, null, 'manage');
   const indexOf = ({ url }: RingNode) => endpoints.indexOf(url.href);
@@ -58,7 +61,7 @@ async function write(nodes: readonly Behaviour[], { timeoutMs = 20_000, choosesN
   const outcome = call(Object.assign(connection, { probes }), {
     outgoing: { method: 'PUT', target: '/v1/data', headers: {}, timeLimitMs: timeoutMs },
     isWrite: true,
-    choosesNode,
+    ...plan,
     timeoutMs,
     signal: undefined,
     classify: (result) => (result.status === 200 ? done('done') : classifyProblem<string>(result)),
@@ -83,6 +86,30 @@ describe('a hung node', () => {
 
   test('gets no request if the call chooses its node', async () => {
     expect(await write([HUNG, STALE, {}], { choosesNode: true })).toEqual([[2], 'done']);
+  });
+});
+
+describe('a guarded write', () => {
+  const guarded = (refused?: number) => ({
+    choosesNode: true,
+    async guard({ pathname }: URL) {
+      if (pathname === `/${refused}`) throw { kind: 'refused by the guard' };
+    },
+  });
+
+  test('does not go to a hung node after a failure either', async () => {
+    expect(await write([{ status: 503 }, HUNG, {}], guarded())).toEqual([[0, 2], 'done']);
+  });
+
+  test('does not go to a node that the guard refuses', async () => {
+    expect(await write([{ status: 503 }, {}], guarded(1))).toEqual([[0], 'refused by the guard']);
+    expect(
+      await write([{ status: 401, probeStatus: 503 }, {}], { ...guarded(1), choosesNode: false }),
+    ).toEqual([[0], 'refused by the guard']);
+  });
+
+  test('keeps its unknown outcome if the guard refuses the next node', async () => {
+    expect(await write([{ status: 504 }, {}], guarded(1))).toEqual([[0], 'unknownOutcome']);
   });
 });
 

@@ -14,6 +14,7 @@ import {
   type ProgramOptions,
   withClient,
 } from '../framework/manage-command.ts';
+import { describeSplit, findSplit } from '../framework/same-cluster-check.ts';
 import { encrypterFor } from './age-encryption.ts';
 import { backUp } from './backup-to-file.ts';
 import { backUpToTarget } from './backup-to-target.ts';
@@ -92,6 +93,10 @@ async function backUpTo(destination: string, flags: BackupFlags, session: Manage
         `--keep, --every and --place need a folder or s3://BUCKET/PREFIX, not ${JSON.stringify(destination)}; end a new folder in /`,
         EXIT.usage,
       );
+    // That is no reason to refuse, because whoever merges the clusters wants a backup first. In a folder or a bucket,
+    // the attempt to record the backup gives the warning.
+    const split = findSplit(await session.probeEndpoints());
+    if (split !== null) warn(`the backup is of only one cluster: ${describeSplit(split)}`);
     return backUp(cluster, {
       file: destination,
       replaces: force,

@@ -19,7 +19,10 @@ export function transferLeaderCommand(options: ProgramOptions): Command {
     .action((id: number | undefined, _: unknown, command: Command) =>
       withClient(command, options, async ({ client, signal, print }) => {
         const { current_leader: last } = await client.cluster.status({ signal });
-        await client.cluster.transferLeader(id ?? null, { signal });
+        await client.cluster.transferLeader(id ?? null, { signal }).catch((error: unknown) => {
+          // The wait below shows whether it has happened.
+          if (id !== undefined || Object(error).kind !== 'unknownOutcome') throw error;
+        });
         const { current_leader: next } = await waitUntil(
           () => client.cluster.status({ signal }),
           ({ current_leader: leader }) =>

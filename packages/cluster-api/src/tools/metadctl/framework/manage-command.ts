@@ -12,7 +12,7 @@ import { formatDocument, forStream, OUTPUT_FORMS, type OutputForm, type TextForm
 import {
   type EndpointClient,
   type EndpointStatus,
-  expectOneCluster,
+  guardWrites,
   probeEndpoints,
   probeTimes,
 } from './same-cluster-check.ts';
@@ -120,7 +120,7 @@ export async function withClient<T>(
 ): Promise<T> {
   const flags: ManageFlags = command.opts();
   const options = connectionOf(withContext(flags, command));
-  const { writeMs, statusMs } = probeTimes();
+  const times = probeTimes();
   // Loading the client takes 30 ms, which only the commands that need it should pay for.
   const { MetadManageClient: Client, MetadError: ClientError } = await import('@metad/metad-api/client');
   const clients: MetadManageClient[] = [];
@@ -133,11 +133,7 @@ export async function withClient<T>(
     options.endpoints.map((endpoint) => ({ endpoint, client: open({ ...more, endpoints: [endpoint] }) }));
   const signal = interruption();
   const probes = openEach(ONE_ATTEMPT);
-  let check: Promise<void> | undefined;
-  const beforeWrite = (): Promise<void> => {
-    check ??= expectOneCluster(probes, { signal, timeoutMs: writeMs });
-    return check;
-  };
+  const guards = guardWrites(probes, signal, times);
   try {
     const { output } = flags;
     // A table is printed as it is: its cells are already escaped, and escaping it again would break its colours.
@@ -148,9 +144,9 @@ export async function withClient<T>(
       if (formatted !== '') print(formatted);
     };
     return await act({
-      client: open({ beforeWrite }),
-      eachNode: () => openEach({ beforeWrite }),
-      probeEndpoints: () => probeEndpoints(probes, { signal, timeoutMs: statusMs }),
+      client: open(guards),
+      eachNode: () => openEach(guards),
+      probeEndpoints: () => probeEndpoints(probes, { signal, timeoutMs: times.statusMs }),
       signal,
       output,
       print,

@@ -1,4 +1,4 @@
-import type { ClusterStatus, MetadManageClient } from '@metad/metad-api/client';
+import type { ClusterStatus, ManageConnectionOptions, MetadManageClient } from '@metad/metad-api/client';
 import { CommandError, EXIT } from './command-error.ts';
 
 // Checks that all `--endpoints` belong to the same cluster. Restoring one backup on several nodes makes several
@@ -66,12 +66,16 @@ export async function probeEndpoints(
   options: ProbeOptions,
 ): Promise<EndpointStatus[]> {
   if (nodes.length < 2) return [];
-  const answers = await Promise.allSettled(nodes.map(({ client }) => client.cluster.status(options)));
+  return await Promise.all(nodes.map((node) => askStatus(node, options)));
+}
+
+async function askStatus(
+  { endpoint, client }: EndpointClient,
+  options: ProbeOptions,
+): Promise<EndpointStatus> {
+  const status = await client.cluster.status(options).catch(() => null);
   options.signal.throwIfAborted();
-  return nodes.map(({ endpoint }, at) => {
-    const answer = answers[at];
-    return { host: new URL(endpoint).host, status: answer?.status === 'fulfilled' ? answer.value : null };
-  });
+  return { host: new URL(endpoint).host, status };
 }
 
 /** Compares the cluster ids of all endpoints. An endpoint without an answer or without a cluster does not count. */
@@ -89,11 +93,37 @@ export function describeSplit({ fault, remedy }: ClusterSplit): string {
   return `${fault}; ${remedy}`;
 }
 
-/** Throws a CommandError if a write would reach only one of several clusters. */
-export async function expectOneCluster(
+/** Returns the options with which a client refuses a write that would reach only one of several clusters. */
+export function guardWrites(
   nodes: readonly EndpointClient[],
-  options: ProbeOptions,
-): Promise<void> {
-  const split = findSplit(await probeEndpoints(nodes, options));
-  if (split !== null) throw new CommandError(`nothing was changed: ${describeSplit(split)}`);
+  signal: AbortSignal,
+  { writeMs, statusMs }: ProbeTimes,
+): Pick<ManageConnectionOptions, 'beforeWrite' | 'beforeWriteTo'> {
+  let first: Promise<EndpointStatus[]> | undefined;
+  const askAll = () => (first ??= probeEndpoints(nodes, { signal, timeoutMs: writeMs }));
+  const askedAgain = new Map<EndpointClient, Promise<EndpointStatus>>();
+  return {
+    beforeWrite: async () => refuseSplit(await askAll(), 'nothing was changed'),
+    // An endpoint that was too slow for the first comparison is compared before it gets a write. Another cluster does not
+    // know the idempotency key, and would apply the write a second time.
+    async beforeWriteTo(endpoint) {
+      const known = await askAll();
+      const node = nodes.find((one, at) => known[at]?.status === null && isSameNode(one.endpoint, endpoint));
+      if (node === undefined) return;
+      if (!askedAgain.has(node)) askedAgain.set(node, askStatus(node, { signal, timeoutMs: statusMs }));
+      refuseSplit([...known, ...(await Promise.all(askedAgain.values()))], 'the write was not sent');
+    },
+  };
+}
+
+/** The client drops the final dot of a host name. */
+function isSameNode(endpoint: string, used: URL): boolean {
+  const url = new URL(endpoint);
+  url.hostname = url.hostname.replace(/\.$/, '');
+  return url.href === used.href;
+}
+
+function refuseSplit(endpoints: readonly EndpointStatus[], effect: string): void {
+  const split = findSplit(endpoints);
+  if (split !== null) throw new CommandError(`${effect}: ${describeSplit(split)}`);
 }
