@@ -224,6 +224,12 @@ test('only the bucket is reached through a proxy, whose password is never shown'
   expect(refused.output).not.toContain('hush');
 });
 
+test('jobs that start together all end well, and none stores a local backup', async () => {
+  const runs = await Promise.all([1, 2, 3].map(() => run('backup', folder, '--keep', '1')));
+  expect(runs).toEqual(runs.map(() => ({ code: 0, output: expect.not.stringContaining('local backup') })));
+  expect(await run('verify', folder)).toMatchObject({ code: 0 });
+});
+
 test('backup and verify print one document for scripts', async () => {
   const stored = documentOf(await run('backup', folder, '--every', '366d', '-o', 'json'));
   const { location, checksum, content } = stored;

@@ -1,7 +1,5 @@
 // Everything that the tools may import from the server. Otherwise they reach a node only through its HTTP APIs.
 
-// `backup` waits for a node that is busy with another one.
-export { BACKUP_BUSY } from './api/routes/backups.ts';
 // Flags that mean the same in metadctl as in metad.
 export { readTokenFile } from './config/secrets.ts';
 export { SETTINGS } from './config/settings.ts';

@@ -87,8 +87,7 @@ export function classifyProblem<T>(answer: NodeAnswer): AttemptResult<T> {
   const isBusy = status === 409 && answer.headers['retry-after'] !== undefined;
   const kind = finalKind(status);
   if (kind !== null && !isBusy) {
-    const body: { readonly [name in keyof ProblemBody]?: unknown } = Object(documentOf(answer));
-    const details = detailsOf(message, body.details);
+    const details = problemDetailsOf(answer);
     return {
       type: 'refused',
       error: new MetadError(kind, message, { status, version: versionOf(answer), details }),
@@ -97,6 +96,11 @@ export function classifyProblem<T>(answer: NodeAnswer): AttemptResult<T> {
   // No other status promises that the node has done nothing.
   const mayHaveApplied = !isBusy && status !== 503 && status !== 429;
   return { type: 'failed', reason: `answered ${status}: ${message}`, mayHaveApplied };
+}
+
+export function problemDetailsOf(answer: NodeAnswer): ProblemDetails | null {
+  const body: { readonly [name in keyof ProblemBody]?: unknown } = Object(documentOf(answer));
+  return detailsOf(messageOf(answer) ?? '', body.details);
 }
 
 function detailsOf(message: string, sent: unknown): ProblemDetails | null {

@@ -1,5 +1,5 @@
 import type { Readable } from 'node:stream';
-import { classifyProblem, versionOf } from './answer.ts';
+import { classifyProblem, problemDetailsOf, versionOf } from './answer.ts';
 import { Attempts, WRITE_PATIENCE_MS } from './attempts.ts';
 import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import type { Outgoing } from './exchange.ts';
@@ -87,7 +87,12 @@ function givenUp(failures: readonly Failure[], unresponsive: readonly RingNode[]
     ...unresponsive.map(({ url }) => `${url.origin}: does not answer`),
   ];
   const first = failures[0]?.attempt.result;
+  // A node that is only busy will have the file later, whatever the others lack.
+  const details = failures
+    .map(({ attempt: { result } }) => (result.type === 'answer' ? problemDetailsOf(result) : null))
+    .find((one) => one?.remedy === 'waitForBackup');
   return new MetadError('unavailable', reasons.join('; '), {
+    details: details ?? null,
     cause: first?.type === 'failed' ? first.cause : undefined,
   });
 }

@@ -23,8 +23,12 @@ const ADVICE: readonly (readonly [advice: string, remedy: Remedy])[] = [
   ['metadctl host show lists those of boot files', 'listWarnings'],
 ];
 
+/** Release 0.5.0 sends this one without details, too. */
+const BACKUP_BUSY = 'another backup of this node is in progress';
+
 /** The details that a newer node would send with this message or warning. Null if there are none. */
 export function detailsInText(message: string): ProblemDetails | null {
+  if (message === `${BACKUP_BUSY}: try again later`) return { cause: BACKUP_BUSY, remedy: 'waitForBackup' };
   const [item = '', lead = '', list, index] = POSITION.exec(message) ?? [];
   const [named = '', parameter] = PARAMETER.exec(message) ?? [];
   const [advice, remedy] = ADVICE.find(([words]) => message.endsWith(`; ${words}`)) ?? [];

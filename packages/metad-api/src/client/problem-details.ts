@@ -15,6 +15,8 @@ export const REMEDIES = [
   'fillTarget',
   /** Read the other warnings elsewhere: they did not fit into the response. */
   'listWarnings',
+  /** Ask for the backup again when the node has ended another one. */
+  'waitForBackup',
 ] as const;
 
 /** Names what would help. Unlike the words of a message, these names never change. */

@@ -3,9 +3,6 @@ import { type FileHandle, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type SnapshotManifest, type Store, StoreError } from '@metad/kv-store';
 
-/** metadctl knows a busy node by these words. Earlier releases send them too, so they must stay. */
-export const BACKUP_BUSY = 'another backup of this node is in progress';
-
 export interface OpenBackup {
   readonly manifest: SnapshotManifest;
   /** The backup file. The caller must read it completely or cancel it. */

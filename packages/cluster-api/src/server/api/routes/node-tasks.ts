@@ -5,7 +5,7 @@ import type { CallRouter } from '../../node/calls/call-router.ts';
 import type { MovedMembers } from '../../node/calls/moved-members.ts';
 import { problemOf } from '../../node/calls/problem.ts';
 import type { Call } from '../../peers/wire/call.ts';
-import { BACKUP_BUSY, type Backups } from './backups.ts';
+import type { Backups } from './backups.ts';
 import { findStaleness, type KvDeps } from './kv-routes.ts';
 import { recordBackup, retireBackupPlace } from './last-backup.ts';
 import { callAnswer, jsonAnswer, snapshotAnswer, statusAnswer } from './openraft-json.ts';
@@ -129,8 +129,10 @@ async function backup({ backups }: NodeTaskDeps, signal: AbortSignal): Promise<R
       };
       return { headers, stream: body };
     }
-    case 'busy':
-      return unavailable(`${BACKUP_BUSY}: try again later`);
+    case 'busy': {
+      const cause = 'another backup of this node is in progress';
+      return { ...unavailable(`${cause}: try again later`), details: { cause, remedy: 'waitForBackup' } };
+    }
     case 'empty':
       return unavailable(
         'this node has nothing to back up: it waits to be added to a cluster, or for its first data',

@@ -2,7 +2,6 @@ import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ManagedCluster } from '@metad/metad-api/client';
 import { reasonOf } from '../../../common/process/reason.ts';
-import { BACKUP_BUSY } from '../../../server/for-tools.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
 
 /** How long to wait for the backup of another job. A node drops a client that has stopped reading much sooner. */
@@ -36,7 +35,14 @@ export async function takeBackup<T>(
     return await take(local);
   } catch (error) {
     // A node says that it is busy only after the quorum has confirmed the read.
-    if (local || warn === undefined || signal.aborted || !isUnavailable(error) || isBusy(error)) throw error;
+    if (
+      local ||
+      warn === undefined ||
+      signal.aborted ||
+      Object(error).kind !== 'unavailable' ||
+      isBusy(error)
+    )
+      throw error;
     const result = await take(true);
     warn(
       `this is a local backup: it may lack recent writes, is unrecorded, and prunes nothing. The cause: ${reasonOf(error)}`,
@@ -59,10 +65,6 @@ async function whenFree<T>(take: () => Promise<T>, signal: AbortSignal): Promise
   }
 }
 
-function isUnavailable(error: unknown): boolean {
-  return Object(error).kind === 'unavailable';
-}
-
 function isBusy(error: unknown): boolean {
-  return isUnavailable(error) && reasonOf(error).includes(BACKUP_BUSY);
+  return Object(error).details?.remedy === 'waitForBackup';
 }

@@ -73,9 +73,9 @@ async function askStatus(
   { endpoint, client }: EndpointClient,
   options: ProbeOptions,
 ): Promise<EndpointStatus> {
-  const status = await client.cluster.status(options).catch(() => null);
+  const [answer] = await Promise.allSettled([client.cluster.status(options)]);
   options.signal.throwIfAborted();
-  return { host: new URL(endpoint).host, status };
+  return { host: new URL(endpoint).host, status: answer.status === 'fulfilled' ? answer.value : null };
 }
 
 /** Compares the cluster ids of all endpoints. An endpoint without an answer or without a cluster does not count. */

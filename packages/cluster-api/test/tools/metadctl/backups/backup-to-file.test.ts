@@ -15,7 +15,6 @@ import { buildSnapshot, Store } from '@metad/kv-store';
 import { MetadManageClient } from '@metad/metad-api/client';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { waitFor } from '../../../../../../test/wait-for.ts';
-import { BACKUP_BUSY } from '../../../../src/server/for-tools.ts';
 import { backUp } from '../../../../src/tools/metadctl/backups/backup-to-file.ts';
 
 // The node sends damaged or incomplete backups. Only a complete one may be stored under the requested name.
@@ -72,16 +71,19 @@ test('a complete backup is stored', async () => {
   expect(readdirSync(dir)).toEqual(['metad.backup']);
 });
 
+const BUSY = { message: 'busy', details: { cause: 'busy', remedy: 'waitForBackup' } };
+const BUSY_IN_0_5 = { message: 'another backup of this node is in progress: try again later' };
+
 test.each([
-  ['with a quorum', ['busy'], ['linearizable', 'linearizable']],
-  ['without one', ['no quorum', 'busy'], ['linearizable', 'local', 'local']],
+  ['with a quorum', [BUSY], ['linearizable', 'linearizable']],
+  ['without one', [{ message: 'no quorum' }, BUSY_IN_0_5], ['linearizable', 'local', 'local']],
 ])('the backup of another job is waited for, %s', async (_, refusals, expected) => {
   const asked: unknown[] = [];
   const url = await port((request, response) => {
     const refusal = refusals[asked.length];
     asked.push(request.url?.split('=')[1]);
     if (refusal === undefined) response.end(whole);
-    else response.writeHead(503).end(JSON.stringify({ message: refusal === 'busy' ? BACKUP_BUSY : refusal }));
+    else response.writeHead(503).end(JSON.stringify(refusal));
   });
   await run(url);
   expect(asked).toEqual(expected);
