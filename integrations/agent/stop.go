@@ -18,7 +18,7 @@ func (a *Agent) leaveReloads() {
 	}
 }
 
-// hasCausedStop judges a command that was stopped together with the agent, as by a service manager that signals all
+// hasCausedStop decides about a command that was stopped together with the agent, as by a service manager that signals all
 // processes of a service. An innocent one must stay due, but one that restarts the agent would then do so for ever.
 func (a *Agent) hasCausedStop(ended endedReload) bool {
 	return ended.mayRestart || a.stops.Count(ended.dests[0]) > 0

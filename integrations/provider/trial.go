@@ -14,7 +14,7 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-// trial is a planned write. The cluster judges it in advance, because only the cluster knows its limits and what is taken.
+// trial is a planned write. The cluster checks it in advance, because only the cluster knows its limits and what is taken.
 type trial struct {
 	// config has the known part of the configuration, and wanted its canonical forms.
 	config, wanted object
@@ -110,7 +110,7 @@ func (l *lifecycle) try(ctx context.Context, t trial) error {
 	return refusal{error: errors.New(answer.WithoutPosition())}
 }
 
-// answerIn returns nil unless a node has judged the request. A node that is busy, or has no quorum, has not.
+// answerIn returns nil unless a node has checked the request. A node that is busy, or has no quorum, has not.
 func answerIn(err error) *client.Refusal {
 	answer, isRefused := errors.AsType[*client.Refusal](err)
 	if !isRefused || answer.Status == http.StatusTooManyRequests || (answer.Status >= 500 && answer.Status != http.StatusInsufficientStorage) {

@@ -49,7 +49,7 @@ function run(line: string): Promise<Ran> {
 }
 
 /** The exit code and the document of a rollout. Warnings come before and after it. */
-async function judged(line: string): Promise<object> {
+async function gateResult(line: string): Promise<object> {
   const { code, output } = await run(`rollout ${line} -o json`);
   return { code, ...JSON.parse(output.replace(/^metadctl: .*$/gm, '')) };
 }
@@ -78,8 +78,8 @@ test('a host that never says what it applies is named, and does not pass', async
   expect(output).toContain('is not applied after 1s: 1 only delivered, 0 behind and 0 unknown');
   expect((await run(`rollout ${version} --wait`)).code).toBe(0);
   expect((await run(`rollout ${version} --state failed`)).code).toBe(2);
-  expect(await judged(`${version} --applied`)).toMatchObject({ code: 0, outcome: 'pending' });
-  expect(await judged(`${version} --min-applied 1`)).toMatchObject({ code: 1, outcome: 'pending' });
+  expect(await gateResult(`${version} --applied`)).toMatchObject({ code: 0, outcome: 'pending' });
+  expect(await gateResult(`${version} --min-applied 1`)).toMatchObject({ code: 1, outcome: 'pending' });
 });
 
 test('the wait passes when the last host has said so', async () => {
@@ -98,13 +98,13 @@ test('a host whose agent never started passes, unless --min-applied demands it',
     ['66%', 2, 'passed'],
     ['67%', 3, 'pending'],
   ] as const)
-    expect(await judged(`${version} --min-applied ${minimum}`)).toMatchObject({
+    expect(await gateResult(`${version} --min-applied ${minimum}`)).toMatchObject({
       code: outcome === 'passed' ? 0 : 1,
       outcome,
       minApplied,
     });
   const nobody = await write('put /roles/wbe/port 81');
-  expect(await judged(`${nobody} --min-applied 100% --timeout 1s`)).toMatchObject({
+  expect(await gateResult(`${nobody} --min-applied 100% --timeout 1s`)).toMatchObject({
     code: 1,
     outcome: 'timed out',
   });
@@ -131,7 +131,7 @@ test('after the undo all is well, but the version itself is not applied', async 
   expect(await run(`rollout ${undo} --wait --applied`)).toMatchObject({ code: 0 });
   const { code, output } = await run(`rollout ${version} --applied --timeout 10m`);
   expect([code, output]).toEqual([1, expect.stringContaining(`metadctl rollout ${undo} --applied`)]);
-  expect(await judged(`${version} --wait --applied`)).toMatchObject({ code: 1, outcome: 'superseded' });
+  expect(await gateResult(`${version} --wait --applied`)).toMatchObject({ code: 1, outcome: 'superseded' });
 });
 
 test('a host that was failing before a version gets no advice to undo it, and can be left out', async () => {
@@ -139,7 +139,7 @@ test('a host that was failing before a version gets no advice to undo it, and ca
   const change = async (port: number) => {
     version = await write(`put /roles/web/port ${port}`);
     await Promise.all([first.poll(failed), second.poll(applied)]);
-    return await judged(`${version} --wait --ignore-failing`);
+    return await gateResult(`${version} --wait --ignore-failing`);
   };
   expect(await change(81)).toMatchObject({ code: 1, outcome: 'failed', failingBefore: 0 });
   const since = version;
@@ -149,7 +149,7 @@ test('a host that was failing before a version gets no advice to undo it, and ca
   expect([code, output]).toEqual([1, expect.not.stringContaining('undo')]);
   expect(output).toMatch(new RegExp(`^failed +web-1 .* already failing since version ${since};`, 'm'));
   // Of web-2 and the idle host.
-  expect(await judged(`${version} --wait --ignore-failing --min-applied 50%`)).toMatchObject({
+  expect(await gateResult(`${version} --wait --ignore-failing --min-applied 50%`)).toMatchObject({
     code: 0,
     outcome: 'passed',
     minApplied: 1,

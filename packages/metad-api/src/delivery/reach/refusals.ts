@@ -131,7 +131,7 @@ function explainHiddenPath(
   const profile = profileOfGrant(grant, origin);
   const { access, mapping } = profile;
   if (access === null) return 'the host has neither a mapping nor rules';
-  // The request log will judge the real request in the same way. A guest that claims versions is taken for an agent,
+  // The request log will classify the real request in the same way. A guest that claims versions is taken for an agent,
   // which reads with an envelope.
   const denial = findDenial(profile, path, claims !== null);
   if (denial === null || denial === 'seed') return null;

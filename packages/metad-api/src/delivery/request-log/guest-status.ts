@@ -53,7 +53,7 @@ export interface Unregistered extends GuestStatus {
 /**
  * Notes when this node last served and refused each registered address, which is one with a host, a mapping or rules.
  * It classifies each read as served, refused, or neither (such as a malformed request), and updates the `GuestStatus`
- * in the client's record. `GuestStates` judges the statuses of all members.
+ * in the client's record. `GuestStates` combines the statuses of all members.
  */
 export class GuestStatusTracker {
   readonly #log: RequestLog;

@@ -74,7 +74,7 @@ export class AccessCheck {
     return { type: 'superseded', read, findLater: () => findEnd(version, scan.version, isLockedOutAt) };
   }
 
-  /** Judges a path whose access has changed by its claims. A path without claims is left to the other checks. */
+  /** Checks the claims of a path whose access has changed. A path without claims is left to the other checks. */
   #byClaims(read: SeenRequest): AppliedResult {
     const { version } = this.#past.timeline;
     const sameReads = this.#reads.filter(({ path }) => path === read.path);

@@ -10,7 +10,7 @@ export type Failure = NonNullable<HostStanding['failure']>;
 
 /** The requests of this many guests are in memory at a time. A larger page would also take longer to parse. */
 const GUESTS_PER_QUERY = 250;
-/** The work of judging the claims of one guest, in the unit of `StepMeter`. */
+/** The work of checking the claims of one guest, in the unit of `StepMeter`. */
 const GUEST_COST = 8;
 
 /**

@@ -1,13 +1,13 @@
 import type { SilentNode } from '@metad/metad-api/client';
 import { formatMs } from '../../../common/values/values.ts';
 import { plural } from '../../shared/text.ts';
-import { countHosts, type GateFlags, type JudgedRollout } from './rollout-gate.ts';
+import { countHosts, type GateFlags, type GateResult } from './rollout-gate.ts';
 
 /**
  * Returns the lines of advice for `metadctl rollout`: what the counts don't show, and what the operator can do next. A
  * rollout tells which hosts were sent the changes of a version; rollout.ts describes their states.
  */
-export function adviceOn(rollout: JudgedRollout, flags: GateFlags): string[] {
+export function adviceOn(rollout: GateResult, flags: GateFlags): string[] {
   // `exact` is false if the cluster no longer knows the changes of the version `unkept`: this version or a later one.
   const { version, counts, hosts, silent: unreachable, exact, unkept = version } = rollout;
   const supersedingVersion = [rollout, ...hosts].find(({ supersededBy }) => supersededBy)?.supersededBy;
@@ -35,7 +35,7 @@ export function adviceOn(rollout: JudgedRollout, flags: GateFlags): string[] {
 }
 
 /** Advises on failed hosts. An undo is advised only if the version is to blame for some. */
-function adviceOnFailures(rollout: JudgedRollout, flags: GateFlags): string[] {
+function adviceOnFailures(rollout: GateResult, flags: GateFlags): string[] {
   const { version, counts, failingBefore = 0, hosts } = rollout;
   const blamed = hosts.filter(({ state, failingSince }) => state === 'failed' && !failingSince);
   const lines: string[] = [];
@@ -53,7 +53,7 @@ function adviceOnFailures(rollout: JudgedRollout, flags: GateFlags): string[] {
 }
 
 /** Advises on hosts that have not yet claimed to have applied the version. */
-function adviceOnClaims(rollout: JudgedRollout, flags: GateFlags): string[] {
+function adviceOnClaims(rollout: GateResult, flags: GateFlags): string[] {
   const { outcome, counts, minApplied = 0 } = rollout;
   if (!flags.applied || outcome === 'failed') return [];
   const lines: string[] = [];
@@ -76,7 +76,7 @@ function adviceOnClaims(rollout: JudgedRollout, flags: GateFlags): string[] {
 }
 
 /** Returns the warnings about what a result does not prove. They are printed in every form of the output. */
-export function warningsOn(rollout: JudgedRollout, flags: GateFlags): string[] {
+export function warningsOn(rollout: GateResult, flags: GateFlags): string[] {
   const { outcome, version, counts, failingBefore } = rollout;
   const warnings: string[] = [];
   const exitsWithZero = outcome === 'passed' || !(flags.wait || flags.min_applied);

@@ -19,7 +19,7 @@ export interface GateFlags {
 export type Outcome = 'passed' | 'failed' | 'timed out' | 'superseded' | 'pending';
 
 /** A rollout with its decision, as `-o json` prints it. */
-export interface JudgedRollout extends Rollout<AppliedState> {
+export interface GateResult extends Rollout<AppliedState> {
   readonly outcome: Outcome;
   /** Only with `--min_applied`: the number of hosts that must have applied the version. */
   readonly minApplied?: number;
@@ -35,12 +35,12 @@ export function parseMinimum(text: string): Minimum {
 }
 
 /** Decides on one look at a rollout. */
-export function judge(rollout: Rollout<AppliedState>, flags: GateFlags): JudgedRollout {
+export function checkGate(rollout: Rollout<AppliedState>, flags: GateFlags): GateResult {
   const { counts, complete, supersededBy } = rollout;
   const { applied = 0, failed = 0, delivered, behind, unknown } = counts;
   const ignored = countIgnored(rollout, flags);
   const minApplied = flags.min_applied && hostsFor(flags.min_applied, countHosts(rollout, flags));
-  const decided = (outcome: Outcome): JudgedRollout => ({
+  const decided = (outcome: Outcome): GateResult => ({
     outcome,
     ...rollout,
     ...(minApplied && { minApplied }),

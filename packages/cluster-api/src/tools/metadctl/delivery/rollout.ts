@@ -16,7 +16,7 @@ import { formatTable } from '../framework/output.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
 import { limitUpTo, warnOfUnreachable } from './requests.ts';
 import { adviceOn, warningsOn } from './rollout-advice.ts';
-import { type GateFlags, type JudgedRollout, judge, parseMinimum } from './rollout-gate.ts';
+import { type GateFlags, type GateResult, checkGate, parseMinimum } from './rollout-gate.ts';
 
 interface RolloutFlags extends GateFlags {
   readonly state?: readonly AppliedState[];
@@ -116,7 +116,7 @@ export function rolloutCommand(options: ProgramOptions): Command {
 }
 
 /** Returns the message for any outcome but `passed`. */
-function failureOf(rollout: JudgedRollout, flags: RolloutFlags): string {
+function failureOf(rollout: GateResult, flags: RolloutFlags): string {
   const { outcome, version, counts, supersededBy: later, minApplied = 0 } = rollout;
   const { applied = 0, delivered, behind, idle, unknown } = counts;
   if (outcome === 'failed') return failedHostsOf(rollout);
@@ -131,7 +131,7 @@ function failureOf(rollout: JudgedRollout, flags: RolloutFlags): string {
 }
 
 /** Names some of the failed hosts. Those that were failing before the version are named only if there are no others. */
-function failedHostsOf({ version, counts: { failed = 0 }, failingBefore = 0, hosts }: JudgedRollout): string {
+function failedHostsOf({ version, counts: { failed = 0 }, failingBefore = 0, hosts }: GateResult): string {
   const isOld = failed === failingBefore;
   const named = hosts
     .filter(({ state, failingSince }) => state === 'failed' && Boolean(failingSince) === isOld)
@@ -159,7 +159,7 @@ async function follow(
   version: number,
   flags: RolloutFlags,
   { client, signal }: ManageSession,
-): Promise<JudgedRollout> {
+): Promise<GateResult> {
   const { state: states, limit, active, wait, timeout } = flags;
   const startedAt = performance.now();
   const endsAt = startedAt + (wait ? timeout : 0);
@@ -176,7 +176,7 @@ async function follow(
     };
     // One poll may take as long as the whole wait, so that the command outlasts a lost quorum.
     const timeoutMs = Math.max(endsAt - begunAt, LAST_READ_MS);
-    const rollout = judge(await client.audience.rollout(version, { ...query, timeoutMs }), flags);
+    const rollout = checkGate(await client.audience.rollout(version, { ...query, timeoutMs }), flags);
     const now = performance.now();
     // The node measures the window back from the arrival of the request, which an election may have delayed. The window
     // then starts too late, and may miss hosts that are behind. So the poll is repeated with a window that is longer by
@@ -199,7 +199,7 @@ function numberOf(count: number): string {
   return count.toLocaleString('en');
 }
 
-function summaryOf({ version, counts, failingBefore }: JudgedRollout): string {
+function summaryOf({ version, counts, failingBefore }: GateResult): string {
   const before = failingBefore ? ` (${numberOf(failingBefore)} failing before)` : '';
   const parts = STATES.flatMap((state) =>
     counts[state] === undefined
@@ -213,7 +213,7 @@ function nameOf({ host, address, range }: RolloutHost<AppliedState>): string {
   return host ?? address ?? range ?? '';
 }
 
-function formatRollout(rollout: JudgedRollout, flags: RolloutFlags): string {
+function formatRollout(rollout: GateResult, flags: RolloutFlags): string {
   const { hosts, truncated, counts } = rollout;
   const rows = hosts.map((one) => [
     one.state,
