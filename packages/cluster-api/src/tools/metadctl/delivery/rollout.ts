@@ -16,7 +16,7 @@ import { formatTable } from '../framework/output.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
 import { limitUpTo, warnOfUnreachable } from './requests.ts';
 import { adviceOn, warningsOn } from './rollout-advice.ts';
-import { type GateFlags, type GateResult, checkGate, parseMinimum } from './rollout-gate.ts';
+import { checkGate, type GateFlags, type GateResult, parseMinimum } from './rollout-gate.ts';
 
 interface RolloutFlags extends GateFlags {
   readonly state?: readonly AppliedState[];
