@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { beforeAll, describe, expect, test, vi } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { PROVIDER_SOURCE } from '../../release/provider.ts';
 import { VERSION } from '../../release/workspace.mjs';
 import { useCluster } from '../harness/cluster.ts';
@@ -635,16 +635,16 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     expect(await version()).toBe(before);
   });
 
-  test('does not fail over to a node of another cluster', async () => {
+  test('refuses to write if its endpoints belong to two clusters', async () => {
     await cluster.add(4);
     await cluster.start(4);
+    onTestFinished(async () => void (await cluster.stop(4)));
+    // If node 4 is too slow for the first comparison, the write must still not fail over to it.
     using lossy = await relay(cluster.node(2).ports.manage, { losesAnswer: () => true });
     const tofu = await open(resource('metad_data', 'path = "/one-cluster"\nvalue = 1'));
     tofu.env.METADCTL_ENDPOINTS = `${lossy.endpoint},${endpointOf(4)}`;
-    const output = await tofu.fails('apply', '-auto-approve');
-    expect(output).toMatch(/may have been applied: .* list the nodes of one cluster/);
+    expect(await tofu.fails('apply', '-auto-approve')).toContain('list the nodes of one cluster');
     expect(await cluster.manage(4, 'GET', '/v1/data/one-cluster')).toMatchObject({ status: 404 });
-    await cluster.stop(4);
   });
 
   test('does not take the answers of a metadata port for deletions', async () => {
