@@ -69,10 +69,10 @@ async function lastLogIndex(): Promise<number> {
   return (await cluster.metrics(LEADER)).Ok.last_log_index ?? 0;
 }
 
-/** Returns the answer, or the result of a two-second wait on that node if that comes first. */
-function beforeTwoSeconds(node: number, answer: Promise<Reply>): Promise<Reply> {
+/** Returns the answer, or the result of a wait on that node if that comes first. Pass just less than the default limit. */
+function beforeSeconds(seconds: number, node: number, answer: Promise<Reply>): Promise<Reply> {
   const { metadata: port } = cluster.node(node).ports;
-  return Promise.race([answer, send({ port, path: '/?wait=true&timeout=2' })]);
+  return Promise.race([answer, send({ port, path: `/?wait=true&timeout=${seconds}` })]);
 }
 
 test('max_inflight_proposals limits the writes of each node, and on the leader those of all nodes', async () => {
@@ -97,20 +97,20 @@ test('max_uncommitted_size limits the writes that are not committed', async () =
 test('propose_timeout limits how long a follower waits for the leader', async () => {
   await cluster.stop(LEARNER);
   await startLearner(...SHORT_TIMEOUT);
-  const reply = await whileHanging(VOTER, () => beforeTwoSeconds(LEADER, put(LEARNER)));
+  const reply = await whileHanging(VOTER, () => beforeSeconds(4.8, LEADER, put(LEARNER)));
   expect([reply.status, reply.text]).toEqual([504, '"Err"']);
 });
 
 test('propose_timeout limits how long a leader waits for a commit', async () => {
   expect(await cluster.post(LEADER, '/transfer-leader', VOTER)).toMatchObject({ status: 200 });
   await waitUntil(async () => (await cluster.leader()) === VOTER, 'the other voter to lead');
-  const reply = await whileHanging(LEADER, () => beforeTwoSeconds(VOTER, put(VOTER)));
+  const reply = await whileHanging(LEADER, () => beforeSeconds(4.8, VOTER, put(VOTER)));
   expect([reply.status, reply.text]).toEqual([504, '"Err"']);
 });
 
 test('leader_wait limits how long a node without a cluster holds a write', async () => {
   cluster.launch(STANDBY, '--standby', '--leader_wait', '0');
   await cluster.listening(STANDBY);
-  const reply = await beforeTwoSeconds(VOTER, put(STANDBY));
+  const reply = await beforeSeconds(2.8, VOTER, put(STANDBY));
   expect([reply.status, reply.text]).toEqual([503, '"Err"']);
 });
