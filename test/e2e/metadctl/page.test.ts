@@ -163,7 +163,8 @@ function normalize(text: string): string {
     normal = normal.replaceAll(`${real}  `, `${shown.padEnd(real.length)}  `).replaceAll(real, shown);
   return normal
     .replaceAll(home || '~', '~')
-    .replace(/\b\ds ago/g, '2s ago')
+    .replace(/\b\d+[sm] ago( +)?/g, (_, gap) => (gap ? '2s ago  ' : '2s ago'))
+    .replace(/\b(WHEN|ASKED) +(?=NO[DT]E)/g, (_, heading) => heading.padEnd('2s ago  '.length))
     .replace(/(?<=^nbf: +)\S+/gm, '2027-01-31T09:29:05.000Z')
     .replace(/(?<=^exp: +)\S+/gm, '2027-01-31T09:35:00.000Z')
     .replace(/^[0-9a-f]{32}(?= +(\d))/gm, (_, node) => hash('md5', node))
