@@ -10,6 +10,7 @@ import { ConsensusMetrics } from '../../src/server/node/metrics/consensus-metric
 import type { SnapshotLimits } from '../../src/server/node/snapshots/limits.ts';
 import { Snapshots, type SnapshotsOptions } from '../../src/server/node/snapshots/snapshots.ts';
 import type { SnapshotFrame } from '../../src/server/peers/wire/snapshot-frame.ts';
+import { SYSTEM_RUNTIME } from '../../src/server/process/runtime.ts';
 import { SnapshotNetwork } from './snapshot-network.ts';
 
 function diskWith(spareBytes: () => number): SnapshotsOptions['disk'] {
@@ -93,6 +94,7 @@ export class NodeCluster {
     const metrics = new ConsensusMetrics('test');
     const logger = pino({ level: 'silent' });
     const node: Node = new Node({
+      runtime: SYSTEM_RUNTIME,
       store,
       raft: {
         ...DEFAULT_RAFT_LIMITS,
@@ -118,6 +120,7 @@ export class NodeCluster {
       },
     });
     const snapshots = new Snapshots({
+      runtime: SYSTEM_RUNTIME,
       store,
       disk: diskWith(() => this.#options.spareBytes?.(id) ?? 2 ** 40),
       node,

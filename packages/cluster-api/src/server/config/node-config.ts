@@ -4,6 +4,7 @@ import { DEFAULT_METAD_SETTINGS } from '@metad/metad-api/internal';
 import { DEFAULT_RAFT_LIMITS, type NodeId, type RaftConfig } from '@metad/raft-core';
 import type { ListenAddress, NetworkListener } from '../../common/values/address.ts';
 import type { Invitation } from '../invitations/invitation-text.ts';
+import { SYSTEM_RUNTIME } from '../process/runtime.ts';
 import { cacheSizes } from './cache-sizes.ts';
 import type { ConnectionLimits } from './connection-limits.ts';
 import type { Settings } from './settings.ts';
@@ -192,7 +193,7 @@ export function raftConfig(config: NodeConfig, { instance }: NodeIdentity): Raft
     heartbeatTicks: 1,
     electionTimeoutTicks: Math.round(config.electionTimeoutMs / config.heartbeatIntervalMs),
     maxUncommittedBytes: config.limits.maxUncommittedBytes,
-    random: Math.random,
+    random: SYSTEM_RUNTIME.random,
   };
 }
 

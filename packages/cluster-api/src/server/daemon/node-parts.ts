@@ -33,6 +33,7 @@ import type { ClusterCredentials } from '../peers/handshake/cluster-credentials.
 import { type SupportedLevels, supportedLevels } from '../peers/handshake/peer-identity.ts';
 import { createTcpTransport, type TcpTransport } from '../peers/tcp-transport.ts';
 import type { PeerHandlers } from '../peers/transport.ts';
+import { SYSTEM_RUNTIME } from '../process/runtime.ts';
 import { LearnerTicker } from './learner-ticker.ts';
 import { PeerGate } from './peer-gate.ts';
 import { Quarantine } from './quarantine.ts';
@@ -207,6 +208,7 @@ export class NodeParts {
   #createDiskWatch(): DiskWatch {
     const { config, logger } = this.#options;
     return new DiskWatch({
+      runtime: SYSTEM_RUNTIME,
       self: config.id,
       reserve: this.reserve,
       reports: new DiskReports({
@@ -227,6 +229,7 @@ export class NodeParts {
     const { config, logger, onFault } = this.#options;
     const tickMs = config.heartbeatIntervalMs;
     const node = new Node({
+      runtime: SYSTEM_RUNTIME,
       store: this.store,
       raft: raftConfig(config, this.self.current),
       transport: this.peerDisks.wrapTransport({
@@ -257,6 +260,7 @@ export class NodeParts {
   #createSnapshots(): Snapshots {
     const { config, logger } = this.#options;
     return new Snapshots({
+      runtime: SYSTEM_RUNTIME,
       store: this.store,
       disk: this.reserve,
       node: this.node,
@@ -311,6 +315,7 @@ export class NodeParts {
   #createLeaderCalls(): LeaderCalls {
     const { config, store } = this.#options;
     return new LeaderCalls({
+      runtime: SYSTEM_RUNTIME,
       currentLevel: () => store.state.featureLevel,
       requiredLevel: () => this.#featureLevels.required,
       admissions: this.learners.admissions,
@@ -320,6 +325,7 @@ export class NodeParts {
       clusterId: () => this.self.current.cluster,
       maxEntryBytes: entryBytesLimit(config),
       quota: new StateQuota({
+        runtime: SYSTEM_RUNTIME,
         maxBytes: config.limits.maxStateBytes,
         usedBytes: () => store.state.bytes,
       }),
@@ -334,6 +340,7 @@ export class NodeParts {
   #createRouter(): CallRouter {
     const { limits, heartbeatIntervalMs } = this.#options.config;
     return new CallRouter({
+      runtime: SYSTEM_RUNTIME,
       node: this.node,
       leaderCalls: this.leaderCalls,
       transport: this.transport,

@@ -106,14 +106,14 @@ export class PeerGate {
       },
       clock: (reading, { node }) => parts.clocks.receive(reading, node),
       disk: (writableBytes, { node }) => parts.diskWatch.reports.note(node, writableBytes),
-      notMember: (without) => parts.node.reportNotMember(without),
-      otherCluster: (peer) => parts.node.reportOtherCluster(peer),
-      unreachable: (peer) => parts.node.reportUnreachable(peer),
+      notMember: (without) => parts.node.reports.notMember(without),
+      otherCluster: (peer) => parts.node.reports.otherCluster(peer),
+      unreachable: (peer) => parts.node.reports.unreachable(peer),
       down: (peer) => {
         const { node, transport } = parts;
         // Treat the leader as crashed only if this node still reaches a quorum. A node that has lost other links too
         // may itself be cut off, so it waits for its election timeout.
-        if (node.state.leader === peer && reachesQuorum(node.status(), transport)) node.reportDown(peer);
+        if (node.state.leader === peer && reachesQuorum(node.status(), transport)) node.reports.down(peer);
       },
     };
   }

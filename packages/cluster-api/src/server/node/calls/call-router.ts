@@ -1,5 +1,6 @@
 import type { NodeId, RaftStatus } from '@metad/raft-core';
 import type { Call, CallOutcome } from '../../peers/wire/call.ts';
+import type { Runtime } from '../../process/runtime.ts';
 import type { Node } from '../consensus/node.ts';
 import { REMOVED } from '../consensus/node-state.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
@@ -7,6 +8,7 @@ import { Forwarder, type ForwarderOptions } from './forwarder.ts';
 import type { LeaderCalls } from './leader-calls.ts';
 
 export interface CallRouterOptions extends ForwarderOptions {
+  readonly runtime: Runtime;
   readonly node: ForwarderOptions['node'] & Pick<Node, 'id' | 'isStopped' | 'state'>;
   readonly leaderCalls: Pick<LeaderCalls, 'execute'>;
   readonly metrics: ConsensusMetrics;
@@ -78,20 +80,20 @@ export class CallRouter {
   }
 
   async #route(call: Call): Promise<CallOutcome> {
-    const { node, tickMs, leaderWaitMs } = this.#options;
+    const { runtime, node, tickMs, leaderWaitMs } = this.#options;
     const timeoutMs = this.#timeoutMs(call);
-    const startedAt = performance.now();
+    const startedAt = runtime.now();
     const deadline = startedAt + timeoutMs;
     const leaderDeadline = startedAt + Math.min(leaderWaitMs, timeoutMs);
     for (;;) {
       if (node.isStopped) return { type: 'refused', error: { type: 'stopping' } };
       const { leader, term, isRemoved } = node.state;
       if (isRemoved) return { type: 'refused', error: { type: 'unreachable', message: REMOVED } };
-      const remainingMs = deadline - performance.now();
+      const remainingMs = deadline - runtime.now();
       const canSend = leader !== null && remainingMs > 0;
       const outcome = canSend ? await this.#send(call, leader, remainingMs) : refusedWithoutLeader;
       if (!mayRetry(outcome)) return outcome;
-      const ticks = Math.floor((leaderDeadline - performance.now()) / tickMs);
+      const ticks = Math.floor((leaderDeadline - runtime.now()) / tickMs);
       if (ticks < 1) return outcome;
       // Wait for a new leader. If this node still takes the refusing node for the leader, ask that node again after a
       // tick.

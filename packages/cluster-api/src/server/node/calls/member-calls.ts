@@ -11,12 +11,14 @@ import type { PeerIdentity, SupportedLevels } from '../../peers/handshake/peer-i
 import { NEW_DIRECTORY_ADVICE, replaceAdvice } from '../../peers/handshake/repair-advice.ts';
 import type { IdentifyOutcome, PeerTransport } from '../../peers/transport.ts';
 import type { Call, CallError, CallOutcome, LearnerProof } from '../../peers/wire/call.ts';
+import type { Runtime } from '../../process/runtime.ts';
 import type { Node } from '../consensus/node.ts';
 import { refuse } from './problem.ts';
 
 type Change = () => Promise<CallOutcome>;
 
 export interface MemberCallsOptions {
+  readonly runtime: Runtime;
   readonly node: Node;
   readonly transport: Pick<PeerTransport, 'identify'>;
   readonly clusterId: () => string | null;
@@ -182,11 +184,11 @@ export class MemberCalls {
 
   /** Asks the node at `addr` for its identity. Retries for a while, because a new node has often just been started. */
   async #ask(addr: string): Promise<IdentifyOutcome> {
-    const { node, transport, identifyTimeoutMs } = this.#options;
-    const deadline = performance.now() + identifyTimeoutMs;
+    const { runtime, node, transport, identifyTimeoutMs } = this.#options;
+    const deadline = runtime.now() + identifyTimeoutMs;
     for (;;) {
       const outcome = await transport.identify(addr, identifyTimeoutMs);
-      if (outcome.type === 'identified' || performance.now() >= deadline || node.isStopped) return outcome;
+      if (outcome.type === 'identified' || runtime.now() >= deadline || node.isStopped) return outcome;
       await node.until(() => false, 1);
     }
   }

@@ -1,5 +1,6 @@
 import type { Command } from '@metad/kv-store';
 import { mayGrowState } from '@metad/kv-store/internal';
+import type { Runtime } from '../../process/runtime.ts';
 
 /**
  * Limits the size of the state. The leader checks the limit before it proposes a command. No node checks it when it
@@ -9,17 +10,23 @@ import { mayGrowState } from '@metad/kv-store/internal';
 export class StateQuota {
   /** 0 = no limit. */
   readonly maxBytes: number;
+  readonly #runtime: Runtime;
   readonly #usedBytes: () => number;
   /**
    * How much the state may grow before its size must be read again. Reading it costs half as much as applying a
    * command.
    */
   #remainingBytes = 0;
-  /** When the size was last read, by `performance.now`. 0 = never. */
+  /** When the size was last read. 0 = never. */
   #checkedAt = 0;
 
-  constructor(options: { readonly maxBytes: number; readonly usedBytes: () => number }) {
+  constructor(options: {
+    readonly runtime: Runtime;
+    readonly maxBytes: number;
+    readonly usedBytes: () => number;
+  }) {
     this.maxBytes = options.maxBytes;
+    this.#runtime = options.runtime;
     this.#usedBytes = options.usedBytes;
   }
 
@@ -35,7 +42,7 @@ export class StateQuota {
 
   #hasQuotaFor(command: Uint8Array): boolean {
     this.#remainingBytes -= growthAtMost(command);
-    const now = performance.now();
+    const now = this.#runtime.now();
     // An old reading of the size may be wrong, because another node may have been the leader since.
     if (this.#remainingBytes > 0 && now - this.#checkedAt < MAX_CHECK_AGE_MS) return true;
     this.#remainingBytes = this.maxBytes - this.#usedBytes();

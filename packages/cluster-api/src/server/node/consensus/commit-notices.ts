@@ -1,4 +1,5 @@
 import type { AppendEntries, AppendEntriesResponse, Message, NodeId } from '@metad/raft-core';
+import type { Runtime, Timer } from '../../process/runtime.ts';
 
 /**
  * How long a commit notice is held back: long enough for a client that sends one write after another, and too short for
@@ -18,9 +19,10 @@ const HOLD_MS = 3;
  * round gets its own answer.
  */
 export class CommitNotices {
+  readonly #runtime: Runtime;
   readonly #send: (messages: readonly Message[]) => void;
   readonly #held = new Map<NodeId, AppendEntries>();
-  #timer: NodeJS.Timeout | null = null;
+  #timer: Timer | null = null;
   /** When the last append without entries was due. null once entries have followed it. */
   #committedAt: number | null = null;
   /**
@@ -29,7 +31,8 @@ export class CommitNotices {
   #writesGoOn = false;
   #lastAnswer: AppendEntriesResponse | null = null;
 
-  constructor(send: (messages: readonly Message[]) => void) {
+  constructor(runtime: Runtime, send: (messages: readonly Message[]) => void) {
+    this.#runtime = runtime;
     this.#send = send;
   }
 
@@ -61,12 +64,12 @@ export class CommitNotices {
   }
 
   stop(): void {
-    if (this.#timer) clearTimeout(this.#timer);
+    this.#timer?.cancel();
     this.#held.clear();
   }
 
   #noteWrites(append: AppendEntries): void {
-    const now = performance.now();
+    const now = this.#runtime.now();
     if (isNotice(append)) {
       this.#committedAt = now;
     } else if (this.#committedAt !== null) {
@@ -78,10 +81,10 @@ export class CommitNotices {
   /** One timer serves all held messages. Resetting it for each write would cost more than it saves. */
   #hold(message: AppendEntries): void {
     this.#held.set(message.to, message);
-    this.#timer ??= setTimeout(() => {
+    this.#timer ??= this.#runtime.after(HOLD_MS, () => {
       this.#timer = null;
       this.flush();
-    }, HOLD_MS);
+    });
   }
 }
 

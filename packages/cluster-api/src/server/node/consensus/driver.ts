@@ -1,4 +1,4 @@
-import { isFull, type Store, type StoreError, type WriteResult } from '@metad/kv-store';
+import { isFull, type StoreError, type WriteResult } from '@metad/kv-store';
 import {
   assert,
   type Entry,
@@ -8,16 +8,19 @@ import {
   type Ready,
 } from '@metad/raft-core';
 import type { PeerTransport } from '../../peers/transport.ts';
+import type { Runtime } from '../../process/runtime.ts';
 import { partsUpToMarks } from '../checks/digest-check.ts';
 import type { WriteTrace } from '../metrics/write-trace.ts';
 import { CommitNotices } from './commit-notices.ts';
+import type { NodeStore } from './node-options.ts';
 import type { Proposals } from './proposals.ts';
 import type { ReadBarriers } from './read-barriers.ts';
 import type { Storage } from './storage.ts';
 
 export interface DriverOptions {
+  readonly runtime: Runtime;
   readonly raft: Raft;
-  readonly store: Store;
+  readonly store: NodeStore;
   readonly storage: Storage;
   readonly transport: Pick<PeerTransport, 'send'>;
   readonly sendSnapshot: (message: InstallSnapshot) => void;
@@ -70,13 +73,13 @@ export class Driver {
   #blocked: Blocked | null = null;
   readonly #whenIdle: (() => void)[] = [];
   /** The state database to which a thread is applying a large entry. null: no thread is. */
-  #largeState: Store['state'] | null = null;
+  #largeState: NodeStore['state'] | null = null;
   /** The large entry that found the disk full. */
   #blockedLarge: Blocked | null = null;
 
   constructor(options: DriverOptions) {
     this.#options = options;
-    this.#outgoing = new CommitNotices((messages) => options.transport.send(messages));
+    this.#outgoing = new CommitNotices(options.runtime, (messages) => options.transport.send(messages));
   }
 
   /** Whether a large entry is being applied. Later committed entries wait for it. */

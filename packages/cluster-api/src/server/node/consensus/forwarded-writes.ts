@@ -1,7 +1,7 @@
-import { randomInt } from 'node:crypto';
 import { tagOf } from '@metad/kv-store/internal';
 import type { Entry, Term } from '@metad/raft-core';
 import type { CallOutcome, Ticket } from '../../peers/wire/call.ts';
+import type { Runtime } from '../../process/runtime.ts';
 
 /** A write that this node forwards to the leader of one term. */
 export interface ForwardedWrite {
@@ -18,7 +18,7 @@ interface Watched extends ForwardedWrite {
   mayBeSkipped: boolean;
 }
 
-/** An origin is a random number that identifies this process in tags. This is the upper limit of `randomInt`. */
+/** An origin is a random number that identifies this process in tags. This is its upper limit. */
 const ORIGINS = 2 ** 48 - 1;
 
 /**
@@ -34,10 +34,14 @@ const ORIGINS = 2 ** 48 - 1;
  * the outcome then stays unknown.
  */
 export class ForwardedWrites {
-  readonly #origin = randomInt(ORIGINS);
+  readonly #origin: number;
   /** By serial, in ascending order. */
   readonly #open = new Map<number, Watched>();
   #lastSerial = 0;
+
+  constructor(runtime: Runtime) {
+    this.#origin = Math.floor(runtime.random() * ORIGINS);
+  }
 
   open(term: Term, deadlineTick: number): ForwardedWrite {
     this.#lastSerial += 1;

@@ -13,6 +13,7 @@ import {
 } from '@metad/raft-core';
 import { hostNameIn } from '../../../common/values/address.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
+import type { Runtime } from '../../process/runtime.ts';
 
 // Views of the membership: which nodes to dial, which of them are connected, and how many more may fail.
 
@@ -58,12 +59,17 @@ export class PeerList {
 
 /** When this leader last heard from each peer, for the times in `/metrics`. Raft does not use them. */
 export class QuorumContact {
-  readonly #lastHeard = new Map<NodeId, bigint>();
+  readonly #runtime: Runtime;
+  readonly #lastHeard = new Map<NodeId, number>();
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
 
   /** Notes the time of each answer to a message of the leader. */
   observe(message: Message): void {
     if (message.type !== 'heartbeatResponse' && message.type !== 'appendEntriesResponse') return;
-    this.#lastHeard.set(message.from, wallClockNanos());
+    this.#lastHeard.set(message.from, this.#runtime.now());
   }
 
   /** Called when the leader changes: contacts count for one leadership only. */
@@ -73,8 +79,10 @@ export class QuorumContact {
 
   /** The time of the last contact with each member. For the leader itself it is now. */
   heartbeats(self: NodeId, membership: Membership): Map<NodeId, bigint | null> {
-    const now = wallClockNanos();
-    const heard = (node: NodeId) => (node === self ? now : (this.#lastHeard.get(node) ?? null));
+    const heard = (node: NodeId) => {
+      const at = node === self ? this.#runtime.now() : this.#lastHeard.get(node);
+      return at === undefined ? null : wallClockNanos(at);
+    };
     return new Map([...membership.nodes.keys()].map((node) => [node, heard(node)]));
   }
 
@@ -94,9 +102,9 @@ export class QuorumContact {
   }
 }
 
-/** The time of day in nanoseconds since 1970, as precise as the platform provides it. For display only. */
-export function wallClockNanos(): bigint {
-  const millis = performance.timeOrigin + performance.now();
+/** Converts a time of the monotonic clock to nanoseconds since 1970. For display only. */
+export function wallClockNanos(at = performance.now()): bigint {
+  const millis = performance.timeOrigin + at;
   const whole = Math.trunc(millis);
   return BigInt(whole) * 1_000_000n + BigInt(Math.trunc((millis - whole) * 1_000_000));
 }

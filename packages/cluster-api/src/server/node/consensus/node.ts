@@ -1,58 +1,33 @@
-import { type AppliedBatch, FIRST_COMMANDS, type Store, type Version } from '@metad/kv-store';
-import { type StateCopy, TAGS_LEVEL, withTag } from '@metad/kv-store/internal';
+import { type AppliedBatch, FIRST_COMMANDS, type Version } from '@metad/kv-store';
+import type { StateCopy } from '@metad/kv-store/internal';
 import type { BarrierOutcome } from '@metad/metad-api';
 import {
   FirstElection,
   type InstallSnapshot,
-  type LogId,
   type LogIndex,
   type Membership,
   type MembershipChange,
-  type MembershipResult,
   type Message,
   type NodeId,
-  type ProposeResult,
   Raft,
-  type RaftConfig,
   type RaftStatus,
   term,
   voters,
 } from '@metad/raft-core';
-import type { Logger } from 'pino';
-import type { PeerTransport } from '../../peers/transport.ts';
 import type { CallOutcome, Ticket } from '../../peers/wire/call.ts';
-import type { DiskAccess } from '../disk/disk-watch.ts';
-import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
+import type { Timer } from '../../process/runtime.ts';
 import { Driver } from './driver.ts';
 import type { ForwardedWrite } from './forwarded-writes.ts';
 import { PeerList, QuorumContact } from './members.ts';
+import type { NodeOptions } from './node-options.ts';
 import { type NodeState, REMOVED, type StateListener, StateTracker } from './node-state.ts';
-import { Proposals, refusalOf } from './proposals.ts';
+import { PeerReports } from './peer-reports.ts';
+import { Proposals } from './proposals.ts';
+import { Proposer } from './proposer.ts';
 import { ReadBarriers } from './read-barriers.ts';
 import { StatusWatches } from './status-watches.ts';
 import { Storage } from './storage.ts';
 import { TurnLoop } from './turn-loop.ts';
-
-export interface NodeOptions {
-  readonly store: Store;
-  readonly raft: RaftConfig;
-  readonly transport: Pick<PeerTransport, 'send' | 'setPeers'>;
-  /** Starts to send a snapshot to a peer. `reportSnapshot` must be called once with the result, later. */
-  readonly sendSnapshot: (message: InstallSnapshot) => void;
-  readonly metrics: ConsensusMetrics;
-  readonly logger: Logger;
-  /** Length of one tick. Ticks that a stalled event loop misses are not made up for. */
-  readonly tickMs: number;
-  /** How long a write or a read may wait for a quorum, in ticks. */
-  readonly patienceTicks: number;
-  /** See {@link StateTrackerOptions.lastStateTicks}. */
-  readonly lastStateTicks: number;
-  /** More calls than this are refused as `overloaded`. */
-  readonly maxInflightProposals: number;
-  /** Called after a broken invariant or a disk failure. The node has stopped, and the process must end. */
-  readonly onFault: (error: unknown) => void;
-  readonly disk: DiskAccess;
-}
 
 /** Time limit of a turn. A long backlog takes several, so that the thread can do its other work in between. */
 const MAX_TURN_MS = 20;
@@ -66,10 +41,12 @@ const MAX_TURN_MS = 20;
  * allows a stale read.
  */
 export class Node {
-  readonly contact = new QuorumContact();
+  readonly contact: QuorumContact;
+  readonly reports: PeerReports;
   readonly #options: NodeOptions;
   readonly #raft: Raft;
-  readonly #proposals = new Proposals();
+  readonly #proposals: Proposals;
+  readonly #proposer: Proposer;
   readonly #barriers: ReadBarriers;
   readonly #storage: Storage;
   readonly #watches = new StatusWatches();
@@ -78,23 +55,35 @@ export class Node {
   readonly #peers: PeerList;
   readonly #membershipListeners = new Set<() => void>();
   readonly #driver: Driver;
-  readonly #loop = new TurnLoop(
-    () => this.#runTurn(),
-    (error) => this.fail(error),
-  );
+  readonly #loop: TurnLoop;
   #tick = 0;
   /** When the last successful read barrier began. */
   #provenAt = Number.NEGATIVE_INFINITY;
   /** The last term whose leader this node has known. */
   #lastLedTerm = 0;
-  #ticker: NodeJS.Timeout | null = null;
+  #ticker: Timer | null = null;
 
   constructor(options: NodeOptions) {
+    const { runtime } = options;
     this.#options = options;
+    this.contact = new QuorumContact(runtime);
+    this.#loop = new TurnLoop(
+      runtime,
+      () => this.#runTurn(),
+      (error) => this.fail(error),
+    );
     this.#raft = new Raft(options.raft, options.store.initialState(), options.store.log);
     this.#firstElection = new FirstElection(options.raft.id, options.raft.electionTimeoutTicks);
     this.#peers = new PeerList(options.transport);
-    this.#storage = new Storage(options.store, options.metrics, options.disk);
+    this.#storage = new Storage(options);
+    this.#proposals = new Proposals(runtime);
+    this.#proposer = new Proposer({
+      ...options,
+      raft: this.#raft,
+      loop: this.#loop,
+      proposals: this.#proposals,
+      tick: () => this.#tick,
+    });
     this.#barriers = new ReadBarriers((id) => this.#raft.readIndex(id));
     this.#driver = new Driver({
       ...options,
@@ -113,6 +102,7 @@ export class Node {
       hasState: () => this.version > 0,
       logger: options.logger,
     });
+    this.reports = new PeerReports(this.#loop, this.#raft, this.#state);
     this.#state.listen(({ leader }, last) => {
       if (leader !== last.leader) this.#leaderChanged(leader);
     });
@@ -128,7 +118,7 @@ export class Node {
 
   /** The time since the last successful read barrier began. This node has all that was committed before then. */
   get proofAgeMs(): number {
-    return performance.now() - this.#provenAt;
+    return this.#options.runtime.now() - this.#provenAt;
   }
 
   /** See {@link Removal.isLeftBehind}. */
@@ -172,7 +162,7 @@ export class Node {
   }
 
   start(): void {
-    this.#ticker = setInterval(() => this.#onTick(), this.#options.tickMs);
+    this.#ticker = this.#options.runtime.every(this.#options.tickMs, () => this.#onTick());
     this.#loop.schedule();
     this.#campaignIfAlone();
     this.#state.start();
@@ -206,7 +196,7 @@ export class Node {
   stop(): void {
     if (this.isStopped) return;
     this.#loop.stop();
-    if (this.#ticker) clearInterval(this.#ticker);
+    this.#ticker?.cancel();
     this.#driver.stop();
     this.#state.stop();
     this.#proposals.abandon();
@@ -264,11 +254,6 @@ export class Node {
     });
   }
 
-  /** Reports how sending a snapshot ended: `sent` once the peer has stepped its message. */
-  reportSnapshot(peer: NodeId, result: 'sent' | 'failed'): void {
-    this.#loop.enter(() => this.#raft.reportSnapshot(peer, result));
-  }
-
   /**
    * Removes the log's entries up to `upTo`, but only entries whose effects are on disk in the state. Resolves when that
    * is done, or the node has stopped. It waits for the write that is under way, so that a disk that hangs does not
@@ -293,49 +278,12 @@ export class Node {
     this.#raft.step(message);
   }
 
-  /** A member has refused this node, because the committed membership at `without` does not contain it. */
-  reportNotMember(without: LogId): void {
-    this.#loop.enter(() => this.#state.learnRemoval(without));
-  }
-
-  /**
-   * The cluster has refused this node, which is an invited learner (an untrusted read replica), and its links are
-   * closed.
-   */
-  reportRefusal(reason: string): void {
-    this.#loop.enter(() => {
-      const { leader } = this.#raft.place();
-      if (leader !== null) this.#raft.forgetLeader(leader);
-      this.#state.learnRefusal(reason);
-    });
-  }
-
-  /** See `Raft.reportReconnected`. */
-  reportReconnected(learner: NodeId): void {
-    this.#loop.enter(() => this.#raft.reportReconnected(learner));
-  }
-
-  /** A node of another cluster has answered at the address of this member. */
-  reportOtherCluster(peer: NodeId): void {
-    this.#loop.enter(() => this.#state.learnOtherCluster(peer));
-  }
-
-  reportUnreachable(peer: NodeId): void {
-    this.#loop.enter(() => this.#raft.reportUnreachable(peer));
-  }
-
-  /** No link with this peer is left, and it does not accept a new one. */
-  reportDown(peer: NodeId): void {
-    this.#loop.enter(() => this.#raft.forgetLeader(peer));
-  }
-
   /**
    * Makes a ticket for a write that goes to `state.leader`: a tag by which this node finds the write in its own log.
    * Null: the feature level is too low for tickets.
    */
   watchForwarded(ticks: number): ForwardedWrite | null {
-    if (this.#options.store.state.featureLevel < TAGS_LEVEL) return null;
-    return this.#proposals.watchForwarded(term(this.state.term), this.#tick + ticks);
+    return this.#proposer.watchForwarded(term(this.state.term), ticks);
   }
 
   /**
@@ -343,19 +291,7 @@ export class Node {
    * command is applied here.
    */
   propose(command: Uint8Array, ticket?: Ticket): Promise<CallOutcome> {
-    const { metrics, patienceTicks } = this.#options;
-    const started = performance.now();
-    const append = (): ProposeResult => {
-      if (ticket && ticket.term !== this.#raft.place().term) return { type: 'notLeader', leader: null };
-      const result = this.#raft.propose(ticket ? withTag(command, ticket) : command);
-      if (result.type === 'appended') metrics.writeTrace.proposed(command, result.logId);
-      return result;
-    };
-    const outcome = this.#append(append, 'entry', patienceTicks);
-    void outcome.then(({ type }) => {
-      if (type === 'done') metrics.commitSeconds.observe((performance.now() - started) / 1000);
-    });
-    return outcome;
+    return this.#proposer.propose(command, ticket);
   }
 
   /** Sends the commit index to the other nodes now, because a client of one of them waits for it. */
@@ -368,7 +304,7 @@ export class Node {
    * here.
    */
   changeMembership(change: MembershipChange, patienceTicks: number): Promise<CallOutcome> {
-    return this.#append(() => this.#raft.proposeMembership(change), 'uniformMembership', patienceTicks);
+    return this.#proposer.changeMembership(change, patienceTicks);
   }
 
   /**
@@ -396,7 +332,7 @@ export class Node {
   }
 
   #barrier(): Promise<BarrierOutcome> {
-    const begunAt = performance.now();
+    const begunAt = this.#options.runtime.now();
     const barrier = this.#barriers.request(this.#tick + this.#options.patienceTicks);
     void barrier.then(({ type }) => {
       if (type === 'ready') this.#provenAt = Math.max(this.#provenAt, begunAt);
@@ -421,21 +357,6 @@ export class Node {
     return this.until((status) => status.applied >= index, this.#options.patienceTicks);
   }
 
-  #append(
-    append: () => ProposeResult | MembershipResult,
-    awaits: 'entry' | 'uniformMembership',
-    patienceTicks: number,
-  ): Promise<CallOutcome> {
-    if (this.isStopped) return Promise.resolve({ type: 'refused', error: { type: 'stopping' } });
-    if (this.#proposals.size >= this.#options.maxInflightProposals) {
-      return Promise.resolve({ type: 'refused', error: { type: 'overloaded' } });
-    }
-    const result = this.#loop.enter(append);
-    if (result === undefined) return Promise.resolve({ type: 'unknown', message: 'this node has failed' });
-    if (result.type !== 'appended') return Promise.resolve({ type: 'refused', error: refusalOf(result) });
-    return this.#proposals.track({ logId: result.logId, awaits, deadlineTick: this.#tick + patienceTicks });
-  }
-
   #onTick(): void {
     this.#tick += 1;
     this.#loop.enter(() => {
@@ -453,11 +374,12 @@ export class Node {
   }
 
   #runTurn(): void {
+    const { runtime } = this.#options;
     this.#barriers.flush();
-    const started = performance.now();
+    const started = runtime.now();
     while (this.#raft.hasReady()) {
       this.#driver.carryOut(this.#raft.ready());
-      if (performance.now() - started < MAX_TURN_MS) continue;
+      if (runtime.now() - started < MAX_TURN_MS) continue;
       this.#loop.schedule();
       break;
     }

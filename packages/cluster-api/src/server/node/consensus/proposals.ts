@@ -12,6 +12,7 @@ import {
   unreachable,
 } from '@metad/raft-core';
 import type { CallError, CallOutcome } from '../../peers/wire/call.ts';
+import type { Runtime } from '../../process/runtime.ts';
 import { type ForwardedWrite, ForwardedWrites, SKIPPED, TOO_LATE } from './forwarded-writes.ts';
 
 interface Pending {
@@ -31,10 +32,14 @@ interface Pending {
  * once: `done`, definitely refused, or `unknown` after a timeout or when the node stops.
  */
 export class Proposals {
-  readonly #forwarded = new ForwardedWrites();
+  readonly #forwarded: ForwardedWrites;
   readonly #entries = new Map<number, Pending>();
   readonly #changes: Pending[] = [];
   #appliedTerm = 0;
+
+  constructor(runtime: Runtime) {
+    this.#forwarded = new ForwardedWrites(runtime);
+  }
 
   get size(): number {
     return this.#entries.size + this.#changes.length;

@@ -1,14 +1,10 @@
-import {
-  type AppliedBatch,
-  type AppliedEntries,
-  type Store,
-  StoreError,
-  type WriteResult,
-} from '@metad/kv-store';
+import { type AppliedBatch, type AppliedEntries, StoreError, type WriteResult } from '@metad/kv-store';
 import type { StateCopy } from '@metad/kv-store/internal';
 import { type Entry, entryBytes, type Ready } from '@metad/raft-core';
+import type { Runtime } from '../../process/runtime.ts';
 import type { DiskAccess } from '../disk/disk-watch.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
+import type { NodeOptions, NodeStore } from './node-options.ts';
 
 /**
  * Writes and applies the entries of a Ready (the work that raft-core hands out), measures the time, and reports each
@@ -18,13 +14,15 @@ import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
  * such a call blocks the whole consensus thread.
  */
 export class Storage {
-  readonly #store: Store;
+  readonly #runtime: Runtime;
+  readonly #store: NodeStore;
   readonly #metrics: ConsensusMetrics;
   readonly #disk: DiskAccess;
   #writingSince = 0;
   readonly #listeners = new Set<(batch: AppliedBatch) => void>();
 
-  constructor(store: Store, metrics: ConsensusMetrics, disk: DiskAccess) {
+  constructor({ runtime, store, metrics, disk }: NodeOptions) {
+    this.#runtime = runtime;
     this.#store = store;
     this.#metrics = metrics;
     this.#disk = disk;
@@ -42,7 +40,7 @@ export class Storage {
    */
   write(ready: Ready): AppliedBatch | null {
     if (ready.mustSync) {
-      this.#writingSince = performance.now();
+      this.#writingSince = this.#runtime.now();
       this.#metrics.batchEntries.observe(ready.entries.length);
     }
     if (ready.snapshot === null) {
@@ -74,7 +72,7 @@ export class Storage {
   async sync(): Promise<void> {
     const since = this.#writingSince;
     await this.#store.log.sync();
-    this.#metrics.logSyncSeconds.observe((performance.now() - since) / 1000);
+    this.#metrics.logSyncSeconds.observe((this.#runtime.now() - since) / 1000);
   }
 
   /**
@@ -82,7 +80,7 @@ export class Storage {
    * for the entries before it. Throws as `StateMachine.apply` does.
    */
   apply(entries: readonly Entry[]): readonly WriteResult[] {
-    const started = performance.now();
+    const started = this.#runtime.now();
     return this.#reportApplied(
       started,
       this.#disk.spendReserveOn(() => this.#store.state.applyUpToLarge(entries)),
@@ -94,7 +92,7 @@ export class Storage {
    * state.
    */
   async applyLarge(entry: Entry): Promise<readonly WriteResult[]> {
-    const started = performance.now();
+    const started = this.#runtime.now();
     const { state } = this.#store;
     return this.#reportApplied(started, await this.#disk.spendReserveLater(() => state.applyLarge(entry)));
   }
@@ -102,7 +100,7 @@ export class Storage {
   /** Records the time of an applied batch, and passes the batch to the listeners. */
   #reportApplied(started: number, { batch, results }: AppliedEntries): readonly WriteResult[] {
     if (results.length === 0) return results;
-    this.#metrics.applySeconds.observe((performance.now() - started) / 1000);
+    this.#metrics.applySeconds.observe((this.#runtime.now() - started) / 1000);
     this.#publish(batch);
     return results;
   }

@@ -1,14 +1,18 @@
+import type { Runtime, Timer } from '../../process/runtime.ts';
+
 /**
  * Runs the inputs of the consensus loop one at a time, and after them a turn that carries out their consequences. All
  * inputs that arrive before the turn share it. The first error of an input or a turn goes to `fail`.
  */
 export class TurnLoop {
+  readonly #runtime: Runtime;
   readonly #turn: () => void;
   readonly #fail: (error: unknown) => void;
-  #next: NodeJS.Immediate | null = null;
+  #next: Timer | null = null;
   #stopped = false;
 
-  constructor(turn: () => void, fail: (error: unknown) => void) {
+  constructor(runtime: Runtime, turn: () => void, fail: (error: unknown) => void) {
+    this.#runtime = runtime;
     this.#turn = turn;
     this.#fail = fail;
   }
@@ -19,13 +23,13 @@ export class TurnLoop {
 
   stop(): void {
     this.#stopped = true;
-    if (this.#next) clearImmediate(this.#next);
+    this.#next?.cancel();
     this.#next = null;
   }
 
   /** Makes sure that there is a next turn. */
   schedule(): void {
-    if (!this.#stopped) this.#next ??= setImmediate(() => this.#run());
+    if (!this.#stopped) this.#next ??= this.#runtime.soon(() => this.#run());
   }
 
   /** Runs `input` now, and its consequences in the next turn. Returns undefined if the loop has stopped or `input` throws. */
@@ -45,7 +49,7 @@ export class TurnLoop {
   enterAndRun(input: () => void): void {
     this.enter(input);
     if (this.#next === null) return;
-    clearImmediate(this.#next);
+    this.#next.cancel();
     this.#run();
   }
 

@@ -1,8 +1,10 @@
 import type { Membership, NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
+import type { Runtime, Timer } from '../../process/runtime.ts';
 import type { DiskReserve, DiskSpace } from './disk-reserve.ts';
 
 export interface DiskWatchOptions {
+  readonly runtime: Runtime;
   readonly self: NodeId;
   readonly reserve: Pick<DiskReserve, 'space' | 'expect' | 'maintain' | 'spendOn' | 'spendOnLater'>;
   readonly reports: DiskReports;
@@ -28,7 +30,7 @@ const REPORT_CHECKS = 4;
 export class DiskWatch implements DiskAccess {
   readonly reports: DiskReports;
   readonly #options: DiskWatchOptions;
-  #ticker: NodeJS.Timeout | null = null;
+  #ticker: Timer | null = null;
   #checks = 0;
   #isLoggedShort = false;
   #isHandingOver = false;
@@ -40,11 +42,11 @@ export class DiskWatch implements DiskAccess {
 
   start(): void {
     this.#reportSpace();
-    this.#ticker = setInterval(() => this.#check(), CHECK_INTERVAL_MS);
+    this.#ticker = this.#options.runtime.every(CHECK_INTERVAL_MS, () => this.#check());
   }
 
   stop(): void {
-    if (this.#ticker) clearInterval(this.#ticker);
+    this.#ticker?.cancel();
     this.#ticker = null;
   }
 

@@ -74,7 +74,7 @@ export class LearnerMembership {
     logger.warn(
       `the cluster has refused this node before this start, so it serves nothing until it is admitted: ${reason}`,
     );
-    node.reportRefusal(reason);
+    node.reports.refusal(reason);
   }
 
   /**
@@ -159,7 +159,7 @@ export class LearnerMembership {
     if (this.#loggedRefusal !== reason)
       logger.error(`the cluster refuses this node, so it serves nothing: ${reason}`);
     this.#loggedRefusal = reason;
-    node.reportRefusal(reason);
+    node.reports.refusal(reason);
   }
 
   #setRefusal(reason: string | null): void {

@@ -1,12 +1,28 @@
-import { type SnapshotManifest, type SnapshotReader, type Store, StoreError } from '@metad/kv-store';
+import {
+  type SnapshotManifest,
+  type SnapshotReader,
+  type SnapshotStore,
+  type StateMachine,
+  type Store,
+  StoreError,
+} from '@metad/kv-store';
 import type { LogIndex } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { reasonOf } from '../../../common/process/reason.ts';
+import type { Runtime } from '../../process/runtime.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 import { describeLackOfSpace } from './limits.ts';
 
+export type OpenSnapshot = Pick<SnapshotReader, 'manifest' | 'read' | 'close'>;
+
 export interface SnapshotBuildsOptions {
-  readonly store: Pick<Store, 'snapshots' | 'takeSnapshot' | 'state'>;
+  readonly runtime: Runtime;
+  readonly store: Pick<Store, 'takeSnapshot'> & {
+    readonly state: Pick<StateMachine, 'bytes'>;
+    readonly snapshots: Pick<SnapshotStore, 'newest' | 'doubt'> & {
+      openNewest(): Promise<OpenSnapshot | null>;
+    };
+  };
   /** Free space on the disk for snapshots, in bytes. */
   readonly spareBytes: () => number;
   /**
@@ -35,7 +51,7 @@ export class SnapshotBuilds {
    * Opens a verified snapshot that contains entry `atLeast`, which must be applied. If the newest snapshot is too
    * old, takes a new one. The caller closes it. Rejects with a StoreError, or with an AbortError when the node stops.
    */
-  async open(atLeast: LogIndex): Promise<SnapshotReader> {
+  async open(atLeast: LogIndex): Promise<OpenSnapshot> {
     const { snapshots } = this.#options.store;
     for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt += 1) {
       const { newest } = snapshots;
@@ -83,13 +99,13 @@ export class SnapshotBuilds {
   }
 
   async #buildOne(): Promise<SnapshotManifest> {
-    const { store, logger, metrics } = this.#options;
-    const started = performance.now();
+    const { runtime, store, logger, metrics } = this.#options;
+    const started = runtime.now();
     logger.info('taking a snapshot');
     try {
       this.#checkSpace();
       const manifest = await store.takeSnapshot();
-      const ms = Math.round(performance.now() - started);
+      const ms = Math.round(runtime.now() - started);
       const { bytes, version, meta } = manifest;
       metrics.snapshots.inc({ event: 'taken' });
       metrics.snapshotSeconds.observe(ms / 1000);

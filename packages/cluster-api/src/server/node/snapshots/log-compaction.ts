@@ -1,10 +1,16 @@
-import type { Store } from '@metad/kv-store';
+import type { LogStore, SnapshotStore, StateMachine } from '@metad/kv-store';
 import { type LogIndex, logIndex, type RaftStatus } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { SnapshotSettings } from '../../config/node-config.ts';
+import type { Runtime } from '../../process/runtime.ts';
 
 export interface LogCompactionOptions {
-  readonly store: Store;
+  readonly runtime: Runtime;
+  readonly store: {
+    readonly log: Pick<LogStore, 'lastLog' | 'compacted' | 'size' | 'purge' | 'checkpointBeyond'>;
+    readonly state: Pick<StateMachine, 'applied' | 'makeDurableAsync' | 'shortenLog'>;
+    readonly snapshots: Pick<SnapshotStore, 'removeUnread'>;
+  };
   readonly settings: SnapshotSettings;
   readonly status: () => RaftStatus;
   /** Entries after this one are needed for the snapshots that are being sent. null: none are. */
@@ -149,7 +155,7 @@ export class LogCompaction {
     if (this.#isPurging) return;
     this.#isPurging = true;
     while (!this.#stopped && this.#runOrFail(() => this.#options.store.log.purge())) {
-      await new Promise((resolve) => setTimeout(resolve, PURGE_PAUSE_MS));
+      await new Promise<void>((resolve) => this.#options.runtime.after(PURGE_PAUSE_MS, resolve));
     }
     this.#isPurging = false;
   }

@@ -1,16 +1,27 @@
-import { type SnapshotReceiver, type Store, StoreError } from '@metad/kv-store';
+import { type SnapshotOffer, type SnapshotReceiver, type SnapshotStore, StoreError } from '@metad/kv-store';
 import type { InstallSnapshot, RaftStatus } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { reasonOf } from '../../../common/process/reason.ts';
 import type { SnapshotChannel } from '../../peers/transport.ts';
 import type { SnapshotRequest } from '../../peers/wire/snapshot-frame.ts';
+import type { Runtime, Timer } from '../../process/runtime.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 import { describeLackOfSpace, type SnapshotLimits } from './limits.ts';
 
 type Offer = Extract<SnapshotRequest, { type: 'offer' }>;
 
+export type PartialSnapshot = Pick<
+  SnapshotReceiver,
+  'offer' | 'offset' | 'hasEnded' | 'write' | 'finish' | 'abandon'
+>;
+
 export interface SnapshotReceivingOptions {
-  readonly store: Pick<Store, 'snapshots'>;
+  readonly runtime: Runtime;
+  readonly store: {
+    readonly snapshots: Pick<SnapshotStore, 'received' | 'dropReceived'> & {
+      receive(offer: SnapshotOffer): PartialSnapshot;
+    };
+  };
   /** Free space on the disk for snapshots, in bytes. */
   readonly spareBytes: () => number;
   readonly status: () => RaftStatus;
@@ -28,7 +39,7 @@ interface Incoming {
   readonly offer: Offer;
   readonly channel: SnapshotChannel;
   /** null if this node already has all entries of the snapshot. */
-  readonly receiver: SnapshotReceiver | null;
+  readonly receiver: PartialSnapshot | null;
   readonly startedAt: number;
 }
 
@@ -46,8 +57,8 @@ export class SnapshotReceiving {
   #work: Promise<void> = Promise.resolve();
   #queuedBytes = 0;
   /** The partly received snapshot. It is kept when the connection breaks. */
-  #partial: SnapshotReceiver | null = null;
-  #expiry: NodeJS.Timeout | null = null;
+  #partial: PartialSnapshot | null = null;
+  #expiry: Timer | null = null;
   #stopped = false;
 
   constructor(options: SnapshotReceivingOptions) {
@@ -124,7 +135,7 @@ export class SnapshotReceiving {
     }
     this.#tellReplaced(channel);
     const receiver = hasAllEntries ? null : await this.#receiverOf(offer);
-    this.#incoming = { offer, channel, receiver, startedAt: performance.now() };
+    this.#incoming = { offer, channel, receiver, startedAt: this.#options.runtime.now() };
     const { bytes, id } = offer;
     const offset = receiver?.offset ?? bytes;
     const peer = channel.peer.node;
@@ -140,15 +151,17 @@ export class SnapshotReceiving {
       channel.send({ type: 'refused', id: offer.id, reason: 'a newer snapshot was offered' });
   }
 
-  async #receiverOf(offer: Offer): Promise<SnapshotReceiver> {
+  async #receiverOf(offer: Offer): Promise<PartialSnapshot> {
     if (this.#partial?.offer.checksum !== offer.checksum) await this.#dropPartial();
     this.#partial = this.#options.store.snapshots.receive(offer);
-    this.#expiry ??= setTimeout(
-      () => this.#enqueue(() => this.#dropPartial()),
-      this.#options.limits.partialMs,
-    );
-    this.#expiry.refresh();
+    this.#renewExpiry();
     return this.#partial;
+  }
+
+  #renewExpiry(): void {
+    const { runtime, limits } = this.#options;
+    this.#expiry?.cancel();
+    this.#expiry = runtime.after(limits.partialMs, () => this.#enqueue(() => this.#dropPartial()));
   }
 
   /** Returns why a snapshot is refused, or null. */
@@ -168,7 +181,7 @@ export class SnapshotReceiving {
     const { receiver, channel, offer } = incoming;
     if (receiver === null || receiver.hasEnded) return;
     const { offset } = await receiver.write(chunk.offset, chunk.bytes);
-    this.#expiry?.refresh();
+    this.#renewExpiry();
     this.#options.metrics.snapshotReceivedBytes.inc(chunk.bytes.byteLength);
     channel.send({ type: 'progress', id: offer.id, offset });
   }
@@ -192,15 +205,15 @@ export class SnapshotReceiving {
   }
 
   /** Verifies the received file, which takes a while for a large one. */
-  async #verify(receiver: SnapshotReceiver, { channel, offer }: Incoming) {
-    const keepAlive = setInterval(
-      () => channel.send({ type: 'progress', id: offer.id, offset: offer.bytes }),
-      this.#options.limits.progressMs,
+  async #verify(receiver: PartialSnapshot, { channel, offer }: Incoming) {
+    const { runtime, limits } = this.#options;
+    const keepAlive = runtime.every(limits.progressMs, () =>
+      channel.send({ type: 'progress', id: offer.id, offset: offer.bytes }),
     );
     try {
       return await receiver.finish();
     } finally {
-      clearInterval(keepAlive);
+      keepAlive.cancel();
     }
   }
 
@@ -217,7 +230,7 @@ export class SnapshotReceiving {
     }
     await this.#dropPartial();
     metrics.snapshots.inc({ event: 'installed' });
-    const ms = Math.round(performance.now() - startedAt);
+    const ms = Math.round(this.#options.runtime.now() - startedAt);
     logger.info({ index, bytes: offer.bytes, ms }, 'installed a snapshot');
   }
 
@@ -225,7 +238,7 @@ export class SnapshotReceiving {
   async #dropPartial(): Promise<void> {
     const partial = this.#partial;
     this.#partial = null;
-    if (this.#expiry) clearTimeout(this.#expiry);
+    this.#expiry?.cancel();
     this.#expiry = null;
     if (partial?.hasEnded === false) await partial.abandon();
     this.#options.store.snapshots.dropReceived();

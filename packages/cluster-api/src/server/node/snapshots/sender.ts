@@ -11,12 +11,14 @@ import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../peers/handshake/handshake.ts';
 import type { PeerTransport, SnapshotChannel } from '../../peers/transport.ts';
 import type { SnapshotAnswer } from '../../peers/wire/snapshot-frame.ts';
+import type { Runtime } from '../../process/runtime.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
-import type { SnapshotBuilds } from './builds.ts';
+import type { OpenSnapshot, SnapshotBuilds } from './builds.ts';
 import type { SnapshotLimits } from './limits.ts';
 import { SnapshotTransfer, type TransferOutcome } from './transfer.ts';
 
 export interface SnapshotSenderOptions {
+  readonly runtime: Runtime;
   readonly builds: Pick<SnapshotBuilds, 'open' | 'doubt'>;
   readonly transport: Pick<PeerTransport, 'snapshotChannel'>;
   readonly membership: () => Membership;
@@ -72,7 +74,7 @@ export class SnapshotSender {
 
   /** Entries after this one must stay in the log for the snapshots that are being sent. null: none are needed. */
   get needed(): LogIndex | null {
-    const now = performance.now();
+    const now = this.#options.runtime.now();
     let least: LogIndex | null = null;
     for (const [peer, { until }] of this.#resumable) if (until < now) this.#resumable.delete(peer);
     for (const { needed } of [...this.#tasks.values(), ...this.#resumable.values()]) {
@@ -145,17 +147,17 @@ export class SnapshotSender {
   #watchSpeed(task: Task, transfer: SnapshotTransfer): () => void {
     const { slowMs, chunkBytes, chunksAhead } = this.#options.limits;
     let last = 0;
-    const timer = setInterval(() => {
+    const timer = this.#options.runtime.every(slowMs, () => {
       if (transfer.confirmed - last < chunkBytes * chunksAhead && this.#active.delete(task))
         this.#startNext();
       last = transfer.confirmed;
-    }, slowMs);
-    return () => clearInterval(timer);
+    });
+    return () => timer.cancel();
   }
 
   async #carryOut(task: Task): Promise<void> {
     const peer = task.message.to;
-    const { builds, logger, metrics, limits, report } = this.#options;
+    const { runtime, builds, logger, metrics, limits, report } = this.#options;
     const outcome = await this.#attempt(task);
     this.#active.delete(task);
     if (this.#stopping.signal.aborted) return;
@@ -166,7 +168,7 @@ export class SnapshotSender {
       this.#failures.delete(peer);
     } else {
       if (task.needed !== null) {
-        this.#resumable.set(peer, { needed: task.needed, until: performance.now() + limits.resumeMs });
+        this.#resumable.set(peer, { needed: task.needed, until: runtime.now() + limits.resumeMs });
       }
       const reason = outcome.type === 'broken' ? 'the connection is closed' : printable(outcome.reason);
       logger.warn({ peer, reason }, `could not send a snapshot to node ${peer}`);
@@ -200,14 +202,15 @@ export class SnapshotSender {
     }
   }
 
-  async #transfer(task: Task, reader: Awaited<ReturnType<SnapshotBuilds['open']>>): Promise<TransferOutcome> {
-    const { transport, limits, logger, metrics } = this.#options;
+  async #transfer(task: Task, reader: OpenSnapshot): Promise<TransferOutcome> {
+    const { runtime, transport, limits, logger, metrics } = this.#options;
     const peer = task.message.to;
     const channel = transport.snapshotChannel(peer);
     if (channel === null) return { type: 'broken' };
     const { bytes, meta } = reader.manifest;
     this.#lastId += 1;
     const transfer = new SnapshotTransfer({
+      runtime,
       id: this.#lastId,
       reader,
       channel,
@@ -217,10 +220,10 @@ export class SnapshotSender {
       signal: AbortSignal.any([this.#stopping.signal, task.abort.signal]),
     });
     task.running = { channel, transfer, id: this.#lastId };
-    const started = performance.now();
+    const started = runtime.now();
     logger.info({ peer, index: meta.last.index, bytes }, `sending a snapshot to node ${peer}`);
     const outcome = await transfer.run().finally(this.#watchSpeed(task, transfer));
-    const ms = Math.round(performance.now() - started);
+    const ms = Math.round(runtime.now() - started);
     if (outcome.type === 'sent')
       logger.info({ peer, index: meta.last.index, bytes, ms }, `sent a snapshot to node ${peer}`);
     return outcome;
@@ -237,11 +240,11 @@ export class SnapshotSender {
     const { signal } = this.#stopping;
     return new Promise((resolve) => {
       const end = () => {
-        clearTimeout(timer);
+        timer.cancel();
         signal.removeEventListener('abort', end);
         resolve();
       };
-      const timer = setTimeout(end, ms);
+      const timer = this.#options.runtime.after(ms, end);
       signal.addEventListener('abort', end);
     });
   }

@@ -4,6 +4,7 @@ import type { Logger } from 'pino';
 import type { SnapshotSettings } from '../../config/node-config.ts';
 import type { PeerTransport, SnapshotChannel } from '../../peers/transport.ts';
 import { isSnapshotRequest, type SnapshotFrame } from '../../peers/wire/snapshot-frame.ts';
+import type { Runtime, Timer } from '../../process/runtime.ts';
 import type { Node } from '../consensus/node.ts';
 import type { DiskReserve } from '../disk/disk-reserve.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
@@ -16,6 +17,7 @@ import { SnapshotReceiving } from './receiving.ts';
 import { SnapshotSender } from './sender.ts';
 
 export interface SnapshotsOptions {
+  readonly runtime: Runtime;
   readonly store: Store;
   readonly disk: Pick<DiskReserve, 'check' | 'space'>;
   readonly node: Node;
@@ -37,30 +39,32 @@ export class Snapshots {
   readonly #sender: SnapshotSender;
   readonly #receiving: SnapshotReceiving;
   readonly #compaction: LogCompaction;
-  #ticker: NodeJS.Timeout | null = null;
+  #ticker: Timer | null = null;
   /** Number of readers that have not opened the current state file yet. */
   #readersBehind = 0;
 
   constructor(options: SnapshotsOptions) {
     this.#options = options;
-    const { store, node, transport, disk, settings, maxStateBytes, logger, metrics } = options;
+    const { runtime, store, node, transport, disk, settings, maxStateBytes, logger, metrics } = options;
     const limits = { ...DEFAULT_SNAPSHOT_LIMITS, ...options.limits };
     const onFault = (error: unknown) => node.fail(error);
     const status = () => node.status();
     const spareBytes = () => disk.check().spareBytes;
     const onEnd = () => this.#removeReplaced();
-    this.#builds = new SnapshotBuilds({ store, spareBytes, logger, metrics, onEnd });
+    this.#builds = new SnapshotBuilds({ runtime, store, spareBytes, logger, metrics, onEnd });
     this.#sender = new SnapshotSender({
+      runtime,
       builds: this.#builds,
       transport,
       membership: () => status().membership.membership,
       compacted: () => store.log.compacted.index,
-      report: (peer, result) => node.reportSnapshot(peer, result),
+      report: (peer, result) => node.reports.snapshot(peer, result),
       limits,
       logger,
       metrics,
     });
     this.#receiving = new SnapshotReceiving({
+      runtime,
       store,
       spareBytes,
       status,
@@ -71,6 +75,7 @@ export class Snapshots {
       metrics,
     });
     this.#compaction = new LogCompaction({
+      runtime,
       store,
       settings,
       status,
@@ -94,15 +99,15 @@ export class Snapshots {
 
   start(): void {
     this.#compaction.start();
-    this.#ticker = setInterval(() => {
+    this.#ticker = this.#options.runtime.every(this.#options.tickMs, () => {
       this.#compaction.tick();
       this.rewrites.tick();
-    }, this.#options.tickMs);
+    });
   }
 
   /** Stops all transfers. Resolves once none of them uses the store any more. */
   async stop(): Promise<void> {
-    if (this.#ticker) clearInterval(this.#ticker);
+    this.#ticker?.cancel();
     this.#compaction.stop();
     this.#sender.stop();
     this.#builds.stop();

@@ -2,6 +2,7 @@ import { markHandled, type SnapshotReader } from '@metad/kv-store';
 import type { InstallSnapshot } from '@metad/raft-core';
 import type { SnapshotChannel } from '../../peers/transport.ts';
 import type { SnapshotAnswer } from '../../peers/wire/snapshot-frame.ts';
+import type { Runtime } from '../../process/runtime.ts';
 import type { SnapshotLimits } from './limits.ts';
 
 export type TransferOutcome =
@@ -14,9 +15,10 @@ export type TransferOutcome =
   | { readonly type: 'failed'; readonly reason: string };
 
 export interface TransferOptions {
+  readonly runtime: Runtime;
   /** Unique among the transfers of this process. */
   readonly id: number;
-  readonly reader: SnapshotReader;
+  readonly reader: Pick<SnapshotReader, 'manifest' | 'read'>;
   readonly channel: SnapshotChannel;
   readonly limits: SnapshotLimits;
   /** Returns the newest message of the core, which the peer steps after it has received everything. */
@@ -112,7 +114,7 @@ export class SnapshotTransfer {
       return this.#begin(offset);
     }
     this.#confirmed = offset;
-    this.#window.confirmed(offset, performance.now());
+    this.#window.confirmed(offset, this.#options.runtime.now());
     return true;
   }
 
@@ -135,7 +137,7 @@ export class SnapshotTransfer {
     channel.send({ type: 'chunk', id, offset, bytes });
     onSent(bytes.byteLength);
     this.#next = offset + bytes.byteLength;
-    this.#window.sent(this.#next, performance.now());
+    this.#window.sent(this.#next, this.#options.runtime.now());
   }
 
   /** Waits for an answer of the peer. Returns null when there is one, or else how the transfer ends. */
@@ -152,12 +154,12 @@ export class SnapshotTransfer {
     if (this.#closedOrAborted.aborted) return Promise.resolve();
     return new Promise((resolve) => {
       const wake = () => {
-        clearTimeout(timer);
+        timer.cancel();
         this.#closedOrAborted.removeEventListener('abort', wake);
         this.#wake = null;
         resolve();
       };
-      const timer = setTimeout(wake, this.#options.limits.stallMs);
+      const timer = this.#options.runtime.after(this.#options.limits.stallMs, wake);
       this.#closedOrAborted.addEventListener('abort', wake);
       this.#wake = wake;
     });

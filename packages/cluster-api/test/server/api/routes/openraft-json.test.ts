@@ -15,6 +15,7 @@ import { STATUS_ANSWER } from '../../../../src/server/api/routes/status-schema.t
 import { loadConfig } from '../../../../src/server/config/load-config.ts';
 import { problemOf } from '../../../../src/server/node/calls/problem.ts';
 import { QuorumContact } from '../../../../src/server/node/consensus/members.ts';
+import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
 
 const logId = { term: term(3), leader: nodeId(1), index: logIndex(9) };
 const membership = {
@@ -127,7 +128,7 @@ describe('metrics', () => {
   const loaded = loadConfig([], {});
   if (loaded.type !== 'config') throw new Error(loaded.output);
 
-  const answer = (now: RaftStatus, contact = new QuorumContact(), isQuarantined = false) => {
+  const answer = (now: RaftStatus, contact = new QuorumContact(SYSTEM_RUNTIME), isQuarantined = false) => {
     const own = {
       caughtUp: true,
       isRemoved: false,
@@ -197,13 +198,13 @@ describe('metrics', () => {
   });
 
   test('with contact to a quorum, its time is shown', () => {
-    const contact = new QuorumContact();
+    const contact = new QuorumContact(SYSTEM_RUNTIME);
     contact.observe({ type: 'heartbeatResponse', from: nodeId(2), to: nodeId(1), term: term(3), round: 1 });
     expect(answer(status, contact)).toMatchObject({ Ok: { last_quorum_acked: expect.any(Number) } });
   });
 
   test('a quarantined leader is not shown as leader', () => {
-    const shown = answer(status, new QuorumContact(), true);
+    const shown = answer(status, new QuorumContact(SYSTEM_RUNTIME), true);
     expect(shown).toMatchObject({ heartbeat: null, Ok: { state: 'Shutdown', current_leader: null } });
   });
 

@@ -5,6 +5,7 @@ import { CallRouter } from '../../../../src/server/node/calls/call-router.ts';
 import type { NodeState } from '../../../../src/server/node/consensus/node-state.ts';
 import { ConsensusMetrics } from '../../../../src/server/node/metrics/consensus-metrics.ts';
 import type { Call, CallError, CallOutcome } from '../../../../src/server/peers/wire/call.ts';
+import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
 
 const call: Call = { type: 'propose', command: new Uint8Array() };
 const logId = { term: term(1), leader: nodeId(1), index: logIndex(5) };
@@ -82,6 +83,7 @@ function router(
     },
   };
   return new CallRouter({
+    runtime: SYSTEM_RUNTIME,
     node,
     leaderCalls: { execute: () => answer(nodeId(1)) },
     transport: { call: (to) => answer(to) },
@@ -180,6 +182,7 @@ test('calls are counted when they end, and a failed call is not open any more', 
   const metrics = new ConsensusMetrics('test');
   const outcomes = [Promise.resolve(done), Promise.resolve(done), Promise.reject(new Error('broken'))];
   const calls = new CallRouter({
+    runtime: SYSTEM_RUNTIME,
     node: {
       id: nodeId(1),
       isStopped: false,

@@ -10,6 +10,7 @@ import { LeaderCalls } from '../../../../src/server/node/calls/leader-calls.ts';
 import { StateQuota } from '../../../../src/server/node/calls/state-quota.ts';
 import { ConsensusMetrics } from '../../../../src/server/node/metrics/consensus-metrics.ts';
 import type { Call, CallOutcome } from '../../../../src/server/peers/wire/call.ts';
+import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
 import { type Member, NodeCluster, type NodeClusterOptions } from '../../../support/node-cluster.ts';
 import { withoutLearners } from '../../../support/without-learners.ts';
 
@@ -35,11 +36,12 @@ async function form(level = TAGS_LEVEL, options: NodeClusterOptions = {}) {
 
 function callsOf({ node, store }: Member): LeaderCalls {
   return new LeaderCalls({
+    runtime: SYSTEM_RUNTIME,
     node,
     transport: { identify: () => Promise.resolve({ type: 'failed', reason: 'not used' }) },
     clusterId: () => 'test',
     maxEntryBytes: 1000,
-    quota: new StateQuota({ maxBytes: 2 ** 30, usedBytes: () => usedBytes }),
+    quota: new StateQuota({ runtime: SYSTEM_RUNTIME, maxBytes: 2 ** 30, usedBytes: () => usedBytes }),
     maxUndoBytes: 1000,
     votersShortOfSpace: () => [],
     currentLevel: () => store.state.featureLevel,
@@ -56,6 +58,7 @@ type Link = (deliver: () => Promise<CallOutcome>, to: NodeId) => Promise<CallOut
 
 function routerOf({ id, node }: Member, link: Link, timeoutMs = 60_000): CallRouter {
   return new CallRouter({
+    runtime: SYSTEM_RUNTIME,
     node,
     leaderCalls: leaderCalls.get(id) as LeaderCalls,
     transport: {
@@ -174,7 +177,7 @@ describe('a forwarded write gets its real result and is applied once', () => {
       for (let path = 0; path < paths; path += 1)
         for (const router of routers) outcomes.push(later(() => router.execute(create(`/${round}/${path}`))));
       await later(() => cluster.cut(leader.id));
-      for (const { node } of cluster.members) node.reportDown(leader.id);
+      for (const { node } of cluster.members) node.reports.down(leader.id);
       await (await cluster.leader()).node.readBarrier();
       cluster.heal();
       await Promise.all(outcomes);

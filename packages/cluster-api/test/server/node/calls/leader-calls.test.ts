@@ -5,6 +5,7 @@ import { LeaderCalls } from '../../../../src/server/node/calls/leader-calls.ts';
 import { StateQuota } from '../../../../src/server/node/calls/state-quota.ts';
 import type { IdentifyOutcome } from '../../../../src/server/peers/transport.ts';
 import type { Call, CallOutcome } from '../../../../src/server/peers/wire/call.ts';
+import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
 import { type Member, NodeCluster } from '../../../support/node-cluster.ts';
 import { withoutLearners } from '../../../support/without-learners.ts';
 
@@ -49,6 +50,7 @@ function execute(call: Call, on: Member = leader): Promise<CallOutcome> {
 
 function calls(on: Member): LeaderCalls {
   return new LeaderCalls({
+    runtime: SYSTEM_RUNTIME,
     node: on.node,
     transport: {
       identify: (addr) =>
@@ -56,7 +58,7 @@ function calls(on: Member): LeaderCalls {
     },
     clusterId: () => 'test',
     maxEntryBytes: 1000,
-    quota: new StateQuota({ maxBytes: 100, usedBytes: () => usedBytes }),
+    quota: new StateQuota({ runtime: SYSTEM_RUNTIME, maxBytes: 100, usedBytes: () => usedBytes }),
     maxUndoBytes: 1000,
     votersShortOfSpace: () => fullDisks,
     currentLevel: () => 2,
@@ -478,7 +480,11 @@ describe('the maximum size of the state', () => {
   });
 
   test('is unlimited if it is 0', () => {
-    const quota = new StateQuota({ maxBytes: 0, usedBytes: () => Number.MAX_SAFE_INTEGER });
+    const quota = new StateQuota({
+      runtime: SYSTEM_RUNTIME,
+      maxBytes: 0,
+      usedBytes: () => Number.MAX_SAFE_INTEGER,
+    });
     expect(quota.admits(encodeCommand({ type: 'setRules', rules: [] }))).toBe(true);
   });
 });

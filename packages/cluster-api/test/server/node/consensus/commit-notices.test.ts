@@ -1,6 +1,7 @@
 import { type AppendEntries, logIndex, type Message, nodeId, term, ZERO_LOG_ID } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { CommitNotices } from '../../../../src/server/node/consensus/commit-notices.ts';
+import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
 
 let sent: Message[] = [];
 let notices: CommitNotices;
@@ -8,7 +9,7 @@ let notices: CommitNotices;
 beforeEach(() => {
   vi.useFakeTimers();
   sent = [];
-  notices = new CommitNotices((messages) => sent.push(...messages));
+  notices = new CommitNotices(SYSTEM_RUNTIME, (messages) => sent.push(...messages));
 });
 
 afterEach(() => {

@@ -2,6 +2,7 @@ import { version } from '@metad/kv-store';
 import { EMPTY_MEMBERSHIP, type Entry, logIndex, nodeId, type Payload, term } from '@metad/raft-core';
 import { describe, expect, test } from 'vitest';
 import { Proposals } from '../../../../src/server/node/consensus/proposals.ts';
+import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
 
 const blank: Payload = { type: 'blank' };
 
@@ -20,7 +21,7 @@ function settle(proposals: Proposals, applied: Entry): void {
 
 describe('a proposal', () => {
   test('is done when its own entry is applied', async () => {
-    const proposals = new Proposals();
+    const proposals = new Proposals(SYSTEM_RUNTIME);
     const outcome = proposals.track({
       logId: entry({ term: 2, index: 5 }),
       awaits: 'entry',
@@ -37,7 +38,7 @@ describe('a proposal', () => {
   });
 
   test('is definitely refused if an entry of another term is applied at its index', async () => {
-    const proposals = new Proposals();
+    const proposals = new Proposals(SYSTEM_RUNTIME);
     const outcome = proposals.track({
       logId: entry({ term: 2, index: 5 }),
       awaits: 'entry',
@@ -48,7 +49,7 @@ describe('a proposal', () => {
   });
 
   test('is unknown if its entry is overwritten only in this log, because another node may bring it back', async () => {
-    const proposals = new Proposals();
+    const proposals = new Proposals(SYSTEM_RUNTIME);
     const first = proposals.track({ logId: entry({ term: 2, index: 5 }), awaits: 'entry', deadlineTick: 10 });
     const second = proposals.track({
       logId: entry({ term: 4, index: 5 }),
@@ -61,7 +62,7 @@ describe('a proposal', () => {
   });
 
   test('is unknown after its time limit, and later calls go on', async () => {
-    const proposals = new Proposals();
+    const proposals = new Proposals(SYSTEM_RUNTIME);
     const early = proposals.track({ logId: entry({ term: 1, index: 1 }), awaits: 'entry', deadlineTick: 3 });
     const late = proposals.track({ logId: entry({ term: 1, index: 2 }), awaits: 'entry', deadlineTick: 4 });
     proposals.expire(3);
@@ -73,7 +74,7 @@ describe('a proposal', () => {
   });
 
   test('is unknown when the node stops', async () => {
-    const proposals = new Proposals();
+    const proposals = new Proposals(SYSTEM_RUNTIME);
     const outcome = proposals.track({
       logId: entry({ term: 1, index: 1 }),
       awaits: 'entry',
@@ -92,7 +93,7 @@ describe('a proposal', () => {
 
 describe('a membership change', () => {
   test('is done with the first config that is not joint', async () => {
-    const proposals = new Proposals();
+    const proposals = new Proposals(SYSTEM_RUNTIME);
     const outcome = proposals.track({
       logId: entry({ term: 2, index: 5 }),
       awaits: 'uniformMembership',
@@ -110,7 +111,7 @@ describe('a membership change', () => {
   });
 
   test('is definitely refused if an entry of another term is applied at its first index', async () => {
-    const proposals = new Proposals();
+    const proposals = new Proposals(SYSTEM_RUNTIME);
     const outcome = proposals.track({
       logId: entry({ term: 2, index: 5 }),
       awaits: 'uniformMembership',

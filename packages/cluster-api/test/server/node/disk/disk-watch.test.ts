@@ -7,6 +7,7 @@ import {
   type MeasuredSpace,
 } from '../../../../src/server/node/disk/disk-reserve.ts';
 import { DiskReports, DiskWatch } from '../../../../src/server/node/disk/disk-watch.ts';
+import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
 
 const MIB = 1024 ** 2;
 const [one, two, three] = [nodeId(1), nodeId(2), nodeId(3)];
@@ -40,6 +41,7 @@ beforeEach(() => {
     isLinked: () => true,
   });
   watch = new DiskWatch({
+    runtime: SYSTEM_RUNTIME,
     self: one,
     reserve: {
       get space() {

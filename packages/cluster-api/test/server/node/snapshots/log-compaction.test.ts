@@ -14,6 +14,7 @@ import {
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { LogCompaction } from '../../../../src/server/node/snapshots/log-compaction.ts';
+import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
 
 let dir: string;
 let store: Store;
@@ -53,6 +54,7 @@ async function compact(
   isTight = false,
 ) {
   const compaction = new LogCompaction({
+    runtime: SYSTEM_RUNTIME,
     store,
     settings: { logBytes: 2 ** 30, logEntries: 100, keepEntries: 10, ...limits },
     status: () => ({ peers }) as RaftStatus,

@@ -14,6 +14,7 @@ import { ConsensusMetrics } from '../../../../src/server/node/metrics/consensus-
 import { DEFAULT_SNAPSHOT_LIMITS } from '../../../../src/server/node/snapshots/limits.ts';
 import { SnapshotSender } from '../../../../src/server/node/snapshots/sender.ts';
 import type { SnapshotChannel } from '../../../../src/server/peers/transport.ts';
+import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
 
 // In which order the peers of a leader get their snapshots. Nodes 1 to 5 vote, and the others are invited learners.
 
@@ -56,6 +57,7 @@ function leader() {
     return { manifest, close: async () => void closed.push(index) } as unknown as SnapshotReader;
   };
   const sender = new SnapshotSender({
+    runtime: SYSTEM_RUNTIME,
     builds: { open, doubt: () => undefined },
     transport: { snapshotChannel: (to) => channels.get(to) ?? null },
     membership: () => membership,

@@ -1,0 +1,38 @@
+import type { LogStore, StateMachine, Store } from '@metad/kv-store';
+import type { InstallSnapshot, LogReader, RaftConfig } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import type { PeerTransport } from '../../peers/transport.ts';
+import type { Runtime } from '../../process/runtime.ts';
+import type { DiskAccess } from '../disk/disk-watch.ts';
+import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
+
+/** The part of a `Store` that the consensus loop uses. The simulation implements it in memory. */
+export interface NodeStore extends Pick<Store, 'initialState' | 'write' | 'compact' | 'adoptCopy'> {
+  readonly log: LogReader & Pick<LogStore, 'sync' | 'syncNow'>;
+  readonly state: Pick<
+    StateMachine,
+    'applied' | 'version' | 'membership' | 'featureLevel' | 'hasRequest' | 'applyUpToLarge' | 'applyLarge'
+  >;
+}
+
+export interface NodeOptions {
+  readonly runtime: Runtime;
+  readonly store: NodeStore;
+  readonly raft: RaftConfig;
+  readonly transport: Pick<PeerTransport, 'send' | 'setPeers'>;
+  /** Starts to send a snapshot to a peer. `reports.snapshot` must be called once with the result, later. */
+  readonly sendSnapshot: (message: InstallSnapshot) => void;
+  readonly metrics: ConsensusMetrics;
+  readonly logger: Logger;
+  /** Length of one tick. Ticks that a stalled event loop misses are not made up for. */
+  readonly tickMs: number;
+  /** How long a write or a read may wait for a quorum, in ticks. */
+  readonly patienceTicks: number;
+  /** See {@link StateTrackerOptions.lastStateTicks}. */
+  readonly lastStateTicks: number;
+  /** More calls than this are refused as `overloaded`. */
+  readonly maxInflightProposals: number;
+  /** Called after a broken invariant or a disk failure. The node has stopped, and the process must end. */
+  readonly onFault: (error: unknown) => void;
+  readonly disk: DiskAccess;
+}

@@ -1,0 +1,42 @@
+import { randomInt } from 'node:crypto';
+
+/**
+ * The clock, the timers and the randomness of the consensus loop, its calls and its snapshots. They use no others, so
+ * that a simulation can run them in virtual time and repeat a run exactly (`test/simulation/node`).
+ */
+export interface Runtime {
+  /** The monotonic clock, in milliseconds. */
+  now(): number;
+  /** Uniform in [0, 1). */
+  readonly random: () => number;
+  /** Runs `action` once, after the I/O that is ready now. */
+  soon(action: () => void): Timer;
+  after(ms: number, action: () => void): Timer;
+  /** Runs that a stalled thread misses are not made up for. */
+  every(ms: number, action: () => void): Timer;
+}
+
+export interface Timer {
+  cancel(): void;
+}
+
+/** The upper limit of `randomInt`. */
+const RANDOM_STEPS = 2 ** 48 - 1;
+
+export const SYSTEM_RUNTIME: Runtime = {
+  now: () => performance.now(),
+  // Not `Math.random`: the tags of forwarded writes must differ between processes, even with equal flags of V8.
+  random: () => randomInt(RANDOM_STEPS) / RANDOM_STEPS,
+  soon(action) {
+    const immediate = setImmediate(action);
+    return { cancel: () => clearImmediate(immediate) };
+  },
+  after(ms, action) {
+    const timeout = setTimeout(action, ms);
+    return { cancel: () => clearTimeout(timeout) };
+  },
+  every(ms, action) {
+    const interval = setInterval(action, ms);
+    return { cancel: () => clearInterval(interval) };
+  },
+};
