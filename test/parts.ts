@@ -45,6 +45,7 @@ const LONG: Patterns = {
   simulation: ['test/simulation/**/*'],
   operators: ['test/operators/*'],
   'fault-rounds': ['test/faults/{kill-loop,waits}'],
+  'mixed-releases': ['test/faults/mixed-releases'],
   faults: ['test/faults/**/*'],
   cluster: ['test/e2e/{failures,learners,membership}/*'],
   api: ['test/{conformance,console,garbage}/**/*', 'test/e2e/{api,identity,proxies,security}/*'],

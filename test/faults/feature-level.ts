@@ -5,6 +5,7 @@ import { waitUntil } from '../harness/wait-until.ts';
 export async function untilHighestLevel(cluster: Cluster): Promise<void> {
   await waitUntil(async () => {
     const nodes = await Promise.all(cluster.ids.map((id) => cluster.metrics(id)));
-    return nodes.every(({ Ok }) => Ok.feature_level === Ok.max_feature_level);
+    const highest = Math.min(...nodes.map(({ Ok }) => Ok.max_feature_level));
+    return nodes.every(({ Ok }) => Ok.feature_level === highest);
   }, 'the highest feature level');
 }

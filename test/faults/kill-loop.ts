@@ -34,6 +34,8 @@ export interface KillLoopOptions {
   readonly clocks: WallClocks | null;
   /** Determines the faults and the clients' operations. Their timing depends on the machine. */
   readonly seed: number;
+  /** Runs in each round, under its load and before its fault. */
+  readonly beforeFault?: (round: number) => Promise<void>;
   readonly onRound?: (line: string) => void;
 }
 
@@ -101,7 +103,7 @@ export class KillLoop {
     const clients = new Clients({ nodes, keys, history, seed: seed + round });
     const reader = new VersionReader({ nodes, path: `/round-${round}`, seed: seed + round });
     try {
-      const { served, failures } = await guests.during(() => this.#suffer(name, clients));
+      const { served, failures } = await guests.during(() => this.#suffer(round, name, clients));
       if (keepsMajority(name) && failures.length > 0) throw new Error(`${name}: ${failures.join('\n')}`);
       this.tally.guestsServed += served;
       this.tally.guestsFailed += failures.length;
@@ -115,9 +117,10 @@ export class KillLoop {
     this.tally.add(clients, keepsMajority(name));
   }
 
-  async #suffer(name: Fault, clients: Clients): Promise<void> {
-    const { cluster, network, disks = new Map(), maxFaultMs } = this.#options;
+  async #suffer(round: number, name: Fault, clients: Clients): Promise<void> {
+    const { cluster, network, disks = new Map(), maxFaultMs, beforeFault } = this.#options;
     await this.#underLoad(clients);
+    await beforeFault?.(round);
     this.#setClocks();
     await sleep(this.#random.below(MAX_QUIET_MS));
     await causeFault(name, { cluster, network, disks, random: this.#random, tally: this.tally, maxFaultMs });

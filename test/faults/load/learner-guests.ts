@@ -6,7 +6,8 @@ import { addressOf, Guests, HOSTS } from '../leaders/guests.ts';
 import { Reporters } from '../leaders/reporters.ts';
 import { PATIENT } from './strict-load.ts';
 
-const LEARNER = 11;
+/** The learner's name in the test. */
+export const LEARNER = 11;
 const PAUSE_MS = 25;
 
 /** An invited learner that no fault hits, and its guests. They read, report and ask for tokens, and never retry. */
