@@ -18,7 +18,34 @@ export type PlaceOfBackup = {
   readonly checked: boolean;
 };
 
-export type PlaceState = Omit<PlaceOfBackup, 'scheduled'> & {
+type PlaceState = Omit<PlaceOfBackup, 'scheduled'> & {
   /** Whether more backups are expected here. Only a watched place can be overdue. */
   readonly watched: boolean;
 };
+
+/** A backup that was verified and stored. The cluster takes the sender's word for it. */
+export type BackupRecord = {
+  /** The id of the cluster that it is from. */
+  readonly cluster: string;
+  /** The path of the file, or `s3://BUCKET/KEY`. */
+  readonly location: string;
+  readonly version: number;
+  /** The checksum that `metadctl verify` prints. */
+  readonly checksum: string;
+  /** The size as stored. */
+  readonly bytes: number;
+  readonly encrypted: boolean;
+  /** How often a backup is planned. */
+  readonly every_seconds: number;
+};
+
+export type LastBackup = BackupRecord & {
+  /** When it was recorded, by the cluster's time: ISO 8601. */
+  readonly time: string;
+  readonly age_ms: number;
+  /** Whether it is older than twice `every_seconds`, or of the cluster from which this one was restored. */
+  readonly overdue: boolean;
+};
+
+/** A folder or a prefix in a bucket, with its last recorded backup. */
+export type BackupPlace = LastBackup & PlaceState;

@@ -1,7 +1,8 @@
 export type { MetadataState, MetadataTree, MetadataValue } from './answer.ts';
-export type { PlaceOfBackup } from './backup-places.ts';
+export type { BackupPlace, BackupRecord, LastBackup, PlaceOfBackup } from './backup-places.ts';
 export type { CallOptions } from './call.ts';
 export type { Claim, ClaimStep } from './claim.ts';
+export type { ClusterStatus, Expiry, InvitedLearner, RefusedLearner, Silence } from './cluster-status.ts';
 export type { ConnectionOptions } from './connection.ts';
 export type {
   AppliedOptions,
@@ -72,20 +73,7 @@ export {
   type ManagedRules,
   MetadManageClient,
 } from './manage-client.ts';
-export type {
-  BackupPlace,
-  BackupRecord,
-  ClusterStatus,
-  Expiry,
-  Invitation,
-  InvitationTerms,
-  InvitedLearner,
-  LastBackup,
-  ManagedCluster,
-  NewInvitation,
-  RefusedLearner,
-  Silence,
-} from './managed-cluster.ts';
+export type { Invitation, InvitationTerms, ManagedCluster, NewInvitation } from './managed-cluster.ts';
 export type {
   CredentialScopes,
   ManagedCredential,

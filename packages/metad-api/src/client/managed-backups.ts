@@ -1,0 +1,85 @@
+import type { Readable } from 'node:stream';
+import type { BackupRecord, PlaceOfBackup } from './backup-places.ts';
+import type { CallOptions } from './call.ts';
+import { type ClusterStatus, knowledgeOf } from './cluster-status.ts';
+import { isRecord } from './documents.ts';
+import type { DownloadPlan } from './download.ts';
+import { targetOf } from './exchange.ts';
+import { expectDocument, type ManageCalls } from './manage-call.ts';
+import { MetadError } from './metad-error.ts';
+
+const LAST_BACKUP = '/v1/cluster/last-backup';
+
+type BackupOptions = CallOptions & { readonly local?: boolean };
+
+/** The backups of the cluster, and its records of them. These methods are a part of `manage.cluster`. */
+export class ManagedBackups {
+  readonly #calls: ManageCalls;
+
+  constructor(calls: ManageCalls) {
+    this.#calls = calls;
+  }
+
+  /**
+   * Downloads a backup. `local` saves the state of the node that answers, which needs no majority. Without it, the backup
+   * has every write that was acknowledged before. The caller must read or destroy the stream. The stream fails if its
+   * node does; `withBackup` then goes on with another node.
+   */
+  backup(options: BackupOptions = {}): Promise<Readable> {
+    return this.#backup(options, { read: (body) => Promise.resolve(body), returnsBody: true });
+  }
+
+  /**
+   * Like `backup`, but passes the stream to `read`, and returns its result. If the node stops sending and `read` rejects
+   * for that reason, it is called again with a new backup from another node. So it must start over each time.
+   */
+  withBackup<T>(read: (body: Readable) => Promise<T>, options: BackupOptions = {}): Promise<T> {
+    return this.#backup(options, { read, returnsBody: false });
+  }
+
+  #backup<T>(
+    { local = false, ...options }: BackupOptions,
+    reading: Pick<DownloadPlan<T>, 'read' | 'returnsBody'>,
+  ): Promise<T> {
+    const target = `/v1/cluster/backup?consistency=${local ? 'local' : 'linearizable'}`;
+    return this.#calls.download(target, options, { ...reading, choosesNode: !local });
+  }
+
+  /** Reads the id of the cluster, its time and its last recorded backup, as one node knows them. Needs `backup` or `metrics`. */
+  async lastBackup(options: CallOptions = {}): Promise<BackupStatus> {
+    const document = await this.#calls.ask({ method: 'GET', target: LAST_BACKUP, knowledgeOf }, options);
+    return expectDocument(document, isBackupStatus, 'the last backup').Ok;
+  }
+
+  /**
+   * Tells the cluster that a backup is safely stored. It makes no version. Needs `backup` and feature level 5, or 6 with
+   * a `place`.
+   */
+  async recordBackup(
+    record: BackupRecord & { readonly place?: PlaceOfBackup | undefined },
+    options: CallOptions = {},
+  ): Promise<void> {
+    await this.#calls.ask({ method: 'POST', target: LAST_BACKUP, body: record }, options);
+  }
+
+  /** Removes the record of a place, so that no more backups are expected there. Needs `admin` and feature level 6. */
+  async retireBackupPlace(name: string, options: CallOptions = {}): Promise<void> {
+    const target = targetOf('/v1/cluster/backup-places', '', { name });
+    try {
+      await this.#calls.ask({ method: 'DELETE', target }, options);
+    } catch (error) {
+      // An earlier attempt has retired it, and its answer was lost.
+      if (!(error instanceof MetadError && error.kind === 'notFound' && error.mayHaveApplied)) throw error;
+    }
+  }
+}
+
+type BackupStatus = Required<Pick<ClusterStatus, 'cluster' | 'last_backup'>> &
+  Pick<ClusterStatus, 'backup_places'> & {
+    /** The cluster's time: ISO 8601. Null: the node does not know it yet. */
+    readonly now: string | null;
+  };
+
+function isBackupStatus(document: unknown): document is { readonly Ok: BackupStatus } {
+  return isRecord(document) && isRecord(document.Ok) && 'last_backup' in document.Ok;
+}
