@@ -136,7 +136,7 @@ describe('a backup', () => {
     });
     expect(await metadctl('backup', join(folder, 'x'), '--endpont', nowhere)).toMatchObject({ code: 2 });
     expect(await metadctl('restore', file)).toMatchObject({ code: 2 });
-    expect(readdirSync(folder)).not.toContain('x.part');
+    expect(readdirSync(folder).filter((name) => /^(x|metad-backup-)/.test(name))).toEqual([]);
   });
 });
 

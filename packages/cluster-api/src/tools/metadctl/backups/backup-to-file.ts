@@ -1,9 +1,9 @@
-import { lstatSync, renameSync, statSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { renameSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { isatty } from 'node:tty';
 import { isStream, openOutput, writerOf } from '../../../common/backup-streams/descriptors.ts';
+import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
 import { syncFolder, withFileErrors } from '../backup-targets/backup-target.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { formatDocument, type OutputForm } from '../framework/output.ts';
@@ -52,21 +52,16 @@ function report(name: string, written: Written, options: BackUpOptions): string 
   });
 }
 
+/** Each job writes into a temporary directory of its own beside the file, so jobs that run at once share nothing. */
 async function backUpToFile(cluster: BackupSource, options: BackUpOptions): Promise<void> {
-  const { file, replaces, encrypt, print } = options;
-  const found = statSync(file, { throwIfNoEntry: false });
-  if (found && !found.isFile())
-    throw new CommandError(`${file} is neither a file nor a pipe; choose another name`);
-  if (found && !replaces) {
-    throw new CommandError(`${file} exists; choose another name, or use --force to replace it`);
-  }
+  const { file, encrypt, print } = options;
+  refuseExisting(options);
   const startedMs = performance.now();
-  const part = `${file}.part`;
-  const takeEncrypted = async (copy: VerifiedCopy): Promise<BackupDescription> => {
-    await writeAnew(part, packed(copy, options));
-    return copy;
-  };
-  try {
+  await withTemporaryCopy({ name: 'the downloaded backup', parent: dirname(file) }, async (part) => {
+    const takeEncrypted = async (copy: VerifiedCopy): Promise<BackupDescription> => {
+      await writeAnew(part, packed(copy, options));
+      return copy;
+    };
     const taken = await takeBackup(cluster, options, async (body, isLocal) => ({
       ...(encrypt
         ? await withVerifiedCopy(body, takeEncrypted)
@@ -75,13 +70,21 @@ async function backUpToFile(cluster: BackupSource, options: BackUpOptions): Prom
     }));
     const { size: bytes } = statSync(part);
     await withFileErrors(file, () => {
+      // Another job may have finished meanwhile.
+      refuseExisting(options);
       renameSync(part, file);
       syncFolder(dirname(file));
     });
     print(report(file, { ...taken, bytes, startedMs }, options));
-  } catch (error) {
-    if (lstatSync(part, { throwIfNoEntry: false })?.isFile()) await rm(part, { force: true });
-    throw error;
+  });
+}
+
+function refuseExisting({ file, replaces }: BackUpOptions): void {
+  const found = statSync(file, { throwIfNoEntry: false });
+  if (found && !found.isFile())
+    throw new CommandError(`${file} is neither a file nor a pipe; choose another name`);
+  if (found && !replaces) {
+    throw new CommandError(`${file} exists; choose another name, or use --force to replace it`);
   }
 }
 

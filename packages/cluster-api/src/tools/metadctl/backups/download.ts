@@ -29,10 +29,7 @@ export async function download(body: Readable, file: string): Promise<SnapshotMa
   return verifyBackup(file);
 }
 
-/**
- * Writes a private file. An existing file is removed first: it may be left from an earlier attempt, or be a link to a
- * file of another user.
- */
+/** Writes a private file, in place of one that an earlier attempt has left. */
 export function writeAnew(file: string, content: AsyncIterable<Uint8Array>): Promise<void> {
   return withFileErrors(file, async () => {
     await rm(file, { force: true });

@@ -1,12 +1,4 @@
-import {
-  lstatSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -65,6 +57,13 @@ async function run(url: URL, signal = interrupt.signal, replaces = false): Promi
   }
 }
 
+function filesWithData(): string[] {
+  return readdirSync(dir, { recursive: true, encoding: 'utf8' }).filter((name) => {
+    const stats = lstatSync(join(dir, name));
+    return stats.isFile() && stats.size > 0;
+  });
+}
+
 test('a complete backup is stored', async () => {
   await run(await port((_, response) => response.end(whole)));
   expect(readFileSync(file).equals(whole)).toBe(true);
@@ -89,18 +88,23 @@ test.each([
   expect(asked).toEqual(expected);
 });
 
-test('a link or a file with the temporary name is replaced, not written to', async () => {
-  const url = await port((_, response) => response.end(whole));
-  const victim = join(dir, 'victim');
-  writeFileSync(victim, 'precious', { mode: 0o644 });
-  symlinkSync(victim, `${file}.part`);
-  await run(url);
-  expect(readFileSync(victim, 'utf8')).toBe('precious');
-  expect(lstatSync(file).isFile()).toBe(true);
-  writeFileSync(`${file}.part`, 'left behind', { mode: 0o644 });
-  await run(url, interrupt.signal, true);
+test.each([
+  [true, 'stored'],
+  [false, expect.stringMatching(/exists; choose another name/)],
+])('a job that another one overtakes does not disturb it (--force: %s)', async (replaces, outcome) => {
+  let finish: (() => void) | undefined;
+  const url = await port((_, response) => {
+    if (finish !== undefined) return void response.end(whole);
+    response.write(whole.subarray(0, 5000));
+    finish = () => response.end(whole.subarray(5000));
+  });
+  const slow = run(url, interrupt.signal, replaces).then(() => 'stored', String);
+  await waitFor(() => expect(filesWithData()).toHaveLength(1));
+  await run(url, interrupt.signal, replaces);
+  finish?.();
+  expect(await slow).toEqual(outcome);
   expect(readFileSync(file).equals(whole)).toBe(true);
-  expect(lstatSync(file).mode & 0o777).toBe(0o600);
+  expect([readdirSync(dir), lstatSync(file).mode & 0o777]).toEqual([['metad.backup'], 0o600]);
 });
 
 test('a damaged backup is not stored, and an existing file stays', async () => {
@@ -130,7 +134,7 @@ test('after an interrupt no file is left', async () => {
   });
   const running = run(url, user.signal);
   const ended = expect(running).rejects.toThrow('operation was aborted');
-  await waitFor(() => expect(readdirSync(dir)).toEqual(['metad.backup.part']));
+  await waitFor(() => expect(filesWithData()).toHaveLength(1));
   user.abort();
   await ended;
   expect(readdirSync(dir)).toEqual([]);
