@@ -433,7 +433,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     );
   });
 
-  test('without a quorum the backup is local: unrecorded, and it prunes nothing', async () => {
+  test('without a quorum a folder and a bucket get a local backup, which is unrecorded and prunes nothing', async () => {
     const before = await lastBackup();
     writeFileSync(join(folder, nameAt('20200101')), 'old');
     await cluster.kill9(2, 3);
@@ -443,6 +443,17 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     );
     expect(filesIn(folder)).toEqual([nameAt('20200101'), expect.stringMatching(/-local\.backup\.gz\.age$/)]);
     expect(await run('verify', folder, '--identity', ANN)).toEqual(ok('-local.backup.gz.age is intact'));
+
+    bucket.objects.set(PREFIX + nameAt('20200101'), Buffer.from('old'));
+    const endpoints = `${cluster.endpoints(2)[1]},${cluster.endpoints(3)[1]},${cluster.endpoints(1)[1]}`;
+    expect(await run('backup', PLACE, encrypted, '--keep', '1', '--endpoints', endpoints)).toEqual(
+      ok('is unrecorded, and prunes nothing'),
+    );
+    expect([...bucket.objects.keys()]).toEqual([
+      PREFIX + nameAt('20200101'),
+      expect.stringMatching(/-local\.backup\.gz\.age$/),
+    ]);
+    expect(await run('verify', PLACE, '--identity', ANN)).toEqual(ok('-local.backup.gz.age is intact'));
     expect((await lastBackup())?.time).toBe(before?.time);
   });
 });
