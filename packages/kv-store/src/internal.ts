@@ -38,7 +38,7 @@ export * from './commands/registry.ts';
 export { type Tag, tagOf, withTag } from './commands/tag.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';
 export type { FileSpace } from './files/database-size.ts';
-export { createDirectory } from './files/durable-file.ts';
+export { createDirectory, syncDirectory } from './files/durable-file.ts';
 export { VERSION_STEP } from './restore.ts';
 export type { ClientKind } from './state/grant-texts.ts';
 export type { Preview, PreviewOptions } from './state/preview.ts';

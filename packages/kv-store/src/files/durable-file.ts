@@ -41,8 +41,17 @@ export function syncFileAsync(file: string): Promise<void> {
   });
 }
 
-/** Makes the names of new, renamed and removed files in a directory durable. */
-export const syncDirectory = syncFile;
+/**
+ * Makes the names of new, renamed and removed files in a directory durable. Some shares have no such operation, because
+ * their server does it by itself. That is no error, but every other failure is.
+ */
+export function syncDirectory(directory: string): void {
+  try {
+    syncFile(directory);
+  } catch (error) {
+    if (!['EINVAL', 'ENOTSUP', 'ENOSYS'].includes(Object(error).cause?.code)) throw error;
+  }
+}
 
 /** Removes a database with its side files. Missing files are ignored. */
 export function removeDatabase(file: string): void {
@@ -87,11 +96,11 @@ export function copyPrivately(from: string, to: string): void {
 }
 
 /** Creates a directory and its missing parents for this user only, and makes their names durable. */
-export function createDirectory(directory: string, title = 'the data directory', sync = syncDirectory): void {
+export function createDirectory(directory: string, title = 'the data directory'): void {
   for (const missing of missingLevels(directory)) {
     try {
       makeLevel(missing);
-      sync(dirname(missing));
+      syncDirectory(dirname(missing));
     } catch (error) {
       const reason = refusalReason(missing, error);
       throw new StoreError('io', `cannot create ${title} ${directory}: ${reason}`, {

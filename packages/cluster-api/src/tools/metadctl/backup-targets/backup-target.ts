@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { closeSync, fsyncSync, openSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -76,18 +76,6 @@ export async function writePrivately(file: string, content: AsyncIterable<Uint8A
   // caller has looked for it.
   const handle = await open(file, 'wx', 0o600);
   await pipeline(content, handle.createWriteStream({ flush: true }));
-}
-
-/** Makes the names in a folder durable, if its file system can. Some shares can't, and the server does it by itself. */
-export function syncFolder(folder: string): void {
-  const fd = openSync(folder, 'r');
-  try {
-    fsyncSync(fd);
-  } catch (error) {
-    if (!['EINVAL', 'ENOTSUP', 'ENOSYS'].includes(Object(error).code)) throw error;
-  } finally {
-    closeSync(fd);
-  }
 }
 
 /** Runs `action`, and turns an error of the file system into a CommandError that names `file`. */

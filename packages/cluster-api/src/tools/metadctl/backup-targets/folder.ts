@@ -3,14 +3,13 @@ import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Readable } from 'node:stream';
-import { createDirectory } from '@metad/kv-store/internal';
+import { createDirectory, syncDirectory } from '@metad/kv-store/internal';
 import { isPlaceName } from '@metad/metad-api/internal';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { CommandError } from '../framework/command-error.ts';
 import {
   type BackupTarget,
-  syncFolder,
   type TargetFile,
   toPlaceName,
   withFileErrors,
@@ -36,7 +35,7 @@ export class Folder implements BackupTarget {
 
   /** Creates the folder, unless it exists. */
   create(): void {
-    createDirectory(resolve(this.location), 'the folder', syncFolder);
+    createDirectory(resolve(this.location), 'the folder');
   }
 
   /** A folder without a name gets `PATH@HOST`. It never takes over a record, which may be that of an unmounted share. */
@@ -81,7 +80,7 @@ export class Folder implements BackupTarget {
         await writePrivately(part, content);
         const { size } = statSync(part);
         await rename(part, file);
-        syncFolder(this.location);
+        syncDirectory(this.location);
         return size;
       }),
     );

@@ -2,9 +2,10 @@ import { renameSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { isatty } from 'node:tty';
+import { syncDirectory } from '@metad/kv-store/internal';
 import { isStream, openOutput, writerOf } from '../../../common/backup-streams/descriptors.ts';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
-import { syncFolder, withFileErrors } from '../backup-targets/backup-target.ts';
+import { withFileErrors } from '../backup-targets/backup-target.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { formatDocument, type OutputForm } from '../framework/output.ts';
 import type { Encrypt } from './age-encryption.ts';
@@ -73,7 +74,7 @@ async function backUpToFile(cluster: BackupSource, options: BackUpOptions): Prom
       // Another job may have finished meanwhile.
       refuseExisting(options);
       renameSync(part, file);
-      syncFolder(dirname(file));
+      syncDirectory(dirname(file));
     });
     print(report(file, { ...taken, bytes, startedMs }, options));
   });
