@@ -27,6 +27,7 @@ const GROUPS = {
     'config-reader': here('src/server/daemon/reload/config-reader.ts'),
     'checkpoint-worker': here('../kv-store/src/state/checkpoint-worker.ts'),
     'apply-worker': here('../kv-store/src/state/apply-worker.ts'),
+    'hash-worker': here('../kv-store/src/compare/hash-worker.ts'),
     'snapshot-worker': here('../kv-store/src/snapshots/snapshot-worker.ts'),
   },
 };

@@ -9,7 +9,7 @@ const ENTRY_FOR_TOOLS = `${SERVER}/for-tools.ts`;
 
 /** The subfolders of each of these folders, the lowest first. A subfolder may import only from those before it. */
 export const LAYERS: Readonly<Record<string, readonly string[]>> = {
-  'packages/kv-store/src': ['files', 'commands', 'log', 'apply', 'state', 'snapshots'],
+  'packages/kv-store/src': ['files', 'commands', 'log', 'apply', 'state', 'snapshots', 'compare'],
   'packages/metad-api/src': [
     ...['client', 'http', 'render', 'credentials', 'routing', 'middleware', 'identity', 'hosts', 'boot'],
     ...['view', 'wait', 'read', 'sessions', 'delivery', 'metadata', 'manage'],

@@ -23,6 +23,7 @@ export { isRegistryCommand, mayGrowState } from './commands/command-table.ts';
 export {
   BACKUP_PLACES_LEVEL,
   BACKUPS_LEVEL,
+  COMPARISON_LEVEL,
   CORRECTED_TIME_LEVEL,
   ERASES_HIDDEN_LEVEL,
   HOSTS_LEVEL,
@@ -37,6 +38,8 @@ export * from './commands/issuer.ts';
 export * from './commands/registry.ts';
 export { type Tag, tagOf, withTag } from './commands/tag.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';
+export type { RowHash } from './compare/row-hash.ts';
+export { RowHasher } from './compare/row-hasher.ts';
 export type { FileSpace } from './files/database-size.ts';
 export { createDirectory, syncDirectory } from './files/durable-file.ts';
 export { VERSION_STEP } from './restore.ts';

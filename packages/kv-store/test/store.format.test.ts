@@ -63,7 +63,10 @@ const write: WriteCommand = {
     { type: 'present', tree: 'data', path: '/b' },
     { type: 'equals', tree: 'data', path: '/c', value: '' },
   ],
-  operations: commands.filter((command) => command.type !== 'write' && command.type !== 'setFeatureLevel'),
+  operations: commands.filter(
+    (command) =>
+      command.type !== 'write' && command.type !== 'setFeatureLevel' && command.type !== 'compareRows',
+  ),
 };
 
 const grant = { mapping: [['/config', '["/a","/b"]']], rules: [{ path: '/a', mode: 1 }] } as const;

@@ -144,6 +144,8 @@ export class CommandApplier {
         return this.#write(command, before);
       case 'setFeatureLevel':
         return this.#raiseLevel(command.level, before);
+      case 'compareRows':
+        return withoutChange({ type: 'applied', version: before.version });
       default:
         return this.#applyOutsideWrite(command, before);
     }

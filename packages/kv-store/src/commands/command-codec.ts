@@ -3,8 +3,8 @@ import {
   type Command,
   type ConditionKind,
   type ContentCommand,
-  type FeatureLevelCommand,
   isUndo,
+  type LeaderCommand,
   MAX_AUTHOR_BYTES,
   MAX_KEY_BYTES,
   type Operations,
@@ -13,7 +13,13 @@ import {
   type WriteCommand,
 } from './command.ts';
 import { COMMANDS, isRegistryCommand, standsAlone, WRITE_FORMATS } from './command-table.ts';
-import { FIRST_FEATURE_LEVEL, HOSTS_LEVEL, LAST_FEATURE_LEVEL, UNDO_LEVEL } from './feature-level.ts';
+import {
+  COMPARISON_LEVEL,
+  FIRST_FEATURE_LEVEL,
+  HOSTS_LEVEL,
+  LAST_FEATURE_LEVEL,
+  UNDO_LEVEL,
+} from './feature-level.ts';
 import {
   CommandFormatError,
   flatPairs,
@@ -47,7 +53,7 @@ export { CommandFormatError };
  */
 const FIRST_LEVEL_FORMAT = WRITE_FORMATS[FIRST_FEATURE_LEVEL];
 
-/** The first byte of a command outside a write: `setFeatureLevel`, and those of releases before 0.1.0. */
+/** The first byte of a command outside a write: a LeaderCommand, and those of releases before 0.1.0. */
 export const BARE_FORMAT = 1;
 
 /** How deep lists may be nested. */
@@ -95,6 +101,8 @@ function encodeWrite(command: WriteCommand): Uint8Array {
  * a higher level. Senders always encode the newest form. At the first level, a write is converted to that level's form.
  */
 export function commandForLevel(bytes: Uint8Array, level: number): Uint8Array | null {
+  if (bytes[0] === BARE_FORMAT)
+    return level < COMPARISON_LEVEL && decodeCommand(bytes).type === 'compareRows' ? null : bytes;
   const needed = levelOfFormat(bytes[0]) ?? FIRST_FEATURE_LEVEL;
   if (needed === FIRST_FEATURE_LEVEL || level >= needed) return bytes;
   if (needed > UNDO_LEVEL) return null;
@@ -169,7 +177,7 @@ function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
 const TREES: readonly TreeName[] = ['data', 'mapping'];
 const CONDITION_KINDS: readonly ConditionKind[] = [...TREES, 'rules', 'host', 'range', 'network', 'hostData'];
 
-function contentFields(command: ContentCommand | FeatureLevelCommand): Plain[] {
+function contentFields(command: ContentCommand | LeaderCommand): Plain[] {
   if (isRegistryCommand(command)) return registryFields(command);
   switch (command.type) {
     case 'merge':
@@ -199,12 +207,14 @@ function contentFields(command: ContentCommand | FeatureLevelCommand): Plain[] {
       return [COMMANDS.setSettings.code, command.settings.flat()];
     case 'setFeatureLevel':
       return [COMMANDS.setFeatureLevel.code, command.level];
+    case 'compareRows':
+      return [COMMANDS.compareRows.code, String(command.trusted ?? '')];
     default:
       return unreachable(command);
   }
 }
 
-function readContent(value: unknown): ContentCommand | FeatureLevelCommand {
+function readContent(value: unknown): ContentCommand | LeaderCommand {
   const [opcode, ...fields] = readList(value);
   switch (opcode) {
     case COMMANDS.merge.code:
@@ -234,6 +244,8 @@ function readContent(value: unknown): ContentCommand | FeatureLevelCommand {
       };
     case COMMANDS.setFeatureLevel.code:
       return { type: 'setFeatureLevel', level: readFeatureLevel(onlyField(fields)) };
+    case COMMANDS.compareRows.code:
+      return { type: 'compareRows', trusted: readTrusted(onlyField(fields)) };
     default:
       throw new CommandFormatError(`unknown command code ${Number(opcode)}`);
   }
@@ -292,6 +304,7 @@ function readOperation(value: unknown): ContentCommand {
   const command = readRegistryCommand(readList(value)) ?? readContent(value);
   if (command.type === 'setFeatureLevel')
     throw new CommandFormatError('a write cannot raise the feature level');
+  if (command.type === 'compareRows') throw new CommandFormatError('a write cannot start a comparison');
   return command;
 }
 
@@ -355,6 +368,15 @@ function readFeatureLevel(value: unknown): number {
   if (!isLevel || value < FIRST_FEATURE_LEVEL || value > LAST_FEATURE_LEVEL)
     throw new CommandFormatError(`a feature level is ${FIRST_FEATURE_LEVEL} to ${LAST_FEATURE_LEVEL}`);
   return value;
+}
+
+/** A node id is a string of decimal digits, like a version. An empty string stands for none. */
+function readTrusted(value: unknown): number | null {
+  if (value === '') return null;
+  const id = Number(value);
+  if (!Number.isSafeInteger(id) || id < 1 || String(id) !== value)
+    throw new CommandFormatError(`invalid node id: ${id}`);
+  return id;
 }
 
 function readAuthor(value: unknown): string {

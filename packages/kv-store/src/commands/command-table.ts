@@ -1,7 +1,8 @@
-import type { Command, ContentCommand, FeatureLevelCommand, UndoCommand } from './command.ts';
+import type { Command, ContentCommand, LeaderCommand, UndoCommand } from './command.ts';
 import {
   BACKUP_PLACES_LEVEL,
   BACKUPS_LEVEL,
+  COMPARISON_LEVEL,
   CORRECTED_TIME_LEVEL,
   FIRST_FEATURE_LEVEL,
   HOSTS_LEVEL,
@@ -29,7 +30,7 @@ export const WRITE_FORMATS = {
 export type WriteLevel = keyof typeof WRITE_FORMATS;
 
 /** Every command except `write`, which only wraps other commands and has no code. */
-export type CodedCommand = ContentCommand | UndoCommand | FeatureLevelCommand;
+export type CodedCommand = ContentCommand | UndoCommand | LeaderCommand;
 type CommandType = CodedCommand['type'];
 
 /** The properties of one type of command. */
@@ -71,6 +72,7 @@ export const COMMANDS = {
   deleteRules: { code: 6, level: FIRST_FEATURE_LEVEL, family: 'basic', isAlone: false, grows: false },
   setFeatureLevel: { code: 7, level: FIRST_FEATURE_LEVEL, family: 'basic', isAlone: true, grows: false },
   setSettings: { code: 8, level: UNDO_LEVEL, family: 'basic', isAlone: false, grows: false },
+  compareRows: { code: 9, level: COMPARISON_LEVEL, family: 'basic', isAlone: true, grows: false },
   undo: { code: 16, level: UNDO_LEVEL, family: 'basic', isAlone: true, grows: true },
   putHost: { code: 32, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: true },
   deleteHost: { code: 33, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: false },

@@ -116,10 +116,20 @@ export interface FeatureLevelCommand {
   readonly level: number;
 }
 
+/** Tells every node to hash its rows as they are before this entry. Changes no row, and makes no version. */
+export interface CompareRowsCommand {
+  readonly type: 'compareRows';
+  /** The voter whose hash counts as that of a quorum, by the operator's choice; null = none. */
+  readonly trusted: number | null;
+}
+
+/** The commands that only a leader proposes. They are never part of a write. */
+export type LeaderCommand = FeatureLevelCommand | CompareRowsCommand;
+
 /**
  * A command in the log. Only logs of releases before 0.1.0 have a ContentCommand outside a write; it leaves no history.
  */
-export type Command = WriteCommand | ContentCommand | FeatureLevelCommand;
+export type Command = WriteCommand | ContentCommand | LeaderCommand;
 
 /** Maximum length of `WriteCommand.author`, in bytes of UTF-8. */
 export const MAX_AUTHOR_BYTES = 256;

@@ -62,6 +62,9 @@ export const BACKUPS_LEVEL = 5;
 /** The state records the last backup in each place. */
 export const BACKUP_PLACES_LEVEL = 6;
 
+/** Nodes compare their rows (the command `compareRows`), and a closed state has a checksum of its position. */
+export const COMPARISON_LEVEL = 6;
+
 /**
  * The highest level that this release knows. Raise it for a new feature, unless no release has this level yet. A new
  * command also needs a row in command-table.ts. Tests replace this value.

@@ -1,6 +1,13 @@
 import { closeSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { assert, type Entry, type LogId, type StoredMembership, ZERO_LOG_ID } from '@metad/raft-core';
+import {
+  assert,
+  type Entry,
+  type LogId,
+  type LogIndex,
+  type StoredMembership,
+  ZERO_LOG_ID,
+} from '@metad/raft-core';
 import Database from 'better-sqlite3';
 import { CommandApplier, STATE_LIMITS, type StateLimits } from '../apply/command-applier.ts';
 import { SettingsTable } from '../apply/settings/settings-table.ts';
@@ -26,7 +33,7 @@ import {
   STATE_WORKER_CONNECTION,
 } from '../apply/tables/state-schema.ts';
 import { hasOldLayout } from '../apply/tables/table-layout.ts';
-import type { WriteCommand, WriteResult } from '../commands/command.ts';
+import type { Command, WriteCommand, WriteResult } from '../commands/command.ts';
 import { ERASED_SETTING } from '../commands/registry.ts';
 import { type Version, version } from '../commands/version.ts';
 import { checkPages, limitCache, openForWriting } from '../files/database.ts';
@@ -83,6 +90,13 @@ export class StateMachine {
   /** Starts at zero, as the writes of the last process may not be on the disk. */
   #durable: LogId = ZERO_LOG_ID;
   readonly #error: StickyError;
+  /**
+   * Awaited right before a `compareRows` entry is applied, so that a reader can begin a transaction on the rows before
+   * it. Must not reject. While it is set, such an entry counts as large.
+   * @internal
+   */
+  beforeComparison: ((comparison: { index: LogIndex; trusted: number | null }) => Promise<void>) | null =
+    null;
 
   private constructor(file: string, db: Database.Database, limits: StateLimits, isInWorker = false) {
     this.#file = file;
@@ -241,6 +255,15 @@ export class StateMachine {
    * process then applies the entry. Rejects with `full` if the disk is full; the entry can be applied again.
    */
   async applyLarge(entry: Entry): Promise<AppliedEntries> {
+    if (this.beforeComparison !== null) {
+      const command = this.#error.run(() => readCommand(entry, this.#position, this.#file));
+      if (command?.type === 'compareRows') {
+        await this.beforeComparison({ index: entry.index, trusted: command.trusted });
+        while (this.#largeJobs.isRunning) await this.#largeJobs.ended();
+        this.#largeJobs.throwIfClosed();
+        return this.apply([entry]);
+      }
+    }
     while (this.#largeJobs.isPreviewing) {
       await this.#largeJobs.ended();
       this.#largeJobs.throwIfClosed();
@@ -367,7 +390,7 @@ export class StateMachine {
     let position = this.#position;
     for (const entry of entries) {
       const command = readCommand(entry, position, this.#file);
-      if (stopsAtLarge && command !== null && this.#commands.isLarge(command)) break;
+      if (stopsAtLarge && command !== null && this.#mustWait(command)) break;
       const effect =
         command === null
           ? this.#applyWithoutCommand(entry, position)
@@ -381,6 +404,10 @@ export class StateMachine {
     else this.#savePosition.run(...encodePosition(position));
     const { applied } = position;
     return [position, { batch: { applied, version: position.version, changes }, results }];
+  }
+
+  #mustWait(command: Command): boolean {
+    return command.type === 'compareRows' ? this.beforeComparison !== null : this.#commands.isLarge(command);
   }
 
   #applyWithoutCommand({ payload }: Entry, before: Position): Effect {

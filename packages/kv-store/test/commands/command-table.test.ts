@@ -110,7 +110,9 @@ test('no two commands have the same code, and no two formats the same byte', () 
   expect(formats).toEqual([...new Set(formats)]);
 });
 
-const types = (Object.keys(COMMANDS) as CodedCommand['type'][]).filter((type) => type !== 'setFeatureLevel');
+const types = (Object.keys(COMMANDS) as CodedCommand['type'][]).filter(
+  (type) => type !== 'setFeatureLevel' && type !== 'compareRows',
+);
 
 describe.for(types)('%s', (type) => {
   const [example, code, level, format, ...traits] = EXPECTED[type];

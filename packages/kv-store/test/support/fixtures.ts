@@ -52,7 +52,7 @@ export function blank(index: number, entryTerm = 1): Entry {
 
 /** An entry with a write, as for a client's request. Each third one has an idempotency key. */
 export function commandEntry(index: number, command: Command, entryTerm = 1): Entry {
-  if (command.type === 'write' || command.type === 'setFeatureLevel')
+  if (command.type === 'write' || command.type === 'setFeatureLevel' || command.type === 'compareRows')
     return bareEntry(index, command, entryTerm);
   const idempotencyKey = index % 3 === 0 ? `key-${index}` : '';
   const write = writeOf([command], { author: '127.0.0.1', idempotencyKey });

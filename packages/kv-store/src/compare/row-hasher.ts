@@ -1,0 +1,111 @@
+import type { Worker } from 'node:worker_threads';
+import { StoreError } from '../files/store-error.ts';
+import { markHandled, startWorker } from '../files/worker.ts';
+import type { HashMessage } from './hash-worker.ts';
+import type { RowHash } from './row-hash.ts';
+
+/** A prepared thread that gets no work ends after this time, as it takes memory. */
+const MAX_IDLE_MS = 30_000;
+
+/** Hashes the rows of a state in a worker thread, while the node goes on writing to it. */
+export class RowHasher {
+  /** All threads that have not ended. */
+  readonly #threads = new Set<HashThread>();
+  #idle: HashThread | null = null;
+  #idleTimer: NodeJS.Timeout | undefined;
+  #running: HashThread | null = null;
+
+  /** Starts a thread ahead of `begin`, so that `pinned` need not wait for its start. Never rejects. */
+  prepare(): Promise<void> {
+    const thread = this.#takeIdle();
+    this.#idle = thread;
+    this.#idleTimer = setTimeout(() => thread.abort(), MAX_IDLE_MS).unref();
+    return thread.ready;
+  }
+
+  /**
+   * Hashes the state, and aborts an earlier run. Apply no entry until `pinned` resolves; it never rejects. `result`
+   * rejects if the run is aborted, or on an error that is no damage of the file.
+   */
+  begin(stateFile: string): { readonly pinned: Promise<void>; readonly result: Promise<RowHash> } {
+    this.#running?.abort();
+    const thread = this.#takeIdle();
+    this.#running = thread;
+    thread.begin(stateFile);
+    return { pinned: thread.pinned, result: thread.result };
+  }
+
+  /** Aborts all threads, and resolves when none has the file open. The hasher can be used again. */
+  async stop(): Promise<void> {
+    clearTimeout(this.#idleTimer);
+    const threads = [...this.#threads];
+    for (const thread of threads) thread.abort();
+    await Promise.all(threads.map(({ ended }) => ended));
+  }
+
+  #takeIdle(): HashThread {
+    clearTimeout(this.#idleTimer);
+    const idle = this.#idle;
+    this.#idle = null;
+    if (idle?.isUsable) return idle;
+    const thread = new HashThread();
+    this.#threads.add(thread);
+    void thread.ended.then(() => this.#threads.delete(thread));
+    return thread;
+  }
+}
+
+/** One worker thread, for one run. */
+class HashThread {
+  readonly #ready = Promise.withResolvers<void>();
+  readonly #pinned = Promise.withResolvers<void>();
+  readonly #result = Promise.withResolvers<RowHash>();
+  readonly #ended = Promise.withResolvers<void>();
+  readonly ready = this.#ready.promise;
+  readonly pinned = this.#pinned.promise;
+  readonly result = markHandled(this.#result.promise);
+  readonly ended = this.#ended.promise;
+  isUsable = true;
+  readonly #worker: Worker | null = null;
+
+  constructor() {
+    try {
+      this.#worker = startWorker(import.meta.url, 'hash-worker', {});
+    } catch (error) {
+      // The system has no thread to spare.
+      this.#fail(error);
+      this.#ended.resolve();
+      return;
+    }
+    this.#worker.on('message', (message: HashMessage) => this.#handle(message));
+    this.#worker.on('error', (error) => this.#fail(error));
+    this.#worker.on('exit', (code) => {
+      this.#fail(new Error(`hash-worker ended with exit code ${code}`));
+      this.#ended.resolve();
+    });
+  }
+
+  begin(stateFile: string): void {
+    this.#worker?.postMessage(stateFile);
+  }
+
+  abort(): void {
+    this.#fail(new Error('the hashing of the rows was aborted'));
+    void this.#worker?.terminate();
+  }
+
+  #handle(message: HashMessage): void {
+    this.#ready.resolve();
+    if (message.type !== 'ready') this.#pinned.resolve();
+    if (message.type === 'done') this.#result.resolve(message.value);
+    if (message.type === 'failed') this.#fail(new StoreError(message.code, message.message));
+  }
+
+  /** Releases all waiters. A result that has arrived stays. */
+  #fail(error: unknown): void {
+    this.isUsable = false;
+    this.#result.reject(error);
+    this.#ready.resolve();
+    this.#pinned.resolve();
+  }
+}
