@@ -1,15 +1,28 @@
 import { existsSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import type { LogId } from '@metad/raft-core';
+import Database from 'better-sqlite3';
+import { decodePosition, type PositionRow, READ_ANY_POSITION } from './apply/tables/position.ts';
+import {
+  type Aside,
+  createPlaceholder,
+  type KeepStep,
+  keepDamaged,
+  positionFromLog,
+  removePlaceholdersExcept,
+} from './damaged-state.ts';
 import {
   copyPrivately,
+  createPrivately,
   databasesIn,
   removeDatabase,
   removeSideFiles,
   syncDirectory,
   syncFile,
 } from './files/durable-file.ts';
-import { namingFile, REBUILD_ADVICE, StoreError } from './files/store-error.ts';
+import { isCausedByContent, namingFile, REBUILD_ADVICE, StoreError } from './files/store-error.ts';
 import { LogStore } from './log/log-store.ts';
+import { canRepair, contradiction, remember } from './remembered.ts';
 import { verifySnapshot } from './snapshots/snapshot-manifest.ts';
 import { type SnapshotStep, SnapshotStore } from './snapshots/snapshot-store.ts';
 import { StateMachine } from './state/state-machine.ts';
@@ -31,41 +44,55 @@ export function stateGenerations(dataDir: string): number[] {
   });
 }
 
-/** Removes states that a snapshot has replaced, and those of an unfinished installation. */
-export function removeStatesExcept(dataDir: string, current: number): void {
+/**
+ * Removes replaced states, those of an unfinished installation, and placeholders that are not in use. Keeps the state
+ * that a repair has replaced, under its new name.
+ */
+export function removeUnusedStates(
+  dataDir: string,
+  { log, aside }: Pick<OpenFiles, 'log' | 'aside'>,
+  onStep: (step: KeepStep) => void,
+): void {
+  const { damagedGeneration } = log.repairRecord;
+  if (damagedGeneration !== null) keepDamaged(join(dataDir, stateFileName(damagedGeneration)), onStep);
   for (const generation of stateGenerations(dataDir)) {
-    if (generation !== current) removeDatabase(join(dataDir, stateFileName(generation)));
+    if (generation !== log.stateGeneration) removeDatabase(join(dataDir, stateFileName(generation)));
   }
+  removePlaceholdersExcept(dataDir, aside?.placeholderFile);
 }
 
 /** The files of one data directory. */
 export interface OpenFiles {
   readonly log: LogStore;
+  /** A placeholder if the state is set aside. */
   readonly state: StateMachine;
+  readonly aside: Aside | null;
   readonly snapshots: SnapshotStore;
 }
 
 /**
  * Opens all files and checks that they belong together. Only then removes unfinished files, so that a damaged directory
- * loses nothing.
+ * loses nothing. With `repairs`, sets a damaged state aside if the node can repair it.
  */
-export function openFiles(dataDir: string, onStep: (step: SnapshotStep) => void): OpenFiles {
+export function openFiles(
+  dataDir: string,
+  {
+    repairs,
+    onStep,
+  }: { readonly repairs: boolean; readonly onStep: (step: SnapshotStep | KeepStep) => void },
+): OpenFiles {
   const log = LogStore.open(join(dataDir, 'log.db'));
   try {
     const snapshots = SnapshotStore.open(join(dataDir, 'snapshots'), onStep);
-    const stateFile = join(dataDir, stateFileName(log.stateGeneration));
-    if (!existsSync(stateFile)) {
-      checkNoLaterState(dataDir, log);
-      if (log.compacted.index > 0) restoreLostState(stateFile, log, snapshots);
-    }
-    const state = openState(stateFile, log, snapshots);
+    const { state, aside } = openOrSetAside({ dataDir, log, snapshots }, repairs && canRepair(log));
     try {
-      checkTogether(dataDir, log, state);
-      checkSnapshot(dataDir, log, snapshots);
-      removeStatesExcept(dataDir, log.stateGeneration);
+      if (aside === null) remember(log, state);
+      removeUnusedStates(dataDir, { log, aside }, onStep);
       removeDatabase(join(dataDir, COPY_PART));
-      snapshots.removeOld();
-      return { log, state, snapshots };
+      // The snapshots of a state that only fails to open stay until the repair: they may be all that a cluster has left.
+      if (log.repairRecord.lastingDamage === null) snapshots.removeOld();
+      else snapshots.discardAll();
+      return { log, state, aside, snapshots };
     } catch (error) {
       state.close();
       throw error;
@@ -74,6 +101,77 @@ export function openFiles(dataDir: string, onStep: (step: SnapshotStep) => void)
     log.close();
     throw error;
   }
+}
+
+/** A data directory whose state is not open yet. */
+interface Directory {
+  readonly dataDir: string;
+  readonly log: LogStore;
+  readonly snapshots: SnapshotStore;
+}
+
+function openOrSetAside(directory: Directory, repairs: boolean): Pick<OpenFiles, 'state' | 'aside'> {
+  const { dataDir, log } = directory;
+  const stateFile = join(dataDir, stateFileName(log.stateGeneration));
+  if (!existsSync(stateFile)) checkNoLaterState(dataDir, log);
+  try {
+    return { state: openChecked(directory, stateFile), aside: null };
+  } catch (error) {
+    if (!repairs || !isCausedByContent(error)) throw error;
+    // A repair trusts the log. So these checks throw again if the log, and not the state, was the cause.
+    const applied = readApplied(stateFile);
+    if (applied !== null) checkLogHas(dataDir, log, applied);
+    checkSnapshot(directory);
+    // Without this file, a crash during the repair would look like an older log.db: see `checkNoLaterState`.
+    namingFile(stateFile, () => createPrivately(stateFile));
+    syncDirectory(dataDir);
+    const { file, state } = createPlaceholder(dataDir, positionFromLog(log));
+    const reason = log.repairRecord.lastingDamage ?? reasonOf(error, stateFile);
+    return { state, aside: { reason, placeholderFile: file } };
+  }
+}
+
+function openChecked(directory: Directory, stateFile: string): StateMachine {
+  const { dataDir, log, snapshots } = directory;
+  const { lastingDamage } = log.repairRecord;
+  if (lastingDamage !== null) {
+    const advice = 'start the node in its cluster, so that it can repair itself';
+    throw new StoreError(
+      'damaged',
+      `${stateFile} is damaged: ${lastingDamage}; ${advice}, or ${REBUILD_ADVICE}`,
+    );
+  }
+  if (!existsSync(stateFile) && log.compacted.index > 0) restoreLostState(stateFile, log, snapshots);
+  const state = openState(stateFile, log, snapshots);
+  try {
+    checkTogether(dataDir, log, state);
+    checkSnapshot(directory);
+    return state;
+  } catch (error) {
+    state.close();
+    throw error;
+  }
+}
+
+/** The last applied entry of a damaged state; null if that can't be read either. */
+function readApplied(stateFile: string): LogId | null {
+  try {
+    const db = new Database(stateFile, { readonly: true, fileMustExist: true });
+    try {
+      const row = db.prepare<[], PositionRow>(READ_ANY_POSITION).raw().get();
+      return row === undefined ? null : decodePosition(row).applied;
+    } finally {
+      db.close();
+    }
+  } catch {
+    return null;
+  }
+}
+
+/** The message of an error without its advice, which is for a node that can't repair itself. */
+function reasonOf(error: unknown, stateFile: string): string {
+  if (!(error instanceof StoreError)) return `${stateFile} is damaged: ${String(error)}`;
+  return error.message.replace(/(; |: run a newer release|: start this node).*/s, '');
 }
 
 /**
@@ -123,22 +221,32 @@ function restoreLostState(stateFile: string, log: LogStore, snapshots: SnapshotS
   syncDirectory(dirname(stateFile));
 }
 
-/**
- * Throws unless the state and the log belong together. An entry is synced before it is applied, so the state can't be
- * ahead of the log. If it is, the log was lost, and the node must not start: it may have forgotten a vote.
- */
+/** Throws unless the state and the log belong together. */
 function checkTogether(dataDir: string, log: LogStore, state: StateMachine): void {
   const { applied } = state;
+  const name = stateFileName(log.stateGeneration);
+  checkLogHas(dataDir, log, applied);
+  if (applied.index < log.compacted.index) {
+    const what = `log.db starts after entry ${log.compacted.index}, but ${name} ends at entry ${applied.index}`;
+    throw mismatch(dataDir, `${what}: ${name} was lost or replaced`);
+  }
+  const what = contradiction(log, state);
+  if (what !== null) throw mismatch(dataDir, `${name} is damaged: ${what}`);
+}
+
+/**
+ * Throws unless the log has or had the last entry that the state has applied. An entry is synced before it is applied,
+ * so the state can't be ahead of the log. If it is, the log was lost, and the node must not start: it may have
+ * forgotten a vote.
+ */
+function checkLogHas(dataDir: string, log: LogStore, applied: LogId): void {
   const name = stateFileName(log.stateGeneration);
   const { compacted, lastLog } = log;
   if (applied.index > lastLog.index) {
     const what = `${name} has applied entry ${applied.index}, but log.db ends at entry ${lastLog.index}`;
     throw mismatch(dataDir, `${what}: log.db was lost, replaced or truncated`);
   }
-  if (applied.index < compacted.index) {
-    const what = `log.db starts after entry ${compacted.index}, but ${name} ends at entry ${applied.index}`;
-    throw mismatch(dataDir, `${what}: ${name} was lost or replaced`);
-  }
+  if (applied.index < compacted.index) return;
   const logged = applied.index === compacted.index ? compacted : log.logId(applied.index);
   if (logged?.term !== applied.term) {
     const what = `entry ${applied.index} has term ${logged?.term} in log.db and term ${applied.term} in ${name}`;
@@ -149,7 +257,7 @@ function checkTogether(dataDir: string, log: LogStore, state: StateMachine): voi
 /**
  * Throws if the newest snapshot is ahead of the log. A snapshot has only applied entries, and those were in the log.
  */
-function checkSnapshot(dataDir: string, { lastLog }: LogStore, { newest }: SnapshotStore): void {
+function checkSnapshot({ dataDir, log: { lastLog }, snapshots: { newest } }: Directory): void {
   if (newest === null || newest.last.index <= lastLog.index) return;
   const what = `a snapshot holds entry ${newest.last.index}, but log.db ends at entry ${lastLog.index}`;
   throw mismatch(dataDir, `${what}: log.db was lost, replaced or truncated`);

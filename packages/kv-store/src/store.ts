@@ -1,4 +1,4 @@
-import { renameSync } from 'node:fs';
+import { existsSync, renameSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import {
   assert,
@@ -9,23 +9,27 @@ import {
   type LogIndex,
   logIndex,
   type Membership,
+  type NodeId,
   type Ready,
   type SnapshotMeta,
 } from '@metad/raft-core';
 import type { AppliedBatch } from './apply/tables/change.ts';
+import { type Aside, createPlaceholder, DAMAGED_STATE, type KeepStep, positionOf } from './damaged-state.ts';
 import {
   type OpenFiles,
   openFiles,
-  removeStatesExcept,
+  removeUnusedStates,
   stateFileName,
   stateGenerations,
 } from './data-directory.ts';
 import { createDirectory, removeDatabase, syncFileAsync } from './files/durable-file.ts';
-import { namingFile, unlessFull } from './files/store-error.ts';
+import { namingFile, StoreError, unlessFull } from './files/store-error.ts';
 import { RESERVED_WAL_BYTES } from './log/log-schema.ts';
 import type { LogStore } from './log/log-store.ts';
 import type { LogBatch } from './log/log-writes.ts';
 import type { NodeIdentity } from './log/node-identity.ts';
+import type { Repair, RepairRecord } from './log/repair-record.ts';
+import { canRepair, remember, rememberedWith } from './remembered.ts';
 import type { SnapshotPlan } from './snapshots/build-snapshot.ts';
 import { runSnapshotWorker } from './snapshots/snapshot-jobs.ts';
 import type { SnapshotManifest } from './snapshots/snapshot-manifest.ts';
@@ -34,7 +38,7 @@ import { StateMachine } from './state/state-machine.ts';
 import { COPY_PART, StateCopy } from './state-copy.ts';
 
 /** The steps that change which files exist. Tests crash after each of them. */
-export type StoreStep = SnapshotStep | InstallStep;
+export type StoreStep = SnapshotStep | InstallStep | KeepStep;
 
 type InstallStep = 'moved' | 'opened' | 'switched' | 'replacedRemoved';
 
@@ -43,6 +47,11 @@ export interface StoreOptions {
   readonly onStep?: (step: StoreStep) => void;
   /** Maximum memory for cached pages of the state. Default: 256 MiB. */
   readonly cacheBytes?: number;
+  /**
+   * Whether `open` sets a damaged state aside instead of throwing, if `canRepair`.
+   * @internal
+   */
+  readonly repairs?: boolean;
 }
 
 /** The part of a Ready (the output of one round of raft-core) that is written to the disk. */
@@ -56,6 +65,9 @@ export class Store {
   readonly #onStep: (step: StoreStep) => void;
   readonly #cacheBytes: number | undefined;
   #state: StateMachine;
+  #aside: Aside | null;
+  /** Aborted and replaced when the state is set aside. Ends the snapshots, backups and copies that are being written. */
+  #settingAside = new AbortController();
   #hasCheckpointThread = false;
   /** The number of backups and copies of the state that are being written. */
   #runningBuilds = 0;
@@ -75,6 +87,7 @@ export class Store {
     this.#dataDir = dataDir;
     this.log = files.log;
     this.#state = files.state;
+    this.#aside = files.aside;
     this.snapshots = files.snapshots;
     this.#onStep = onStep;
     this.#cacheBytes = cacheBytes;
@@ -82,19 +95,78 @@ export class Store {
   }
 
   /** Opens a data directory, or creates it. Locks it until `close`. Throws a StoreError. */
-  static open(dataDir: string, { onStep = () => undefined, cacheBytes }: StoreOptions = {}): Store {
+  static open(
+    dataDir: string,
+    { onStep = () => undefined, cacheBytes, repairs = false }: StoreOptions = {},
+  ): Store {
     createDirectory(resolve(dataDir));
-    return new Store(dataDir, openFiles(dataDir, onStep), onStep, cacheBytes);
+    return new Store(dataDir, openFiles(dataDir, { repairs, onStep }), onStep, cacheBytes);
   }
 
-  /** Replaced when a snapshot is installed. */
+  /** Replaced when a snapshot is installed, and when the state is set aside. */
   get state(): StateMachine {
     return this.#state;
   }
 
-  /** The file for StateDatabase, also in other threads. Changes when a snapshot is installed. */
+  /** The file for StateDatabase, also in other threads. Changes with `state`. */
   get stateFile(): string {
-    return join(this.#dataDir, stateFileName(this.log.stateGeneration));
+    return this.#aside?.placeholderFile ?? join(this.#dataDir, stateFileName(this.log.stateGeneration));
+  }
+
+  /**
+   * Why the state is set aside; null if it is not. `state` and `stateFile` are then those of an empty placeholder.
+   * @internal
+   */
+  get damage(): string | null {
+    return this.#aside?.reason ?? null;
+  }
+
+  /**
+   * Whether the cluster's level has repairs, and there is another voter. Does not read the state.
+   * @internal
+   */
+  get canRepair(): boolean {
+    return canRepair(this.log);
+  }
+
+  /** @internal */
+  get lastRepair(): Repair | null {
+    return this.log.repairRecord.lastRepair;
+  }
+
+  /**
+   * The state that the last repair replaced; null if there was no repair, or the file is gone.
+   * @internal
+   */
+  get damagedFile(): string | null {
+    const { damagedGeneration } = this.log.repairRecord;
+    if (damagedGeneration === null) return null;
+    const files = [stateFileName(damagedGeneration), DAMAGED_STATE].map((name) => join(this.#dataDir, name));
+    return files.find((file) => existsSync(file)) ?? null;
+  }
+
+  /**
+   * The node whose snapshot became the state, as long as no quorum has confirmed its rows.
+   * @internal
+   */
+  get unconfirmedCopyOf(): NodeId | null {
+    return this.log.repairRecord.unconfirmedCopyOf;
+  }
+
+  /**
+   * Durable at once. Returns false if the disk is full.
+   * @internal
+   */
+  setUnconfirmedCopyOf(node: NodeId | null): boolean {
+    return node === this.unconfirmedCopyOf || this.#saveDurably({ unconfirmedCopyOf: node });
+  }
+
+  /**
+   * Saves the state's membership and feature level in log.db if they have changed. Call it after each applied batch.
+   * @internal
+   */
+  rememberMembership(): void {
+    if (this.#aside === null) remember(this.log, this.#state);
   }
 
   initialState(): InitialState {
@@ -123,11 +195,11 @@ export class Store {
   /**
    * Writes a Ready. If it has `mustSync`, call `log.sync` afterwards. A snapshot must have been received completely. It
    * becomes the state, durably, and the returned batch tells this node's readers to switch to the new file. Otherwise
-   * returns null.
+   * returns null. A snapshot also repairs a state that is set aside; `now` is the time of that repair.
    */
-  write({ snapshot, entries, hardState, mustSync }: PersistedReady): AppliedBatch | null {
+  write({ snapshot, entries, hardState, mustSync }: PersistedReady, now?: number): AppliedBatch | null {
     const batch = { entries, hardState, sync: mustSync };
-    if (snapshot !== null) return this.#install(snapshot, batch);
+    if (snapshot !== null) return this.#install(snapshot, batch, now ?? Date.now());
     if (entries.length > 0 || hardState !== null) this.log.append(batch);
     return null;
   }
@@ -137,9 +209,10 @@ export class Store {
    * `Raft.compacted`, but not between a Ready and its `advance`. `log.purge` frees the disk space.
    *
    * Syncs the state if `upTo` is not durable yet. Call `state.makeDurableAsync` first, so that this thread is not
-   * blocked.
+   * blocked. Does nothing while the state is set aside.
    */
   compact(upTo: LogIndex): LogId {
+    if (this.#aside !== null || !remember(this.log, this.#state)) return this.log.compacted;
     if (upTo > this.state.durable.index) this.state.makeDurable();
     return this.log.compact(logIndex(Math.min(upTo, this.state.durable.index)));
   }
@@ -158,9 +231,9 @@ export class Store {
     this.state.startCheckpoints();
   }
 
-  /** Takes a snapshot of the state in a worker thread. Only one at a time. */
-  takeSnapshot(): Promise<SnapshotManifest> {
-    return this.snapshots.build(this.#snapshotSource());
+  /** Takes a snapshot of the state in a worker thread. Only one at a time. `confirmedBy` goes into its manifest. */
+  async takeSnapshot(confirmedBy: readonly number[] = []): Promise<SnapshotManifest> {
+    return await this.snapshots.build({ ...this.#snapshotSource(), confirmedBy }, this.#settingAside.signal);
   }
 
   /** `takeSnapshot` that blocks this thread. */
@@ -172,8 +245,12 @@ export class Store {
    * Writes a snapshot of the state to the file `to`, in a worker thread. Replaces an existing file. Rejects with a
    * StoreError, or with the reason of `signal` once that is aborted. Then a part of the file may be left.
    */
-  writeBackup(to: string, signal: AbortSignal): Promise<SnapshotManifest> {
-    return this.#build({ ...this.#snapshotSource(), to }, signal);
+  async writeBackup(
+    to: string,
+    signal: AbortSignal,
+    confirmedBy: readonly number[] = [],
+  ): Promise<SnapshotManifest> {
+    return await this.#build({ ...this.#snapshotSource(), to, confirmedBy }, signal);
   }
 
   /**
@@ -237,12 +314,63 @@ export class Store {
   }
 
   /**
+   * Closes a damaged state, and uses an empty placeholder with its position until a repair: see damaged-state.ts.
+   * Returns the batch for the readers. Ends copies and backups, and removes this node's snapshots, which may have the
+   * damage. With `lasting`, the next `open` does not try the state again, unless the disk is too full to note that.
+   * Throws `full`, with the state still open, if the placeholder does not fit.
+   * @internal
+   */
+  setStateAside(reason: string, { lasting }: { readonly lasting: boolean }): AppliedBatch {
+    if (lasting) this.#saveDurably({ lastingDamage: reason });
+    if (this.#aside === null) {
+      this.rememberMembership();
+      this.#settingAside.abort(setAsideError(reason));
+      this.#settingAside = new AbortController();
+      this.snapshots.discardAll();
+      const { file, state } = createPlaceholder(this.#dataDir, positionOf(this.#state));
+      if (this.#copy instanceof StateCopy) {
+        closeDamaged(this.#copy.state);
+        this.#copy = null;
+      }
+      closeDamaged(this.#state);
+      this.#state = state;
+      this.#aside = { reason, placeholderFile: file };
+    } else if (lasting) this.#aside = { ...this.#aside, reason };
+    const { applied, version } = this.#state;
+    return { applied, version, changes: [], stateFile: this.stateFile };
+  }
+
+  /**
+   * Replaces the state that is set aside by the received snapshot up to `last`, durably. The log must have that entry,
+   * and it must not be before the placeholder's. Entries, term and vote are unchanged. Returns the batch for the
+   * readers. If the disk is full, the state stays aside, and the snapshot must be received again.
+   * @internal
+   */
+  adoptRepair(last: LogId, now: number): AppliedBatch | 'full' {
+    assert(this.#aside !== null, 'only a state that is set aside is repaired');
+    const { compacted } = this.log;
+    const logged = last.index === compacted.index ? compacted : this.log.logId(last.index);
+    assert(
+      logged !== undefined && compareLogId(logged, last) === 0,
+      'the log has the last entry of a repair',
+    );
+    assert(last.index >= this.#state.applied.index, 'a repair does not go back');
+    const name = (generation: number, changes: Partial<RepairRecord>) => {
+      if (!this.log.switchState(generation, changes)) throw new StoreError('full', 'log.db cannot grow');
+    };
+    return unlessFull<AppliedBatch | 'full'>(() => this.#adoptReceived(last, now, name), 'full');
+  }
+
+  /**
    * Removes the snapshots that end before the entry `index`. Resolves to true if they and all replaced states are
-   * durably gone.
+   * durably gone. The state that a repair has replaced only goes if it may have erased values.
    * @internal
    */
   async removeFilesBefore(index: LogIndex): Promise<boolean> {
+    if (this.#aside !== null) return false;
     if (!this.snapshots.removeBefore(index) || stateGenerations(this.#dataDir).length > 1) return false;
+    if (this.#state.erasedVersion > this.log.clearedVersion)
+      removeDatabase(join(this.#dataDir, DAMAGED_STATE));
     for (const directory of [this.#dataDir, join(this.#dataDir, 'snapshots')]) await syncFileAsync(directory);
     return true;
   }
@@ -250,7 +378,7 @@ export class Store {
   /** Removes state files that a snapshot has replaced. Call it when all readers use the new file. */
   removeReplacedStates(): void {
     if (this.snapshots.isBuilding || this.#copy !== null) return;
-    removeStatesExcept(this.#dataDir, this.log.stateGeneration);
+    removeUnusedStates(this.#dataDir, { log: this.log, aside: this.#aside }, this.#onStep);
     this.#onStep('replacedRemoved');
   }
 
@@ -270,17 +398,35 @@ export class Store {
    * Makes a received snapshot the state, as `state-N.db`. One transaction of log.db names that file and restarts the
    * log after it. So a crash leaves either the old state and log, or the new ones.
    */
-  #install(meta: SnapshotMeta, batch: LogBatch): AppliedBatch {
-    const received = this.snapshots.takeReceived(meta.last);
-    const stateGeneration = this.#nextGeneration();
-    const stateFile = join(this.#dataDir, stateFileName(stateGeneration));
+  #install({ last }: SnapshotMeta, batch: LogBatch, now: number): AppliedBatch {
+    return this.#adoptReceived(last, now, (stateGeneration, recordChanges) => {
+      this.log.restore(batch, { last, stateGeneration, recordChanges });
+    });
+  }
+
+  /** Switches to a received snapshot. `name` names its file in log.db and changes the record, in one transaction. */
+  #adoptReceived(
+    last: LogId,
+    now: number,
+    name: (generation: number, changes: Partial<RepairRecord>) => void,
+  ): AppliedBatch {
+    const received = this.snapshots.takeReceived(last);
+    if (this.#aside !== null) this.snapshots.discardAll();
+    const generation = this.#nextGeneration();
+    const stateFile = join(this.#dataDir, stateFileName(generation));
     const state = adoptSnapshot(received.file, stateFile, (step) => this.#onStep(step));
     try {
       const { applied, version } = state;
-      assert(compareLogId(applied, meta.last) === 0, 'a snapshot has the position of its manifest');
-      this.log.restore(batch, { last: applied, stateGeneration });
+      assert(compareLogId(applied, last) === 0, 'a snapshot has the position of its manifest');
+      const repair = this.#aside && {
+        lastingDamage: null,
+        lastRepair: { time: now, reason: this.#aside.reason },
+        damagedGeneration: this.log.stateGeneration,
+      };
+      name(generation, { remembered: rememberedWith(this.log, state), ...repair });
       this.#state.close();
       this.#state = state;
+      this.#aside = null;
       state.limitCache(this.#cacheBytes);
       if (this.#hasCheckpointThread) state.startCheckpoints();
       this.#onStep('switched');
@@ -291,11 +437,19 @@ export class Store {
     }
   }
 
-  #build(plan: SnapshotPlan, signal: AbortSignal): Promise<SnapshotManifest> {
+  async #build(plan: SnapshotPlan, signal: AbortSignal): Promise<SnapshotManifest> {
+    const settingAside = this.#settingAside.signal;
     this.#runningBuilds += 1;
-    return runSnapshotWorker({ type: 'build', plan }, signal).finally(() => {
+    try {
+      const manifest = await runSnapshotWorker(
+        { type: 'build', plan },
+        AbortSignal.any([signal, settingAside]),
+      );
+      settingAside.throwIfAborted();
+      return manifest;
+    } finally {
       this.#runningBuilds -= 1;
-    });
+    }
   }
 
   #nextGeneration(): number {
@@ -303,8 +457,27 @@ export class Store {
     return this.#lastGeneration;
   }
 
+  #saveDurably(changes: Partial<RepairRecord>): boolean {
+    if (!this.log.saveRepairRecord(changes)) return false;
+    this.log.syncNow();
+    return true;
+  }
+
   #snapshotSource(): SnapshotSource {
+    if (this.#aside !== null) throw setAsideError(this.#aside.reason);
     return { stateFile: this.stateFile, cluster: this.log.identity()?.cluster ?? null };
+  }
+}
+
+function setAsideError(reason: string): StoreError {
+  return new StoreError('damaged', `this node has set its state aside until it is repaired: ${reason}`);
+}
+
+function closeDamaged(state: StateMachine): void {
+  try {
+    state.close();
+  } catch {
+    // The state is known to be damaged, and nothing uses it again. Its error must not prevent the repair.
   }
 }
 

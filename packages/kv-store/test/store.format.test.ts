@@ -236,7 +236,7 @@ test.each([
   // To change one, add another.
   ['additions', 0, [...logAdditions.slice(0, 1), ...stateAdditions.slice(0, 2)].map(tablesOf)],
   ['additions', 1, stateAdditions.slice(2).map(tablesOf)],
-  ['additions', 2, logAdditions.slice(1).map(tablesOf)],
+  ['additions', 2, logAdditions.slice(1, 2).map(tablesOf)],
   ['write', WRITE_FORMATS[HOSTS_LEVEL], [Buffer.from(encodeCommand(hostsWrite)).toString('hex')]],
 ] as const)('the %s format %i has not changed since its release', (name, version, sample) => {
   const hash = createHash('sha256').update(JSON.stringify(sample)).digest('hex');

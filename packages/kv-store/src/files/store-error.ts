@@ -68,6 +68,19 @@ export function isFull(error: unknown): error is StoreError & { readonly code: '
   return error instanceof StoreError && error.code === 'full';
 }
 
+/**
+ * Whether an error from opening a database comes from the bytes in the file, and not from the disk, a lock or a missing
+ * permission. Damaged bytes can cause nearly any error: a flipped bit in the schema gives "no such column".
+ */
+export function isCausedByContent(error: unknown): boolean {
+  if (!(error instanceof StoreError)) return !isSystemError(error);
+  if (error.code !== 'io') return error.code === 'damaged' || error.code === 'newerFormat';
+  const { cause } = error;
+  return (
+    cause instanceof Database.SqliteError && /^SQLITE_(ERROR|CONSTRAINT|MISMATCH|TOOBIG)/.test(cause.code)
+  );
+}
+
 /** Whether this is an error of Node's file functions. */
 export function isSystemError(error: unknown): error is NodeJS.ErrnoException {
   return error instanceof Error && 'syscall' in error;

@@ -40,6 +40,15 @@ const CLEARED_TABLE = `
   INSERT INTO cleared VALUES (1, 0);
 `;
 
+/** What a node must know while its state is damaged; see RepairRecord. */
+const REPAIR_TABLE = `
+  CREATE TABLE repair (
+    id       INTEGER PRIMARY KEY CHECK (id = 1), -- no row until the node has a membership, then one
+    record   TEXT NOT NULL,   -- JSON
+    checksum INTEGER NOT NULL -- CRC-32 of the record
+  ) STRICT;
+`;
+
 /** The Raft log and hard state of one node. */
 export const LOG_FORMAT: FileFormat = {
   title: "a metad node's log",
@@ -81,7 +90,7 @@ export const LOG_FORMAT: FileFormat = {
     ${STATE_FILE_TABLE}
   `,
   upgrades: { 1: STATE_FILE_TABLE },
-  additions: { peer_disk: PEER_DISK_TABLE, cleared: CLEARED_TABLE },
+  additions: { peer_disk: PEER_DISK_TABLE, cleared: CLEARED_TABLE, repair: REPAIR_TABLE },
 };
 
 /**
@@ -140,6 +149,7 @@ export interface LogStatements {
   readonly peerDisks: Database.Statement<[], PeerDiskRow>;
   readonly forgetPeerDisks: Database.Statement<[]>;
   readonly savePeerDisk: Database.Statement<PeerDiskRow>;
+  readonly saveRepairRecord: Database.Statement<[record: string, checksum: number]>;
 }
 
 export function prepareLogStatements(db: Database.Database): LogStatements {
@@ -190,5 +200,6 @@ export function prepareLogStatements(db: Database.Database): LogStatements {
     savePeerDisk: db.prepare(
       'INSERT INTO peer_disk (node, instance, term, matched, committed) VALUES (?, ?, ?, ?, ?)',
     ),
+    saveRepairRecord: db.prepare('INSERT OR REPLACE INTO repair (id, record, checksum) VALUES (1, ?, ?)'),
   };
 }

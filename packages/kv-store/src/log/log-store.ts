@@ -44,6 +44,7 @@ import {
   writePeerDisks,
 } from './log-writes.ts';
 import type { NodeIdentity, PeerDisks } from './node-identity.ts';
+import { type RepairRecord, readRepairRecord } from './repair-record.ts';
 
 export interface LogSize {
   /** Number of entries, without the compacted ones. */
@@ -77,6 +78,7 @@ export class LogStore implements LogReader {
   #compacted: LogId;
   #lastLog: LogId;
   #stateGeneration: number;
+  #repairRecord: RepairRecord;
   #clearedVersion: Version | null = null;
   /** Whether there may be rows of compacted entries. */
   #mayHaveCompactedRows = true;
@@ -100,6 +102,7 @@ export class LogStore implements LogReader {
     this.#savedHardState = hardState;
     this.#compacted = compacted;
     this.#stateGeneration = this.#rows.stateGeneration();
+    this.#repairRecord = readRepairRecord(file, db);
     this.#lastLog = this.#rows.lastLog(compacted);
     if (hardState.committed > this.#lastLog.index) {
       throw damagedLog(file, `committed entry ${hardState.committed} is missing`);
@@ -204,8 +207,9 @@ export class LogStore implements LogReader {
     assert(stateGeneration > this.#stateGeneration, 'each installed snapshot starts a new generation');
     checkHardState(this.#hardState, hardState, true);
     checkEntries(batch.entries, last, last.index);
-    const extra = identity === undefined ? { snapshot } : { snapshot, identity };
-    this.#commitSynced({ ...batch, hardState }, extra);
+    const repairRecord = { ...this.#repairRecord, ...snapshot.recordChanges };
+    this.#commitSynced({ ...batch, hardState }, { snapshot, repairRecord, ...(identity && { identity }) });
+    this.#repairRecord = repairRecord;
     this.#hardState = hardState;
     this.#savedHardState = hardState;
     this.#compacted = last;
@@ -247,13 +251,25 @@ export class LogStore implements LogReader {
    * full.
    * @internal
    */
-  switchState(generation: number): boolean {
+  switchState(generation: number, recordChanges: Partial<RepairRecord> = {}): boolean {
     assert(generation > this.#stateGeneration, 'each state file starts a new generation');
-    const save = () => this.#statements.saveStateGeneration.run(generation);
-    if (unlessFull(() => this.#error.attempt(save), null) === null) return false;
+    if (!this.#saveWithRecord(recordChanges, { stateGeneration: generation })) return false;
     this.syncNow();
     this.#stateGeneration = generation;
     return true;
+  }
+
+  /** @internal */
+  get repairRecord(): RepairRecord {
+    return this.#repairRecord;
+  }
+
+  /**
+   * The changes are on disk after the next `sync`. Returns false, with nothing changed, if the disk is full.
+   * @internal
+   */
+  saveRepairRecord(changes: Partial<RepairRecord>): boolean {
+    return this.#saveWithRecord(changes, {});
   }
 
   /**
@@ -345,7 +361,7 @@ export class LogStore implements LogReader {
 
   /** Writes the identity and syncs it. */
   saveIdentity(identity: NodeIdentity): void {
-    this.#commitSynced({ entries: [], hardState: null, sync: true }, { identity });
+    this.#commitSynced(EMPTY_BATCH, { identity });
   }
 
   /** The last saved state of the other nodes' disks, by which a node notices that one of them was rolled back. */
@@ -371,6 +387,14 @@ export class LogStore implements LogReader {
       this.#wal.close();
       this.#db.close();
     }
+  }
+
+  #saveWithRecord(changes: Partial<RepairRecord>, extra: ExtraRows): boolean {
+    const repairRecord = { ...this.#repairRecord, ...changes };
+    const save = () => this.#commit.immediate(EMPTY_BATCH, { ...extra, repairRecord });
+    if (unlessFull(() => this.#error.attempt(save), null) === null) return false;
+    this.#repairRecord = repairRecord;
+    return true;
   }
 
   #commitSynced(batch: LogBatch, extra: ExtraRows): void {
@@ -406,6 +430,8 @@ export class LogStore implements LogReader {
     return index === this.#compacted.index + 1 ? this.#compacted : this.logId(previousIndex(index));
   }
 }
+
+const EMPTY_BATCH: LogBatch = { entries: [], hardState: null, sync: true };
 
 function logIdOfEntry(entry: Entry | undefined): LogId | undefined {
   return entry && { term: entry.term, leader: entry.leader, index: entry.index };

@@ -6,6 +6,7 @@ import { setPragmas } from '../files/pragmas.ts';
 import { encodeEntry } from './entry-codec.ts';
 import type { LogStatements } from './log-schema.ts';
 import { encodeIdentity, type NodeIdentity, type PeerDisks } from './node-identity.ts';
+import { encodeRepairRecord, type RepairRecord } from './repair-record.ts';
 
 /*
  * The writing side of log.db: the rules that every batch must follow, and the rows that it becomes. All functions that
@@ -30,12 +31,20 @@ export interface SnapshotSwitch {
   readonly last: LogId;
   /** The number of the new state file. */
   readonly stateGeneration: number;
+  /**
+   * Changes of the repair record, for the same transaction.
+   * @internal
+   */
+  readonly recordChanges?: Partial<RepairRecord>;
 }
 
 /** Rows that one transaction writes together with a batch. */
 export interface ExtraRows {
   readonly identity?: NodeIdentity;
   readonly snapshot?: SnapshotSwitch;
+  /** The number of a new state file that needs no change of the entries. */
+  readonly stateGeneration?: number;
+  readonly repairRecord?: RepairRecord;
 }
 
 /** Asserts that `after` may replace `before`. `synced`: the write will be synced. */
@@ -71,7 +80,7 @@ export function writeBatch(
   statements: LogStatements,
   lastLog: LogId,
   { entries, hardState }: LogBatch,
-  { identity, snapshot }: ExtraRows,
+  { identity, snapshot, stateGeneration, repairRecord }: ExtraRows,
 ): void {
   const [first] = entries;
   if (snapshot !== undefined) writeSwitch(statements, snapshot);
@@ -81,6 +90,8 @@ export function writeBatch(
     statements.saveHardState.run(hardState.term, hardState.votedFor, hardState.committed);
   }
   if (identity !== undefined) statements.saveIdentity.run(...encodeIdentity(identity));
+  if (stateGeneration !== undefined) statements.saveStateGeneration.run(stateGeneration);
+  if (repairRecord !== undefined) statements.saveRepairRecord.run(...encodeRepairRecord(repairRecord));
 }
 
 /**

@@ -31,13 +31,13 @@ export interface SnapshotPlan extends SnapshotOrigin {
  * caller can pause the thread. Throws a StoreError.
  */
 export function buildSnapshot(plan: SnapshotPlan, rest: () => void = () => undefined): SnapshotManifest {
-  const { stateFile, to, cluster } = plan;
+  const { stateFile, to } = plan;
   removeDatabase(to);
   // Checks the state first, so that an error names the state and not the snapshot.
   openForReading(stateFile, STATE_FORMAT, { busyTimeoutMs: 5000, pragmas: [] }).close();
   namingFile(to, () => {
     copyState(plan, rest);
-    sealSnapshot(to, { cluster });
+    sealSnapshot(to, plan);
   });
   syncFile(to);
   return verifySnapshot(to);

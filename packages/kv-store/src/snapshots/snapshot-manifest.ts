@@ -47,11 +47,15 @@ export interface SnapshotManifest {
   readonly bytes: number;
   /** SHA-256 of the file, in hex. The checksum's own bytes in the file count as zeros. */
   readonly checksum: string;
+  /** The voters that found the same rows in a comparison. Empty if it is unconfirmed, or from an earlier release. */
+  readonly confirmedBy: readonly number[];
 }
 
 /** The part of the manifest that is not in the state. */
 export interface SnapshotOrigin {
   readonly cluster: string | null;
+  /** Default: nobody. */
+  readonly confirmedBy?: readonly number[];
 }
 
 export const CREATE_MANIFEST = `
@@ -64,14 +68,23 @@ export const CREATE_MANIFEST = `
   ) STRICT;
 `;
 
+/** A JSON list of node ids. Earlier releases ignore this column, so the format stays the same. */
+const ADD_CONFIRMED_BY = `ALTER TABLE ${MANIFEST_TABLE} ADD COLUMN confirmed_by TEXT`;
+
 const CHECKSUM_BYTES = 32;
 
-type ManifestRow = readonly [format: number, featureLevel: number, cluster: string | null, checksum: Buffer];
+interface ManifestRow {
+  readonly format: number;
+  readonly feature_level: number;
+  readonly cluster: string | null;
+  readonly checksum: Buffer;
+  readonly confirmed_by?: string;
+}
 
 /**
  * Turns a copy of a state into a snapshot: writes the manifest, then the checksum. Nobody else may have the file open.
  */
-export function sealSnapshot(file: string, { cluster }: SnapshotOrigin): void {
+export function sealSnapshot(file: string, { cluster, confirmedBy = [] }: SnapshotOrigin): void {
   // The checksum covers the file that stores it. So random bytes take its place first, by which its offset is found.
   const placeholder = randomBytes(CHECKSUM_BYTES);
   const db = new Database(file, { fileMustExist: true });
@@ -79,8 +92,9 @@ export function sealSnapshot(file: string, { cluster }: SnapshotOrigin): void {
     // A crash needs no rollback, as the unfinished snapshot is removed.
     setPragmas(db, ...SCRATCH_PRAGMAS);
     db.exec(CREATE_MANIFEST);
-    const insert = `INSERT INTO ${MANIFEST_TABLE} SELECT 1, ?, feature_level, ?, ? FROM state`;
-    db.prepare(insert).run(SNAPSHOT_FORMAT, cluster, placeholder);
+    db.exec(ADD_CONFIRMED_BY);
+    const insert = `INSERT INTO ${MANIFEST_TABLE} SELECT 1, ?, feature_level, ?, ?, ? FROM state`;
+    db.prepare(insert).run(SNAPSHOT_FORMAT, cluster, placeholder, JSON.stringify(confirmedBy));
   } finally {
     db.close();
   }
@@ -127,13 +141,11 @@ function readManifest(file: string, db: Database.Database): SnapshotManifest {
   const table = db.prepare<[string]>("SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?");
   if (table.get(MANIFEST_TABLE) === undefined)
     throw damaged(file, 'it has no manifest, so it is not a snapshot');
-  const row = db
-    .prepare<[], ManifestRow>(`SELECT format, feature_level, cluster, checksum FROM ${MANIFEST_TABLE}`)
-    .raw()
-    .get();
+  const row = db.prepare<[], ManifestRow>(`SELECT * FROM ${MANIFEST_TABLE}`).get();
   const position = db.prepare<[], PositionRow>(READ_ANY_POSITION).raw().get();
   if (row === undefined || position === undefined) throw damaged(file, 'its manifest is empty');
-  const [format, featureLevel, cluster, checksum] = row;
+  const { format, feature_level: featureLevel, cluster, checksum } = row;
+  if (!Buffer.isBuffer(checksum)) throw damaged(file, 'it does not hold its checksum');
   if (format > SNAPSHOT_FORMAT) {
     const what = `${file} has format ${format}, but this release reads formats up to ${SNAPSHOT_FORMAT}`;
     throw new StoreError('newerFormat', `${what}: run a newer release`);
@@ -149,7 +161,13 @@ function readManifest(file: string, db: Database.Database): SnapshotManifest {
     digest: digest.toString('hex'),
     bytes: statSync(file).size,
     checksum: checksum.toString('hex'),
+    confirmedBy: decodeConfirmedBy(file, row.confirmed_by ?? '[]'),
   };
+}
+
+function decodeConfirmedBy(file: string, text: string): number[] {
+  if (!/^\[([1-9]\d*(,[1-9]\d*)*)?\]$/.test(text)) throw damaged(file, 'its manifest has invalid values');
+  return JSON.parse(text);
 }
 
 /** The offset of the checksum in the file. The manifest has one row, which is in the first page of its table. */

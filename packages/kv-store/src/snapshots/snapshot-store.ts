@@ -5,7 +5,7 @@ import { databasesIn, removeDatabase, syncDirectory } from '../files/durable-fil
 import { namingFile, StoreError } from '../files/store-error.ts';
 import { decodeLogId } from '../log/entry-codec.ts';
 import { runSnapshotJob, runSnapshotWorker, type SnapshotJob } from './snapshot-jobs.ts';
-import type { SnapshotManifest } from './snapshot-manifest.ts';
+import type { SnapshotManifest, SnapshotOrigin } from './snapshot-manifest.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { type SnapshotOffer, SnapshotReceiver } from './snapshot-receiver.ts';
 
@@ -22,9 +22,8 @@ export interface ReceivedSnapshot {
   readonly manifest: SnapshotManifest;
 }
 
-export interface SnapshotSource {
+export interface SnapshotSource extends SnapshotOrigin {
   readonly stateFile: string;
-  readonly cluster: string | null;
 }
 
 /**
@@ -39,6 +38,8 @@ export class SnapshotStore {
   readonly #readers = new Map<string, number>();
   /** The manifests of files that were verified since the start. */
   readonly #verified = new Map<string, SnapshotManifest>();
+  /** Files that only stay until their readers are done. */
+  readonly #discarded = new Set<string>();
   readonly #closing = new AbortController();
   #building = false;
   #receiver: SnapshotReceiver | null = null;
@@ -65,7 +66,7 @@ export class SnapshotStore {
 
   /** The newest snapshot that this node has taken; null if there is none. */
   get newest(): SnapshotFile | null {
-    return this.#snapshots.at(-1) ?? null;
+    return this.#snapshots.findLast(({ file }) => !this.#discarded.has(file)) ?? null;
   }
 
   get isBuilding(): boolean {
@@ -74,12 +75,15 @@ export class SnapshotStore {
 
   /**
    * Takes a snapshot in a worker thread; only one at a time. Then it is on disk, and older ones without readers are
-   * removed. Rejects with a StoreError.
+   * removed. Rejects with a StoreError, or with the reason of `signal` once that is aborted.
    */
-  async build(source: SnapshotSource): Promise<SnapshotManifest> {
+  async build(source: SnapshotSource, signal?: AbortSignal): Promise<SnapshotManifest> {
     const job = this.#beginBuild(source);
     try {
-      return this.#publish(await runSnapshotWorker(job, this.#closing.signal));
+      const ending = AbortSignal.any([this.#closing.signal, ...(signal ? [signal] : [])]);
+      const manifest = await runSnapshotWorker(job, ending);
+      signal?.throwIfAborted();
+      return this.#publish(manifest);
     } finally {
       this.#endBuild();
     }
@@ -104,6 +108,10 @@ export class SnapshotStore {
       const known = this.#verified.get(newest.file);
       const manifest =
         known ?? (await runSnapshotWorker({ type: 'verify', file: newest.file }, this.#closing.signal));
+      if (this.#discarded.has(newest.file)) {
+        release();
+        return null;
+      }
       this.#verified.set(newest.file, manifest);
       return new SnapshotReader(newest.file, manifest, release);
     } catch (error) {
@@ -197,10 +205,10 @@ export class SnapshotStore {
     this.#onStep('received');
   }
 
-  #beginBuild({ stateFile, cluster }: SnapshotSource): SnapshotJob {
+  #beginBuild(source: SnapshotSource): SnapshotJob {
     assert(!this.#building, 'one snapshot is taken at a time');
     this.#building = true;
-    return { type: 'build', plan: { stateFile, cluster, to: join(this.#directory, BUILDING) } };
+    return { type: 'build', plan: { ...source, to: join(this.#directory, BUILDING) } };
   }
 
   /** Removes the file of a failed build, as the log may need its disk space. */
@@ -249,6 +257,17 @@ export class SnapshotStore {
     });
   }
 
+  /**
+   * Durably removes all snapshots of this node. One that is being sent goes when its readers are done, and gets no new
+   * ones.
+   * @internal
+   */
+  discardAll(): void {
+    for (const { file } of this.#snapshots) this.#discarded.add(file);
+    this.removeOld();
+    syncDirectory(this.#directory);
+  }
+
   /** Removes all snapshots without readers, even the newest one, to free disk space. */
   removeUnread(): void {
     const isRead = ({ file }: SnapshotFile) => (this.#readers.get(file) ?? 0) > 0;
@@ -280,6 +299,7 @@ export class SnapshotStore {
   #remove(file: string): void {
     this.#readers.delete(file);
     this.#verified.delete(file);
+    this.#discarded.delete(file);
     removeDatabase(file);
   }
 }

@@ -1,0 +1,61 @@
+import { isDeepStrictEqual } from 'node:util';
+import { logIndex, type StoredMembership, voters } from '@metad/raft-core';
+import { COMPARISON_LEVEL, MAX_FEATURE_LEVEL } from './commands/feature-level.ts';
+import { encodeMembership } from './log/entry-codec.ts';
+import type { LogStore } from './log/log-store.ts';
+import type { Remembered } from './log/repair-record.ts';
+import type { StateMachine } from './state/state-machine.ts';
+
+/*
+ * A node whose state is damaged still votes and appends, so it must know its cluster without the state. log.db
+ * therefore remembers the state's membership and feature level. They are saved before the log gives up any entry, so
+ * the remembered membership and the log's membership entries are always complete.
+ */
+
+/** Saves the membership and the level of `state`, if they are news. Returns false if the disk is full. */
+export function remember(log: LogStore, state: StateMachine): boolean {
+  const before = log.repairRecord.remembered;
+  const remembered = rememberedWith(log, state);
+  return remembered === before || log.saveRepairRecord({ remembered });
+}
+
+/** What the log must remember when it has `state`. After a crash, a state may be older than what is remembered. */
+export function rememberedWith(log: LogStore, state: StateMachine): Remembered {
+  const before = log.repairRecord.remembered;
+  const { applied, membership, featureLevel } = state;
+  const isSame =
+    membership.logId.index === before.membership.logId.index && featureLevel === before.featureLevel;
+  return isSame || applied.index < before.index ? before : { index: applied.index, membership, featureLevel };
+}
+
+/** Whether the cluster's level has repairs, and another voter could send a state. */
+export function canRepair(log: LogStore): boolean {
+  const { featureLevel } = log.repairRecord.remembered;
+  if (featureLevel < COMPARISON_LEVEL || featureLevel > MAX_FEATURE_LEVEL) return false;
+  const self = log.identity()?.node;
+  const { membership } = membershipAt(log, log.lastLog.index);
+  return self !== undefined && [...voters(membership)].some((voter) => voter !== self);
+}
+
+/**
+ * Says how the state contradicts the log; null if it does not. A comparison of rows would come too late for this
+ * damage: Raft starts with the state's membership, and a node with too low a level asks for no comparison.
+ */
+export function contradiction(log: LogStore, state: StateMachine): string | null {
+  const { index, featureLevel } = log.repairRecord.remembered;
+  // Below this level, an earlier release may have run here since, and it remembers nothing.
+  if (featureLevel < COMPARISON_LEVEL || state.applied.index < index) return null;
+  if (state.featureLevel < featureLevel)
+    return `it has feature level ${state.featureLevel}, but the cluster has reached ${featureLevel}`;
+  const plain = ({ logId, membership }: StoredMembership) => [logId, encodeMembership(membership)];
+  const isEqual = isDeepStrictEqual(plain(state.membership), plain(membershipAt(log, state.applied.index)));
+  return isEqual ? null : 'its membership is not the one in log.db';
+}
+
+/** `index` must not be before the remembered one. */
+function membershipAt(log: LogStore, index: number): StoredMembership {
+  const { remembered } = log.repairRecord;
+  // Rows of compacted entries may be left, and those that a snapshot has replaced may never have been committed.
+  const later = log.memberships(logIndex(Math.max(remembered.index, log.compacted.index)));
+  return later.findLast(({ logId }) => logId.index <= index) ?? remembered.membership;
+}
