@@ -17,12 +17,12 @@ import type { Message, ReadId } from './message.ts';
 import { beginReads, canBeginReads, dropForwardedReads, forwardReads, readIndex } from './read-index.ts';
 import type { HardState, Ready } from './ready.ts';
 import { hasAppendsDue, resetLearner, sendAppends } from './replication.ts';
-import { adoptTerm, followerState } from './role.ts';
+import { adoptTerm, becomeFollower, followerState } from './role.ts';
 import { knownLeader, type Outbox, type RaftState, resetElectionTimer } from './state.ts';
 import { placeOf, type RaftPlace, type RaftStatus, statusOf } from './status.ts';
 import { step } from './step.ts';
 import { loseLeader } from './succession.ts';
-import { startTransfer, type TransferResult } from './transfer.ts';
+import { startLeaving, startTransfer, type TransferResult } from './transfer.ts';
 
 /**
  * One node of a Raft cluster, as a pure state machine. Inputs change its state, and `ready` returns the work
@@ -54,6 +54,7 @@ export class Raft {
       electionElapsedTicks: 0,
       electionTimeoutTicks: config.electionTimeoutTicks,
       persisted: hardState,
+      declinesLeadership: false,
     };
     this.#handedOut = hardState;
     this.#nextWireReadId = Math.floor(config.random() * WIRE_READ_IDS);
@@ -115,6 +116,18 @@ export class Raft {
     const { role } = this.#state;
     if (role.type === 'leader') return startTransfer(this.#state, role, to);
     return { type: 'notLeader', leader: knownLeader(this.#state) };
+  }
+
+  /**
+   * While set, this node starts no election, and a leader hands over and steps down. It still votes and appends. For a
+   * node that can't apply entries for a while.
+   */
+  declineLeadership(declines: boolean): void {
+    const state = this.#state;
+    state.declinesLeadership = declines;
+    if (!declines || state.role.type === 'follower') return;
+    if (state.role.type === 'leader') startLeaving(state, state.role);
+    else becomeFollower(state, { term: state.term, leader: null });
   }
 
   /**
@@ -232,8 +245,8 @@ export class Raft {
   }
 
   /**
-   * Reports that the driver has applied the entry that was unfinished at `advance`. The entries after it are
-   * handed out again.
+   * Reports that the driver has applied the entry that was unfinished at `advance`, or has got a state with all
+   * committed entries up to a later one. The entries after `applied` are handed out again.
    */
   finishApplying(applied: LogIndex): void {
     assert(this.#outstanding === null, 'finishApplying was called between ready and advance');

@@ -24,6 +24,8 @@ export interface RaftState {
   electionTimeoutTicks: number;
   /** The last hard state that the driver has confirmed to be on disk. */
   persisted: HardState;
+  /** Whether the driver has forbidden this node to lead; see `Raft.declineLeadership`. */
+  declinesLeadership: boolean;
 }
 
 /** Everything that the next Ready will return. */
@@ -110,7 +112,7 @@ export interface ReadBatch {
 
 export interface Transfer {
   readonly to: NodeId;
-  /** Whether this leader was removed from the voters. It then steps down, even if the transfer fails. */
+  /** Whether this leader was removed from the voters, or declines to lead. It then steps down, even if the transfer fails. */
   readonly leaving: boolean;
   elapsedTicks: number;
 }
@@ -127,12 +129,16 @@ function isVotingHere({ config }: RaftState, membership: Membership): boolean {
   return isVotingDisk(membership, { node: config.id, instance: config.instance });
 }
 
+export function mayCampaign(state: RaftState): boolean {
+  return !state.declinesLeadership && isElectable(state);
+}
+
 /**
  * Voters may start elections. So may a removed node that does not know that its removal is committed. It may
  * be the only node with that entry, and then nobody else can win (thesis §4.2.2). Its own vote does not
  * count.
  */
-export function mayCampaign(state: RaftState): boolean {
+export function isElectable(state: RaftState): boolean {
   const { memberships, log } = state;
   return isOwnVoter(state) || isVotingHere(state, memberships.at(log.committed).membership);
 }

@@ -2,7 +2,7 @@ import { type LogId, type LogIndex, type NodeId, nextIndex, type Term } from './
 import type { StoredMembership } from './log-reader.ts';
 import type { Flow } from './progress.ts';
 import type { Role } from './ready.ts';
-import { answersLeader, knownLeader, type LeaderState, mayCampaign, type RaftState } from './state.ts';
+import { answersLeader, isElectable, knownLeader, type LeaderState, type RaftState } from './state.ts';
 
 export interface PeerStatus {
   readonly matched: LogIndex;
@@ -59,7 +59,7 @@ export interface Timers {
 export function placeOf(state: RaftState): RaftPlace {
   const { log, memberships, role } = state;
   return {
-    role: role.type === 'follower' && !mayCampaign(state) ? 'learner' : role.type,
+    role: role.type === 'follower' && !isElectable(state) ? 'learner' : role.type,
     term: state.term,
     leader: knownLeader(state),
     membership: memberships.effective,

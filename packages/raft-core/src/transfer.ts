@@ -24,8 +24,8 @@ export function startTransfer(state: RaftState, leader: LeaderState, to: NodeId 
 }
 
 /**
- * Transfers leadership after the leader's own removal was committed. The leader steps down in any case (paper
- * §6).
+ * Transfers leadership after the leader's own removal was committed (paper §6), or when it declines to lead. The
+ * leader steps down in any case.
  */
 export function startLeaving(state: RaftState, leader: LeaderState): void {
   if (leader.transfer?.leaving === true) return;
