@@ -103,6 +103,8 @@ export interface ReplicaStatus {
    * Describes the lack of free disk space that keeps this node from applying changes. Null or absent if there is none.
    */
   readonly lackOfRoom?: string | null;
+  /** Why this node has set its state aside, and waits for a repair. Null or absent if it has not. */
+  readonly damage?: string | null;
   /** Why this running node must not answer requests. Null or absent if it may. */
   readonly quarantine?: string | null;
   /** The DNS names in the addresses of the members, in lower case. */

@@ -163,6 +163,18 @@ export function otherFramesOf(scene: Scene): Omit<OfEachKind<PeerFrame>, 'messag
     ],
     peerQueryAnswer: [{ type: 'peerQueryAnswer', id: HUGE, outcome: { type: 'answered', text: '{' } }],
     digests: [{ type: 'digests', marks }],
+    comparison: (
+      [
+        { type: 'request', after: logIndex(HUGE), isUrgent: true, trusted: scene.from },
+        { type: 'prepare' },
+        ...marks.map(
+          ({ index, digest }) =>
+            ({ type: 'report', index, hash: digest, copyOf: null, release: '0.0.0' }) as const,
+        ),
+        { type: 'repair', atLeast: logIndex(HUGE), release: '0.0.0' },
+        { type: 'repairWaits', reason: 'no' },
+      ] as const
+    ).map((frame) => ({ type: 'comparison', frame })),
     disk: [{ type: 'disk', writableBytes: 0 }],
     ping: [{ type: 'ping', sentAt: HUGE }],
     pong: [0, HUGE].map((time) => ({ type: 'pong', sentAt: 0, time })),

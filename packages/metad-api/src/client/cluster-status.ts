@@ -1,5 +1,6 @@
 import { KNOWLEDGE, type Knowledge } from './attempts.ts';
 import type { BackupPlace, LastBackup } from './backup-places.ts';
+import type { Comparison, LastRepair } from './comparison.ts';
 import { isRecord } from './documents.ts';
 
 /** What a node knows about itself and its cluster. Members of release 0.1.0 have null for what they don't report. */
@@ -80,6 +81,17 @@ export interface ClusterStatus {
   readonly last_backup?: LastBackup | null;
   /** The last backup in each place, by name. Null: the feature level is below 6. Nodes up to release 0.5.0 don't report it. */
   readonly backup_places?: readonly BackupPlace[] | null;
+  /** The last comparison of the nodes' rows since this node's start. This and the next five: since release 0.6.0. */
+  readonly comparison?: Comparison | null;
+  /** Whether no comparison has decided about this node's rows in the planned time. */
+  readonly comparison_overdue?: boolean | null;
+  /** Why the node has set its state aside and serves nothing, and what its repair waits for. */
+  readonly damage?: string | null;
+  /** The other members that ask for a repair. */
+  readonly repairing?: readonly number[] | null;
+  readonly last_repair?: LastRepair | null;
+  /** The node whose snapshot this node has installed, as long as no comparison has confirmed those rows. */
+  readonly unconfirmed_copy_of?: number | null;
   /** The unreachable members, each with the reason why it gave no status. Only the node that answers `members` has it. */
   readonly silent?: ById<Silence> | null;
 }

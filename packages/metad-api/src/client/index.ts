@@ -3,6 +3,7 @@ export type { BackupPlace, BackupRecord, LastBackup, PlaceOfBackup } from './bac
 export type { CallOptions } from './call.ts';
 export type { Claim, ClaimStep } from './claim.ts';
 export type { ClusterStatus, Expiry, InvitedLearner, RefusedLearner, Silence } from './cluster-status.ts';
+export type { ComparedNode, Comparison, LastRepair } from './comparison.ts';
 export type { ConnectionOptions } from './connection.ts';
 export type {
   AppliedOptions,

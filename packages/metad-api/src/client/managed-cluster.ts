@@ -1,5 +1,6 @@
 import type { CallOptions } from './call.ts';
 import { type ClusterStatus, isStatusAnswer, isStatusList, knowledgeOf } from './cluster-status.ts';
+import { type Comparison, isComparisonAnswer } from './comparison.ts';
 import { isRecord } from './documents.ts';
 import { targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls } from './manage-call.ts';
@@ -168,6 +169,21 @@ export class ManagedCluster extends ManagedBackups {
     const request = { method: 'POST', target: '/v1/cluster/snapshot' } as const;
     const document = await this.#calls.ask(request, { ...SNAPSHOT_LIMITS, ...options });
     return expectDocument(document, isSnapshot, 'a description of a snapshot').Ok;
+  }
+
+  /**
+   * Lets all nodes compare their rows. A voter sees all members, a learner only the voters. With `trust`, the rows of
+   * that voter count as right, and every node that differs replaces its own. Needs feature level 6.
+   */
+  async compare({
+    trust,
+    ...options
+  }: CallOptions & { readonly trust?: number | undefined } = {}): Promise<Comparison> {
+    const document = await this.#calls.ask(
+      { method: 'POST', target: '/v1/cluster/compare', body: trust === undefined ? {} : { trust } },
+      { ...SNAPSHOT_LIMITS, ...options },
+    );
+    return expectDocument(document, isComparisonAnswer, 'the result of a comparison').Ok;
   }
 
   /** Rewrites the files of the node that answers, to give their free pages back. Returns their size in bytes. */

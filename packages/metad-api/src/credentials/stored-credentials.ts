@@ -26,6 +26,8 @@ interface CredentialSource {
 export function storedCredentials({ state, version, now = Date.now }: CredentialSource): {
   readonly findCredential: (setting: string) => Identity | null;
   readonly hasCredentials: () => boolean;
+  /** Empties the cache. A repair replaces the rows without a new version. */
+  readonly forget: () => void;
 } {
   // Caches the credentials that were found at one version. Misses are not cached, so wrong tokens can't fill it.
   let cache = { version: -1, credentials: new Map<string, Credential>() };
@@ -43,6 +45,9 @@ export function storedCredentials({ state, version, now = Date.now }: Credential
     findCredential(setting) {
       const credential = find(setting);
       return credential === null ? null : identityAt(now(), credential);
+    },
+    forget() {
+      cache.credentials.clear();
     },
     hasCredentials() {
       const at = now();

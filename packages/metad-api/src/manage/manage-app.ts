@@ -4,6 +4,7 @@ import { storedCredentials } from '../credentials/stored-credentials.ts';
 import type { Observer } from '../http/observer.ts';
 import type { Transfers } from '../http/transfers.ts';
 import { createPortApp } from '../middleware/port-app.ts';
+import { findServingProblem } from '../read/freshness.ts';
 import { clusterTimeOf } from '../replica.ts';
 import type { PortApp } from '../routing/context.ts';
 import { createGuard, type Guard, type GuardOptions } from '../routing/guard.ts';
@@ -69,6 +70,14 @@ export function createManageApp(options: {
   const treeKinds = { data: dataTree(settings), mapping: mappingTree(settings) };
   const allowedHostHeaders = new Set(settings.allowedHosts);
   let tokens = settings.manageTokens;
+  const credentials = storedCredentials({
+    state: replica.state,
+    version: () => replica.version(),
+    now: () => clusterTimeOf(replica),
+  });
+  feed.listen((changes) => {
+    if (changes.some(({ type }) => type === 'reset')) credentials.forget();
+  });
   const app = createPortApp({
     name: 'manage',
     observer,
@@ -81,11 +90,8 @@ export function createManageApp(options: {
       createGuard({
         port: 'manage',
         tokens: () => tokens,
-        ...storedCredentials({
-          state: replica.state,
-          version: () => replica.version(),
-          now: () => clusterTimeOf(replica),
-        }),
+        ...credentials,
+        findOutage: () => (replica.status().damage ? findServingProblem(replica.status()) : null),
         certificateOf,
         // Checks the name in the `Host` header, against DNS rebinding. It must be configured, or be a member's DNS name.
         isOwnName: (name) =>

@@ -40,8 +40,9 @@ function notServing(message: string): Problem {
  * the data may still be on their way.
  */
 export function findServingProblem(status: ReplicaStatus): Problem | null {
-  const { caughtUp, showsLastState, quarantine, removal } = status;
+  const { caughtUp, showsLastState, damage, quarantine, removal } = status;
   if (quarantine) return notServing('this node is quarantined: ask another one');
+  if (damage) return notServing('the state of this node is damaged and being repaired: ask another one');
   if (removal) return notServing('this node was removed from its cluster: ask another one');
   return caughtUp || showsLastState ? null : notServing('this node has not caught up yet');
 }

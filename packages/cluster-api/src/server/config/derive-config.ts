@@ -320,6 +320,8 @@ function nodeConfig(settings: Settings, derived: Derived): NodeConfig {
     trustedProxies: settings.trusted_proxies ?? [],
     insecure: settings.insecure,
     console: settings.console,
+    compareIntervalMs: settings.compare_interval,
+    autoRepair: settings.auto_repair,
     accessLog: settings.access_log,
     allowedOrigins: settings.allowed_origins ?? [],
     allowedHosts: allowedHosts(settings, derived.advertiseCluster),

@@ -95,6 +95,10 @@ export interface NodeConfig {
   readonly listsEc2Versions?: boolean;
   /** Whether the manage port serves the web console. Default: it does. */
   readonly console?: boolean;
+  /** Maximum time between two comparisons of the nodes' rows; 0 = only on request. Default: six hours. */
+  readonly compareIntervalMs?: number;
+  /** Whether this node replaces its state when that is damaged. Default: it does. */
+  readonly autoRepair?: boolean;
   /** Whether each request to the metadata port is logged. Default: no. */
   readonly accessLog?: boolean;
 

@@ -45,6 +45,7 @@ const clients = section('Clients and access');
 const tls = section('TLS');
 const timing = section('Timing');
 const snapshots = section('Log and snapshots');
+const checks = section('Checks of the data');
 const limits = section('Limits');
 
 const KIB = 1024;
@@ -323,6 +324,19 @@ export const SETTINGS = z.object({
     '<count>',
     '10000',
     'Number of entries to keep in the log for nodes that are slightly behind. At most half of snapshot_log_entries',
+  ),
+
+  compare_interval: checks(
+    duration({ min: 0, max: 6 * 60 * MINUTE }),
+    '<time>',
+    '6h',
+    'Maximum time between two comparisons of the rows of all nodes (0 = only on request, and before backups and snapshots)',
+  ),
+  auto_repair: checks(
+    flag(),
+    null,
+    'true',
+    "Replace this node's state when it is damaged. With --auto_repair=false, the node goes into quarantine instead",
   ),
 
   max_body_size: limits(

@@ -111,6 +111,7 @@ export class Daemon {
     const { spareBytes, reserveBytes } = reserve.space;
     store.reserveLog(spareBytes - reserveBytes);
     transport.start();
+    parts.dataChecks.start();
     node.start();
     parts.moved.start(node, router);
     parts.diskWatch.start();
@@ -156,12 +157,14 @@ export class Daemon {
       trace: metrics.writeTrace,
       metrics: async () => {
         const sample = takeSample({ node, store, transport, config, disk: reserve.space });
+        this.#parts.dataChecks.sample(sample);
         clusterApi.sampleBudgets(sample, this.#ports.connections);
         sampleExpiries(sample, this.#credentials.tls);
         await clusterApi.sampleExpiriesAndBackup(sample);
         return metricsText(metrics, clusterApi.requests, sample);
       },
       clusterApi,
+      survivesCorruptRead: (message) => this.#parts.dataChecks.survivesCorruptRead(message),
       onBehind: () => snapshots.readerBehind(),
       onReopened: () => snapshots.readerReopened(),
     });
@@ -210,6 +213,7 @@ export class Daemon {
     // New calls get a definite refusal from now on. Later they would be cut off, with an unknown outcome.
     router.close();
     backups.stop();
+    const checksStopped = parts.dataChecks.stop();
     const clusterClosed = this.#ports.closeCluster(STOP_GRACE_MS);
     // Calls of clients of the cluster port, and calls that other nodes have forwarded.
     await node.until(() => router.openCalls + node.inFlight === 0, graceTicks);
@@ -221,7 +225,7 @@ export class Daemon {
     // The cluster port can't close before the connections to peers are closed.
     await transport.stop();
     parts.peerLog.stop();
-    await Promise.all([httpClosed, clusterClosed, parts.snapshots.stop()]);
+    await Promise.all([httpClosed, clusterClosed, checksStopped, parts.snapshots.stop()]);
     parts.peerDisks.stop();
     parts.state.close();
     parts.store.close();
@@ -234,7 +238,10 @@ function createParts(
   { bound, http }: NodePorts,
 ): NodeParts {
   const { config } = options;
-  const store = Store.open(config.dataDir, { cacheBytes: cacheSizes(config.limits).writerBytes });
+  const store = Store.open(config.dataDir, {
+    cacheBytes: cacheSizes(config.limits).writerBytes,
+    repairs: config.autoRepair !== false,
+  });
   const advertise = config.advertiseCluster ?? localAddress({ ...config.listenCluster, port: bound.cluster });
   try {
     const handlers = {

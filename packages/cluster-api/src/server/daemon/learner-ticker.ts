@@ -5,7 +5,7 @@ import type { LearnerMembership } from '../node/membership/learner-membership.ts
 const TICK_MS = 250;
 
 interface TickedParts {
-  readonly node: Pick<Node, 'isStopped' | 'fail'>;
+  readonly node: Pick<Node, 'isStopped' | 'state' | 'fail'>;
   readonly learners: Pick<InvitedLearners, 'tick'>;
   /** Null unless this node is an invited learner. */
   readonly ownMembership: Pick<LearnerMembership, 'start' | 'tick' | 'leaveIfAsked'> | null;
@@ -29,7 +29,7 @@ export class LearnerTicker {
     ownMembership?.start();
     this.#timer = setInterval(() => {
       try {
-        if (!node.isStopped) (ownMembership ?? learners).tick();
+        if (!node.isStopped && node.state.damage === null) (ownMembership ?? learners).tick();
       } catch (error) {
         node.fail(error);
       }

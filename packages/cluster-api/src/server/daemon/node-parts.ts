@@ -1,5 +1,5 @@
 import { StateDatabase, type Store } from '@metad/kv-store';
-import { LostCommitError } from '@metad/raft-core';
+import { LostCommitError, logIndex } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { PACKAGE_VERSION } from '../../common/process/program.ts';
 import { Backups } from '../api/routes/backups.ts';
@@ -16,6 +16,7 @@ import { StateQuota } from '../node/calls/state-quota.ts';
 import { ClockCheck } from '../node/checks/clock-check.ts';
 import { DigestCheck } from '../node/checks/digest-check.ts';
 import { RememberedDisks } from '../node/checks/remembered-disks.ts';
+import { DataChecks } from '../node/comparisons/data-checks.ts';
 import { Node } from '../node/consensus/node.ts';
 import { DiskReserve } from '../node/disk/disk-reserve.ts';
 import { DiskReports, DiskWatch } from '../node/disk/disk-watch.ts';
@@ -40,6 +41,7 @@ import { Quarantine } from './quarantine.ts';
 
 const IDENTIFY_TIMEOUT_MS = 3_000;
 const MEMBERSHIP_TIMEOUT_MS = 30_000;
+const DEFAULT_COMPARE_INTERVAL_MS = 6 * 60 * 60_000;
 
 export interface NodePartsOptions {
   readonly config: NodeConfig;
@@ -75,6 +77,7 @@ export class NodeParts {
   readonly learners: InvitedLearners;
   readonly learnerTicker: LearnerTicker;
   readonly snapshots: Snapshots;
+  readonly dataChecks: DataChecks;
   readonly digests: DigestCheck;
   readonly clocks: ClockCheck;
   readonly leaderCalls: LeaderCalls;
@@ -128,7 +131,12 @@ export class NodeParts {
       dataDir: config.dataDir,
       maxBytes: config.limits.diskReserveBytes,
     });
-    this.backups = new Backups(store, config.dataDir, () => this.reserve.check().spareBytes);
+    this.backups = new Backups(
+      store,
+      config.dataDir,
+      () => this.reserve.check().spareBytes,
+      () => this.dataChecks.confirm(),
+    );
     this.peerLog = new PeerEventLog(logger);
     this.moved = new MovedMembers(config.dataDir, logger);
     this.diskWatch = this.#createDiskWatch();
@@ -147,6 +155,7 @@ export class NodeParts {
     const ownMembership = this.#createOwnMembership();
     this.transport = ownMembership?.transport ?? this.#createTransport();
     this.learnerTicker = new LearnerTicker({ node: this.node, learners: this.learners, ownMembership });
+    this.dataChecks = this.#createDataChecks();
     this.snapshots = this.#createSnapshots();
     this.digests = this.#createDigestCheck();
     this.clocks = this.#createClockCheck();
@@ -183,6 +192,7 @@ export class NodeParts {
       leaderCalls: { executeForwarded: (call) => this.leaderCalls.executeForwarded(call) },
       signToken: http.signToken,
       snapshot: (frame, channel) => this.snapshots.receive(frame, channel),
+      comparison: (frame, from) => this.dataChecks.receive(frame, from),
       onEvent: (event) => this.#gate.note(event),
       logger,
     });
@@ -249,12 +259,46 @@ export class NodeParts {
           this.quarantine.enterSoon(lostCommitMessage(node.id, error.message));
         else onFault(error);
       },
+      survives: (error, source) => this.dataChecks.repair.survives(error, source),
       disk: this.diskWatch,
     });
     node.onApplied(({ stateFile }) => {
-      if (stateFile !== undefined) this.state.reopen(stateFile);
+      if (stateFile !== undefined) this.#reopenState();
     });
     return node;
+  }
+
+  #reopenState(): void {
+    this.state.reopen(this.store.stateFile);
+    this.#voterLists.forget();
+  }
+
+  #createDataChecks(): DataChecks {
+    const { config, logger } = this.#options;
+    return new DataChecks({
+      runtime: SYSTEM_RUNTIME,
+      node: this.node,
+      store: this.store,
+      transport: this.transport,
+      snapshots: {
+        send: (message, repair) => this.snapshots.send(message, repair),
+        isSending: (to) => this.snapshots.isSending(to),
+      },
+      intervalMs: config.compareIntervalMs ?? DEFAULT_COMPARE_INTERVAL_MS,
+      isAutomatic: config.autoRepair !== false,
+      time: this.#replicatedState.now,
+      // The HTTP thread keeps the damaged file: a request that it has admitted must not find an empty state.
+      onSetAside: () => this.#reopenState(),
+      onHopeless: (reason) => this.#quarantineWrongState(reason),
+      metrics: this.metrics,
+      logger,
+    });
+  }
+
+  #quarantineWrongState(reason: string): void {
+    // The state of this node is wrong, so its backups would be too.
+    this.backups.stop();
+    this.quarantine.enterSoon(quarantineMessage(this.node.id, reason));
   }
 
   #createSnapshots(): Snapshots {
@@ -265,6 +309,7 @@ export class NodeParts {
       disk: this.reserve,
       node: this.node,
       transport: this.transport,
+      checks: this.dataChecks,
       settings: config.snapshots,
       maxStateBytes: config.limits.maxStateBytes,
       tickMs: config.heartbeatIntervalMs,
@@ -277,14 +322,14 @@ export class NodeParts {
     const check = new DigestCheck({
       self: this.node.id,
       membership: () => this.node.status().committedMembership.membership,
-      current: () => ({ index: this.store.state.applied.index, digest: this.store.state.digest }),
+      // A placeholder has applied nothing.
+      current: () => ({
+        index: this.store.damage === null ? this.store.state.applied.index : logIndex(0),
+        digest: this.store.state.digest,
+      }),
       send: (marks) => this.peerDisks.wrapTransport(this.transport).sendDigests(marks),
       onMismatch: (peer) => this.metrics.digestMismatches.inc({ peer: String(peer) }),
-      onDiverged: (reason) => {
-        // The state of this node is wrong, so its backups would be too.
-        this.backups.stop();
-        this.quarantine.enterSoon(quarantineMessage(this.node.id, reason));
-      },
+      onDiverged: (reason) => this.#quarantineWrongState(reason),
       logger: this.#options.logger,
     });
     this.node.onApplied((batch) => check.applied(batch));
@@ -365,6 +410,7 @@ export class NodeParts {
       state: this.state,
       backups: this.backups,
       snapshots: this.snapshots,
+      dataChecks: this.dataChecks,
       transport: this.transport,
       moved: this.moved,
       clusterToken: this.#options.credentials.token,

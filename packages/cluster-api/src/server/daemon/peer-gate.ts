@@ -5,6 +5,7 @@ import type { LeaderCalls } from '../node/calls/leader-calls.ts';
 import type { ClockCheck } from '../node/checks/clock-check.ts';
 import type { DigestCheck } from '../node/checks/digest-check.ts';
 import type { RememberedDisks } from '../node/checks/remembered-disks.ts';
+import type { DataChecks } from '../node/comparisons/data-checks.ts';
 import { reachesQuorum } from '../node/consensus/members.ts';
 import type { Node } from '../node/consensus/node.ts';
 import type { DiskWatch } from '../node/disk/disk-watch.ts';
@@ -27,6 +28,7 @@ interface PeerGateParts {
   readonly leaderCalls: Pick<LeaderCalls, 'executeForwarded'>;
   readonly snapshots: Pick<Snapshots, 'receive'>;
   readonly digests: Pick<DigestCheck, 'receive'>;
+  readonly dataChecks: Pick<DataChecks, 'receive'>;
   readonly clocks: Pick<ClockCheck, 'receive'>;
   readonly diskWatch: Pick<DiskWatch, 'reports'>;
   readonly quarantine: Quarantine;
@@ -104,6 +106,7 @@ export class PeerGate {
         parts.digests.receive(marks, from.node);
         parts.peerDisks.receiveDigests(marks, from);
       },
+      comparison: (frame, { node }) => parts.dataChecks.receive(frame, node),
       clock: (reading, { node }) => parts.clocks.receive(reading, node),
       disk: (writableBytes, { node }) => parts.diskWatch.reports.note(node, writableBytes),
       notMember: (without) => parts.node.reports.notMember(without),

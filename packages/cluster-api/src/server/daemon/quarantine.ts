@@ -1,6 +1,7 @@
 import type { Logger } from 'pino';
 import type { CallRouter } from '../node/calls/call-router.ts';
 import type { DigestCheck } from '../node/checks/digest-check.ts';
+import type { DataChecks } from '../node/comparisons/data-checks.ts';
 import type { Node } from '../node/consensus/node.ts';
 import { writeQuarantine } from '../node/membership/data-directory.ts';
 import type { Snapshots } from '../node/snapshots/snapshots.ts';
@@ -8,6 +9,7 @@ import type { TcpTransport } from '../peers/tcp-transport.ts';
 
 interface StoppedParts {
   readonly node: Pick<Node, 'state' | 'quarantine'>;
+  readonly dataChecks: Pick<DataChecks, 'stop'>;
   readonly digests: Pick<DigestCheck, 'stop'>;
   readonly router: Pick<CallRouter, 'close'>;
   readonly snapshots: Pick<Snapshots, 'stop'>;
@@ -47,11 +49,12 @@ export class Quarantine {
   }
 
   #enter(message: string): void {
-    const { node, digests, router, snapshots, transport } = this.#parts;
+    const { node, dataChecks, digests, router, snapshots, transport } = this.#parts;
     const { dataDir, logger, onFault } = this.#options;
     digests.stop();
     node.quarantine(message);
     router.close();
+    void dataChecks.stop();
     void snapshots.stop();
     void transport.stop(`this node is ${message}`);
     logger.fatal(`this node is ${message}`);

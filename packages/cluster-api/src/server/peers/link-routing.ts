@@ -6,6 +6,7 @@ import type { PeerIdentity } from './handshake/peer-identity.ts';
 import type { PeerLink } from './link.ts';
 import type { SnapshotChannel } from './transport.ts';
 import type { Call, CallOutcome } from './wire/call.ts';
+import type { ComparisonFrame } from './wire/comparison-frame.ts';
 import type { DigestMark } from './wire/frame.ts';
 import { unresponsive } from './wire/peer-query-call.ts';
 import { signingUnavailable, type TokenOutcome } from './wire/token-call.ts';
@@ -59,6 +60,10 @@ export abstract class LinkRouting {
       this.linkTo(to)?.queryPeer(question, timeoutMs) ??
       Promise.resolve(unresponsive('there is no connection to it'))
     );
+  }
+
+  sendComparison(to: NodeId, frame: ComparisonFrame): void {
+    this.linkTo(to)?.sendComparison(frame);
   }
 
   linkedPeer(node: NodeId): PeerIdentity | null {

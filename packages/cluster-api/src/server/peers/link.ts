@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { HOSTS_LEVEL, PEER_QUERY_LEVEL, WireError } from '@metad/kv-store/internal';
+import { COMPARISON_LEVEL, HOSTS_LEVEL, PEER_QUERY_LEVEL, WireError } from '@metad/kv-store/internal';
 import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
 import type { Message, NodeId } from '@metad/raft-core';
 import type { LinkDirection, PeerEvent } from './events.ts';
@@ -8,8 +8,10 @@ import type { LinkProof } from './handshake/link-proof.ts';
 import type { PeerIdentity } from './handshake/peer-identity.ts';
 import type { PeerLimits } from './limits.ts';
 import { OpenCalls } from './open-calls.ts';
+import { batchesOf, whenQuiet } from './pacing.ts';
 import type { PeerHandlers, SnapshotChannel } from './transport.ts';
 import type { Call, CallOutcome } from './wire/call.ts';
+import type { ComparisonFrame } from './wire/comparison-frame.ts';
 import { FIRST_PROTOCOL, frameForFirstProtocol } from './wire/first-protocol.ts';
 import {
   type DigestMark,
@@ -20,14 +22,22 @@ import {
   FrameParser,
   type PeerFrame,
 } from './wire/frame.ts';
-import { messageBytesAtMost } from './wire/message-codec.ts';
 import { unresponsive } from './wire/peer-query-call.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
 import { signingUnavailable, type TokenOutcome } from './wire/token-call.ts';
 
 export type LinkHandlers = Pick<
   PeerHandlers,
-  'receive' | 'call' | 'signToken' | 'status' | 'answerPeerQuery' | 'snapshot' | 'digests' | 'clock' | 'disk'
+  | 'receive'
+  | 'call'
+  | 'signToken'
+  | 'status'
+  | 'answerPeerQuery'
+  | 'snapshot'
+  | 'digests'
+  | 'comparison'
+  | 'clock'
+  | 'disk'
 >;
 
 export interface LinkOptions {
@@ -111,7 +121,7 @@ export class PeerLink {
   sendMessages(messages: readonly Message[]): number {
     let dropped = 0;
     this.#socket.cork();
-    for (const batch of this.#batches(messages)) {
+    for (const batch of batchesOf(messages, this.#options.limits.maxFrameBytes)) {
       const reason = this.#sendBatch(batch);
       if (reason === null) continue;
       dropped += batch.length;
@@ -124,6 +134,10 @@ export class PeerLink {
 
   sendDigests(marks: readonly DigestMark[]): void {
     this.#sendOrDrop({ type: 'digests', marks });
+  }
+
+  sendComparison(frame: ComparisonFrame): void {
+    if (this.peer.levels.known >= COMPARISON_LEVEL) this.#sendOrDrop({ type: 'comparison', frame });
   }
 
   sendWritableBytes(bytes: number): void {
@@ -286,24 +300,6 @@ export class PeerLink {
     this.#socket.uncork();
   }
 
-  /** Groups messages into frames that are small enough for the peer to process one while the next one arrives. */
-  *#batches(messages: readonly Message[]): Generator<readonly Message[], void> {
-    const maxBatchBytes = Math.min(FRAME_TARGET_BYTES, this.#options.limits.maxFrameBytes / 2);
-    let batch: Message[] = [];
-    let bytes = 0;
-    for (const message of messages) {
-      const messageBytes = messageBytesAtMost(message);
-      if (batch.length > 0 && bytes + messageBytes > maxBatchBytes) {
-        yield batch;
-        batch = [];
-        bytes = 0;
-      }
-      batch.push(message);
-      bytes += messageBytes;
-    }
-    if (batch.length > 0) yield batch;
-  }
-
   #sendBatch(messages: readonly Message[]): 'queueFull' | 'tooLarge' | null {
     const { maxFrameBytes } = this.#options.limits;
     // The connection is closing, which is reported separately.
@@ -404,6 +400,9 @@ export class PeerLink {
       case 'digests':
         this.#options.handlers.digests(frame.marks, this.peer);
         return;
+      case 'comparison':
+        this.#options.handlers.comparison?.(frame.frame, this.peer);
+        return;
       case 'disk':
         this.#options.handlers.disk(frame.writableBytes, this.peer);
         return;
@@ -462,7 +461,6 @@ export class PeerLink {
   }
 }
 
-const FRAME_TARGET_BYTES = 1024 * 1024;
 /** Size of a call's frame without its command. */
 const CALL_OVERHEAD_BYTES = 64;
 
@@ -476,21 +474,4 @@ function messagesOf(frame: PeerFrame): readonly Message[] {
 
 function refused(error: Extract<CallOutcome, { type: 'refused' }>['error']): Promise<CallOutcome> {
   return Promise.resolve({ type: 'refused', error });
-}
-
-/** Larger than the high-water mark of any stream, so that a socket with more queued data emits 'drain'. */
-const QUIET_BYTES = 128 * 1024;
-
-/** Resolves once the socket has little queued data, or `closed` is aborted. */
-function whenQuiet(socket: Duplex, closed: AbortSignal): Promise<void> {
-  if (closed.aborted || socket.writableLength <= QUIET_BYTES) return Promise.resolve();
-  return new Promise((resolve) => {
-    const end = () => {
-      socket.off('drain', end);
-      closed.removeEventListener('abort', end);
-      resolve();
-    };
-    socket.on('drain', end);
-    closed.addEventListener('abort', end);
-  });
 }

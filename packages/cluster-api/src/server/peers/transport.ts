@@ -3,6 +3,7 @@ import type { LogId, Message, NodeId, NodeRecord } from '@metad/raft-core';
 import type { LinkDirection } from './events.ts';
 import type { Admission, PeerIdentity } from './handshake/peer-identity.ts';
 import type { Call, CallOutcome } from './wire/call.ts';
+import type { ComparisonFrame } from './wire/comparison-frame.ts';
 import type { DigestMark } from './wire/frame.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
 import type { TokenOutcome } from './wire/token-call.ts';
@@ -44,6 +45,8 @@ export interface PeerHandlers {
   snapshot(frame: SnapshotFrame, channel: SnapshotChannel): void;
   /** Takes the digests of what a peer has applied. */
   digests(marks: readonly DigestMark[], from: PeerIdentity): void;
+  /** Takes a frame of a comparison of rows, or of a repair. */
+  comparison?(frame: ComparisonFrame, from: PeerIdentity): void;
   /** Takes a reading of a peer's clock. One arrives when a connection opens, and one after each ping. */
   clock(reading: ClockReading, from: PeerIdentity): void;
   /** Takes a peer's report of its free disk space, as the bytes of writes that still fit. */
@@ -73,6 +76,8 @@ export interface PeerTransport {
   send(messages: readonly Message[]): void;
   /** Sends digests to every peer. They may be lost, like messages. */
   sendDigests(marks: readonly DigestMark[]): void;
+  /** Sends a frame of a comparison or a repair to one peer. It may be lost, like messages. */
+  sendComparison(to: NodeId, frame: ComparisonFrame): void;
   /** Sends to every peer how many bytes of writes fit on this node's disk. It may be lost, like messages. */
   sendWritableBytes(bytes: number): void;
   /**

@@ -94,12 +94,13 @@ export const HEALTH = createRoute({
 
 /** Returns the reasons why the node is not ready; none if it is. */
 function reasonsAgainst(replica: Replica): string[] {
-  const { hasLeader, caughtUp, isStopping, isStuck, quarantine, removal, waitsFor, lackOfRoom } =
+  const { hasLeader, caughtUp, isStopping, isStuck, damage, quarantine, removal, waitsFor, lackOfRoom } =
     replica.status();
   return [
     ...(isStopping ? ['this node is stopping'] : []),
     ...(isStuck ? ['the consensus thread is stuck'] : []),
     ...(quarantine ? [`this node is ${quarantine}`] : []),
+    ...(damage ? [`this node waits for a repair, because ${damage}`] : []),
     ...(removal ? [removal] : []),
     ...(waitsFor ? [waitsFor] : []),
     ...(lackOfRoom ? [`this node falls behind: ${lackOfRoom}`] : []),

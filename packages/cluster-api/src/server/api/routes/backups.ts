@@ -2,6 +2,8 @@ import { rmSync } from 'node:fs';
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type SnapshotManifest, type Store, StoreError } from '@metad/kv-store';
+import { DamagedStateError } from '../../node/comparisons/data-checks.ts';
+import type { Confirm } from '../../node/snapshots/builds.ts';
 
 export interface OpenBackup {
   readonly manifest: SnapshotManifest;
@@ -19,6 +21,8 @@ export type BackupOutcome =
   | { readonly type: 'noRoom'; readonly message: string }
   /** The client has closed its connection, or the node stops. */
   | { readonly type: 'aborted'; readonly message: string }
+  /** The other nodes have other rows. */
+  | { readonly type: 'damaged'; readonly message: string }
   | { readonly type: 'failed'; readonly message: string };
 
 type BackupSource = Pick<Store, 'writeBackup'> & {
@@ -26,12 +30,13 @@ type BackupSource = Pick<Store, 'writeBackup'> & {
 };
 
 /**
- * Takes backups of a running node, one at a time. A separate thread copies the state into the data directory. The copy is
+ * Takes backups of a running node, one at a time. The voters first confirm its rows, if they can. A separate thread copies the state into the data directory. The copy is
  * deleted before it is read, while its file is still open, so that a crash does not leave it there.
  */
 export class Backups {
   readonly #store: BackupSource;
   readonly #spareBytes: () => number;
+  readonly #confirm: Confirm;
   readonly #file: string;
   readonly #closing = new AbortController();
   #isBusy = false;
@@ -40,7 +45,13 @@ export class Backups {
    * Removes an unfinished copy of an earlier process. `spareBytes` returns the free disk space beyond the reserve that
    * the node keeps for deletions and restarts.
    */
-  constructor(store: BackupSource, dataDir: string, spareBytes: () => number) {
+  constructor(
+    store: BackupSource,
+    dataDir: string,
+    spareBytes: () => number,
+    confirm: Confirm = async () => [],
+  ) {
+    this.#confirm = confirm;
     this.#store = store;
     this.#spareBytes = spareBytes;
     this.#file = join(dataDir, 'backup.part');
@@ -57,11 +68,12 @@ export class Backups {
     let isHandedOver = false;
     const abortOrStop = AbortSignal.any([signal, this.#closing.signal]);
     try {
-      const manifest = await this.#store.writeBackup(this.#file, abortOrStop);
+      const manifest = await this.#store.writeBackup(this.#file, abortOrStop, await this.#confirm());
       const handle = await this.#takeFile();
       isHandedOver = true;
       return { type: 'open', backup: { manifest, body: this.#stream(handle) } };
     } catch (error) {
+      if (error instanceof DamagedStateError) return { type: 'damaged', message: error.message };
       if (abortOrStop.aborted)
         return {
           type: 'aborted',

@@ -115,7 +115,7 @@ export class ClusterApi {
 
   async #open(): Promise<RequestListener> {
     const { clusterAppOf } = await import('./cluster-app.ts');
-    const { node, config, logger, onFault } = this.#parts;
+    const { node, config, dataChecks, logger, onFault } = this.#parts;
     const allowedHosts = new Set(config.allowedHosts);
     const { listener } = clusterAppOf({
       ...this.#parts,
@@ -124,8 +124,9 @@ export class ClusterApi {
       onRequest: (request) => this.requests.observe(request),
       onAudit: auditLog(logger),
       onError: (err, requestId) => {
-        if (err instanceof StoreError && !isFull(err)) onFault(err);
-        else logger.error({ err, requestId }, 'a request on the cluster port failed');
+        if (err instanceof StoreError && !isFull(err)) {
+          if (!dataChecks.repair.survives(err, 'other')) onFault(err);
+        } else logger.error({ err, requestId }, 'a request on the cluster port failed');
       },
     });
     return listener;

@@ -16,9 +16,11 @@ import {
 import { addRoute, HEALTH, UP } from '@metad/metad-api/internal';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { Node } from '../../node/consensus/node.ts';
+import { DAMAGED } from '../../node/consensus/node-state.ts';
 import type { Snapshots } from '../../node/snapshots/snapshots.ts';
 import { stuckThreads } from '../../process/vitals.ts';
 import { clientNameOf } from '../../tls/server.ts';
+import { compare } from './compare.ts';
 import { withFastWrite } from './fast-write.ts';
 import { type JoinDeps, joinRoute } from './join-route.ts';
 import { type KvDeps, kvRoutes } from './kv-routes.ts';
@@ -68,6 +70,7 @@ export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
       port: 'cluster',
       tokens: () => deps.clusterToken.accepted,
       ...credentials,
+      findOutage: () => (deps.node.state.damage ? unavailable(DAMAGED) : null),
       certificateOf: ({ socket }) => clientNameOf(socket),
       isOwnName: deps.isOwnName,
     }),
@@ -80,7 +83,7 @@ export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
     return respond(c, health);
   });
   kvRoutes(app, deps);
-  joinRoute(app, { ...deps, hasCredentials });
+  joinRoute(app, { ...deps, hasCredentials: () => Boolean(deps.node.state.damage) || hasCredentials() });
   statusRoute(app, '/metrics', run);
   app.route('/', operatorRoutes(run));
   return { app, listener: withFastWrite(nodeListener(app), port, deps) };
@@ -128,6 +131,7 @@ export function nodeTaskDepsOf(parts: TaskParts): NodeTaskDeps {
     memberStatuses: (ownStatus) => readMemberStatuses(parts, ownStatus),
     takeSnapshot: () => parts.snapshots.take(),
     shrink: () => shrink(parts),
+    compare: (trust) => compare(parts, trust),
   };
 }
 

@@ -1,6 +1,7 @@
 import { type Membership, type NodeId, voters } from '@metad/raft-core';
 import { z } from 'zod';
 import { printable } from '../../peers/handshake/handshake.ts';
+import { LAST_REPAIR } from './comparison-schema.ts';
 import { EXPIRY, LOG_ID, type MemberStatus, NODE_STATUS, type NodeStatus } from './status-schema.ts';
 
 const { shape } = NODE_STATUS;
@@ -31,6 +32,10 @@ const REPORTED = z.object({
   stale: shape.stale,
   sync_fault: TEXT.nullable(),
   clock_skew_ms: shape.clock_skew_ms,
+  comparison_overdue: shape.comparison_overdue.optional(),
+  damage: TEXT.nullable().optional(),
+  last_repair: LAST_REPAIR.extend({ reason: TEXT, kept_file: TEXT.nullable() }).nullable().optional(),
+  unconfirmed_copy_of: shape.unconfirmed_copy_of.optional(),
   expiries: z
     .array(EXPIRY.extend({ kind: EXPIRY.shape.kind.extract(['certificate', 'authority']), name: TEXT }))
     .max(40)

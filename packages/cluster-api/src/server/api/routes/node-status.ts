@@ -5,6 +5,7 @@ import { PACKAGE_VERSION } from '../../../common/process/program.ts';
 import { formatAddress, hostNameIn, isWildcard } from '../../../common/values/address.ts';
 import { findExposures } from '../../config/exposures.ts';
 import { type NodeConfig, staleAfterMs } from '../../config/node-config.ts';
+import type { DataChecks } from '../../node/comparisons/data-checks.ts';
 import { faultTolerance, linksOf, trustedNodes, wallClockNanos } from '../../node/consensus/members.ts';
 import type { Node } from '../../node/consensus/node.ts';
 import type { DiskReserve } from '../../node/disk/disk-reserve.ts';
@@ -28,6 +29,7 @@ export interface StatusParts {
   readonly identity: () => NodeIdentity;
   readonly transport: Pick<PeerTransport, 'linkedPeer'>;
   readonly snapshots: Pick<Snapshots, 'rewrites'>;
+  readonly dataChecks: Pick<DataChecks, 'status' | 'comparisons' | 'repair'>;
   readonly learners: Pick<InvitedLearners, 'describe' | 'links'>;
   /** The settings in effect, after reloads. */
   readonly currentConfig: () => NodeConfig;
@@ -83,6 +85,7 @@ export function statusOf(parts: StatusParts): NodeStatus {
     release: PACKAGE_VERSION,
     console_url: consoleUrlOf(parts.currentConfig()),
     ...healthOf(membership, parts),
+    ...parts.dataChecks.status(),
     heartbeat,
     replication,
   };
@@ -148,7 +151,8 @@ function healthOf(membership: Membership, parts: StatusParts) {
   const clusterTime = parts.now();
   const time = clusterTime ?? Date.now();
   const exposures = findExposures(config, {
-    hasCredentials: storedCredentials({ state: parts.state }).hasCredentials(),
+    // A placeholder has no credentials, but the ports are closed meanwhile.
+    hasCredentials: node.state.damage !== null || storedCredentials({ state: parts.state }).hasCredentials(),
     hasPeers: trustedNodes(membership).size > 1,
   });
   return {

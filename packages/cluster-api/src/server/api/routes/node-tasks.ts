@@ -4,6 +4,7 @@ import { type NodeId, unreachable } from '@metad/raft-core';
 import type { CallRouter } from '../../node/calls/call-router.ts';
 import type { MovedMembers } from '../../node/calls/moved-members.ts';
 import { problemOf } from '../../node/calls/problem.ts';
+import { DAMAGED } from '../../node/consensus/node-state.ts';
 import type { Call } from '../../peers/wire/call.ts';
 import type { Backups } from './backups.ts';
 import { findStaleness, type KvDeps } from './kv-routes.ts';
@@ -30,6 +31,7 @@ export interface NodeTaskDeps extends Pick<KvDeps, 'node'> {
    * failed.
    */
   readonly shrink: () => Promise<{ readonly before: number; readonly after: number } | StoreError>;
+  readonly compare: (trusted: NodeId | null) => Promise<Result>;
   /** Takes the new addresses of members that have moved. */
   readonly moved: Pick<MovedMembers, 'accept'>;
   /**
@@ -38,12 +40,15 @@ export interface NodeTaskDeps extends Pick<KvDeps, 'node'> {
   readonly allowFounding: (without: readonly NodeId[]) => string | null;
 }
 
+const NEEDS_STATE: ReadonlySet<NodeTask['type']> = new Set(['snapshot', 'shrink', 'lastBackup', 'backup']);
+
 /** Carries out a task of an operator, whichever port it came from. */
 export async function runNodeTask(
   task: NodeTask,
   deps: NodeTaskDeps,
   signal: AbortSignal = new AbortController().signal,
 ): Promise<Result> {
+  if (deps.node.state.damage && NEEDS_STATE.has(task.type)) return unavailable(DAMAGED);
   switch (task.type) {
     case 'status':
       return jsonAnswer(statusAnswer(deps.status()));
@@ -64,6 +69,8 @@ export async function runNodeTask(
       return snapshot(deps);
     case 'shrink':
       return shrink(deps);
+    case 'compare':
+      return deps.compare(task.trusted);
     case 'lastBackup': {
       const { cluster, last_backup, backup_places } = deps.status();
       const now = deps.now?.() ?? null;
@@ -138,6 +145,7 @@ async function backup({ backups }: NodeTaskDeps, signal: AbortSignal): Promise<R
         'this node has nothing to back up: it waits to be added to a cluster, or for its first data',
       );
     case 'aborted':
+    case 'damaged':
       return unavailable(outcome.message);
     case 'noRoom':
       return { reason: 'noRoom', message: outcome.message };

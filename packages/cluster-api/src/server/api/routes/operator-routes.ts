@@ -15,6 +15,7 @@ import { z } from 'zod';
 import { readNodeAddress } from '../../../common/values/address.ts';
 import type { Call } from '../../peers/wire/call.ts';
 import type { ClientArguments, ClientResult } from './client-types.ts';
+import { COMPARISON } from './comparison-schema.ts';
 import { MEMBERSHIP_CHANGED, SNAPSHOT } from './openraft-json.ts';
 import { STATUS_ANSWER } from './status-schema.ts';
 
@@ -32,6 +33,8 @@ export type NodeTask =
   | { readonly type: 'snapshot' }
   /** Rewrites the database files without their free pages. */
   | { readonly type: 'shrink' }
+  /** Lets all nodes compare their rows. */
+  | { readonly type: 'compare'; readonly trusted: NodeId | null }
   | { readonly type: 'lastBackup' }
   | {
       readonly type: 'recordBackup';
@@ -88,6 +91,7 @@ export function operatorRoutes(run: RunTask): PortApp {
   callRoutes(app, run);
   foundingRoutes(app, run);
   copyRoutes(app, run);
+  compareRoute(app, run);
   return app;
 }
 
@@ -226,6 +230,37 @@ function copyRoutes(app: PortApp, run: RunTask): void {
     );
     return respond(c, result);
   });
+}
+
+function compareRoute(app: PortApp, run: RunTask): void {
+  const body = z
+    .strictObject(
+      {
+        trust: NODE_ID.optional().describe(
+          'The rows of this voter count as right, and every node that differs replaces its own',
+        ),
+      } satisfies ShapeOf<Pick<NonNullable<ClientArguments<'compare'>[0]>, 'trust'>>,
+      'expected {} or {"trust": ID}',
+    )
+    .nullable();
+  const route = createRoute({
+    method: 'post',
+    path: '/compare',
+    operationId: 'compareRows',
+    tags: ['members'],
+    summary: 'Let all nodes compare their rows. It makes no version, and needs feature level 6',
+    ...needs(['membership']),
+    request: { body: jsonBody(body, { required: false }) },
+    'x-max-body-values': FEW_VALUES,
+    responses: {
+      200: response('The result. A voter sees all members, a learner only the voters', {
+        'application/json': z.object({ Ok: COMPARISON }),
+      }),
+    },
+  });
+  addRoute(app, route, async (c) =>
+    respond(c, await run({ type: 'compare', trusted: c.req.valid('json')?.trust ?? null })),
+  );
 }
 
 /** Adds the route with the status of a node: `/metrics` on the cluster port, `/v1/cluster/status` on the manage port. */

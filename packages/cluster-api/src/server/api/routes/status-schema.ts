@@ -11,6 +11,7 @@ import type {
 import { isPlaceName, MAX_PLACE_NAME_LENGTH, type SchemaOf, type ShapeOf } from '@metad/metad-api/internal';
 import { z } from 'zod';
 import type { ClientResult } from './client-types.ts';
+import { COMPARISON, LAST_REPAIR } from './comparison-schema.ts';
 
 // The schema of a node's status, which the OpenAPI document shows. The compiler ties it to what a node reports
 // (node-status.ts), and to the types of the client.
@@ -169,6 +170,21 @@ const TYPED = {
     .array(BACKUP_PLACE)
     .nullable()
     .describe('The last backup in each place, by name. Null: the feature level is below 6'),
+  comparison: COMPARISON.nullable().describe(
+    "The last comparison of the nodes' rows since this node's start",
+  ),
+  comparison_overdue: z
+    .boolean()
+    .describe("Whether no comparison has confirmed this node's rows in the planned time"),
+  damage: z
+    .string()
+    .nullable()
+    .describe('Why the node serves nothing until it is repaired, and what the repair waits for'),
+  repairing: z.array(COUNT).describe('The other members that ask for a repair'),
+  last_repair: LAST_REPAIR.nullable().describe('When and why the node last replaced its state'),
+  unconfirmed_copy_of: COUNT.nullable().describe(
+    'The node whose snapshot it has installed, until a comparison confirms those rows',
+  ),
 } satisfies ShapeOf<Omit<ClusterStatus, 'silent'>>;
 
 /** What a node of this release says about itself. */

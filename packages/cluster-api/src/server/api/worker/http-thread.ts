@@ -58,6 +58,8 @@ export interface ServedNode {
   readonly metrics: () => Promise<string>;
   readonly clusterApi: Pick<ClusterApi, 'runTask'>;
   readonly trace: Pick<WriteTrace, 'begin' | 'answered'>;
+  /** The HTTP thread has found the state file corrupt. Resolves to false if the process must end. */
+  readonly survivesCorruptRead: (message: string) => Promise<boolean>;
   /** A snapshot has replaced the state file, but the HTTP thread still reads the old one. */
   readonly onBehind: () => void;
   /** The HTTP thread has opened the new state file. */
@@ -85,6 +87,7 @@ export class HttpThread {
   /** Settles the promise of `listening`. Null once the ports are open. */
   #pendingListen: { done: (ports: HttpPorts) => void; failed: (error: Error) => void } | null = null;
   #onServing = (): void => undefined;
+  #isCheckingState = false;
   #stopping = false;
   readonly #exited: Promise<void>;
 
@@ -145,8 +148,9 @@ export class HttpThread {
     node.onMembership(postStatus);
     node.onState((state, last) => {
       postStatus();
-      // A removed node gets no more changes. This makes every long poll read again, and fail.
-      if (state.isRemoved && !last.isRemoved) this.#outbox.postBatch(node.resetBatch());
+      // A removed or damaged node gets no more changes. This makes every long poll read again, and fail.
+      if ((state.isRemoved && !last.isRemoved) || (state.damage !== null && last.damage === null))
+        this.#outbox.postBatch(node.resetBatch());
     });
     return new Promise((resolve) => {
       this.#onServing = resolve;
@@ -262,12 +266,22 @@ export class HttpThread {
       case 'notListening':
         this.#refuseToListen(new ListenError(message.message));
         return;
+      case 'corruptRead':
+        void this.#takeCorruptRead(message.message);
+        return;
       case 'fault':
         this.#fail(new StoreError('damaged', message.message));
         return;
       default:
         unreachable(message);
     }
+  }
+
+  async #takeCorruptRead(message: string): Promise<void> {
+    if (this.#isCheckingState) return;
+    this.#isCheckingState = true;
+    if (!(await this.#service.survivesCorruptRead(message))) this.#fail(new StoreError('damaged', message));
+    this.#isCheckingState = false;
   }
 
   async #passBarrier(id: number): Promise<void> {
@@ -318,7 +332,8 @@ export class HttpThread {
 }
 
 function replicaStatus(node: Node): ReplicaStatus {
-  const { caughtUp, showsLastState, leader, isRemoved, waitsFor, lackOfSpace, quarantine } = node.state;
+  const { caughtUp, showsLastState, leader, isRemoved, waitsFor, lackOfSpace, damage, quarantine } =
+    node.state;
   const removal = isRemoved ? (node.state.refusal ?? removalMessage(node.id, node.isLeftBehind)) : null;
   const memberHosts = [...node.memberHosts];
   const hasLeader = leader !== null;
@@ -332,6 +347,7 @@ function replicaStatus(node: Node): ReplicaStatus {
     removal,
     waitsFor,
     lackOfRoom: lackOfSpace,
+    damage,
     quarantine,
     memberHosts,
     id: node.id,

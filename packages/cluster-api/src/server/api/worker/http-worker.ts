@@ -101,6 +101,8 @@ async function run(data: WorkerData): Promise<void> {
 }
 
 function faultOf(error: unknown): ToConsensus {
+  if (error instanceof StoreError)
+    return { type: error.code === 'damaged' ? 'corruptRead' : 'fault', message: error.message };
   return { type: 'fault', message: error instanceof Error ? (error.stack ?? error.message) : String(error) };
 }
 
@@ -197,7 +199,7 @@ function serveNode(
     },
   });
   const onError = (err: unknown, requestId?: string): void => {
-    if (err instanceof StoreError && !isFull(err)) post({ type: 'fault', message: err.message });
+    if (err instanceof StoreError && !isFull(err)) post(faultOf(err));
     else logger.error({ err, requestId }, 'a request failed');
   };
   const signer = startSigner(replica, { config, logger, onError });

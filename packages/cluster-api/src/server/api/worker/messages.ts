@@ -76,7 +76,9 @@ export type ToConsensus =
   /** A port can't be opened. The process must end with this message. */
   | { readonly type: 'notListening'; readonly message: string }
   /** A bug, or an error of the database. The process must end with this message. */
-  | { readonly type: 'fault'; readonly message: string };
+  | { readonly type: 'fault'; readonly message: string }
+  /** SQLite has reported the state file as corrupt. The thread goes on. */
+  | { readonly type: 'corruptRead'; readonly message: string };
 
 /** The port numbers in use. They differ from the settings where a setting has port 0. */
 export interface HttpPorts {

@@ -20,8 +20,8 @@ export function logStaleness(
   let loggedCause: string | null = null;
   setInterval(() => {
     const status = replica.status();
-    // A node that is stopping, is quarantined or has no cluster serves nothing, and has logged why.
-    if (status.isStopping || status.quarantine || status.memberHosts?.length === 0) return;
+    // A node that is stopping, damaged or quarantined, or has no cluster, serves nothing, and has logged why.
+    if (status.isStopping || status.damage || status.quarantine || status.memberHosts?.length === 0) return;
     const cause = staleness.ageMs > staleAfterMs(config) ? causeOf(status) : null;
     if (cause === loggedCause) return;
     loggedCause = cause;

@@ -2,7 +2,7 @@ import type { NodeId, RaftStatus } from '@metad/raft-core';
 import type { Call, CallOutcome } from '../../peers/wire/call.ts';
 import type { Runtime } from '../../process/runtime.ts';
 import type { Node } from '../consensus/node.ts';
-import { REMOVED } from '../consensus/node-state.ts';
+import { DAMAGED, REMOVED } from '../consensus/node-state.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 import { Forwarder, type ForwarderOptions } from './forwarder.ts';
 import type { LeaderCalls } from './leader-calls.ts';
@@ -87,7 +87,8 @@ export class CallRouter {
     const leaderDeadline = startedAt + Math.min(leaderWaitMs, timeoutMs);
     for (;;) {
       if (node.isStopped) return { type: 'refused', error: { type: 'stopping' } };
-      const { leader, term, isRemoved } = node.state;
+      const { leader, term, isRemoved, damage } = node.state;
+      if (damage) return { type: 'refused', error: { type: 'noLink', message: DAMAGED } };
       if (isRemoved) return { type: 'refused', error: { type: 'unreachable', message: REMOVED } };
       const remainingMs = deadline - runtime.now();
       const canSend = leader !== null && remainingMs > 0;

@@ -55,7 +55,7 @@ export class LeaderCalls {
   /**
    * Carries out a call from another node. It refuses a command that this release can't read, because every node would
    * stop at it. It also refuses a command that sets the feature level, because only the leader knows what all members
-   * support.
+   * support, and one that begins a comparison, because the leader lets the requests share one.
    */
   executeForwarded(call: Call): Promise<CallOutcome> {
     if (call.type !== 'propose') return this.execute(call);
@@ -67,6 +67,8 @@ export class LeaderCalls {
     if (command.type === 'setFeatureLevel') {
       return refuse({ type: 'conflict', message: 'only the leader itself raises the feature level' });
     }
+    if (command.type === 'compareRows')
+      return refuse({ type: 'conflict', message: 'only the leader itself begins a comparison' });
     const { ticket } = call;
     if (ticket === undefined) return this.#propose(call).then(withoutMembership);
     // A ticket lets the sender repeat a write safely. It is valid in one term only, and is carried out once.

@@ -37,6 +37,8 @@ export interface NodeState {
   readonly waitsFor: string | null;
   /** Why the disk has no free space for the entries of the leader. null: it has free space. */
   readonly lackOfSpace: string | null;
+  /** Why this node has set its state aside. It votes and appends, but serves nothing until it is repaired. */
+  readonly damage: string | null;
   /** Why this node takes no part in the cluster any more. null: it takes part. */
   readonly quarantine: string | null;
 }
@@ -68,6 +70,7 @@ export class StateTracker {
    * arrives during a barrier.
    */
   #refusal: { readonly reason: string } | null = null;
+  #isCatchingUp = false;
   #stopped = false;
 
   constructor(options: StateTrackerOptions) {
@@ -83,6 +86,7 @@ export class StateTracker {
       refusal: null,
       waitsFor: null,
       lackOfSpace: null,
+      damage: null,
       quarantine: null,
     };
   }
@@ -113,8 +117,8 @@ export class StateTracker {
 
   tick(): void {
     const { lastStateTicks, hasState } = this.#options;
-    const { caughtUp, leader } = this.#current;
-    if (caughtUp || this.#refusal !== null) return;
+    const { caughtUp, leader, damage } = this.#current;
+    if (caughtUp || damage !== null || this.#refusal !== null) return;
     this.#leaderlessTicks = leader === null ? this.#leaderlessTicks + 1 : 0;
     const isTooLong = lastStateTicks > 0 && this.#leaderlessTicks === lastStateTicks;
     if (isTooLong && hasState()) this.#change({ showsLastState: true });
@@ -149,6 +153,12 @@ export class StateTracker {
     this.#change({ waitsFor: reason });
   }
 
+  /** See {@link NodeState.damage}. null: the node is repaired. */
+  setDamage(damage: string | null): void {
+    this.#leaderlessTicks = 0;
+    this.#change({ damage, caughtUp: false, showsLastState: false });
+  }
+
   quarantine(reason: string): void {
     this.#change({ leader: null, caughtUp: false, showsLastState: false, quarantine: reason });
   }
@@ -160,8 +170,8 @@ export class StateTracker {
     this.#current = next;
     this.#log(next, last);
     for (const listener of this.#listeners) listener(next, last);
-    // A node that is added again has missed entries in between.
-    if (last.caughtUp && !next.caughtUp) void this.#catchUp();
+    // A node that is added again or repaired has missed entries in between.
+    if ((last.caughtUp && !next.caughtUp) || last.damage !== next.damage) void this.#catchUp();
   }
 
   #log(next: NodeState, last: NodeState): void {
@@ -172,13 +182,17 @@ export class StateTracker {
 
   /** Repeats read barriers until one succeeds. Only then does this node know that it lacks no committed entry. */
   async #catchUp(): Promise<void> {
-    while (!this.#stopped && !this.#current.caughtUp) {
+    if (this.#isCatchingUp) return;
+    this.#isCatchingUp = true;
+    const mayServe = () => !this.#stopped && this.#current.damage === null;
+    while (mayServe() && !this.#current.caughtUp) {
       const refusal = this.#refusal;
       const barrier = await this.#options.readBarrier();
-      if (barrier.type !== 'ready' || this.#stopped || refusal !== this.#refusal) continue;
+      if (barrier.type !== 'ready' || !mayServe() || refusal !== this.#refusal) continue;
       this.#refusal = null;
       this.#change({ caughtUp: true, showsLastState: false });
     }
+    this.#isCatchingUp = false;
   }
 }
 
@@ -190,6 +204,8 @@ function changesAny(state: NodeState, change: Partial<NodeState>): boolean {
 /** The log line for a change. */
 function describeChange(last: NodeState, next: NodeState): string {
   if (next.quarantine !== null) return 'takes no part in the cluster any more';
+  if (last.damage !== next.damage)
+    return next.damage === null ? 'has an intact state again' : 'serves nothing until it is repaired';
   if (last.waitsFor !== next.waitsFor) return next.waitsFor ?? 'this node has a cluster now';
   if (next.lackOfSpace !== null && last.lackOfSpace === null) return `falls behind: ${next.lackOfSpace}`;
   if (next.lackOfSpace === null && last.lackOfSpace !== null) return 'the disk has room again';
@@ -205,6 +221,9 @@ function describeChange(last: NodeState, next: NodeState): string {
 
 /** The message for clients of a removed node. */
 export const REMOVED = 'this node was removed from its cluster: ask another one';
+
+/** The message for clients of a node that has set its state aside. */
+export const DAMAGED = 'the state of this node is damaged and being repaired: ask another one';
 
 /** The message for the operator of a removed node. */
 export function removalMessage(node: NodeId, isLeftBehind = false): string {

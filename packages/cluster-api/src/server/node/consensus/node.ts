@@ -20,7 +20,7 @@ import { Driver } from './driver.ts';
 import type { ForwardedWrite } from './forwarded-writes.ts';
 import { PeerList, QuorumContact } from './members.ts';
 import type { NodeOptions } from './node-options.ts';
-import { type NodeState, REMOVED, type StateListener, StateTracker } from './node-state.ts';
+import { DAMAGED, type NodeState, REMOVED, type StateListener, StateTracker } from './node-state.ts';
 import { PeerReports } from './peer-reports.ts';
 import { Proposals } from './proposals.ts';
 import { Proposer } from './proposer.ts';
@@ -70,7 +70,7 @@ export class Node {
     this.#loop = new TurnLoop(
       runtime,
       () => this.#runTurn(),
-      (error) => this.fail(error),
+      (error) => this.#halt(error),
     );
     this.#raft = new Raft(options.raft, options.store.initialState(), options.store.log);
     this.#firstElection = new FirstElection(options.raft.id, options.raft.electionTimeoutTicks);
@@ -93,7 +93,7 @@ export class Node {
       barriers: this.#barriers,
       trace: options.metrics.writeTrace,
       resume: (finish) => this.#loop.enterAndRun(finish),
-      fail: (error) => this.fail(error),
+      fail: (error) => this.#halt(error),
     });
     this.#state = new StateTracker({
       initial: this.#raft.place(),
@@ -213,6 +213,34 @@ export class Node {
     this.#state.quarantine(reason);
   }
 
+  /**
+   * Stops applying and serving, because the state is set aside. The node goes on voting and appending, so the quorum
+   * does not lose it. A leader steps down. `resume`, or a snapshot that Raft installs, ends this.
+   */
+  suspend(damage: string): void {
+    this.#storage.isSuspended = true;
+    this.#raft.declineLeadership(true);
+    this.#state.setDamage(damage);
+    this.#proposals.abandon('this node has found its state damaged before it applied the entry');
+    this.#barriers.abandon(DAMAGED);
+    this.#loop.schedule();
+  }
+
+  /**
+   * Goes on with the state that `adopt` makes, unless that returns null. The state must end at a committed entry of this
+   * node's log, and not before the last applied one. Resolves to whether there is such a state now.
+   */
+  async resume(adopt: () => AppliedBatch | null): Promise<boolean> {
+    const isResumed = await this.betweenTurns(() => {
+      const batch = adopt();
+      if (batch === null) return false;
+      this.#raft.finishApplying(batch.applied.index);
+      this.#storage.resume(batch);
+      return true;
+    });
+    return isResumed === true;
+  }
+
   /** Calls `listener` with each applied batch, in log order, once reads see it. */
   onApplied(listener: (batch: AppliedBatch) => void): void {
     this.#storage.onApplied(listener);
@@ -328,6 +356,7 @@ export class Node {
   /** Resolves to `ready` once this node has applied everything that was committed on any node before the call. */
   readBarrier(): Promise<BarrierOutcome> {
     if (this.isStopped) return unavailable(`this node is ${this.state.quarantine ?? 'stopping'}`);
+    if (this.state.damage !== null) return unavailable(DAMAGED);
     return this.state.isRemoved ? unavailable(REMOVED) : this.#barrier();
   }
 
@@ -390,6 +419,10 @@ export class Node {
   #observe(): void {
     const position = this.#raft.place();
     if (this.#peers.follow(position)) for (const listener of this.#membershipListeners) listener();
+    if (this.state.damage !== null && !this.#storage.isSuspended) {
+      this.#raft.declineLeadership(false);
+      this.#state.setDamage(null);
+    }
     this.#state.update(position, this.#driver.lackOfSpace);
     if (this.#watches.size > 0) this.#watches.check(this.#raft.status(), this.#tick);
   }
@@ -404,8 +437,12 @@ export class Node {
     this.#loop.enter(() => this.#barriers.tick(this.#tick));
   }
 
-  /** Stops the node and reports the fault. */
+  /** Stops the node and reports the fault, unless a repair of the state can end it. */
   fail(error: unknown): void {
+    if (!this.isStopped && this.#options.survives?.(error, 'other') !== true) this.#halt(error);
+  }
+
+  #halt(error: unknown): void {
     if (this.isStopped) return;
     this.stop();
     this.#options.onFault(error);

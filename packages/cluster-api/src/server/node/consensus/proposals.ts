@@ -141,9 +141,9 @@ export class Proposals {
     }
   }
 
-  /** Ends all open calls, because the node stops. */
-  abandon(): void {
-    const stopped = unknown('this node stopped before a quorum confirmed the entry');
+  /** Ends all open calls, because the node will not apply their entries. */
+  abandon(message = 'this node stopped before a quorum confirmed the entry'): void {
+    const stopped = unknown(message);
     this.#forwarded.abandon(stopped);
     for (const pending of [...this.#entries.values(), ...this.#changes]) pending.resolve(stopped);
     this.#entries.clear();

@@ -84,13 +84,13 @@ export class ReadBarriers {
     }
   }
 
-  abandon(): void {
+  abandon(message = 'this node is stopping'): void {
     const groups = [
       ...this.#groups.values(),
       ...this.#retries,
       ...(this.#openGroup ? [this.#openGroup] : []),
     ];
-    for (const group of groups) end(group, 'this node is stopping');
+    for (const group of groups) end(group, message);
     this.#groups.clear();
     this.#retries.length = 0;
     this.#openGroup = null;

@@ -14,14 +14,18 @@ import type { NodeOptions, NodeStore } from './node-options.ts';
  * such a call blocks the whole consensus thread.
  */
 export class Storage {
+  /** Whether the state is set aside. Nothing is applied until another state replaces it. */
+  isSuspended = false;
   readonly #runtime: Runtime;
   readonly #store: NodeStore;
   readonly #metrics: ConsensusMetrics;
   readonly #disk: DiskAccess;
+  readonly #survives: (error: unknown) => boolean;
   #writingSince = 0;
   readonly #listeners = new Set<(batch: AppliedBatch) => void>();
 
-  constructor({ runtime, store, metrics, disk }: NodeOptions) {
+  constructor({ runtime, store, metrics, disk, survives }: NodeOptions) {
+    this.#survives = (error) => survives?.(error, 'apply') === true;
     this.#runtime = runtime;
     this.#store = store;
     this.#metrics = metrics;
@@ -48,8 +52,14 @@ export class Storage {
       return null;
     }
     const installed = this.#store.write(ready);
-    if (installed !== null) this.#publish(installed);
+    if (installed !== null) this.resume(installed);
     return installed;
+  }
+
+  /** Reports a state that has come from another node. Applying goes on from there. */
+  resume(batch: AppliedBatch): void {
+    this.isSuspended = false;
+    this.#publish(batch);
   }
 
   /** Replaces the state by a rewritten copy; see `Store.adoptCopy`. */
@@ -77,24 +87,38 @@ export class Storage {
 
   /**
    * Applies entries in one transaction. Stops before a large entry, which is for `applyLarge`, and returns results
-   * for the entries before it. Throws as `StateMachine.apply` does.
+   * for the entries before it. While the state is set aside, each entry counts as large. Throws as
+   * `StateMachine.apply` does.
    */
   apply(entries: readonly Entry[]): readonly WriteResult[] {
+    if (this.isSuspended) return [];
     const started = this.#runtime.now();
-    return this.#reportApplied(
-      started,
-      this.#disk.spendReserveOn(() => this.#store.state.applyUpToLarge(entries)),
-    );
+    let applied: AppliedEntries;
+    try {
+      applied = this.#disk.spendReserveOn(() => this.#store.state.applyUpToLarge(entries));
+    } catch (error) {
+      if (this.#survives(error)) return [];
+      throw error;
+    }
+    return this.#reportApplied(started, applied);
   }
 
   /**
-   * Applies a large entry in a thread. Nothing else may be applied meanwhile. Also rejects if a snapshot replaces the
-   * state.
+   * Applies a large entry in a thread. Nothing else may be applied meanwhile. Also rejects if the state is replaced or
+   * set aside meanwhile. Never settles if the state is set aside already: the next state brings the entry.
    */
   async applyLarge(entry: Entry): Promise<readonly WriteResult[]> {
+    if (this.isSuspended) return new Promise(() => undefined);
     const started = this.#runtime.now();
     const { state } = this.#store;
-    return this.#reportApplied(started, await this.#disk.spendReserveLater(() => state.applyLarge(entry)));
+    let applied: AppliedEntries;
+    try {
+      applied = await this.#disk.spendReserveLater(() => state.applyLarge(entry));
+    } catch (error) {
+      if (this.#store.state === state) this.#survives(error);
+      throw error;
+    }
+    return this.#reportApplied(started, applied);
   }
 
   /** Records the time of an applied batch, and passes the batch to the listeners. */

@@ -5,6 +5,7 @@ import { EMPTY_MEMBERSHIP, type Message, type NodeId } from '@metad/raft-core';
 import type { LinkHandlers } from '../../peers/link.ts';
 import type { PeerHandlers } from '../../peers/transport.ts';
 import type { Call, CallOutcome } from '../../peers/wire/call.ts';
+import type { ComparisonFrame } from '../../peers/wire/comparison-frame.ts';
 import { isSnapshotRequest } from '../../peers/wire/snapshot-frame.ts';
 import type { TokenOutcome } from '../../peers/wire/token-call.ts';
 import { type LeaderCalls, readCommand } from '../calls/leader-calls.ts';
@@ -24,6 +25,7 @@ export interface RightsOptions {
   readonly leaderCalls: Pick<LeaderCalls, 'executeForwarded'>;
   readonly signToken: (request: SigningRequest) => Promise<TokenOutcome>;
   readonly snapshot: PeerHandlers['snapshot'];
+  readonly comparison: (frame: ComparisonFrame, from: NodeId) => void;
 }
 
 /** A learner asks at most once in each turn of its loop. More would crowd out the reads of other nodes. */
@@ -31,8 +33,8 @@ const MAX_READS_PER_SECOND = 10_000;
 
 /**
  * All that a voter accepts from an invited learner: a read replica that joined by an invitation, and that the voter
- * does not trust. The learner may acknowledge entries and snapshots, ask for read indexes, and leave. If its invitation
- * allows, it may also pass on guests' reports (the SSH host keys or the password that a VM posts) and requests for
+ * does not trust. The learner may acknowledge entries and snapshots, ask for read indexes, report the hash of its rows, ask
+ * for a comparison or a repair, and leave. If its invitation allows, it may also pass on guests' reports (the SSH host keys or the password that a VM posts) and requests for
  * identity tokens. Anything else closes the link, is refused, or is ignored.
  *
  * Voters ask a learner for its status and about its request log, but the learner can't ask them: this class has neither
@@ -134,6 +136,13 @@ export class LearnerRights implements LinkHandlers {
   snapshot(...[frame, channel]: Parameters<PeerHandlers['snapshot']>): void {
     if (isSnapshotRequest(frame)) channel.destroy('an invited learner may not send a snapshot');
     else this.#options.snapshot(frame, channel);
+  }
+
+  /** A learner is no witness in a comparison. It can't hurry one, and can't say which node is right. */
+  comparison(frame: ComparisonFrame): void {
+    if (frame.type === 'request')
+      this.#options.comparison({ ...frame, isUrgent: false, trusted: null }, this.#learner);
+    if (frame.type === 'report' || frame.type === 'repair') this.#options.comparison(frame, this.#learner);
   }
 
   // Digests, clock readings and disk reports decide about quarantine, the cluster's time and the refusal of writes. An

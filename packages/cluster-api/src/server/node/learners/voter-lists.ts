@@ -34,6 +34,11 @@ export class VoterLists {
     return this.#cached.all;
   }
 
+  /** A repair has replaced the rows, but not the version. */
+  forget(): void {
+    this.#cached = null;
+  }
+
   get last(): SignedVoterList | undefined {
     return this.all.at(-1);
   }

@@ -46,6 +46,15 @@ export class ConsensusMetrics extends MetricRegistry {
     'How often a peer has reported another digest than this node has at the same log index.',
     ['peer'],
   );
+  readonly comparisons = this.counter(
+    'metad_comparisons_total',
+    'Comparisons of the rows of all nodes, by result: equal, alone, outvoted, disputed, incomplete.',
+    ['result'],
+  );
+  readonly comparisonSeconds = this.gauge(
+    'metad_comparison_duration_seconds',
+    'Time that this node needed to check and hash its rows in the last comparison.',
+  );
   readonly snapshotSeconds = this.histogram('metad_snapshot_seconds', 'Time to take one snapshot.', {
     buckets: [0.01, 0.05, 0.1, 0.5, 1, 5, 10, 30, 60, 300],
   });

@@ -6,7 +6,7 @@ import {
   type Store,
   StoreError,
 } from '@metad/kv-store';
-import type { LogIndex } from '@metad/raft-core';
+import type { LogIndex, NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { reasonOf } from '../../../common/process/reason.ts';
 import type { Runtime } from '../../process/runtime.ts';
@@ -14,6 +14,9 @@ import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 import { describeLackOfSpace } from './limits.ts';
 
 export type OpenSnapshot = Pick<SnapshotReader, 'manifest' | 'read' | 'close'>;
+
+/** Resolves to the voters that confirm this node's rows; none if they can't. Rejects if the rows are wrong. */
+export type Confirm = () => Promise<readonly NodeId[]>;
 
 export interface SnapshotBuildsOptions {
   readonly runtime: Runtime;
@@ -41,6 +44,7 @@ const MAX_ATTEMPTS = 4;
 export class SnapshotBuilds {
   readonly #options: SnapshotBuildsOptions;
   #building: Promise<SnapshotManifest> | null = null;
+  #renewing: Promise<void> | null = null;
   #stopped = false;
 
   constructor(options: SnapshotBuildsOptions) {
@@ -67,6 +71,35 @@ export class SnapshotBuilds {
     throw new Error(`no usable snapshot with entry ${atLeast} after ${MAX_ATTEMPTS} attempts`);
   }
 
+  /**
+   * Like `open`, for a snapshot that another node will install. Unless the newest one is confirmed, it lets the voters
+   * confirm this node's rows, and takes a new one. If they can't, an unconfirmed one has to do.
+   */
+  async openConfirmed(atLeast: LogIndex, confirm: Confirm): Promise<OpenSnapshot> {
+    if (this.#hasEntry(atLeast)) {
+      const reader = await this.open(atLeast);
+      if (reader.manifest.confirmedBy?.length) return reader;
+      await reader.close();
+    }
+    this.#renewing ??= this.#renew(confirm).finally(() => {
+      this.#renewing = null;
+    });
+    await this.#renewing;
+    return this.open(atLeast);
+  }
+
+  async #renew(confirm: Confirm): Promise<void> {
+    // A snapshot that is being taken has rows from before the comparison.
+    await Promise.allSettled([this.#building]);
+    const confirmedBy = await confirm();
+    if (confirmedBy.length > 0) await this.#build(confirmedBy);
+  }
+
+  #hasEntry(index: LogIndex): boolean {
+    const { newest } = this.#options.store.snapshots;
+    return newest !== null && newest.last.index >= index;
+  }
+
   /** Called when a peer has refused a snapshot. The next `open` verifies it again. */
   doubt(): void {
     this.#options.store.snapshots.doubt();
@@ -83,8 +116,8 @@ export class SnapshotBuilds {
     this.#stopped = true;
   }
 
-  #build(): Promise<SnapshotManifest> {
-    this.#building ??= this.#buildOne().finally(() => {
+  #build(confirmedBy: readonly NodeId[] = []): Promise<SnapshotManifest> {
+    this.#building ??= this.#buildOne(confirmedBy).finally(() => {
       this.#building = null;
       this.#options.onEnd();
     });
@@ -98,19 +131,19 @@ export class SnapshotBuilds {
     throw new StoreError('full', describeLackOfSpace(store.state.bytes, spare));
   }
 
-  async #buildOne(): Promise<SnapshotManifest> {
+  async #buildOne(confirmedBy: readonly NodeId[]): Promise<SnapshotManifest> {
     const { runtime, store, logger, metrics } = this.#options;
     const started = runtime.now();
     logger.info('taking a snapshot');
     try {
       this.#checkSpace();
-      const manifest = await store.takeSnapshot();
+      const manifest = await store.takeSnapshot(confirmedBy);
       const ms = Math.round(runtime.now() - started);
       const { bytes, version, meta } = manifest;
       metrics.snapshots.inc({ event: 'taken' });
       metrics.snapshotSeconds.observe(ms / 1000);
       metrics.snapshotBytes.set(bytes);
-      logger.info({ index: meta.last.index, version, bytes, ms }, 'took a snapshot');
+      logger.info({ index: meta.last.index, version, bytes, ms, confirmedBy }, 'took a snapshot');
       return manifest;
     } catch (error) {
       if (this.#stopped) throw error;

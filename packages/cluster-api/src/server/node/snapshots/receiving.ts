@@ -1,5 +1,11 @@
-import { type SnapshotOffer, type SnapshotReceiver, type SnapshotStore, StoreError } from '@metad/kv-store';
-import type { InstallSnapshot, RaftStatus } from '@metad/raft-core';
+import {
+  type SnapshotManifest,
+  type SnapshotOffer,
+  type SnapshotReceiver,
+  type SnapshotStore,
+  StoreError,
+} from '@metad/kv-store';
+import type { InstallSnapshot, LogIndex, NodeId, RaftStatus } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { reasonOf } from '../../../common/process/reason.ts';
 import type { SnapshotChannel } from '../../peers/transport.ts';
@@ -15,6 +21,17 @@ export type PartialSnapshot = Pick<
   'offer' | 'offset' | 'hasEnded' | 'write' | 'finish' | 'abandon'
 >;
 
+/** What comparisons and repairs need of received snapshots. */
+export interface SnapshotChecks {
+  /** Whether a snapshot up to this entry can repair this node, even if the node has all its entries. */
+  wants(index: LogIndex): boolean;
+  /**
+   * Runs `install`, or adopts the snapshot as a repair if Raft does not need it, and notes whether the new rows are
+   * confirmed. Rejects with a StoreError.
+   */
+  take(manifest: SnapshotManifest, from: NodeId, install: () => void): Promise<void>;
+}
+
 export interface SnapshotReceivingOptions {
   readonly runtime: Runtime;
   readonly store: {
@@ -27,6 +44,7 @@ export interface SnapshotReceivingOptions {
   readonly status: () => RaftStatus;
   /** Passes the message to Raft and installs the snapshot, before it returns. */
   readonly install: (message: InstallSnapshot) => void;
+  readonly checks?: SnapshotChecks;
   /** Called for an unexpected error. The node stops. */
   readonly onFault: (error: unknown) => void;
   readonly limits: SnapshotLimits;
@@ -127,7 +145,7 @@ export class SnapshotReceiving {
     const { term, committed } = status();
     const { index } = offer.meta.last;
     const isOfEarlierTerm = offer.term < Math.max(term, this.#incoming?.offer.term ?? 0);
-    const hasAllEntries = index <= committed;
+    const hasAllEntries = index <= committed && !this.#options.checks?.wants(index);
     const obstacle = isOfEarlierTerm ? LATER_LEADER : hasAllEntries ? null : this.#findObstacle(offer);
     if (obstacle !== null) {
       this.#refuse(offer.id, channel, obstacle);
@@ -217,9 +235,11 @@ export class SnapshotReceiving {
     }
   }
 
-  async #install(message: InstallSnapshot, { receiver, startedAt, offer }: Incoming): Promise<void> {
-    const { store, install, logger, metrics } = this.#options;
-    install(message);
+  async #install(message: InstallSnapshot, { receiver, startedAt, offer, channel }: Incoming): Promise<void> {
+    const { store, install, checks, logger, metrics } = this.#options;
+    const manifest = receiver && store.snapshots.received?.manifest;
+    if (manifest && checks) await checks.take(manifest, channel.peer.node, () => install(message));
+    else install(message);
     if (receiver === null) return;
     const { index } = message.snapshot.last;
     if (store.snapshots.received !== null) {

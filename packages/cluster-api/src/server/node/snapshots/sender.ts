@@ -13,13 +13,15 @@ import type { PeerTransport, SnapshotChannel } from '../../peers/transport.ts';
 import type { SnapshotAnswer } from '../../peers/wire/snapshot-frame.ts';
 import type { Runtime } from '../../process/runtime.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
-import type { OpenSnapshot, SnapshotBuilds } from './builds.ts';
+import type { Confirm, OpenSnapshot, SnapshotBuilds } from './builds.ts';
 import type { SnapshotLimits } from './limits.ts';
 import { SnapshotTransfer, type TransferOutcome } from './transfer.ts';
 
 export interface SnapshotSenderOptions {
   readonly runtime: Runtime;
-  readonly builds: Pick<SnapshotBuilds, 'open' | 'doubt'>;
+  readonly builds: Pick<SnapshotBuilds, 'open' | 'openConfirmed' | 'doubt'>;
+  /** Lets the voters confirm this node's rows. Default: the snapshots are sent as they are. */
+  readonly confirm?: Confirm;
   readonly transport: Pick<PeerTransport, 'snapshotChannel'>;
   readonly membership: () => Membership;
   /** The last entry that was removed from the log. A snapshot must contain it. */
@@ -31,11 +33,20 @@ export interface SnapshotSenderOptions {
   readonly metrics: ConsensusMetrics;
 }
 
+/** A snapshot for a peer whose state is damaged. */
+export interface RepairOrder {
+  /** The snapshot must contain this entry. */
+  readonly atLeast: LogIndex;
+  /** The voters that have just confirmed this node's rows. */
+  readonly confirmedBy: readonly NodeId[];
+}
+
 /** A peer that needs a snapshot. */
 interface Task {
   readonly isToVoter: boolean;
   /** Whether the peer is an invited learner: an untrusted read replica that joined by an invitation. */
   readonly isInvited: boolean;
+  readonly repair: RepairOrder | undefined;
   readonly abort: AbortController;
   /** The last message of the core for this peer. */
   message: InstallSnapshot;
@@ -84,7 +95,7 @@ export class SnapshotSender {
   }
 
   /** Starts to send a snapshot to `message.to`, or continues the current transfer with the new message. */
-  send(message: InstallSnapshot): void {
+  send(message: InstallSnapshot, repair?: RepairOrder): void {
     const current = this.#tasks.get(message.to);
     if (current) {
       current.message = message;
@@ -94,6 +105,7 @@ export class SnapshotSender {
     const task: Task = {
       isToVoter: isVoter(membership, message.to),
       isInvited: membership.nodes.get(message.to)?.invitation !== undefined,
+      repair,
       abort: new AbortController(),
       message,
       needed: null,
@@ -102,6 +114,10 @@ export class SnapshotSender {
     this.#tasks.set(message.to, task);
     this.#waiting.push(task);
     this.#startNext();
+  }
+
+  isSending(to: NodeId): boolean {
+    return this.#tasks.has(to);
   }
 
   receive(answer: SnapshotAnswer, channel: SnapshotChannel): void {
@@ -187,9 +203,7 @@ export class SnapshotSender {
     const compacted = this.#options.compacted();
     task.needed = compacted;
     try {
-      const reader = await this.#options.builds.open(
-        logIndex(Math.max(compacted, task.isInvited ? this.#oldestForInvited : 0)),
-      );
+      const reader = await this.#open(task, compacted);
       try {
         task.needed = reader.manifest.meta.last.index;
         return await this.#transfer(task, reader);
@@ -200,6 +214,15 @@ export class SnapshotSender {
     } catch (error) {
       return { type: 'failed', reason: reasonOf(error) };
     }
+  }
+
+  #open({ isInvited, repair }: Task, compacted: LogIndex): ReturnType<SnapshotBuilds['open']> {
+    const { builds } = this.#options;
+    const atLeast = logIndex(
+      Math.max(compacted, isInvited ? this.#oldestForInvited : 0, repair?.atLeast ?? 0),
+    );
+    const confirm = repair ? async () => repair.confirmedBy : this.#options.confirm;
+    return confirm ? builds.openConfirmed(atLeast, confirm) : builds.open(atLeast);
   }
 
   async #transfer(task: Task, reader: OpenSnapshot): Promise<TransferOutcome> {

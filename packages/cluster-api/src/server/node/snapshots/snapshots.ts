@@ -1,5 +1,5 @@
 import type { SnapshotManifest, Store } from '@metad/kv-store';
-import type { InstallSnapshot, LogIndex } from '@metad/raft-core';
+import type { InstallSnapshot, LogIndex, NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { SnapshotSettings } from '../../config/node-config.ts';
 import type { PeerTransport, SnapshotChannel } from '../../peers/transport.ts';
@@ -8,13 +8,13 @@ import type { Runtime, Timer } from '../../process/runtime.ts';
 import type { Node } from '../consensus/node.ts';
 import type { DiskReserve } from '../disk/disk-reserve.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
-import { SnapshotBuilds } from './builds.ts';
+import { type Confirm, SnapshotBuilds } from './builds.ts';
 import { FileRewrites } from './file-rewrites.ts';
 import { LayoutConversion } from './layout-conversion.ts';
 import { DEFAULT_SNAPSHOT_LIMITS, type SnapshotLimits } from './limits.ts';
 import { LogCompaction } from './log-compaction.ts';
-import { SnapshotReceiving } from './receiving.ts';
-import { SnapshotSender } from './sender.ts';
+import { type SnapshotChecks, SnapshotReceiving } from './receiving.ts';
+import { type RepairOrder, SnapshotSender } from './sender.ts';
 
 export interface SnapshotsOptions {
   readonly runtime: Runtime;
@@ -22,6 +22,8 @@ export interface SnapshotsOptions {
   readonly disk: Pick<DiskReserve, 'check' | 'space'>;
   readonly node: Node;
   readonly transport: Pick<PeerTransport, 'snapshotChannel'>;
+  /** Comparisons and repairs. Without them, snapshots are sent and installed as they are. */
+  readonly checks?: SnapshotChecks & { readonly confirm: Confirm };
   readonly settings: SnapshotSettings;
   /** 0 = no limit. */
   readonly maxStateBytes: number;
@@ -45,7 +47,8 @@ export class Snapshots {
 
   constructor(options: SnapshotsOptions) {
     this.#options = options;
-    const { runtime, store, node, transport, disk, settings, maxStateBytes, logger, metrics } = options;
+    const { runtime, store, node, transport, disk, checks, settings, maxStateBytes, logger, metrics } =
+      options;
     const limits = { ...DEFAULT_SNAPSHOT_LIMITS, ...options.limits };
     const onFault = (error: unknown) => node.fail(error);
     const status = () => node.status();
@@ -55,6 +58,7 @@ export class Snapshots {
     this.#sender = new SnapshotSender({
       runtime,
       builds: this.#builds,
+      ...(checks && { confirm: () => checks.confirm() }),
       transport,
       membership: () => status().membership.membership,
       compacted: () => store.log.compacted.index,
@@ -69,6 +73,7 @@ export class Snapshots {
       spareBytes,
       status,
       install: (message) => node.installSnapshot(message),
+      ...(checks && { checks }),
       onFault,
       limits,
       logger,
@@ -100,6 +105,8 @@ export class Snapshots {
   start(): void {
     this.#compaction.start();
     this.#ticker = this.#options.runtime.every(this.#options.tickMs, () => {
+      // The repair replays the log, and the placeholder is not worth a rewrite.
+      if (this.#options.node.state.damage !== null) return;
       this.#compaction.tick();
       this.rewrites.tick();
     });
@@ -115,9 +122,13 @@ export class Snapshots {
     await Promise.all([this.#receiving.stop(), this.rewrites.stop()]);
   }
 
-  /** Sends a snapshot to a peer, as the core demands. */
-  send(message: InstallSnapshot): void {
-    this.#sender.send(message);
+  /** Sends a snapshot to a peer, as the core or a repair demands. */
+  send(message: InstallSnapshot, repair?: RepairOrder): void {
+    this.#sender.send(message, repair);
+  }
+
+  isSending(to: NodeId): boolean {
+    return this.#sender.isSending(to);
   }
 
   receive(frame: SnapshotFrame, channel: SnapshotChannel): void {

@@ -10,6 +10,7 @@ import {
   writeCall,
   writeCallOutcome,
 } from './call.ts';
+import { type ComparisonFrame, readComparisonFrame, writeComparisonFrame } from './comparison-frame.ts';
 import { readMessage, writeMessage } from './message-codec.ts';
 import { readPeerQueryOutcome, writePeerQueryOutcome } from './peer-query-call.ts';
 import { readList } from './record-codec.ts';
@@ -59,6 +60,8 @@ export type PeerFrame =
   | { readonly type: 'snapshot'; readonly frame: SnapshotFrame }
   /** Digests of what the sender has applied. */
   | { readonly type: 'digests'; readonly marks: readonly DigestMark[] }
+  /** A frame of a comparison of rows, or of a repair. */
+  | { readonly type: 'comparison'; readonly frame: ComparisonFrame }
   /** How many bytes of writes fit on the sender's disk. */
   | { readonly type: 'disk'; readonly writableBytes: number }
   /**
@@ -126,6 +129,7 @@ const STATUS_CALL = 10;
 const STATUS_ANSWER = 11;
 const PEER_QUERY_CALL = 12;
 const PEER_QUERY_ANSWER = 13;
+const COMPARISON = 14;
 
 function writeFrame(frame: PeerFrame): unknown[] {
   switch (frame.type) {
@@ -155,6 +159,8 @@ function writeFrame(frame: PeerFrame): unknown[] {
       return [SNAPSHOT, writeSnapshotFrame(frame.frame)];
     case 'digests':
       return [DIGESTS, frame.marks.map(writeDigestMark)];
+    case 'comparison':
+      return [COMPARISON, writeComparisonFrame(frame.frame)];
     case 'disk':
       return [DISK, frame.writableBytes];
     default:
@@ -191,6 +197,7 @@ function readFrame(reader: WireReader): PeerFrame {
   if (kind === DIGESTS && fields === 2) {
     return { type: 'digests', marks: readList(reader, () => readDigestMark(reader)) };
   }
+  if (kind === COMPARISON && fields === 2) return { type: 'comparison', frame: readComparisonFrame(reader) };
   if (kind === DISK && fields === 2) return { type: 'disk', writableBytes: reader.integer() };
   throw new WireError(`unknown frame ${kind} of ${fields} fields`);
 }

@@ -33,6 +33,7 @@ let calls: Call[];
 let refuseWith: CallOutcome | null;
 let barrier: BarrierOutcome;
 let caughtUp: boolean;
+let damage: string | null;
 let quarantine: string | null;
 let errors: unknown[];
 let backup: BackupOutcome;
@@ -65,6 +66,7 @@ function app(clusterToken: string | null = null) {
         refusal: null,
         waitsFor: null,
         lackOfSpace: null,
+        damage,
         quarantine,
       },
     },
@@ -80,6 +82,7 @@ function app(clusterToken: string | null = null) {
     allowFounding: () => null,
     takeSnapshot: () => store.takeSnapshot(),
     shrink: async () => ({ before: 2, after: 1 }),
+    compare: async () => ({ reason: 'conflict', message: 'not in this test' }),
     memberStatuses: async () => [],
     addressOf: () => '127.0.0.1:21002',
     isOwnName: () => false,
@@ -101,6 +104,7 @@ beforeEach(() => {
   refuseWith = null;
   barrier = { type: 'ready' };
   quarantine = null;
+  damage = null;
   caughtUp = true;
   errors = [];
   backup = { type: 'busy' };

@@ -140,6 +140,14 @@ describe('metrics', () => {
       clearedVersion: 0,
       logId: (index: number) => (index === 9 ? logId : undefined),
     };
+    const NO_COMPARISON = {
+      comparison: null,
+      comparison_overdue: false,
+      damage: null,
+      repairing: [],
+      last_repair: null,
+      unconfirmed_copy_of: null,
+    };
     const shown = parse(
       statusAnswer(
         statusOf({
@@ -160,6 +168,7 @@ describe('metrics', () => {
           diskReports: { writableBytes: new Map([[nodeId(1), 4000]]) },
           currentConfig: () => loaded.config,
           snapshots: { rewrites: { progress: null } } as never,
+          dataChecks: { status: () => NO_COMPARISON } as never,
           syncProbe: { fault: null },
           strays: { list: () => [] },
           learners: { describe: () => ({}), links: { refused: { list: () => [] } } as never },

@@ -58,7 +58,7 @@ function leader() {
   };
   const sender = new SnapshotSender({
     runtime: SYSTEM_RUNTIME,
-    builds: { open, doubt: () => undefined },
+    builds: { open, openConfirmed: open, doubt: () => undefined },
     transport: { snapshotChannel: (to) => channels.get(to) ?? null },
     membership: () => membership,
     compacted: () => logIndex(10),

@@ -1,0 +1,344 @@
+import type { Store } from '@metad/kv-store';
+import { COMPARISON_LEVEL, type RowHash, type RowHasher } from '@metad/kv-store/internal';
+import type { Comparison } from '@metad/metad-api/client';
+import { type LogIndex, type NodeId, nodeId } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import { PACKAGE_VERSION } from '../../../common/process/program.ts';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { ABSENT, CORRUPT, type ComparisonFrame, type RowReport } from '../../peers/wire/comparison-frame.ts';
+import type { Runtime, Timer } from '../../process/runtime.ts';
+import type { Node } from '../consensus/node.ts';
+import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
+import type { ComparisonPeers } from './peers.ts';
+import { nameNodes, Round } from './round.ts';
+import { ComparisonSchedule } from './schedule.ts';
+import { ComparisonStarter } from './starter.ts';
+import { isQuorum } from './verdict.ts';
+
+const TICK_MS = 250;
+/** Requests for which nobody waits, and reports, are repeated after this many ticks. */
+const REPEAT_TICKS = 16;
+/** How long a caller waits for its comparison to begin. */
+const BEGIN_WAIT_MS = 10_000;
+/** For how long after the leader's `prepare` a comparison counts as new. */
+const PREPARED_MS = 30_000;
+
+export interface ComparisonsOptions {
+  readonly runtime: Runtime;
+  readonly node: Pick<
+    Node,
+    'id' | 'state' | 'status' | 'propose' | 'onApplied' | 'onState' | 'isStopped' | 'fail'
+  >;
+  readonly store: Pick<Store, 'state' | 'stateFile' | 'unconfirmedCopyOf' | 'setUnconfirmedCopyOf'>;
+  readonly hasher: Pick<RowHasher, 'prepare' | 'begin' | 'stop'>;
+  readonly peers: ComparisonPeers;
+  /** 0: only on request. */
+  readonly intervalMs: number;
+  /** The cluster's time. */
+  readonly time: () => number;
+  /** Called when this node's rows differ from the right ones. */
+  readonly onOutvoted: (reason: string, round: Round) => void;
+  readonly metrics: Pick<ConsensusMetrics, 'comparisons' | 'comparisonSeconds'>;
+  readonly logger: Logger;
+}
+
+/** A caller that waits for a comparison after the entry `after`. */
+interface Waiter {
+  readonly after: LogIndex;
+  readonly trusted: NodeId | null;
+  /** Whether it waits for all members, or only for the verdict about this node. */
+  readonly needsAll: boolean;
+  expiresAt: number;
+  readonly resolve: (round: Round | null) => void;
+}
+
+/**
+ * Compares the rows of this node with those of the others. An entry in the log says at which index. Each node hashes
+ * its rows there, in a thread, tells its peers, and decides only about itself: see `decide`.
+ */
+export class Comparisons {
+  /** The last comparison in which the voters have reported. */
+  #last: Round | null = null;
+  /** The newest comparison in which this node takes part. */
+  #round: Round | null = null;
+  /** The newest comparison that has decided about this node. */
+  #decided: Round | null = null;
+  #ownReport: RowReport | null = null;
+  /** SQLite's finding, if this node has reported `CORRUPT`. */
+  #corruption: string | null = null;
+  /** The newest report of each peer. It may arrive before this node has applied the entry. */
+  readonly #peerReports = new Map<NodeId, RowReport>();
+  readonly #waiters = new Set<Waiter>();
+  readonly #options: ComparisonsOptions;
+  readonly #schedule: ComparisonSchedule;
+  readonly #starter: ComparisonStarter;
+  #preparedAt = Number.NEGATIVE_INFINITY;
+  #ticker: Timer | null = null;
+  #ticks = 0;
+
+  constructor(options: ComparisonsOptions) {
+    const { runtime, node, peers } = options;
+    this.#options = options;
+    this.#schedule = new ComparisonSchedule(options.intervalMs);
+    this.#starter = new ComparisonStarter({
+      node,
+      prepare: () => {
+        peers.broadcast({ type: 'prepare' });
+        return this.#prepare();
+      },
+      isBusy: () =>
+        this.#round !== null && !this.#round.isDecided && !this.#isComplete(this.#round, 'voters'),
+      now: () => runtime.now(),
+    });
+    this.#watchState();
+    node.onApplied(({ stateFile, changes }) => {
+      if (stateFile === undefined) return;
+      this.#watchState();
+      // Without changes, the new file is a rewrite of the same rows.
+      if (changes.length > 0) this.#forgetRows();
+    });
+    node.onState(({ caughtUp, damage }, last) => {
+      if (caughtUp && !last.caughtUp) this.#schedule.noteUnchecked(runtime.now());
+      if (damage !== null && last.damage === null) this.#forgetRows();
+    });
+  }
+
+  get last(): Comparison | null {
+    return this.#last?.describe() ?? null;
+  }
+
+  /** The newest comparison that has decided about this node's present rows. */
+  get decided(): Round | null {
+    return this.#decided;
+  }
+
+  get isOverdue(): boolean {
+    return this.#schedule.isOverdue(this.#options.runtime.now());
+  }
+
+  /** Whether the cluster's feature level allows comparisons. */
+  get isAvailable(): boolean {
+    return this.#options.store.state.featureLevel >= COMPARISON_LEVEL;
+  }
+
+  start(): void {
+    this.#ticker = this.#options.runtime.every(TICK_MS, () => this.#tick());
+  }
+
+  async stop(): Promise<void> {
+    this.#ticker?.cancel();
+    this.#ticker = null;
+    this.#round = null;
+    for (const waiter of this.#waiters) this.#answer(waiter, null);
+    await this.#options.hasher.stop();
+  }
+
+  /** Compares now, and waits for all members that can report. Null: no comparison has begun in time. */
+  compare(trusted: NodeId | null = null): Promise<Round | null> {
+    return this.#waitFor({ trusted, needsAll: true });
+  }
+
+  /**
+   * Compares now, and waits only for the verdict about this node. Null: there can be none now. That is quickly known
+   * if too few voters can append the entry, as when one of them waits for the snapshot that is to be confirmed.
+   */
+  confirm(): Promise<Round | null> {
+    const { node, peers } = this.#options;
+    const { leader, membership } = node.status();
+    const canCommit = isQuorum(membership.membership, (voter) => voter === node.id || peers.canAppend(voter));
+    return leader !== null && canCommit
+      ? this.#waitFor({ trusted: null, needsAll: false })
+      : Promise.resolve(null);
+  }
+
+  receive(frame: Extract<ComparisonFrame, { type: 'request' | 'prepare' | 'report' }>, from: NodeId): void {
+    if (this.#ticker === null || !this.isAvailable) return;
+    if (frame.type === 'request') this.#starter.request(frame);
+    else if (frame.type === 'prepare') void this.#prepare();
+    else {
+      this.#peerReports.set(from, frame);
+      this.#round?.add(from, frame, this.#options.runtime.now());
+      this.#review();
+    }
+  }
+
+  #waitFor(wish: Pick<Waiter, 'trusted' | 'needsAll'>): Promise<Round | null> {
+    const { runtime, node, store } = this.#options;
+    if (this.#ticker === null || !this.isAvailable || node.state.damage !== null)
+      return Promise.resolve(null);
+    return new Promise((resolve) => {
+      const expiresAt = runtime.now() + BEGIN_WAIT_MS;
+      this.#waiters.add({ ...wish, after: store.state.applied.index, expiresAt, resolve });
+      this.#ask();
+    });
+  }
+
+  #tick(): void {
+    const { runtime, node, peers } = this.#options;
+    if (!this.isAvailable || node.isStopped) return;
+    this.#schedule.noteAvailable(runtime.now());
+    this.#ticks += 1;
+    const repeats = this.#ticks % REPEAT_TICKS === 0;
+    if (repeats && this.#ownReport !== null) peers.broadcast({ type: 'report', ...this.#ownReport });
+    this.#review();
+    if (repeats || this.#waiters.size > 0) this.#ask();
+  }
+
+  /** Asks the leader for the comparison that a caller or the schedule needs. */
+  #ask(): void {
+    const { runtime, node, store, peers } = this.#options;
+    const { leader, damage } = node.state;
+    if (leader === null || damage !== null || (this.#round !== null && this.#round.own === undefined)) return;
+    const waiter = [...this.#waiters].find((one) => !serves(this.#round, one));
+    if (waiter === undefined && !this.#schedule.isDue(runtime.now())) return;
+    const request = {
+      after: store.state.applied.index,
+      isUrgent: waiter !== undefined,
+      trusted: waiter?.trusted ?? null,
+    };
+    if (leader === node.id) this.#starter.request(request);
+    else peers.send(leader, { type: 'request', ...request });
+  }
+
+  #prepare(): Promise<void> {
+    const { runtime, node, hasher } = this.#options;
+    this.#preparedAt = runtime.now();
+    return node.state.damage === null ? hasher.prepare() : Promise.resolve();
+  }
+
+  #watchState(): void {
+    this.#options.store.state.beforeComparison = ({ index, trusted }) =>
+      this.#begin(index, trusted === null ? null : nodeId(trusted));
+  }
+
+  /** The rows that this node was hashing, or has compared, are gone. */
+  #forgetRows(): void {
+    const { runtime, hasher } = this.#options;
+    this.#round = null;
+    this.#decided = null;
+    this.#schedule.noteUnchecked(runtime.now());
+    void hasher.stop();
+    if (this.#options.node.state.damage !== null)
+      for (const waiter of this.#waiters) this.#answer(waiter, null);
+  }
+
+  /** Runs right before the entry is applied. Resolves when later entries can't change what the thread reads. */
+  #begin(index: LogIndex, trusted: NodeId | null): Promise<void> {
+    const { runtime, node, store, hasher, time, logger } = this.#options;
+    const startedAt = runtime.now();
+    this.#starter.noteBegun(index, trusted);
+    // A node that replays the log skips the comparisons of the past. It asks for its own when it has caught up.
+    if (this.#ticker === null || (!node.state.caughtUp && startedAt - this.#preparedAt > PREPARED_MS)) {
+      this.#report(index, ABSENT);
+      return Promise.resolve();
+    }
+    this.#review({ isSuperseded: true });
+    const { membership } = store.state.membership;
+    const round = new Round({ self: node.id, index, trusted, membership, time: time(), startedAt });
+    this.#round = round;
+    for (const [peer, report] of this.#peerReports) round.add(peer, report, startedAt);
+    for (const peer of this.#peerReports.keys())
+      if (!membership.nodes.has(peer)) this.#peerReports.delete(peer);
+    const { pinned, result } = hasher.begin(store.stateFile);
+    result
+      .catch((error: unknown) => {
+        if (this.#round === round) logger.error({ reason: reasonOf(error) }, 'could not hash the rows');
+        return null;
+      })
+      .then((found) => this.#takeHash(round, found))
+      .catch((error: unknown) => node.fail(error));
+    return pinned;
+  }
+
+  #takeHash(round: Round, found: RowHash | null): void {
+    if (this.#round !== round) return;
+    const { runtime, node, metrics } = this.#options;
+    const { index, startedAt } = round.start;
+    this.#corruption = found?.type === 'damaged' ? found.reason : null;
+    const hash = found?.type === 'hashed' ? found.hash : CORRUPT;
+    round.add(node.id, this.#report(index, found === null ? ABSENT : hash), runtime.now());
+    metrics.comparisonSeconds.set((runtime.now() - startedAt) / 1000);
+    this.#schedule.noteHashed(startedAt);
+    this.#review();
+  }
+
+  #report(index: LogIndex, hash: string): RowReport {
+    const { store, peers } = this.#options;
+    this.#ownReport = { index, hash, copyOf: store.unconfirmedCopyOf, release: PACKAGE_VERSION };
+    peers.broadcast({ type: 'report', ...this.#ownReport });
+    return this.#ownReport;
+  }
+
+  #isComplete(round: Round, of: 'voters' | 'members'): boolean {
+    const { runtime, peers } = this.#options;
+    return round.isComplete(of, (peer) => peers.mayReport(peer), runtime.now());
+  }
+
+  /** Draws all conclusions that the reports allow by now. With `isSuperseded`, no more reports will count. */
+  #review({ isSuperseded = false } = {}): void {
+    const round = this.#round;
+    const own = round?.verdict.nodes.get(this.#options.node.id);
+    const isOver = (of: 'voters' | 'members') =>
+      round?.own !== undefined && (isSuperseded || own === 'outvoted' || this.#isComplete(round, of));
+    if (round !== null && this.#last !== round && isOver('voters')) this.#publish(round);
+    const now = this.#options.runtime.now();
+    for (const waiter of this.#waiters) {
+      if (round !== null && serves(round, waiter)) {
+        // The next comparison can tell more about the members that were too slow for this one.
+        const isCutShort = isSuperseded && waiter.trusted === null && round.verdict.result === 'equal';
+        const isEnough = waiter.needsAll
+          ? isOver('members') && !isCutShort
+          : round.isDecided || isOver('voters');
+        if (isEnough) this.#answer(waiter, round);
+        waiter.expiresAt = now + BEGIN_WAIT_MS;
+      } else if (round !== null && !isOver('voters')) waiter.expiresAt = now + BEGIN_WAIT_MS;
+      else if (now > waiter.expiresAt) this.#answer(waiter, null);
+    }
+    if (round?.isDecided && this.#decided !== round) this.#obey(round, own === 'agrees');
+  }
+
+  #answer(waiter: Waiter, round: Round | null): void {
+    this.#waiters.delete(waiter);
+    waiter.resolve(round);
+  }
+
+  #publish(round: Round): void {
+    const { metrics, logger } = this.#options;
+    const { result, nodes } = round.verdict;
+    const { index, trusted } = round.start;
+    this.#last = round;
+    metrics.comparisons.inc({ result });
+    const those = (verdict: string) =>
+      nameNodes([...nodes].filter(([, one]) => one === verdict).map(([id]) => id));
+    const fields = {
+      index,
+      result,
+      ...(trusted !== null && { trusted }),
+      ...(this.#corruption && { corruption: this.#corruption }),
+    };
+    if (result === 'disputed')
+      logger.error(fields, `no majority confirms the rows of ${those('disputed')}: ${DISPUTE_ADVICE}`);
+    else if (result === 'outvoted')
+      logger.warn(fields, `the rows of ${those('outvoted')} differ from the right ones`);
+    else logger.info(fields, 'compared the rows');
+  }
+
+  #obey(round: Round, isRight: boolean): void {
+    const { store, onOutvoted } = this.#options;
+    this.#decided = round;
+    if (isRight) {
+      this.#schedule.noteConfirmed(round.start.startedAt);
+      if (store.unconfirmedCopyOf !== null) store.setUnconfirmedCopyOf(null);
+      return;
+    }
+    const { index } = round.start;
+    const difference = `its rows at index ${index} differ from those of ${nameNodes(round.verdict.agreeing)}`;
+    onOutvoted(this.#corruption === null ? difference : `its state is corrupt (${this.#corruption})`, round);
+  }
+}
+
+export const DISPUTE_ADVICE = 'see "Nodes have different data" (docs/operations/incidents.md)';
+
+function serves(round: Round | null, { after, trusted }: Waiter): boolean {
+  return round !== null && round.start.index > after && (trusted === null || round.start.trusted === trusted);
+}

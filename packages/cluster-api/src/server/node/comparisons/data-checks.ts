@@ -1,0 +1,184 @@
+import { type SnapshotManifest, StoreError } from '@metad/kv-store';
+import { RowHasher } from '@metad/kv-store/internal';
+import type { Comparison, LastRepair } from '@metad/metad-api/client';
+import type { LogIndex, NodeId } from '@metad/raft-core';
+import type { PeerTransport } from '../../peers/transport.ts';
+import { CORRUPT, type ComparisonFrame } from '../../peers/wire/comparison-frame.ts';
+import type { Node } from '../consensus/node.ts';
+import { DAMAGED } from '../consensus/node-state.ts';
+import type { MetricRegistry } from '../metrics/metric-registry.ts';
+import type { Snapshots } from '../snapshots/snapshots.ts';
+import { Comparisons, type ComparisonsOptions } from './comparisons.ts';
+import { ComparisonPeers } from './peers.ts';
+import { Repair, type RepairOptions } from './repair.ts';
+import { RepairSource } from './repair-source.ts';
+
+export interface DataChecksOptions
+  extends Pick<ComparisonsOptions, 'intervalMs' | 'metrics'>,
+    Omit<RepairOptions, 'node' | 'peers' | 'onRepaired'> {
+  readonly node: Node;
+  readonly transport: Pick<PeerTransport, 'sendComparison' | 'linkedPeer'>;
+  readonly snapshots: Pick<Snapshots, 'send' | 'isSending'>;
+}
+
+/** This node's rows are wrong, so nobody may get a copy of them. */
+export class DamagedStateError extends Error {
+  override readonly name = 'DamagedStateError';
+}
+
+/** Connects comparisons and repairs with each other, and with the peers, the snapshots and the status of a node. */
+export class DataChecks {
+  readonly comparisons: Comparisons;
+  readonly repair: Repair;
+  readonly #options: DataChecksOptions;
+  readonly #peers: ComparisonPeers;
+  readonly #source: RepairSource;
+
+  constructor(options: DataChecksOptions) {
+    const { runtime, node, store } = options;
+    const now = () => runtime.now();
+    const peers = new ComparisonPeers({ ...options, now });
+    this.#options = options;
+    this.#peers = peers;
+    this.comparisons = new Comparisons({
+      ...options,
+      peers,
+      hasher: new RowHasher(),
+      onOutvoted: (reason, round) => this.repair.outvoted(reason, round),
+    });
+    this.repair = new Repair({ ...options, peers, onRepaired: () => void this.comparisons.compare() });
+    this.#source = new RepairSource({ ...options, comparisons: this.comparisons, peers, now });
+    node.onApplied(() => store.rememberMembership());
+  }
+
+  /** Call it before the node starts. */
+  start(): void {
+    this.comparisons.start();
+    this.repair.start();
+  }
+
+  /** Resolves when no thread reads the state any more. */
+  stop(): Promise<void> {
+    this.repair.stop();
+    return this.comparisons.stop();
+  }
+
+  receive(frame: ComparisonFrame, from: NodeId): void {
+    if (this.#options.node.isStopped) return;
+    if (frame.type === 'repair') {
+      this.#peers.noteRepairing(from);
+      this.#source.receive(frame, from);
+    } else if (frame.type === 'repairWaits') this.repair.noteObstacle(frame.reason, from);
+    else {
+      if (frame.type === 'request') this.#peers.noteRepaired(from);
+      this.comparisons.receive(frame, from);
+    }
+  }
+
+  /**
+   * Compares the rows before they are copied. Resolves to the voters that confirm them, or to none if there is no such
+   * quorum now. Rejects with a DamagedStateError.
+   */
+  async confirm(): Promise<readonly NodeId[]> {
+    const { node } = this.#options;
+    const round = await this.comparisons.confirm();
+    const own = round?.verdict.nodes.get(node.id);
+    if (own === 'outvoted' || node.state.damage !== null) throw new DamagedStateError(DAMAGED);
+    return own === 'agrees' ? (round?.verdict.agreeing ?? []) : [];
+  }
+
+  /**
+   * Takes the finding of another thread that the state file is corrupt. Resolves to false if neither a repair nor an
+   * operator's decision follows from it; the process must end then.
+   */
+  async survivesCorruptRead(message: string): Promise<boolean> {
+    const { node, store } = this.#options;
+    // Until the repair, that thread still has the file that was set aside.
+    if (node.state.damage !== null || !message.startsWith(store.stateFile)) return store.canRepair;
+    const round = store.canRepair ? await this.comparisons.confirm() : null;
+    return node.state.damage !== null || node.state.quarantine !== null || round?.own?.hash === CORRUPT;
+  }
+
+  /** See `SnapshotChecks.wants`. */
+  wants(index: LogIndex): boolean {
+    return this.repair.wants(index);
+  }
+
+  /** See `SnapshotChecks.take`. The note comes first, so that no crash makes a witness of an unconfirmed copy. */
+  async take(manifest: SnapshotManifest, from: NodeId, install: () => void): Promise<void> {
+    const { store, logger } = this.#options;
+    const before = store.unconfirmedCopyOf;
+    const isConfirmed = Boolean(manifest.confirmedBy?.length);
+    if (!isConfirmed && !store.setUnconfirmedCopyOf(from)) throw new StoreError('full', 'the disk is full');
+    install();
+    if (store.snapshots.received !== null && this.wants(manifest.meta.last.index))
+      await this.repair.adopt(manifest);
+    if (this.#options.node.isStopped) return;
+    const isTaken = store.snapshots.received === null;
+    if (isTaken && !isConfirmed && this.comparisons.isAvailable)
+      logger.warn(
+        `no quorum has confirmed the rows of this snapshot of node ${from}; the next comparison checks them`,
+      );
+    const copyOf = isTaken ? (isConfirmed ? null : from) : before;
+    if (copyOf !== store.unconfirmedCopyOf) store.setUnconfirmedCopyOf(copyOf);
+  }
+
+  /** The fields of the node's status. */
+  status(): {
+    comparison: Comparison | null;
+    comparison_overdue: boolean;
+    damage: string | null;
+    repairing: NodeId[];
+    last_repair: LastRepair | null;
+    unconfirmed_copy_of: NodeId | null;
+  } {
+    return {
+      comparison: this.comparisons.last,
+      comparison_overdue: this.comparisons.isOverdue,
+      damage: this.repair.damage,
+      repairing: this.#peers.repairing,
+      last_repair: this.repair.last,
+      unconfirmed_copy_of: this.#options.store.unconfirmedCopyOf,
+    };
+  }
+
+  sample(sample: MetricRegistry): void {
+    const { comparison, comparison_overdue, damage, repairing, last_repair, unconfirmed_copy_of } =
+      this.status();
+    const differing = Object.entries(comparison?.nodes ?? {})
+      .filter(([, { verdict }]) => verdict === 'outvoted' || verdict === 'disputed')
+      .map(([node]) => Number(node));
+    const gauge = (name: string, help: string, value: number | boolean) =>
+      sample.gauge(name, help).set(Number(value));
+    gauge(
+      'metad_comparison_timestamp_seconds',
+      "When the last comparison began that has decided about this node's rows; 0 = none yet.",
+      (this.comparisons.decided?.start.time ?? 0) / 1000,
+    );
+    gauge(
+      'metad_comparison_overdue',
+      "1 if no comparison has confirmed this node's rows in time, else 0.",
+      comparison_overdue,
+    );
+    gauge(
+      'metad_comparison_differing_nodes',
+      'Nodes whose rows differed in the last comparison, or that ask for a repair.',
+      new Set([...differing, ...repairing]).size,
+    );
+    gauge(
+      'metad_state_damaged',
+      '1 on a node that serves nothing until its state is repaired, else 0.',
+      damage !== null,
+    );
+    gauge(
+      'metad_last_repair_timestamp_seconds',
+      'When this node last replaced a damaged state; 0 = never.',
+      last_repair === null ? 0 : Date.parse(last_repair.time) / 1000,
+    );
+    gauge(
+      'metad_state_unconfirmed',
+      '1 on a node whose rows come from a snapshot that no quorum has confirmed yet, else 0.',
+      unconfirmed_copy_of !== null,
+    );
+  }
+}

@@ -1,0 +1,61 @@
+import type { NodeId } from '@metad/raft-core';
+import type { PeerTransport } from '../../peers/transport.ts';
+import type { ComparisonFrame } from '../../peers/wire/comparison-frame.ts';
+import type { Node } from '../consensus/node.ts';
+
+/** A node that needs a repair says so each second. It counts as repaired when it has not for this long. */
+const REPAIRING_MS = 3000;
+
+export interface ComparisonPeersOptions {
+  readonly node: Pick<Node, 'id' | 'status'>;
+  readonly transport: Pick<PeerTransport, 'sendComparison' | 'linkedPeer'>;
+  readonly now: () => number;
+}
+
+/** The other members, as comparisons and repairs see them. */
+export class ComparisonPeers {
+  readonly #options: ComparisonPeersOptions;
+  /** When each peer last asked for a repair. */
+  readonly #repairing = new Map<NodeId, number>();
+
+  constructor(options: ComparisonPeersOptions) {
+    this.#options = options;
+  }
+
+  send(to: NodeId, frame: ComparisonFrame): void {
+    this.#options.transport.sendComparison(to, frame);
+  }
+
+  broadcast(frame: ComparisonFrame): void {
+    const { node } = this.#options;
+    for (const peer of node.status().membership.membership.nodes.keys())
+      if (peer !== node.id) this.send(peer, frame);
+  }
+
+  noteRepairing(peer: NodeId): void {
+    this.#repairing.set(peer, this.#options.now());
+  }
+
+  /** Only a node with a state asks for a comparison. */
+  noteRepaired(peer: NodeId): void {
+    this.#repairing.delete(peer);
+  }
+
+  /** The peers that have set their state aside. */
+  get repairing(): NodeId[] {
+    const since = this.#options.now() - REPAIRING_MS;
+    for (const [peer, at] of this.#repairing) if (at < since) this.#repairing.delete(peer);
+    return [...this.#repairing.keys()].sort((a, b) => a - b);
+  }
+
+  /** Whether the peer is connected, and not known to wait for a snapshot. */
+  canAppend(peer: NodeId): boolean {
+    const { node, transport } = this.#options;
+    return transport.linkedPeer(peer) !== null && node.status().peers.get(peer)?.state !== 'snapshot';
+  }
+
+  /** Whether it makes sense to wait for the peer's report. */
+  mayReport(peer: NodeId): boolean {
+    return this.canAppend(peer) && !this.repairing.includes(peer);
+  }
+}

@@ -1,0 +1,93 @@
+import type { Store } from '@metad/kv-store';
+import { type NodeId, term } from '@metad/raft-core';
+import type { ComparisonFrame } from '../../peers/wire/comparison-frame.ts';
+import type { Node } from '../consensus/node.ts';
+import type { Snapshots } from '../snapshots/snapshots.ts';
+import { type Comparisons, DISPUTE_ADVICE } from './comparisons.ts';
+import type { ComparisonPeers } from './peers.ts';
+import type { Round } from './round.ts';
+
+/** The pause after an attempt. Each costs all nodes a comparison, and an invited learner can ask at will. */
+const PAUSE_MS = 20_000;
+/** For how long a comparison that has confirmed this node's rows is good for a repair. */
+const CONFIRMED_MS = 20_000;
+/** The same, if an operator has said which rows are right. No further comparison may find a majority. */
+const TRUSTED_MS = 5 * 60_000;
+
+export interface RepairSourceOptions {
+  readonly node: Pick<Node, 'id' | 'state'>;
+  readonly store: Pick<Store, 'state'>;
+  readonly comparisons: Pick<Comparisons, 'confirm' | 'decided'>;
+  readonly peers: Pick<ComparisonPeers, 'send'>;
+  readonly snapshots: Pick<Snapshots, 'send' | 'isSending'>;
+  readonly now: () => number;
+}
+
+type Request = Extract<ComparisonFrame, { type: 'repair' }>;
+
+/** The leader's side of a repair: confirms its own rows, and sends them as a snapshot. See `Repair`. */
+export class RepairSource {
+  readonly #options: RepairSourceOptions;
+  /** The last attempt for each peer. `at` is infinite while it waits for its comparison. */
+  readonly #attempts = new Map<NodeId, { readonly at: number; readonly round: Round | null }>();
+
+  constructor(options: RepairSourceOptions) {
+    this.#options = options;
+  }
+
+  receive(request: Request, from: NodeId): void {
+    const { node, store, snapshots, now } = this.#options;
+    const canSend = node.state.role === 'leader' && node.state.damage === null;
+    if (!canSend || store.state.applied.index < request.atLeast || snapshots.isSending(from)) return;
+    const known = this.#recentlyConfirmed();
+    for (const [peer, { at }] of this.#attempts) if (now() - at > PAUSE_MS) this.#attempts.delete(peer);
+    const last = this.#attempts.get(from);
+    // A confirmation that has come since the last attempt ends the pause.
+    if (last === undefined || (known !== null && known !== last.round && last.at <= now()))
+      void this.#attempt(request, from, known);
+  }
+
+  #recentlyConfirmed(): Round | null {
+    const { comparisons, now } = this.#options;
+    const round = comparisons.decided;
+    if (round === null) return null;
+    return now() - round.start.startedAt < (round.start.trusted === null ? CONFIRMED_MS : TRUSTED_MS)
+      ? round
+      : null;
+  }
+
+  async #attempt({ atLeast, release }: Request, to: NodeId, known: Round | null): Promise<void> {
+    const { node, store, comparisons, peers, snapshots, now } = this.#options;
+    this.#attempts.set(to, { at: Number.POSITIVE_INFINITY, round: known });
+    const round = known ?? (await comparisons.confirm());
+    this.#attempts.set(to, { at: now(), round });
+    if (node.state.role !== 'leader' || node.state.damage !== null) return;
+    const reason = findObstacle(round, node.id, release);
+    if (round === null || reason !== null) {
+      peers.send(to, { type: 'repairWaits', reason: reason ?? NO_QUORUM });
+      return;
+    }
+    const { applied: last, membership } = store.state;
+    const snapshot = { last, membership: membership.membership, membershipLogId: membership.logId };
+    // The answer to round 0 confirms no read.
+    const message = {
+      type: 'installSnapshot',
+      from: node.id,
+      to,
+      term: term(node.state.term),
+      snapshot,
+      round: 0,
+    } as const;
+    snapshots.send(message, { atLeast, confirmedBy: round.verdict.agreeing });
+  }
+}
+
+const NO_QUORUM = `too few voters can confirm the rows of the leader: ${DISPUTE_ADVICE}`;
+
+function findObstacle(round: Round | null, leader: NodeId, release: string): string | null {
+  const verdict = round?.verdict.nodes.get(leader);
+  if (verdict === 'disputed') return `the other voters don't agree either: ${DISPUTE_ADVICE}`;
+  if (round === null || verdict !== 'agrees') return NO_QUORUM;
+  const isMixed = round.start.trusted === null && round.releases.some((other) => other !== release);
+  return isMixed ? 'the nodes run different releases: finish the upgrade' : null;
+}

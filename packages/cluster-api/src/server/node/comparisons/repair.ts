@@ -1,0 +1,212 @@
+import { CommandFormatError, type SnapshotManifest, type Store, StoreError } from '@metad/kv-store';
+import type { LastRepair } from '@metad/metad-api/client';
+import { compareLogId, type NodeId } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import { PACKAGE_VERSION } from '../../../common/process/program.ts';
+import type { Runtime, Timer } from '../../process/runtime.ts';
+import type { Node } from '../consensus/node.ts';
+import type { ComparisonPeers } from './peers.ts';
+import type { Round } from './round.ts';
+
+const ASK_INTERVAL_MS = 1000;
+/** A state that is damaged again within this time points to a bad disk or bad memory. */
+const REPAIR_PAUSE_MS = 60 * 60_000;
+/** The entries that wait for the repair stay in memory. The node gives up when they have this size. */
+const MAX_WAITING_BYTES = 256 * 1024 * 1024;
+
+export interface RepairOptions {
+  readonly runtime: Runtime;
+  readonly node: Pick<
+    Node,
+    'id' | 'state' | 'status' | 'suspend' | 'resume' | 'onState' | 'isStopped' | 'fail'
+  >;
+  readonly store: Store;
+  readonly peers: Pick<ComparisonPeers, 'broadcast'>;
+  /** The setting `auto_repair`. */
+  readonly isAutomatic: boolean;
+  /** The cluster's time. */
+  readonly time: () => number;
+  /** Called when `store.stateFile` has become the placeholder. */
+  readonly onSetAside: () => void;
+  /** Called once this node has a state again. */
+  readonly onRepaired: () => void;
+  /** Called when this node must go into quarantine. `reason` follows "because". */
+  readonly onHopeless: (reason: string) => void;
+  readonly logger: Logger;
+}
+
+/**
+ * Replaces the damaged state of this node. It sets the state aside, asks the leader for a confirmed one (see
+ * `RepairSource`), and replays its own log from there. Raft notices none of this: the node keeps its vote and its
+ * entries, and only applies late.
+ */
+export class Repair {
+  readonly #options: RepairOptions;
+  /** What the repair waits for, besides the transfer. */
+  #obstacle: string | null = null;
+  #logBytesAtStart = 0;
+  #ticker: Timer | null = null;
+
+  constructor(options: RepairOptions) {
+    this.#options = options;
+    options.node.onState(({ damage }, last) => {
+      if (damage === null && last.damage !== null) this.#finish();
+    });
+  }
+
+  /** Why this node serves nothing, and what its repair waits for. Null: its state is not set aside. */
+  get damage(): string | null {
+    const { damage, leader } = this.#options.node.state;
+    const obstacle = leader === null ? 'there is no leader' : this.#obstacle;
+    return damage === null || obstacle === null ? damage : `${damage}; the repair waits, because ${obstacle}`;
+  }
+
+  get last(): LastRepair | null {
+    const { lastRepair, damagedFile } = this.#options.store;
+    if (lastRepair === null) return null;
+    return {
+      time: new Date(lastRepair.time).toISOString(),
+      reason: lastRepair.reason,
+      kept_file: damagedFile,
+    };
+  }
+
+  /** Goes on with a repair that the store has found to be necessary. Call it before the node starts. */
+  start(): void {
+    const { damage } = this.#options.store;
+    if (damage === null) return;
+    this.#begin(damage);
+    this.#quarantineIf(damage, this.#findObjection());
+  }
+
+  stop(): void {
+    this.#ticker?.cancel();
+    this.#ticker = null;
+  }
+
+  /** The comparison has shown that this node's rows are wrong. */
+  outvoted(reason: string, { start, releases }: Round): void {
+    // A bug of one release would make its nodes agree with each other, and outvote the right one.
+    const mixed = releases.length > 1 ? `the voters run different releases (${releases.join(', ')})` : null;
+    const objection = start.trusted === null ? (this.#findObjection() ?? mixed) : null;
+    if (!this.#quarantineIf(reason, objection)) this.#setAside(reason, { lasting: true });
+  }
+
+  /** See `NodeOptions.survives`. */
+  survives(error: unknown, source: 'apply' | 'other'): boolean {
+    const { store, node } = this.#options;
+    if (node.isStopped || !store.canRepair || !isDamageOf(store.stateFile, error, source)) return false;
+    if (store.damage !== null) return true;
+    this.#options.logger.error({ err: error }, 'could not use the state');
+    // Everybody may read the reason at `/ready`, and the message of a decoder can quote a value.
+    const reason =
+      error instanceof StoreError
+        ? `its state is corrupt (${withoutAdvice(error.message)})`
+        : 'it could not apply an entry to its rows';
+    // Not lasting: if a bug is the cause, the next release can go on with this state.
+    this.#setAside(reason, { lasting: false });
+    this.#quarantineIf(reason, this.#findObjection());
+    return true;
+  }
+
+  /** The leader says why it sends no state yet. */
+  noteObstacle(reason: string, from: NodeId): void {
+    const { node, logger } = this.#options;
+    if (from !== node.state.leader || node.state.damage === null || reason === this.#obstacle) return;
+    this.#obstacle = reason;
+    logger.warn(`the repair waits, because ${reason}`);
+  }
+
+  /** Whether a snapshot that ends at this entry can be the repair. */
+  wants(index: number): boolean {
+    const { store } = this.#options;
+    return store.damage !== null && index >= store.state.applied.index;
+  }
+
+  /** Makes a received snapshot the state, if it is confirmed and the log continues it. Resolves to whether it did. */
+  adopt({ meta: { last }, confirmedBy }: SnapshotManifest): Promise<boolean> {
+    const { node, store, time } = this.#options;
+    return node.resume(() => {
+      const own =
+        last.index === store.log.compacted.index ? store.log.compacted : store.log.logId(last.index);
+      const isCommitted =
+        own !== undefined && compareLogId(own, last) === 0 && last.index <= node.status().committed;
+      if (!this.wants(last.index) || !isCommitted || !confirmedBy?.length) return null;
+      const batch = store.adoptRepair(last, time());
+      if (batch !== 'full') return batch;
+      this.#obstacle = 'the disk is full';
+      return null;
+    });
+  }
+
+  #findObjection(): string | null {
+    const { store, isAutomatic, time } = this.#options;
+    if (!isAutomatic) return 'auto_repair is off';
+    const isAgain = store.lastRepair !== null && Math.abs(time() - store.lastRepair.time) < REPAIR_PAUSE_MS;
+    return isAgain ? 'it was repaired less than an hour ago, so check its disk and its memory' : null;
+  }
+
+  #quarantineIf(damage: string, objection: string | null): boolean {
+    if (objection !== null)
+      this.#options.onHopeless(`${damage}, and it does not repair itself: ${objection}`);
+    return objection !== null;
+  }
+
+  #setAside(reason: string, options: { readonly lasting: boolean }): void {
+    const { store, onSetAside, onHopeless } = this.#options;
+    try {
+      store.setStateAside(reason, options);
+      onSetAside();
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      onHopeless(`${reason}, and it can't repair itself: ${error.message}`);
+    }
+    this.#begin(reason);
+  }
+
+  #begin(damage: string): void {
+    const { runtime, node, store, logger } = this.#options;
+    logger.error(`this node serves nothing until it is repaired, because ${damage}`);
+    node.suspend(damage);
+    this.#logBytesAtStart = store.log.size().bytes;
+    this.#ticker = runtime.every(ASK_INTERVAL_MS, () => this.#ask());
+    this.#ask();
+  }
+
+  #ask(): void {
+    const { node, store, peers } = this.#options;
+    if (node.isStopped || store.damage === null) return;
+    peers.broadcast({ type: 'repair', atLeast: store.state.applied.index, release: PACKAGE_VERSION });
+    if (store.log.size().bytes - this.#logBytesAtStart > MAX_WAITING_BYTES)
+      this.#quarantineIf(this.damage ?? store.damage, `${MAX_WAITING_BYTES / 1024 ** 2} MiB of entries wait`);
+  }
+
+  #finish(): void {
+    const { store, logger, onRepaired } = this.#options;
+    this.stop();
+    this.#obstacle = null;
+    logger.warn(
+      { kept: store.damagedFile },
+      'repaired the state; check the disk and the memory of this machine',
+    );
+    onRepaired();
+  }
+}
+
+/**
+ * Whether damage in the state file can be the cause of an error. Applying trusts the rows, so there a wrong row can
+ * also break an assertion, a decoder or a constraint. A command that this release can't read is no such error.
+ */
+export function isDamageOf(stateFile: string, error: unknown, source: 'apply' | 'other'): boolean {
+  if (!(error instanceof StoreError)) return source === 'apply';
+  if (error.cause instanceof CommandFormatError || !error.message.startsWith(stateFile)) return false;
+  return (
+    error.code === 'damaged' ||
+    (source === 'apply' && /\(SQLITE_(CONSTRAINT|ERROR|MISMATCH)/.test(error.message))
+  );
+}
+
+/** The advice of a StoreError is for a node that can't repair itself. */
+function withoutAdvice(message: string): string {
+  return message.split('; ', 1)[0] ?? message;
+}

@@ -1,0 +1,95 @@
+import type { Comparison } from '@metad/metad-api/client';
+import { isVoter, type LogIndex, type Membership, type NodeId } from '@metad/raft-core';
+import { ABSENT, CORRUPT, type RowReport } from '../../peers/wire/comparison-frame.ts';
+import { decide, type Verdict } from './verdict.ts';
+
+/** How long a node waits for the others after its own report, in addition to three times the time that it needed. */
+const REPORT_WAIT_MS = 20_000;
+
+export interface RoundStart {
+  readonly self: NodeId;
+  readonly index: LogIndex;
+  readonly trusted: NodeId | null;
+  readonly membership: Membership;
+  /** By the cluster's time. */
+  readonly time: number;
+  /** By the monotonic clock, like all other times here. */
+  readonly startedAt: number;
+}
+
+/** One comparison, as far as the reports have reached this node. */
+export class Round {
+  readonly start: RoundStart;
+  readonly reports = new Map<NodeId, RowReport>();
+  #verdict: Verdict | null = null;
+  #deadline = Number.POSITIVE_INFINITY;
+
+  constructor(start: RoundStart) {
+    this.start = start;
+  }
+
+  /** This node's report; undefined while it is hashing. */
+  get own(): RowReport | undefined {
+    return this.reports.get(this.start.self);
+  }
+
+  get verdict(): Verdict {
+    this.#verdict ??= decide({ ...this.start, reports: this.reports });
+    return this.#verdict;
+  }
+
+  /** Whether it is known that this node's rows are right, or that they are wrong. */
+  get isDecided(): boolean {
+    const own = this.verdict.nodes.get(this.start.self);
+    return own === 'agrees' || own === 'outvoted';
+  }
+
+  /** Takes the first report of each node. */
+  add(from: NodeId, report: RowReport, now: number): void {
+    if (report.index !== this.start.index || this.reports.has(from)) return;
+    this.reports.set(from, report);
+    this.#verdict = null;
+    if (from === this.start.self) this.#deadline = now + REPORT_WAIT_MS + 3 * (now - this.start.startedAt);
+  }
+
+  /** Whether this node has reported, and waits for no other voter, or no other member. */
+  isComplete(of: 'voters' | 'members', mayReport: (peer: NodeId) => boolean, now: number): boolean {
+    if (this.own === undefined) return false;
+    const { membership } = this.start;
+    const isAwaited = (node: NodeId) =>
+      !this.reports.has(node) && (of === 'members' || isVoter(membership, node)) && mayReport(node);
+    return now >= this.#deadline || ![...membership.nodes.keys()].some(isAwaited);
+  }
+
+  /** The releases of the voters that have reported. */
+  get releases(): string[] {
+    const ofVoters = [...this.reports].filter(([node]) => isVoter(this.start.membership, node));
+    return [...new Set(ofVoters.map(([, { release }]) => release))].sort();
+  }
+
+  describe(): Comparison {
+    const { index, time, trusted } = this.start;
+    const { result, nodes } = this.verdict;
+    const described = [...nodes].map(([node, verdict]) => {
+      const { hash = ABSENT, copyOf = null } = this.reports.get(node) ?? {};
+      return [
+        node,
+        { verdict, hash: hash === ABSENT || hash === CORRUPT ? null : hash, unconfirmed_copy_of: copyOf },
+      ];
+    });
+    return {
+      index,
+      time: new Date(time).toISOString(),
+      trusted,
+      result,
+      nodes: Object.fromEntries(described),
+    };
+  }
+}
+
+/** `node 1`, `nodes 1 and 2`, `nodes 1, 2 and 3`. */
+export function nameNodes(nodes: readonly NodeId[]): string {
+  return nodes.length === 1
+    ? `node ${nodes[0]}`
+    : `nodes ${nodes.slice(0, -1).join(', ')} and ${nodes.at(-1)}`;
+}

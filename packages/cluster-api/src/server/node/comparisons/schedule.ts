@@ -1,0 +1,49 @@
+/** The delay of the comparison after a start or a snapshot. Nodes that start together are all up by then. */
+const SETTLE_MS = 10_000;
+/** The pause after a comparison that could not decide about this node. */
+const RETRY_MS = 5 * 60_000;
+/** A comparison is asked for a little early, so that it has begun when the interval ends. */
+const EARLY = 0.98;
+/** How late a comparison may be before it counts as overdue. */
+const GRACE_MS = 10 * 60_000;
+
+/** When this node wants its next comparison. All times are of the monotonic clock. */
+export class ComparisonSchedule {
+  readonly #intervalMs: number;
+  #dueAt = Number.POSITIVE_INFINITY;
+  #overdueAt: number | null = null;
+
+  /** With an interval of 0, a comparison is never due. */
+  constructor(intervalMs: number) {
+    this.#intervalMs = intervalMs;
+  }
+
+  /** The node has rows that were not compared: it has started, or has installed a snapshot. */
+  noteUnchecked(now: number): void {
+    this.#dueAt = Math.min(this.#dueAt, now + Math.min(SETTLE_MS, this.#intervalMs));
+  }
+
+  /** The cluster can compare. The first comparison is overdue some time after the first call. */
+  noteAvailable(now: number): void {
+    this.#overdueAt ??= now + GRACE_MS;
+  }
+
+  /** This node has hashed the rows that it had at `startedAt`. */
+  noteHashed(startedAt: number): void {
+    this.#dueAt = startedAt + Math.min(RETRY_MS, EARLY * this.#intervalMs);
+  }
+
+  /** A quorum has confirmed the rows that this node had at `startedAt`. */
+  noteConfirmed(startedAt: number): void {
+    this.#dueAt = startedAt + EARLY * this.#intervalMs;
+    this.#overdueAt = startedAt + this.#intervalMs + GRACE_MS;
+  }
+
+  isDue(now: number): boolean {
+    return this.#intervalMs > 0 && now >= this.#dueAt;
+  }
+
+  isOverdue(now: number): boolean {
+    return this.#intervalMs > 0 && this.#overdueAt !== null && now > this.#overdueAt;
+  }
+}

@@ -1,0 +1,56 @@
+import { encodeCommand } from '@metad/kv-store';
+import { isVoter, type LogIndex, type NodeId } from '@metad/raft-core';
+import type { ComparisonRequest } from '../../peers/wire/comparison-frame.ts';
+import type { Node } from '../consensus/node.ts';
+
+/** The pause between two comparisons for which nobody waits. Many starts at once thus share one. */
+const PAUSE_MS = 20_000;
+
+export interface ComparisonStarterOptions {
+  readonly node: Pick<Node, 'state' | 'status' | 'propose'>;
+  /** Lets all nodes start their threads. Resolves when that of this node is ready, so no write waits for a start. */
+  readonly prepare: () => Promise<void>;
+  /** Whether the last comparison still needs time. A new one would end it. */
+  readonly isBusy: () => boolean;
+  readonly now: () => number;
+}
+
+/** Begins comparisons on the leader. It keeps no queue: a node repeats its request until it has been compared. */
+export class ComparisonStarter {
+  readonly #options: ComparisonStarterOptions;
+  #isStarting = false;
+  #last: { readonly index: LogIndex; readonly trusted: NodeId | null; readonly at: number } | null = null;
+
+  constructor(options: ComparisonStarterOptions) {
+    this.#options = options;
+  }
+
+  /** Called for each comparison that this node applies, whichever node was the leader. */
+  noteBegun(index: LogIndex, trusted: NodeId | null): void {
+    this.#last = { index, trusted, at: this.#options.now() };
+  }
+
+  request(request: ComparisonRequest): void {
+    if (!this.#needsNew(request)) return;
+    this.#isStarting = true;
+    void this.#start(request.trusted).finally(() => {
+      this.#isStarting = false;
+    });
+  }
+
+  #needsNew({ after, isUrgent, trusted }: ComparisonRequest): boolean {
+    const { node, isBusy, now } = this.#options;
+    if (node.state.role !== 'leader' || node.state.damage !== null || this.#isStarting || isBusy())
+      return false;
+    if (trusted !== null && !isVoter(node.status().membership.membership, trusted)) return false;
+    const last = this.#last;
+    if (last === null) return true;
+    const isUnderWay = last.index > after && (trusted === null || trusted === last.trusted);
+    return !isUnderWay && (isUrgent || now() - last.at >= PAUSE_MS);
+  }
+
+  async #start(trusted: NodeId | null): Promise<void> {
+    await this.#options.prepare();
+    await this.#options.node.propose(encodeCommand({ type: 'compareRows', trusted }));
+  }
+}
