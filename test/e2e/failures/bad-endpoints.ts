@@ -105,6 +105,8 @@ export class BadEndpoints {
     this.#writeClusterToken(NODES.stale, 'x'.repeat(32));
     cluster.launch(NODES.stale, '--last_state_after', '1s');
     const db = new Database(join(cluster.node(NODES.quarantined).dataDir, 'state.db'));
+    // With the checksum of its position, the node would know that the file is damaged.
+    db.prepare('DROP VIEW IF EXISTS seal').run();
     db.prepare('UPDATE state SET digest = ?').run(Buffer.alloc(32, 0xee));
     db.close();
     const quarantined = cluster.launch(NODES.quarantined);

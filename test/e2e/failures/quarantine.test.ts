@@ -19,6 +19,8 @@ beforeAll(async () => {
 /** Makes it look as if the node had applied other entries at some time in the past. */
 function forgeDigest(id: number): void {
   const db = new Database(join(cluster.node(id).dataDir, 'state.db'));
+  // With the checksum of its position, the node would know that the file is damaged.
+  db.prepare('DROP VIEW IF EXISTS seal').run();
   db.prepare('UPDATE state SET digest = ?').run(Buffer.alloc(32, 0xee));
   db.close();
 }

@@ -34,6 +34,7 @@ import {
 } from '../apply/tables/state-schema.ts';
 import { hasOldLayout } from '../apply/tables/table-layout.ts';
 import type { Command, WriteCommand, WriteResult } from '../commands/command.ts';
+import { COMPARISON_LEVEL } from '../commands/feature-level.ts';
 import { ERASED_SETTING } from '../commands/registry.ts';
 import { type Version, version } from '../commands/version.ts';
 import { checkPages, limitCache, openForWriting } from '../files/database.ts';
@@ -45,6 +46,7 @@ import { decoding, isFull, namingFile, REBUILD_ADVICE, StoreError } from '../fil
 import { reserveWalIndex, rewriteWal } from '../files/wal-files.ts';
 import { readCommand } from './entry-command.ts';
 import { LargeJobs } from './large-jobs.ts';
+import { checkSeal, DROP_SEAL, writeSeal } from './position-seal.ts';
 import type { Preview, PreviewOptions } from './preview.ts';
 import { Previewer } from './previewer.ts';
 import { StateCheckpoints } from './state-checkpoints.ts';
@@ -87,6 +89,10 @@ export class StateMachine {
   readonly #largeJobs: LargeJobs;
   #previewer: Previewer | null = null;
   #position: Position;
+  /** Whether the file may still have the seal from the last `close`. */
+  #isSealed: boolean;
+  /** Whether a worker may have applied an entry that `#position` lacks. */
+  #isBehindWorker = false;
   /** Starts at zero, as the writes of the last process may not be on the disk. */
   #durable: LogId = ZERO_LOG_ID;
   readonly #error: StickyError;
@@ -114,6 +120,7 @@ export class StateMachine {
     this.#saveProgress = db.prepare(SAVE_PROGRESS);
     this.#applyAll = db.transaction((entries, stopsAtLarge) => this.#applyRows(entries, stopsAtLarge));
     this.#position = this.#readPosition();
+    this.#isSealed = checkSeal(file, db, this.#position);
     checkKnownLevel(this.featureLevel, `${file} has`, UPGRADE_ADVICE);
     this.#walIndexHandle = reserveWalIndex(file);
   }
@@ -271,8 +278,10 @@ export class StateMachine {
       if (applied.results.length > 0) return applied;
     }
     return await this.#error.attemptAsync(async () => {
+      this.#isBehindWorker = true;
       const applied = await this.#largeJobs.run<AppliedEntries>({ entry });
       this.#position = this.#readPosition();
+      this.#isBehindWorker = false;
       this.#recount();
       this.#checkpoints.runIfDue();
       return applied;
@@ -358,14 +367,22 @@ export class StateMachine {
     if (!this.#db.open) return;
     this.#largeJobs.close();
     this.#checkpoints.close();
+    if (this.#canSeal) writeSeal(this.#file, this.#db, this.#position);
     this.#db.close();
     closeSync(this.#walIndexHandle);
+  }
+
+  /** After an error, or while a worker writes, the position in memory may not be the one in the file. */
+  get #canSeal(): boolean {
+    const isInDoubt = this.#error.hasFailed || this.#isBehindWorker || this.#largeJobs.isRunning;
+    return this.featureLevel >= COMPARISON_LEVEL && !this.#isInWorker && !isInDoubt;
   }
 
   #apply(entries: readonly Entry[], stopsAtLarge: boolean): AppliedEntries {
     assert(!this.#largeJobs.isRunning, 'a worker is applying an entry');
     const [position, result] = this.#commit(entries, stopsAtLarge);
     this.#position = position;
+    this.#isSealed = false;
     if (!this.#isInWorker) this.#checkpoints.runIfDue();
     return result;
   }
@@ -399,6 +416,7 @@ export class StateMachine {
       results.push(effect.result);
       position = advance(position, entry, effect.updates);
     }
+    if (this.#isSealed) this.#db.exec(DROP_SEAL);
     if (position.membership === this.#position.membership)
       this.#saveProgress.run(...encodeProgress(position));
     else this.#savePosition.run(...encodePosition(position));

@@ -148,6 +148,12 @@ export function encodePosition(position: Position): PositionRow {
   ];
 }
 
+/** SHA-256 in hex of all parts of a position. Does not depend on how a release has formatted the membership. */
+export function checksumOfPosition(position: Position): string {
+  const columns = encodePosition(position).map((one) => (Buffer.isBuffer(one) ? one.toString('hex') : one));
+  return hash('sha256', JSON.stringify(columns));
+}
+
 /** Throws an error if the row is invalid. */
 export function decodePosition(row: PositionRow): Position {
   const [appliedTerm, appliedLeader, appliedIndex, found, digest, ...stored] = row;
