@@ -219,8 +219,8 @@ function checkSteppingDown(before: RaftStatus, after: RaftStatus): void {
   const { committedMembership } = after;
   const removed = !votes(after, committedMembership);
   assert(
-    removed || !hasQuorum(before),
-    'a leader may step down only without a quorum, or after its committed removal (paper §6)',
+    removed || after.declinesLeadership === true || !hasQuorum(before),
+    'a leader may step down only without a quorum, if it declines to lead, or after its committed removal (paper §6)',
   );
 }
 

@@ -31,6 +31,8 @@ export interface RaftStatus extends RaftPlace {
   /** Equal to RaftConfig.instance. */
   readonly instance: string | undefined;
   readonly votedFor: NodeId | null;
+  /** See `Raft.declineLeadership`. */
+  readonly declinesLeadership?: boolean;
   readonly lastLog: LogId;
   readonly committed: LogIndex;
   readonly applied: LogIndex;
@@ -81,6 +83,7 @@ export function statusOf(state: RaftState): RaftStatus {
     id: state.config.id,
     instance: state.config.instance,
     votedFor: state.votedFor,
+    declinesLeadership: state.declinesLeadership,
     lastLog: { term, leader, index },
     committed: log.committed,
     applied: log.applied,

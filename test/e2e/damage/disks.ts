@@ -15,13 +15,19 @@ export function stateFileOf(cluster: Cluster, id: number): string {
 /** Changes each place of the file that has the text, as a disk would: SQLite's own checks can't tell. */
 export function replaceBytes(file: string, text: string, other: string): void {
   const bytes = readFileSync(file);
-  if (!bytes.includes(text) || text.length !== other.length) throw new Error(`can't replace ${text} in ${file}`);
+  if (!bytes.includes(text) || text.length !== other.length)
+    throw new Error(`can't replace ${text} in ${file}`);
   for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at + 1)) bytes.write(other, at);
   writeFileSync(file, bytes);
 }
 
 /** Stops a node, damages its state file, and starts it without waiting. */
-export async function damage(cluster: Cluster, id: number, change: (file: string) => void, ...flags: string[]) {
+export async function damage(
+  cluster: Cluster,
+  id: number,
+  change: (file: string) => void,
+  ...flags: string[]
+) {
   await cluster.converged();
   await cluster.stop(id);
   change(stateFileOf(cluster, id));

@@ -30,7 +30,10 @@ describe('three voters', () => {
     await cluster.converged();
     const version = await cluster.version(1);
     const comparison = await compareAll(cluster);
-    expect([comparison.result, verdictsOf(comparison)]).toEqual(['equal', { 1: 'agrees', 2: 'agrees', 3: 'agrees' }]);
+    expect([comparison.result, verdictsOf(comparison)]).toEqual([
+      'equal',
+      { 1: 'agrees', 2: 'agrees', 3: 'agrees' },
+    ]);
     const { confirmedBy } = verifyBackup((await backupOf(2)).file);
     expect(confirmedBy).toContain(2);
     expect(confirmedBy?.length).toBeGreaterThanOrEqual(2);
@@ -74,12 +77,19 @@ describe('three voters', () => {
     await cluster.converged();
     await cluster.stop(1);
     await damage(cluster, 3, (file) => truncateSync(file, 10_000), ...ON_REQUEST);
-    await waitUntil(() => cluster.write(2, 'meanwhile', 'written').then(() => true), 'a write with nodes 2 and 3');
-    expect(await waitUntil(async () => (await statusOf(cluster, 2)).repairing?.[0], 'a request for a repair')).toBe(3);
+    await waitUntil(
+      () => cluster.write(2, 'meanwhile', 'written').then(() => true),
+      'a write with nodes 2 and 3',
+    );
+    expect(
+      await waitUntil(async () => (await statusOf(cluster, 2)).repairing?.[0], 'a request for a repair'),
+    ).toBe(3);
     const ask = (path: string) => send({ port: cluster.node(3).ports.manage, path });
     expect((await ask('/ready')).text).toContain('this node waits for a repair, because');
     // The placeholder has neither data nor credentials.
-    expect([(await ask('/v1/data')).status, (await cluster.post(3, '/read', 'dns')).status]).toEqual([503, 503]);
+    expect([(await ask('/v1/data')).status, (await cluster.post(3, '/read', 'dns')).status]).toEqual([
+      503, 503,
+    ]);
     await cluster.start(1, ...ON_REQUEST);
     await repaired(cluster, 3);
     expect([await cluster.read(3, 'dns'), await cluster.read(3, 'meanwhile')]).toEqual([RIGHT, 'written']);
@@ -134,7 +144,10 @@ describe('a damaged leader, while a voter is replaced', () => {
     expect(await cluster.changeMembership(1, [1, 2, 4])).toHaveProperty('Ok');
 
     const dispute = await compareAll(cluster);
-    expect([dispute.result, verdictsOf(dispute)]).toEqual(['disputed', { 1: 'disputed', 2: 'disputed', 4: 'disputed' }]);
+    expect([dispute.result, verdictsOf(dispute)]).toEqual([
+      'disputed',
+      { 1: 'disputed', 2: 'disputed', 4: 'disputed' },
+    ]);
     expect(dispute.nodes[4]).toMatchObject({ hash: dispute.nodes[1]?.hash, unconfirmed_copy_of: 1 });
     expect(await Promise.all([1, 2, 4].map((id) => cluster.read(id, 'dns')))).toEqual([WRONG, RIGHT, WRONG]);
 

@@ -14,6 +14,7 @@ import {
 } from '@metad/raft-core';
 import fc from 'fast-check';
 import type { Call, CallError, CallOutcome } from '../../src/server/peers/wire/call.ts';
+import type { ComparisonFrame } from '../../src/server/peers/wire/comparison-frame.ts';
 import type { DigestMark } from '../../src/server/peers/wire/frame.ts';
 import type { SnapshotFrame } from '../../src/server/peers/wire/snapshot-frame.ts';
 
@@ -150,6 +151,29 @@ export const digestMarks: fc.Arbitrary<DigestMark> = fc.record({
   index: fc.maxSafeNat().map(logIndex),
   digest: fc.uint8Array({ minLength: 32, maxLength: 32 }).map((bytes) => Buffer.from(bytes).toString('hex')),
 });
+
+const anyIndex = fc.maxSafeNat().map(logIndex);
+const anyNodeOrNull = fc.option(fc.integer({ min: 1 }).map(nodeId));
+const releases = fc.constantFrom('0.6.0', '1.0.0-rc.1+abc');
+
+export const comparisonFrames: fc.Arbitrary<ComparisonFrame> = fc.oneof(
+  fc.record({
+    type: fc.constant('request' as const),
+    after: anyIndex,
+    isUrgent: fc.boolean(),
+    trusted: anyNodeOrNull,
+  }),
+  fc.record({ type: fc.constant('prepare' as const) }),
+  fc.record({
+    type: fc.constant('report' as const),
+    index: anyIndex,
+    hash: fc.constantFrom('ab'.repeat(32), 'corrupt', 'absent'),
+    copyOf: anyNodeOrNull,
+    release: releases,
+  }),
+  fc.record({ type: fc.constant('repair' as const), atLeast: anyIndex, release: releases }),
+  fc.record({ type: fc.constant('repairWaits' as const), reason: fc.string({ minLength: 1 }) }),
+);
 
 export const snapshotFrames: fc.Arbitrary<SnapshotFrame> = fc.oneof(
   fc.record({

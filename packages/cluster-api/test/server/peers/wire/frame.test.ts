@@ -18,6 +18,7 @@ import type { SnapshotFrame } from '../../../../src/server/peers/wire/snapshot-f
 import {
   callOutcomes,
   calls,
+  comparisonFrames,
   digestMarks,
   messages,
   snapshotFrames,
@@ -45,6 +46,7 @@ const frames: fc.Arbitrary<PeerFrame> = fc.oneof(
   fc.record({ type: fc.constant('tokenAnswer' as const), id: fc.maxSafeNat(), outcome: tokenOutcomes }),
   fc.record({ type: fc.constant('snapshot' as const), frame: snapshotFrames }),
   fc.record({ type: fc.constant('digests' as const), marks: fc.array(digestMarks, { maxLength: 3 }) }),
+  fc.record({ type: fc.constant('comparison' as const), frame: comparisonFrames }),
   fc.record({ type: fc.constant('disk' as const), writableBytes: fc.maxSafeNat() }),
   fc.record({ type: fc.constant('ping' as const), sentAt: fc.maxSafeNat() }),
   fc.record({ type: fc.constant('pong' as const), sentAt: fc.maxSafeNat(), time: fc.maxSafeNat() }),

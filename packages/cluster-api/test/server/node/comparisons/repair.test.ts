@@ -1,0 +1,76 @@
+import { CommandFormatError, StoreError } from '@metad/kv-store';
+import { pino } from 'pino';
+import { expect, test } from 'vitest';
+import { isDamageOf, Repair, type RepairOptions } from '../../../../src/server/node/comparisons/repair.ts';
+import type { Round } from '../../../../src/server/node/comparisons/round.ts';
+
+const STATE = '/data/state.db';
+const NOW = 100 * 3_600_000;
+
+function outvote({
+  isAutomatic = true,
+  repairedMinutesAgo = 600,
+  releases = ['0.6.0'],
+  trusted = null as number | null,
+}) {
+  const steps: string[] = [];
+  const store = {
+    damage: null,
+    lastRepair: { time: NOW - repairedMinutesAgo * 60_000 },
+    log: { size: () => ({ bytes: 0 }) },
+    setStateAside: (_: string, { lasting }: { lasting: boolean }) =>
+      steps.push(`set aside, lasting: ${lasting}`),
+  };
+  new Repair({
+    runtime: { every: () => ({}) },
+    node: { onState: () => {}, suspend: () => steps.push('suspend') },
+    store,
+    isAutomatic,
+    time: () => NOW,
+    onSetAside: () => {},
+    onHopeless: (reason: string) => steps.push(reason),
+    logger: pino({ level: 'silent' }),
+  } as unknown as RepairOptions).outvoted('it differs', { start: { trusted }, releases } as unknown as Round);
+  return steps;
+}
+
+const REPAIRS = ['set aside, lasting: true', 'suspend'];
+
+test('an outvoted node sets its state aside for good', () => {
+  expect(outvote({ repairedMinutesAgo: 61 })).toEqual(REPAIRS);
+});
+
+test.for([
+  [{ isAutomatic: false }, 'auto_repair is off'],
+  [{ repairedMinutesAgo: 59 }, 'it was repaired less than an hour ago, so check its disk and its memory'],
+  [{ releases: ['0.6.0', '0.6.1'] }, 'the voters run different releases (0.6.0, 0.6.1)'],
+] as const)(
+  'with %j it keeps its state and goes into quarantine, unless an operator has decided',
+  ([facts, why]) => {
+    expect(outvote(facts as never)).toEqual([`it differs, and it does not repair itself: ${why}`]);
+    expect(outvote({ ...(facts as object), trusted: 2 })).toEqual(REPAIRS);
+  },
+);
+
+test.for([
+  [new StoreError('damaged', `${STATE}: malformed (SQLITE_CORRUPT)`), true, true],
+  [new StoreError('io', `${STATE}: UNIQUE failed (SQLITE_CONSTRAINT_UNIQUE)`), true, false],
+  [new SyntaxError('not JSON'), true, false],
+  [new StoreError('damaged', '/data/log.db: malformed (SQLITE_CORRUPT)'), false, false],
+  [new StoreError('io', `${STATE}: disk I/O error (SQLITE_IOERR_READ)`), false, false],
+  [new StoreError('full', `${STATE}: full (SQLITE_FULL)`), false, false],
+  [new StoreError('newerFormat', `${STATE}: entry 5 raises the cluster to feature level 9`), false, false],
+  [
+    new StoreError('damaged', 'entry 5 cannot be read', { cause: new CommandFormatError('unknown') }),
+    false,
+    false,
+  ],
+] as const)(
+  '%s can be damage of the state while applying: %s, elsewhere: %s',
+  ([error, inApply, elsewhere]) => {
+    expect([isDamageOf(STATE, error, 'apply'), isDamageOf(STATE, error, 'other')]).toEqual([
+      inApply,
+      elsewhere,
+    ]);
+  },
+);
