@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { encodeCommand, Store, writeOf } from '@metad/kv-store';
@@ -107,4 +107,38 @@ test('a store on a full disk can be closed and opened again', skipFor(missing), 
   disk.fill();
   store = Store.open(join(root, 'full'));
   expect(store.state.applied.index).toBe(20);
+});
+
+test('a damaged state is set aside and repaired as soon as there is space', skipFor(missing), () => {
+  for (const node of [store, twin]) {
+    for (let index = 1; index <= 5; index += 1) {
+      append(node, entryAt(index));
+      node.state.apply([entryAt(index)]);
+    }
+  }
+  twin.takeSnapshotSync();
+  const receive = () => {
+    const reader = twin.snapshots.openNewestSync();
+    if (reader === null) throw new Error('expected the snapshot that was just taken');
+    const receiver = store.snapshots.receive(reader.manifest);
+    receiver.writeSync(0, reader.readSync(0, reader.manifest.bytes));
+    reader.closeSync();
+    expect(receiver.finishSync().type).toBe('complete');
+    return reader.manifest.meta.last;
+  };
+  disk.fill();
+  expect(() => store.setStateAside('outvoted', { lasting: true })).toThrow(FULL);
+  expect([store.damage, store.state.erasedVersion], 'the state is still open').toEqual([null, 0]);
+  disk.clear();
+  store.setStateAside('outvoted', { lasting: true });
+  const last = receive();
+  disk.fill();
+  expect(store.adoptRepair(last, 1)).toBe('full');
+  expect([store.damage, store.lastRepair]).toEqual(['outvoted', null]);
+  expect(readdirSync(join(root, 'full')).filter((name) => name.startsWith('state-'))).toEqual([]);
+  disk.clear();
+  expect(store.adoptRepair(receive(), 2)).toMatchObject({ applied: last });
+  store.close();
+  store = Store.open(join(root, 'full'));
+  expect([store.state.digest, store.lastRepair?.time]).toEqual([twin.state.digest, 2]);
 });

@@ -2,7 +2,6 @@ import { existsSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type { LogId } from '@metad/raft-core';
 import Database from 'better-sqlite3';
-import { decodePosition, type PositionRow, READ_ANY_POSITION } from './apply/tables/position.ts';
 import {
   type Aside,
   createPlaceholder,
@@ -21,6 +20,7 @@ import {
   syncFile,
 } from './files/durable-file.ts';
 import { isCausedByContent, namingFile, REBUILD_ADVICE, StoreError } from './files/store-error.ts';
+import { decodeLogId, type LogIdRow } from './log/entry-codec.ts';
 import { LogStore } from './log/log-store.ts';
 import { canRepair, contradiction, remember } from './remembered.ts';
 import { verifySnapshot } from './snapshots/snapshot-manifest.ts';
@@ -158,8 +158,11 @@ function readApplied(stateFile: string): LogId | null {
   try {
     const db = new Database(stateFile, { readonly: true, fileMustExist: true });
     try {
-      const row = db.prepare<[], PositionRow>(READ_ANY_POSITION).raw().get();
-      return row === undefined ? null : decodePosition(row).applied;
+      const row = db
+        .prepare<[], LogIdRow>('SELECT applied_term, applied_leader, applied_index FROM state')
+        .raw()
+        .get();
+      return row === undefined ? null : decodeLogId(row);
     } finally {
       db.close();
     }
@@ -168,10 +171,13 @@ function readApplied(stateFile: string): LogId | null {
   }
 }
 
-/** The message of an error without its advice, which is for a node that can't repair itself. */
+/**
+ * The message of an error without its advice, which is for a node that can't repair itself. SQLite's findings may have
+ * several lines, and quote damaged bytes.
+ */
 function reasonOf(error: unknown, stateFile: string): string {
-  if (!(error instanceof StoreError)) return `${stateFile} is damaged: ${String(error)}`;
-  return error.message.replace(/(; |: run a newer release|: start this node).*/s, '');
+  const text = error instanceof StoreError ? error.message : `${stateFile} is damaged: ${String(error)}`;
+  return text.replace(/(; |: run a newer release|: start this node).*/s, '').replaceAll(/\p{Cc}+/gu, ' ');
 }
 
 /**

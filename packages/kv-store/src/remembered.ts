@@ -12,20 +12,23 @@ import type { StateMachine } from './state/state-machine.ts';
  * the remembered membership and the log's membership entries are always complete.
  */
 
-/** Saves the membership and the level of `state`, if they are news. Returns false if the disk is full. */
+/** Saves the membership and the level of `state` if they have changed. Returns false if the disk is full. */
 export function remember(log: LogStore, state: StateMachine): boolean {
-  const before = log.repairRecord.remembered;
-  const remembered = rememberedWith(log, state);
-  return remembered === before || log.saveRepairRecord({ remembered });
+  const { index, membership, featureLevel } = log.repairRecord.remembered;
+  const isSame =
+    state.membership.logId.index === membership.logId.index && state.featureLevel === featureLevel;
+  return (
+    isSame || state.applied.index < index || log.saveRepairRecord({ remembered: rememberedWith(log, state) })
+  );
 }
 
-/** What the log must remember when it has `state`. After a crash, a state may be older than what is remembered. */
-export function rememberedWith(log: LogStore, state: StateMachine): Remembered {
-  const before = log.repairRecord.remembered;
-  const { applied, membership, featureLevel } = state;
-  const isSame =
-    membership.logId.index === before.membership.logId.index && featureLevel === before.featureLevel;
-  return isSame || applied.index < before.index ? before : { index: applied.index, membership, featureLevel };
+/** The newer of `state` and the remembered values. A crash can make a state lose entries that it had applied. */
+export function rememberedWith(
+  log: LogStore,
+  { applied, membership, featureLevel }: StateMachine,
+): Remembered {
+  const { remembered } = log.repairRecord;
+  return applied.index < remembered.index ? remembered : { index: applied.index, membership, featureLevel };
 }
 
 /** Whether the cluster's level has repairs, and another voter could send a state. */

@@ -1,4 +1,4 @@
-import { existsSync, renameSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import {
   assert,
@@ -11,10 +11,10 @@ import {
   type Membership,
   type NodeId,
   type Ready,
-  type SnapshotMeta,
 } from '@metad/raft-core';
 import type { AppliedBatch } from './apply/tables/change.ts';
-import { type Aside, createPlaceholder, DAMAGED_STATE, type KeepStep, positionOf } from './damaged-state.ts';
+import { CurrentState, type ReplaceStep } from './current-state.ts';
+import { DAMAGED_STATE, type KeepStep } from './damaged-state.ts';
 import {
   type OpenFiles,
   openFiles,
@@ -23,24 +23,21 @@ import {
   stateGenerations,
 } from './data-directory.ts';
 import { createDirectory, removeDatabase, syncFileAsync } from './files/durable-file.ts';
-import { namingFile, StoreError, unlessFull } from './files/store-error.ts';
+import { StoreError, unlessFull } from './files/store-error.ts';
 import { RESERVED_WAL_BYTES } from './log/log-schema.ts';
 import type { LogStore } from './log/log-store.ts';
-import type { LogBatch } from './log/log-writes.ts';
 import type { NodeIdentity } from './log/node-identity.ts';
 import type { Repair, RepairRecord } from './log/repair-record.ts';
-import { canRepair, remember, rememberedWith } from './remembered.ts';
+import { canRepair, remember } from './remembered.ts';
 import type { SnapshotPlan } from './snapshots/build-snapshot.ts';
 import { runSnapshotWorker } from './snapshots/snapshot-jobs.ts';
 import type { SnapshotManifest } from './snapshots/snapshot-manifest.ts';
 import type { SnapshotSource, SnapshotStep, SnapshotStore } from './snapshots/snapshot-store.ts';
-import { StateMachine } from './state/state-machine.ts';
+import type { StateMachine } from './state/state-machine.ts';
 import { COPY_PART, StateCopy } from './state-copy.ts';
 
 /** The steps that change which files exist. Tests crash after each of them. */
-export type StoreStep = SnapshotStep | InstallStep | KeepStep;
-
-type InstallStep = 'moved' | 'opened' | 'switched' | 'replacedRemoved';
+export type StoreStep = SnapshotStep | ReplaceStep | KeepStep | 'replacedRemoved';
 
 export interface StoreOptions {
   /** Called right after each step. */
@@ -63,20 +60,12 @@ export class Store {
   readonly snapshots: SnapshotStore;
   readonly #dataDir: string;
   readonly #onStep: (step: StoreStep) => void;
-  readonly #cacheBytes: number | undefined;
-  #state: StateMachine;
-  #aside: Aside | null;
+  readonly #current: CurrentState;
   /** Aborted and replaced when the state is set aside. Ends the snapshots, backups and copies that are being written. */
   #settingAside = new AbortController();
-  #hasCheckpointThread = false;
   /** The number of backups and copies of the state that are being written. */
   #runningBuilds = 0;
   #copy: StateCopy | 'building' | null = null;
-  /**
-   * The number of the newest state file. A number is never reused, as a thread may still be closing the earlier file of
-   * that name.
-   */
-  #lastGeneration = 0;
 
   private constructor(
     dataDir: string,
@@ -86,12 +75,9 @@ export class Store {
   ) {
     this.#dataDir = dataDir;
     this.log = files.log;
-    this.#state = files.state;
-    this.#aside = files.aside;
     this.snapshots = files.snapshots;
     this.#onStep = onStep;
-    this.#cacheBytes = cacheBytes;
-    this.#state.limitCache(cacheBytes);
+    this.#current = new CurrentState(files, { dataDir, cacheBytes, onStep });
   }
 
   /** Opens a data directory, or creates it. Locks it until `close`. Throws a StoreError. */
@@ -105,12 +91,12 @@ export class Store {
 
   /** Replaced when a snapshot is installed, and when the state is set aside. */
   get state(): StateMachine {
-    return this.#state;
+    return this.#current.state;
   }
 
   /** The file for StateDatabase, also in other threads. Changes with `state`. */
   get stateFile(): string {
-    return this.#aside?.placeholderFile ?? join(this.#dataDir, stateFileName(this.log.stateGeneration));
+    return this.#current.file;
   }
 
   /**
@@ -118,7 +104,7 @@ export class Store {
    * @internal
    */
   get damage(): string | null {
-    return this.#aside?.reason ?? null;
+    return this.#current.aside?.reason ?? null;
   }
 
   /**
@@ -166,7 +152,7 @@ export class Store {
    * @internal
    */
   rememberMembership(): void {
-    if (this.#aside === null) remember(this.log, this.#state);
+    if (this.damage === null) remember(this.log, this.state);
   }
 
   initialState(): InitialState {
@@ -199,7 +185,8 @@ export class Store {
    */
   write({ snapshot, entries, hardState, mustSync }: PersistedReady, now?: number): AppliedBatch | null {
     const batch = { entries, hardState, sync: mustSync };
-    if (snapshot !== null) return this.#install(snapshot, batch, now ?? Date.now());
+    if (snapshot !== null)
+      return this.#current.install(this.#takeReceived(snapshot.last), batch, now ?? Date.now());
     if (entries.length > 0 || hardState !== null) this.log.append(batch);
     return null;
   }
@@ -212,7 +199,7 @@ export class Store {
    * blocked. Does nothing while the state is set aside.
    */
   compact(upTo: LogIndex): LogId {
-    if (this.#aside !== null || !remember(this.log, this.#state)) return this.log.compacted;
+    if (this.damage !== null || !remember(this.log, this.state)) return this.log.compacted;
     if (upTo > this.state.durable.index) this.state.makeDurable();
     return this.log.compact(logIndex(Math.min(upTo, this.state.durable.index)));
   }
@@ -227,8 +214,7 @@ export class Store {
 
   /** From now on a worker thread runs the state's checkpoints, so that no batch waits for their syncs. */
   startCheckpoints(): void {
-    this.#hasCheckpointThread = true;
-    this.state.startCheckpoints();
+    this.#current.startCheckpoints();
   }
 
   /** Takes a snapshot of the state in a worker thread. Only one at a time. `confirmedBy` goes into its manifest. */
@@ -262,15 +248,12 @@ export class Store {
   async copyState(signal: AbortSignal, { converts = false } = {}): Promise<StateCopy> {
     assert(this.#copy === null, 'one copy of the state is made at a time');
     this.#copy = 'building';
-    const [source, part] = [this.#state, join(this.#dataDir, COPY_PART)];
+    const [source, part] = [this.state, join(this.#dataDir, COPY_PART)];
     try {
       await this.#build({ ...this.#snapshotSource(), to: part, converts }, signal);
       signal.throwIfAborted();
-      const generation = this.#nextGeneration();
-      const state = adoptSnapshot(part, join(this.#dataDir, stateFileName(generation)), this.#onStep);
-      state.limitCache(this.#cacheBytes);
-      if (this.#hasCheckpointThread) state.startCheckpoints();
-      this.#copy = new StateCopy({ state, generation, source, log: this.log, present: () => this.#state });
+      const { state, generation } = this.#current.prepare(part);
+      this.#copy = new StateCopy({ state, generation, source, log: this.log, present: () => this.state });
       return this.#copy;
     } catch (error) {
       this.#copy = null;
@@ -289,18 +272,9 @@ export class Store {
     if (this.#runningBuilds > 0) return 'behind';
     const hasCaughtUp = unlessFull(() => copy.finish(), null);
     if (hasCaughtUp !== true) return hasCaughtUp === null ? 'full' : 'behind';
-    copy.state.makeDurable();
-    if (!this.log.switchState(copy.generation)) return 'full';
-    this.#state.close();
-    this.#state = copy.state;
-    this.#copy = null;
-    this.#onStep('switched');
-    return {
-      applied: copy.state.applied,
-      version: copy.state.version,
-      changes: [],
-      stateFile: this.stateFile,
-    };
+    const batch = this.#current.adoptCopy(copy);
+    if (batch !== 'full') this.#copy = null;
+    return batch;
   }
 
   /**
@@ -322,22 +296,13 @@ export class Store {
    */
   setStateAside(reason: string, { lasting }: { readonly lasting: boolean }): AppliedBatch {
     if (lasting) this.#saveDurably({ lastingDamage: reason });
-    if (this.#aside === null) {
-      this.rememberMembership();
-      this.#settingAside.abort(setAsideError(reason));
-      this.#settingAside = new AbortController();
-      this.snapshots.discardAll();
-      const { file, state } = createPlaceholder(this.#dataDir, positionOf(this.#state));
-      if (this.#copy instanceof StateCopy) {
-        closeDamaged(this.#copy.state);
-        this.#copy = null;
-      }
-      closeDamaged(this.#state);
-      this.#state = state;
-      this.#aside = { reason, placeholderFile: file };
-    } else if (lasting) this.#aside = { ...this.#aside, reason };
-    const { applied, version } = this.#state;
-    return { applied, version, changes: [], stateFile: this.stateFile };
+    if (this.damage !== null) return this.#current.setAside(lasting ? reason : this.damage);
+    this.rememberMembership();
+    this.#settingAside.abort(setAsideError(reason));
+    this.#settingAside = new AbortController();
+    this.dropCopy();
+    this.snapshots.discardAll();
+    return this.#current.setAside(reason);
   }
 
   /**
@@ -347,18 +312,15 @@ export class Store {
    * @internal
    */
   adoptRepair(last: LogId, now: number): AppliedBatch | 'full' {
-    assert(this.#aside !== null, 'only a state that is set aside is repaired');
+    assert(this.damage !== null, 'only a state that is set aside is repaired');
     const { compacted } = this.log;
     const logged = last.index === compacted.index ? compacted : this.log.logId(last.index);
     assert(
       logged !== undefined && compareLogId(logged, last) === 0,
       'the log has the last entry of a repair',
     );
-    assert(last.index >= this.#state.applied.index, 'a repair does not go back');
-    const name = (generation: number, changes: Partial<RepairRecord>) => {
-      if (!this.log.switchState(generation, changes)) throw new StoreError('full', 'log.db cannot grow');
-    };
-    return unlessFull<AppliedBatch | 'full'>(() => this.#adoptReceived(last, now, name), 'full');
+    assert(last.index >= this.state.applied.index, 'a repair does not go back');
+    return this.#current.repair(this.#takeReceived(last), now);
   }
 
   /**
@@ -367,9 +329,9 @@ export class Store {
    * @internal
    */
   async removeFilesBefore(index: LogIndex): Promise<boolean> {
-    if (this.#aside !== null) return false;
+    if (this.damage !== null) return false;
     if (!this.snapshots.removeBefore(index) || stateGenerations(this.#dataDir).length > 1) return false;
-    if (this.#state.erasedVersion > this.log.clearedVersion)
+    if (this.state.erasedVersion > this.log.clearedVersion)
       removeDatabase(join(this.#dataDir, DAMAGED_STATE));
     for (const directory of [this.#dataDir, join(this.#dataDir, 'snapshots')]) await syncFileAsync(directory);
     return true;
@@ -378,7 +340,7 @@ export class Store {
   /** Removes state files that a snapshot has replaced. Call it when all readers use the new file. */
   removeReplacedStates(): void {
     if (this.snapshots.isBuilding || this.#copy !== null) return;
-    removeUnusedStates(this.#dataDir, { log: this.log, aside: this.#aside }, this.#onStep);
+    removeUnusedStates(this.#dataDir, { log: this.log, aside: this.#current.aside }, this.#onStep);
     this.#onStep('replacedRemoved');
   }
 
@@ -394,47 +356,10 @@ export class Store {
     }
   }
 
-  /**
-   * Makes a received snapshot the state, as `state-N.db`. One transaction of log.db names that file and restarts the
-   * log after it. So a crash leaves either the old state and log, or the new ones.
-   */
-  #install({ last }: SnapshotMeta, batch: LogBatch, now: number): AppliedBatch {
-    return this.#adoptReceived(last, now, (stateGeneration, recordChanges) => {
-      this.log.restore(batch, { last, stateGeneration, recordChanges });
-    });
-  }
-
-  /** Switches to a received snapshot. `name` names its file in log.db and changes the record, in one transaction. */
-  #adoptReceived(
-    last: LogId,
-    now: number,
-    name: (generation: number, changes: Partial<RepairRecord>) => void,
-  ): AppliedBatch {
-    const received = this.snapshots.takeReceived(last);
-    if (this.#aside !== null) this.snapshots.discardAll();
-    const generation = this.#nextGeneration();
-    const stateFile = join(this.#dataDir, stateFileName(generation));
-    const state = adoptSnapshot(received.file, stateFile, (step) => this.#onStep(step));
-    try {
-      const { applied, version } = state;
-      assert(compareLogId(applied, last) === 0, 'a snapshot has the position of its manifest');
-      const repair = this.#aside && {
-        lastingDamage: null,
-        lastRepair: { time: now, reason: this.#aside.reason },
-        damagedGeneration: this.log.stateGeneration,
-      };
-      name(generation, { remembered: rememberedWith(this.log, state), ...repair });
-      this.#state.close();
-      this.#state = state;
-      this.#aside = null;
-      state.limitCache(this.#cacheBytes);
-      if (this.#hasCheckpointThread) state.startCheckpoints();
-      this.#onStep('switched');
-      return { applied, version, changes: [{ type: 'reset', version }], stateFile };
-    } catch (error) {
-      state.close();
-      throw error;
-    }
+  #takeReceived(last: LogId): { readonly file: string; readonly last: LogId } {
+    // A state that was set aside at the start still has its snapshots.
+    if (this.damage !== null) this.snapshots.discardAll();
+    return { file: this.snapshots.takeReceived(last).file, last };
   }
 
   async #build(plan: SnapshotPlan, signal: AbortSignal): Promise<SnapshotManifest> {
@@ -452,11 +377,6 @@ export class Store {
     }
   }
 
-  #nextGeneration(): number {
-    this.#lastGeneration = Math.max(this.#lastGeneration, this.log.stateGeneration) + 1;
-    return this.#lastGeneration;
-  }
-
   #saveDurably(changes: Partial<RepairRecord>): boolean {
     if (!this.log.saveRepairRecord(changes)) return false;
     this.log.syncNow();
@@ -464,35 +384,11 @@ export class Store {
   }
 
   #snapshotSource(): SnapshotSource {
-    if (this.#aside !== null) throw setAsideError(this.#aside.reason);
+    if (this.damage !== null) throw setAsideError(this.damage);
     return { stateFile: this.stateFile, cluster: this.log.identity()?.cluster ?? null };
   }
 }
 
 function setAsideError(reason: string): StoreError {
   return new StoreError('damaged', `this node has set its state aside until it is repaired: ${reason}`);
-}
-
-function closeDamaged(state: StateMachine): void {
-  try {
-    state.close();
-  } catch {
-    // The state is known to be damaged, and nothing uses it again. Its error must not prevent the repair.
-  }
-}
-
-/** Turns a received snapshot into a durable state file. log.db does not name it yet. */
-function adoptSnapshot(file: string, stateFile: string, onStep: (step: InstallStep) => void): StateMachine {
-  removeDatabase(stateFile);
-  namingFile(stateFile, () => renameSync(file, stateFile));
-  onStep('moved');
-  const state = StateMachine.open(stateFile);
-  try {
-    state.makeDurable();
-    onStep('opened');
-    return state;
-  } catch (error) {
-    state.close();
-    throw error;
-  }
 }

@@ -1,11 +1,12 @@
 import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Entry, logIndex, type SnapshotMeta, term, unreachable } from '@metad/raft-core';
+import { type Entry, logIndex, term, unreachable } from '@metad/raft-core';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
 import { Store, type StoreStep } from '../src/store.ts';
 import { commandEntry, put, temporaryDirectory, writeSynced } from './support/fixtures.ts';
+import { receiveFrom } from './support/repairs.ts';
 
 /** What a node does with its disk. */
 const anyAction = fc.oneof(
@@ -27,6 +28,7 @@ const anyAction = fc.oneof(
     weight: 2,
     arbitrary: fc.record({ type: fc.constant('install' as const), ahead: fc.integer({ min: 1, max: 9 }) }),
   },
+  { weight: 2, arbitrary: fc.constant({ type: 'repair' as const }) },
   { weight: 1, arbitrary: fc.constant({ type: 'removeReplaced' as const }) },
   { weight: 1, arbitrary: fc.constant({ type: 'checkpoint' as const }) },
 );
@@ -61,17 +63,6 @@ function sender(last: number): Store {
   return store;
 }
 
-function receiveFrom(source: Store, store: Store): SnapshotMeta {
-  const reader = source.snapshots.openNewestSync();
-  if (reader === null) throw new Error('the sender has no snapshot');
-  const { meta, bytes, checksum } = reader.manifest;
-  const receiver = store.snapshots.receive({ meta, bytes, checksum });
-  receiver.writeSync(0, reader.readSync(0, 1024 * 1024));
-  expect(receiver.finishSync().type).toBe('complete');
-  reader.closeSync();
-  return meta;
-}
-
 /** Installs a snapshot of another node together with the entry after it, as one Ready may ask for. */
 function install(store: Store, ahead: number): void {
   const source = sender(store.state.applied.index + ahead);
@@ -81,6 +72,13 @@ function install(store: Store, ahead: number): void {
   const hardState = { term: term(1), votedFor: null, committed: snapshot.last.index };
   writeSynced(store, { snapshot, entries, hardState });
   store.state.apply(entries);
+}
+
+function repair(store: Store): void {
+  const source = sender(store.state.applied.index);
+  store.setStateAside('damaged', { lasting: false });
+  store.adoptRepair(receiveFrom(source, store).last, 1);
+  source.close();
 }
 
 function perform(store: Store, action: Action): void {
@@ -110,6 +108,9 @@ function perform(store: Store, action: Action): void {
       break;
     case 'install':
       install(store, action.ahead);
+      break;
+    case 'repair':
+      if (applied.index > 0) repair(store);
       break;
     default:
       unreachable(action);
@@ -147,7 +148,7 @@ function expectWhole(directory: string, acknowledged: number): void {
   model.close();
 }
 
-test('a crash at any step of a snapshot, an installation or a compaction leaves the old or the new state', () => {
+test('a crash at any step of a snapshot, an installation, a repair or a compaction leaves the old or the new state', () => {
   const actions = fc.array(anyAction, { minLength: 1, maxLength: 8 });
   fc.assert(
     fc.property(actions, fc.integer({ min: 0, max: 20 }), (list, crashAt) => {

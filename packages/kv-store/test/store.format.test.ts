@@ -218,7 +218,7 @@ const history: Record<
     3: '96763dad9c822aa0',
   },
   snapshot: { 1: '45000eb86792d628' },
-  additions: { 0: '74b5abef5820d65b', 1: 'df0cf2f4331c5752', 2: 'd7d6d90d47c80591' },
+  additions: { 0: '74b5abef5820d65b', 1: 'df0cf2f4331c5752', 2: 'd7d6d90d47c80591', 3: '0843e6a6818c03ec' },
 };
 
 test.each([
@@ -237,6 +237,7 @@ test.each([
   ['additions', 0, [...logAdditions.slice(0, 1), ...stateAdditions.slice(0, 2)].map(tablesOf)],
   ['additions', 1, stateAdditions.slice(2).map(tablesOf)],
   ['additions', 2, logAdditions.slice(1, 2).map(tablesOf)],
+  ['additions', 3, logAdditions.slice(2).map(tablesOf)],
   ['write', WRITE_FORMATS[HOSTS_LEVEL], [Buffer.from(encodeCommand(hostsWrite)).toString('hex')]],
 ] as const)('the %s format %i has not changed since its release', (name, version, sample) => {
   const hash = createHash('sha256').update(JSON.stringify(sample)).digest('hex');

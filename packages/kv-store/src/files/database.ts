@@ -1,3 +1,4 @@
+import { accessSync, constants } from 'node:fs';
 import { assert } from '@metad/raft-core';
 import Database from 'better-sqlite3';
 import { createPrivately } from './durable-file.ts';
@@ -49,6 +50,7 @@ export function openForWriting(
     try {
       setPragmas(db, ...options.pragmas);
       db.transaction(() => createOrCheck(db, file, format)).immediate();
+      checkWritable(db, file, format);
       quickCheck(db, file);
     } catch (error) {
       db.close();
@@ -123,6 +125,20 @@ function checkFormat(db: Database.Database, file: string, format: FileFormat): v
     );
   }
   if (found < 1) throw new StoreError('damaged', `${file} has the invalid format ${found}; ${format.advice}`);
+}
+
+/** One wrong bit in the header makes SQLite open a file read-only, without an error until the first write. */
+function checkWritable(db: Database.Database, file: string, format: FileFormat): void {
+  db.exec('BEGIN');
+  try {
+    db.pragma(`user_version = ${format.version}`);
+  } catch (error) {
+    if (!(error instanceof Database.SqliteError) || error.code !== 'SQLITE_READONLY') throw error;
+    accessSync(file, constants.W_OK);
+    throw new StoreError('damaged', `${file} is damaged: its header forbids writing; ${format.advice}`);
+  } finally {
+    if (db.inTransaction) db.exec('ROLLBACK');
+  }
 }
 
 function quickCheck(db: Database.Database, file: string): void {

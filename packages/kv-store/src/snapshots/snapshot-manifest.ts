@@ -105,11 +105,11 @@ export function sealSnapshot(file: string, { cluster, confirmedBy = [] }: Snapsh
 /** Reads the manifest and checks the whole file against its checksum. Throws a StoreError. */
 export function verifySnapshot(file: string): SnapshotManifest {
   return withDatabase(file, (db) => {
-    const manifest = readManifest(file, db);
+    const { manifest, confirmedBy } = readManifest(file, db);
     const checksum = Buffer.from(manifest.checksum, 'hex');
     const found = checksumOf(file, findChecksum(file, db, checksum));
     if (!found.equals(checksum)) throw damaged(file, 'its bytes do not match its checksum');
-    return manifest;
+    return { ...manifest, confirmedBy: decodeConfirmedBy(file, confirmedBy) };
   });
 }
 
@@ -137,7 +137,11 @@ function unreadableReason(file: string): string | null {
   }
 }
 
-function readManifest(file: string, db: Database.Database): SnapshotManifest {
+/** `confirmedBy` is still text: if it is damaged, the checksum gives the better error. */
+function readManifest(
+  file: string,
+  db: Database.Database,
+): { readonly manifest: Omit<SnapshotManifest, 'confirmedBy'>; readonly confirmedBy: string } {
   const table = db.prepare<[string]>("SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?");
   if (table.get(MANIFEST_TABLE) === undefined)
     throw damaged(file, 'it has no manifest, so it is not a snapshot');
@@ -152,7 +156,7 @@ function readManifest(file: string, db: Database.Database): SnapshotManifest {
   }
   checkKnownLevel(featureLevel, `${file} has`, 'run the release of the cluster that it is from');
   const { applied, version, digest, membership } = decoding(file, () => decodePosition(position));
-  return {
+  const manifest = {
     format,
     featureLevel,
     cluster,
@@ -161,8 +165,8 @@ function readManifest(file: string, db: Database.Database): SnapshotManifest {
     digest: digest.toString('hex'),
     bytes: statSync(file).size,
     checksum: checksum.toString('hex'),
-    confirmedBy: decodeConfirmedBy(file, row.confirmed_by ?? '[]'),
   };
+  return { manifest, confirmedBy: row.confirmed_by ?? '[]' };
 }
 
 function decodeConfirmedBy(file: string, text: string): number[] {

@@ -1,0 +1,181 @@
+import { renameSync } from 'node:fs';
+import { join } from 'node:path';
+import { assert, compareLogId, type LogId } from '@metad/raft-core';
+import type { AppliedBatch } from './apply/tables/change.ts';
+import { type Aside, createPlaceholder, positionOf } from './damaged-state.ts';
+import { type OpenFiles, stateFileName } from './data-directory.ts';
+import { removeDatabase } from './files/durable-file.ts';
+import { namingFile, unlessFull } from './files/store-error.ts';
+import type { LogStore } from './log/log-store.ts';
+import type { LogBatch } from './log/log-writes.ts';
+import type { RepairRecord } from './log/repair-record.ts';
+import { rememberedWith } from './remembered.ts';
+import { StateMachine } from './state/state-machine.ts';
+
+/** The steps of replacing the state. Tests crash after each of them. */
+export type ReplaceStep = 'moved' | 'opened' | 'switched';
+
+/** A durable state file that log.db does not name yet. */
+export interface NextState {
+  readonly state: StateMachine;
+  readonly generation: number;
+}
+
+interface CurrentStateOptions {
+  readonly dataDir: string;
+  readonly cacheBytes: number | undefined;
+  readonly onStep: (step: ReplaceStep) => void;
+}
+
+/**
+ * The state that a store uses, and the ways to replace it: by a snapshot, a copy, a placeholder or a repair. The next
+ * state becomes `state-N.db`, and then one transaction of log.db names it. So a crash leaves the old state or the new.
+ */
+export class CurrentState {
+  readonly #log: LogStore;
+  readonly #options: CurrentStateOptions;
+  #state: StateMachine;
+  #aside: Aside | null;
+  #hasCheckpointThread = false;
+  /**
+   * The number of the newest state file. A number is never reused, as a thread may still be closing the earlier file of
+   * that name.
+   */
+  #lastGeneration = 0;
+
+  constructor({ log, state, aside }: OpenFiles, options: CurrentStateOptions) {
+    this.#log = log;
+    this.#options = options;
+    this.#state = state;
+    this.#aside = aside;
+    state.limitCache(options.cacheBytes);
+  }
+
+  get state(): StateMachine {
+    return this.#state;
+  }
+
+  get aside(): Aside | null {
+    return this.#aside;
+  }
+
+  get file(): string {
+    return this.#aside?.placeholderFile ?? this.#fileOf(this.#log.stateGeneration);
+  }
+
+  /** Also holds for all later states. */
+  startCheckpoints(): void {
+    this.#hasCheckpointThread = true;
+    this.#state.startCheckpoints();
+  }
+
+  /** Turns a snapshot into the next state file. If that fails, the snapshot is gone. */
+  prepare(snapshotFile: string): NextState {
+    this.#lastGeneration = Math.max(this.#lastGeneration, this.#log.stateGeneration) + 1;
+    const generation = this.#lastGeneration;
+    const file = this.#fileOf(generation);
+    let state: StateMachine | undefined;
+    try {
+      removeDatabase(file);
+      namingFile(file, () => renameSync(snapshotFile, file));
+      this.#options.onStep('moved');
+      state = StateMachine.open(file);
+      state.makeDurable();
+      this.#options.onStep('opened');
+      state.limitCache(this.#options.cacheBytes);
+      if (this.#hasCheckpointThread) state.startCheckpoints();
+      return { state, generation };
+    } catch (error) {
+      state?.close();
+      for (const unused of [snapshotFile, file]) removeDatabase(unused);
+      throw error;
+    }
+  }
+
+  /** Switches to a copy that has caught up with the state. */
+  adoptCopy({ state, generation }: NextState): AppliedBatch | 'full' {
+    state.makeDurable();
+    if (!this.#log.switchState(generation)) return 'full';
+    this.#use(state);
+    return this.#batch([]);
+  }
+
+  /** Switches to a received snapshot, and restarts the log after it with `batch`. */
+  install(
+    snapshot: { readonly file: string; readonly last: LogId },
+    batch: LogBatch,
+    now: number,
+  ): AppliedBatch {
+    const { state, generation } = this.prepare(snapshot.file);
+    try {
+      const recordChanges = this.#recordChanges(state, snapshot.last, now);
+      this.#log.restore(batch, { last: snapshot.last, stateGeneration: generation, recordChanges });
+      this.#use(state);
+    } catch (error) {
+      state.close();
+      throw error;
+    }
+    return this.#batch([{ type: 'reset', version: state.version }]);
+  }
+
+  /** Switches from the placeholder to a received snapshot, and leaves the entries alone. */
+  repair(
+    { file, last }: { readonly file: string; readonly last: LogId },
+    now: number,
+  ): AppliedBatch | 'full' {
+    const next = unlessFull(() => this.prepare(file), null);
+    if (next === null) return 'full';
+    const { state, generation } = next;
+    try {
+      // A failed sync must stop the node, even on a full disk: nobody knows which file log.db names then.
+      if (this.#log.switchState(generation, this.#recordChanges(state, last, now))) {
+        this.#use(state);
+        return this.#batch([{ type: 'reset', version: state.version }]);
+      }
+    } catch (error) {
+      state.close();
+      throw error;
+    }
+    state.close();
+    removeDatabase(this.#fileOf(generation));
+    return 'full';
+  }
+
+  /** Switches to a placeholder. If there is one already, only the reason changes. */
+  setAside(reason: string): AppliedBatch {
+    if (this.#aside === null) {
+      const { file, state } = createPlaceholder(this.#options.dataDir, positionOf(this.#state));
+      // Closing ends a large job, and does not throw the state's earlier error again.
+      this.#state.close();
+      this.#state = state;
+      this.#aside = { reason, placeholderFile: file };
+    } else this.#aside = { ...this.#aside, reason };
+    return this.#batch([]);
+  }
+
+  /** Any snapshot that replaces a placeholder is a repair. */
+  #recordChanges(state: StateMachine, last: LogId, now: number): Partial<RepairRecord> {
+    assert(compareLogId(state.applied, last) === 0, 'a snapshot has the position of its manifest');
+    const remembered = rememberedWith(this.#log, state);
+    if (this.#aside === null) return { remembered };
+    const lastRepair = { time: now, reason: this.#aside.reason };
+    return { remembered, lastingDamage: null, lastRepair, damagedGeneration: this.#log.stateGeneration };
+  }
+
+  #use(state: StateMachine): void {
+    this.#state.close();
+    this.#state = state;
+    this.#aside = null;
+    this.#options.onStep('switched');
+  }
+
+  /** The batch that tells the readers to open the present file. */
+  #batch(changes: AppliedBatch['changes']): AppliedBatch {
+    const { applied, version } = this.#state;
+    return { applied, version, changes, stateFile: this.file };
+  }
+
+  #fileOf(generation: number): string {
+    return join(this.#options.dataDir, stateFileName(generation));
+  }
+}
