@@ -220,7 +220,7 @@ function checkSteppingDown(before: RaftStatus, after: RaftStatus): void {
   const removed = !votes(after, committedMembership);
   assert(
     removed || after.declinesLeadership === true || !hasQuorum(before),
-    'a leader may step down only without a quorum, if it declines to lead, or after its committed removal (paper §6)',
+    'a leader may step down only without a quorum, or after its committed removal (paper §6), unless it declines to lead',
   );
 }
 

@@ -46,18 +46,18 @@ class FakeNode {
   isUp = false;
   hash = 'right';
   hashMs = SECOND;
-  #catchUp = () => {};
+  #catchUp = (): void => undefined;
 
   constructor(world: World, id: NodeId, intervalMs: number, featureLevel: number) {
     const membership = { membership: world.membership };
-    const beforeComparison = async (_: unknown) => {};
+    const beforeComparison = async (_: unknown): Promise<void> => undefined;
     this.state = { featureLevel, membership, applied: { index: 0 }, beforeComparison };
     const node = {
       id,
       state: { role: id === 1 ? 'leader' : 'follower', leader: 1, damage: null, caughtUp: true },
       status: () => ({ leader: 1, membership, peers: new Map() }),
       propose: (command: Uint8Array) => world.propose(command),
-      onApplied: () => {},
+      onApplied: () => undefined,
       onState: (listener: (...states: object[]) => void) => {
         this.#catchUp = () => listener(node.state, { caughtUp: false });
       },
@@ -72,12 +72,12 @@ class FakeNode {
       runtime: SYSTEM_RUNTIME,
       node,
       store: { state: this.state, unconfirmedCopyOf: null },
-      hasher: { prepare: async () => {}, stop: async () => {}, begin: () => ({ result: hashed() }) },
+      hasher: { prepare: async () => undefined, stop: async () => undefined, begin: () => ({ result: hashed() }) },
       peers: new ComparisonPeers({ node, transport, now: () => performance.now() } as never),
       intervalMs,
       time: Date.now,
       onOutvoted: (reason: string) => this.outvoted.push(reason),
-      metrics: { comparisons: { inc: () => {} }, comparisonSeconds: { set: () => {} } },
+      metrics: { comparisons: { inc: () => undefined }, comparisonSeconds: { set: () => undefined } },
       logger: pino({ level: 'silent' }),
     } as unknown as ComparisonsOptions);
   }

@@ -23,11 +23,11 @@ function outvote({
   };
   new Repair({
     runtime: { every: () => ({}) },
-    node: { onState: () => {}, suspend: () => steps.push('suspend') },
+    node: { onState: () => undefined, suspend: () => steps.push('suspend') },
     store,
     isAutomatic,
     time: () => NOW,
-    onSetAside: () => {},
+    onSetAside: () => undefined,
     onHopeless: (reason: string) => steps.push(reason),
     logger: pino({ level: 'silent' }),
   } as unknown as RepairOptions).outvoted('it differs', { start: { trusted }, releases } as unknown as Round);
