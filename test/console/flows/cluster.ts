@@ -29,6 +29,13 @@ export function clusterFlows(stage: Stage): void {
     await stream.body?.cancel();
   });
 
+  test('shows the last comparison', async () => {
+    const { client, tab } = stage;
+    await client.cluster.compare();
+    await tab.go('#/cluster');
+    await tab.sees('3 nodes agree');
+  });
+
   test('shows the last backup, and warns when it is overdue', async () => {
     const { client, tab } = stage;
     await tab.go('#/cluster');

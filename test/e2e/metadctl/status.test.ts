@@ -62,7 +62,7 @@ test('check health names a remedy for each failed test', async () => {
   expect(output).toMatch(
     /^FAILED +connections: node 1 can't reach node 3\n +To repair it, start .*member replace/m,
   );
-  expect(output).toMatch(/^metadctl: 2 of 12 tests failed$/m);
+  expect(output).toMatch(/^metadctl: 2 of 13 tests failed$/m);
 });
 
 test('status --wait waits for a member', async () => {

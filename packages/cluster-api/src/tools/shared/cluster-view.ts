@@ -21,6 +21,8 @@ export interface Member {
   readonly lag: number | null;
   /** Whether the member is known to run without a recent proof that it has all committed writes. */
   readonly isStale: boolean;
+  /** Why the member has set its state aside. It then serves nothing until its repair, but still votes. */
+  readonly damage: string | null;
   /** Whether the member can take part in a commit, as far as the answers show. */
   readonly isWorking: boolean;
 }
@@ -75,7 +77,8 @@ export function viewOf(asked: ClusterStatus, others: readonly ClusterStatus[]): 
   const members: Member[] = [];
   const invited: InvitedMember[] = [];
   for (const id of Object.keys(nodes).map(Number)) {
-    const member = memberOf(id, statusOf(id), { asked, leader });
+    const status = statusOf(id);
+    const member = { ...memberOf(id, status, { asked, leader }), damage: damageOf(id, status, statuses) };
     const record = voter.invited?.[id] ?? asked.invited?.[id];
     if (record === undefined) members.push(member);
     else invited.push(invitedOf(member, record, { voter, leader }));
@@ -110,7 +113,11 @@ export function spareVoters(
 
 type StatusSources = Pick<ClusterView, 'asked' | 'leader'>;
 
-function memberOf(id: number, status: ClusterStatus | null, { asked, leader }: StatusSources): Member {
+function memberOf(
+  id: number,
+  status: ClusterStatus | null,
+  { asked, leader }: StatusSources,
+): Omit<Member, 'damage'> {
   const { configs, nodes } = asked.membership_config.membership;
   const isVoter = configs.flat().includes(id);
   const role = roleOf({ status, isVoter, isReportedLeader: leader === null && asked.current_leader === id });
@@ -132,6 +139,16 @@ function memberOf(id: number, status: ClusterStatus | null, { asked, leader }: S
     isWorking:
       status === null ? hasHiddenStatus || runsElsewhere : role !== 'quarantined' && !status.sync_fault,
   };
+}
+
+/** A damaged node has no stored credentials, and may refuse to give its status. Its peers know of its repair. */
+function damageOf(
+  id: number,
+  status: ClusterStatus | null,
+  statuses: readonly ClusterStatus[],
+): string | null {
+  if (status !== null) return status.damage ?? null;
+  return statuses.some(({ repairing }) => repairing?.includes(id)) ? 'its state is damaged' : null;
 }
 
 function invitedOf(
@@ -243,8 +260,8 @@ function isInferred(status: ClusterStatus | null): boolean {
 /** A member with writes in progress is always some entries behind. */
 const SMALL_LAG = 100;
 
-export function hasCaughtUp({ lag, status, isStale, isConnected }: Member): boolean {
-  return isConnected && !isStale && (lag === null ? isInferred(status) : lag <= SMALL_LAG);
+export function hasCaughtUp({ lag, status, isStale, isConnected, damage }: Member): boolean {
+  return isConnected && !isStale && damage === null && (lag === null ? isInferred(status) : lag <= SMALL_LAG);
 }
 
 /** Says how many more voters may fail, or that there is no quorum. */

@@ -7,6 +7,7 @@ import {
   type Member,
   spareVoters,
 } from './cluster-view.ts';
+import { findDataFault, findRepairFaults, findUncomparedFault } from './comparisons.ts';
 import { findExpiryFaults } from './expiries.ts';
 import { findInvitedFaults, findRefusedFaults } from './invited-learner-checks.ts';
 import { findBackupFaults } from './last-backup.ts';
@@ -43,9 +44,10 @@ export interface Finding extends Partial<Fault> {
 const TESTS: Readonly<Record<string, (view: ClusterView) => Fault | null>> = {
   leader: findLeaderFault,
   writes: findWriteFault,
-  connections: (view) => checkMembers(UNREACHABLE, view),
+  connections: (view) => checkMembers(UNREACHABLE, view, view.members.filter(isUnexplained)),
   current: (view) => checkMembers(STALE, view),
   quarantine: (view) => checkMembers([QUARANTINED], view),
+  data: findDataFault,
   failures: findToleranceFault,
   lag: (view) => checkMembers([FAR_BEHIND], view),
   disks: (view) => checkMembers(BAD_DISK, view),
@@ -142,6 +144,11 @@ function findToleranceFault(view: ClusterView): Fault | null {
   return { fault, remedy: 'check again in some seconds: a voter has just stopped answering the leader' };
 }
 
+/** Whether a missing status needs an explanation. A damaged member may refuse it, although its link and token are fine. */
+function isUnexplained({ damage, isConnected }: Member): boolean {
+  return damage === null || !isConnected;
+}
+
 function isVoter(member: Member): boolean {
   return member.isVoter;
 }
@@ -190,16 +197,20 @@ function findForeignNodes({ members }: ClusterView): Fault | null {
 /** Returns the warnings: problems that leave the cluster working. `guestFaults` comes from `readGuestFaults`. */
 export function warningsOf(view: ClusterView, guestFaults: readonly Fault[] = []): Finding[] {
   if (findNonMemberFault(view) !== null) return [];
-  const hiddenStatusFault = view.leader === null ? null : checkMembers(STATUS_HIDDEN, view);
+  const hiddenStatusFault =
+    view.leader === null ? null : checkMembers(STATUS_HIDDEN, view, view.members.filter(isUnexplained));
   const hiddenStatusWarning = hiddenStatusFault && {
     ...hiddenStatusFault,
     fault: `${hiddenStatusFault.fault}. Only the leader vouches for them`,
   };
+  const uncompared = findUncomparedFault(view);
   return [
     ...guestFaults.map((fault) => warningOf('guests', fault)),
     ...(hiddenStatusWarning === null ? [] : [warningOf('current', hiddenStatusWarning)]),
     ...view.members.flatMap((member) => warningsAbout(member, view)),
     ...[...findRefusedFaults(view), ...findInvitedFaults(view)].map((fault) => warningOf('learners', fault)),
+    ...findRepairFaults(view).map((fault) => warningOf('repair', fault)),
+    ...(uncompared === null ? [] : [warningOf('comparison', uncompared)]),
     ...findExpiryFaults(view).map((fault) => warningOf('expiry', fault)),
     ...findBackupFaults(view).map((fault) => warningOf('backups', fault)),
   ];

@@ -1,5 +1,14 @@
 import { type ClusterView, hasCaughtUp, type InvitedMember, listNodes } from './cluster-view.ts';
-import { BAD_DISK, FAR_BEHIND, type Fault, hasWrongClock, type MemberCheck, STUCK } from './member-checks.ts';
+import { wasRepairedLately } from './comparisons.ts';
+import {
+  BAD_DISK,
+  DAMAGED,
+  FAR_BEHIND,
+  type Fault,
+  hasWrongClock,
+  type MemberCheck,
+  STUCK,
+} from './member-checks.ts';
 import { formatSpan, printable } from './text.ts';
 
 // The health of invited learners: read replicas that have joined by an invitation. A cluster may have hundreds, and
@@ -37,6 +46,7 @@ const LEARNER_CHECKS: readonly LearnerCheck[] = [
     remedy:
       'start them, or run metadctl member remove ID. metadctl status shows when the leader removes them by itself',
   },
+  { name: 'damaged', has: anyOf(DAMAGED), remedy: 'wait for their repair. Their logs say what it waits for' },
   {
     name: 'connected, but without a valid status',
     has: ({ noAnswer }) => noAnswer !== null && noAnswer.cause !== 'noLink',
@@ -54,6 +64,7 @@ const LEARNER_CHECKS: readonly LearnerCheck[] = [
       status !== null && !members.some((one) => one.isVoter && one.status?.release === status.release),
     remedy: 'start them with the release that the voters run',
   },
+  { name: 'repaired in the last day', has: wasRepairedLately, remedy: 'check their disks and their memory' },
   { name: 'with a wrong clock', has: hasWrongClock, remedy: 'check NTP on their machines' },
   {
     name: 'with dropped log lines',
@@ -101,13 +112,13 @@ export function findRefusedFaults({ members }: ClusterView): Fault[] {
 }
 
 /**
- * Whether the learner lags or is stale, but can be expected to catch up: it is present, has no stuck thread and no bad
- * disk, and has not stopped answering.
+ * Whether the learner lags or is stale, but can be expected to catch up: it is present, has no stuck thread, no damage and
+ * no bad disk, and has not stopped answering.
  */
 export function isCatchingUp(learner: InvitedMember, view: ClusterView): boolean {
   const { status, lag, isAbsent, isStale } = learner;
   if (isAbsent || lag === null || (status === null && isStale)) return false;
-  return !hasCaughtUp(learner) && !anyOf(STUCK, ...BAD_DISK)(learner, view);
+  return !hasCaughtUp(learner) && !anyOf(STUCK, DAMAGED, ...BAD_DISK)(learner, view);
 }
 
 /** Whether the learner has a problem, or is still catching up. */

@@ -1,5 +1,5 @@
 import { type ClusterView, isStatusHidden, isStuck, listNodes, type Member } from './cluster-view.ts';
-import { formatBytes } from './text.ts';
+import { formatBytes, printable } from './text.ts';
 
 // Lists each problem that a member of the cluster can have, with its remedy. health.ts makes its tests of these checks,
 // and metadctl uses them to say why it is waiting for a member. In a list of checks, the order matters: the first match
@@ -163,10 +163,33 @@ export const UNREACHABLE: readonly MemberCheck[] = [
 export const QUARANTINED: MemberCheck = {
   has: ({ role }) => role === 'quarantined',
   describe: (affected) => ({
-    fault: `the data of ${affected.nodes} differs from that of the others, or was set back`,
+    fault: [
+      `the data of ${affected.nodes} differs from that of the others, or was set back`,
+      ...affected.members.flatMap(({ id, damage }) => (damage ? `node ${id}: ${printable(damage)}` : [])),
+    ].join('; '),
     remedy: rebuildRemedy(affected),
   }),
 };
+
+export const DAMAGED: MemberCheck = {
+  has: ({ damage, role }) => damage !== null && role !== 'quarantined',
+  describe: ({ members }) => ({
+    fault: members
+      .map(
+        ({ id, damage }) =>
+          `node ${id} serves nothing until it is repaired, because ${printable(damage ?? '')}`,
+      )
+      .join('; '),
+    remedy:
+      'wait, because a damaged node repairs itself. If that takes more than a few minutes, follow "A damaged node" in ' +
+      'docs/operations/incidents.md',
+  }),
+};
+
+/** A member that is in quarantine or damaged serves nothing, and applies nothing. So it is neither stale nor behind. */
+export function isServing({ role, damage }: Member): boolean {
+  return role !== 'quarantined' && damage === null;
+}
 
 const HANGING_DISK: MemberCheck = {
   has: ({ status }) => Boolean(status?.sync_fault),
@@ -208,20 +231,17 @@ const WAIT_OR_CHECK = (nodes: string): string =>
 const LARGE_LAG = 10_000;
 
 export const FAR_BEHIND: MemberCheck = {
-  has: ({ lag, role }) => lag !== null && lag > LARGE_LAG && role !== 'quarantined',
+  has: (member) => (member.lag ?? 0) > LARGE_LAG && isServing(member),
   describe: ({ nodes }) => ({ fault: `${nodes} is far behind`, remedy: WAIT_OR_CHECK(nodes) }),
 };
 
-/**
- * Makes a check for stale members with one cause, which `has` detects. A member in quarantine serves nothing, so it is
- * not stale.
- */
+/** Makes a check for stale members with one cause, which `has` detects. */
 function staleBy(
   has: MemberCheck['has'],
   remedy: (affected: AffectedMembers, view: ClusterView) => string,
 ): MemberCheck {
   return {
-    has: (member, view) => member.isStale && member.role !== 'quarantined' && has(member, view),
+    has: (member, view) => member.isStale && isServing(member) && has(member, view),
     describe: (affected, view) => ({
       fault: `${affected.nodes} ${affected.members.length === 1 ? 'is' : 'are'} stale, so clients may get old data`,
       remedy: remedy(affected, view),
@@ -270,6 +290,7 @@ export const STATUS_HIDDEN: readonly MemberCheck[] = [
 /** Every reason why a member has not caught up, the most specific one first. */
 export const NOT_CAUGHT_UP: readonly MemberCheck[] = [
   QUARANTINED,
+  DAMAGED,
   ...UNREACHABLE,
   STUCK,
   ...STALE,

@@ -1,4 +1,4 @@
-import type { ClusterStatus, Silence } from '@metad/metad-api/client';
+import type { ClusterStatus, ComparedNode, Comparison, Silence } from '@metad/metad-api/client';
 import { expect, test } from 'vitest';
 import { viewOf } from '../../../src/tools/shared/cluster-view.ts';
 import { testCluster, warningsOf } from '../../../src/tools/shared/health.ts';
@@ -84,6 +84,32 @@ const QUARANTINED = { state: 'Shutdown', current_leader: null, stale: true };
 const EARLIER = { release: '0.3.0', stale: undefined, silent: undefined };
 const NO_TOKEN: Silence = { cause: 'noToken' };
 
+const DAMAGED = { damage: 'its rows differ', stale: true, last_applied: { index: 1 } };
+
+const hoursAgo = (hours: number) => new Date(Date.now() - hours * 3_600_000).toISOString();
+const repairAt = (hours: number) => ({ time: hoursAgo(hours), reason: 'a bit', kept_file: '/kept.db' });
+
+/** A comparison of two hours ago. The nodes that `others` does not name agree. */
+function comparisonAt(
+  index: number,
+  result: Comparison['result'],
+  others: Readonly<Record<number, readonly [ComparedNode['verdict'], hash: string | null]>> = {},
+): Report {
+  const nodes = byId((id) => {
+    const [verdict, hash] = others[id] ?? ['agrees', 'aa'];
+    return { verdict, hash, unconfirmed_copy_of: null };
+  });
+  return { comparison: { index, time: hoursAgo(2), trusted: null, result, nodes } };
+}
+
+const DISPUTE = comparisonAt(7, 'disputed', {
+  1: ['disputed', 'aa'],
+  2: ['disputed', 'bb'],
+  3: ['disputed', null],
+  4: ['disputed', 'aa'],
+});
+const OUTVOTED = comparisonAt(7, 'outvoted', { 3: ['outvoted', 'bb'] });
+
 /** `#` is the member. `costsVote`: if it is a voter, the cluster can lose no other one. */
 const MEMBER_CASES: readonly [
   string,
@@ -138,6 +164,43 @@ const MEMBER_CASES: readonly [
     (id) => ({ ...reporting(id, QUARANTINED), unlinked: [id] }),
     { quarantine: 'node # differs .* => .*empty data directory.*member replace # # n#:1' },
     true,
+  ],
+  [
+    'is damaged',
+    (id) => reporting(id, DAMAGED),
+    { data: '^node # serves nothing .*, because its rows differ => wait.*"A damaged node"' },
+    false,
+  ],
+  [
+    'is damaged, and may not repair itself',
+    (id) => ({ ...reporting(id, { ...DAMAGED, ...QUARANTINED }), unlinked: [id] }),
+    { quarantine: 'node #: its rows differ => .*member replace' },
+    true,
+  ],
+  [
+    'is damaged, and refuses to give its status',
+    (id) => ({ silent: { [id]: NO_TOKEN }, all: { repairing: [id] } }),
+    { data: '^node # serves nothing' },
+    false,
+  ],
+  [
+    'has just been repaired, which a peer does not know yet',
+    (id) => reporting(1, { repairing: [id] }),
+    {},
+    false,
+  ],
+  [
+    'was repaired today',
+    (id) => reporting(id, { last_repair: repairAt(3) }),
+    { 'warning repair': '^node # replaced its state 3h.* a bit.* in /kept.db => check the disk' },
+    false,
+  ],
+  ['was repaired long ago', (id) => reporting(id, { last_repair: repairAt(25) }), {}, false],
+  [
+    'was not compared in time',
+    (id) => reporting(id, { comparison_overdue: true, feature_level: 6 }),
+    { 'warning comparison': 'node # in time.* => run metadctl check data' },
+    false,
   ],
   [
     'has a hanging disk while idle',
@@ -317,6 +380,60 @@ test.for<[string, Situation, Said]>([
     'a node is left from a restore',
     reporting(2, { strays: [{ id: 7, host: 'n7' }] }),
     { strays: /node 7 on n7 .* => stop node 7/ },
+  ],
+  [
+    'no majority agrees',
+    { all: DISPUTE },
+    {
+      data: /aa on node 1, node 4; bb on node 2; a corrupt state on node 3.* => .*"Nodes have different data"/,
+    },
+  ],
+  [
+    'only one node knows of the dispute',
+    { all: comparisonAt(6, 'equal'), ...reporting(4, DISPUTE) },
+    { data: /no majority/ },
+  ],
+  [
+    'a later comparison has ended the dispute',
+    { all: DISPUTE, ...reporting(2, comparisonAt(8, 'equal')) },
+    {},
+  ],
+  [
+    'a node with fewer reports takes a decided comparison for a dispute',
+    {
+      all: comparisonAt(7, 'outvoted', { 3: ['outvoted', 'bb'] }),
+      ...reporting(
+        1,
+        comparisonAt(7, 'disputed', { 1: ['disputed', 'aa'], 2: ['absent', null], 3: ['disputed', 'bb'] }),
+      ),
+    },
+    { data: /^the data of node 3 differed .* => .*links with the voters/ },
+  ],
+  [
+    'an outvoted node is being repaired',
+    { all: OUTVOTED, ...reporting(3, DAMAGED) },
+    { data: /^node 3 serves nothing[^;]*$/ },
+  ],
+  [
+    'an outvoted node has been repaired',
+    { all: OUTVOTED, ...reporting(3, { last_repair: repairAt(1) }) },
+    { 'warning repair': /node 3/ },
+  ],
+  [
+    'a repaired node is outvoted again',
+    { all: OUTVOTED, ...reporting(3, { last_repair: repairAt(30) }) },
+    { data: /node 3 differed/ },
+  ],
+  ['an outvoted node has been rebuilt', { all: OUTVOTED, ...reporting(3, { comparison: null }) }, {}],
+  [
+    'a voter and a learner are unconfirmed copies',
+    { all: { feature_level: 6 }, reports: { 3: { unconfirmed_copy_of: 1 }, 4: { unconfirmed_copy_of: 1 } } },
+    { 'warning comparison': /the snapshot that node 3 has installed/ },
+  ],
+  [
+    'nothing can confirm a copy below level 6',
+    reporting(3, { unconfirmed_copy_of: 1, feature_level: 5 }),
+    {},
   ],
   ['two followers have no link', { cut: [2, 3] }, { 'warning links': /node 2: it has no link with node 3/ }],
   [

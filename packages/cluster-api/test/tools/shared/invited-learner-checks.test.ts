@@ -106,6 +106,12 @@ test.each<[string, Situation, isAwaited: boolean]>([
   ['absent', { isAbsent: true, matched: 0, asked: 4 }, false],
   [NO_STATUS, { noAnswer: { cause: 'timeout' }, matched: 0 }, false],
   [NO_STATUS, { noAnswer: { cause: 'failed', detail: 'its status is malformed' } }, false],
+  ['damaged', { report: { damage: 'its rows differ', stale: true } }, false],
+  [
+    'repaired in the last day',
+    { report: { last_repair: { time: new Date().toISOString(), reason: '', kept_file: null } } },
+    false,
+  ],
   ['with a stuck thread', { report: { stuck_threads: ['http'], stale: true } }, false],
   ['with a full or failing disk', { report: { disk_short: true, ...BEHIND } }, false],
   ['with a full or failing disk', { report: { sync_fault: 'hangs', stale: true } }, false],

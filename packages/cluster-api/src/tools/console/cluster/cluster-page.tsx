@@ -7,6 +7,13 @@ import {
   type Member,
 } from '../../shared/cluster-view.ts';
 import {
+  ageOf,
+  COMPARISON_LEVEL,
+  lastComparisonOf,
+  resultOf,
+  summarizeComparison,
+} from '../../shared/comparisons.ts';
+import {
   chooseRows,
   describeMissingStatus,
   isUnwell,
@@ -140,7 +147,7 @@ function Members({ view }: { readonly view: ClusterView }) {
   );
 }
 
-/** The row of tiles: leader, fault tolerance, members that answer, last backup and release. */
+/** The row of tiles: leader, fault tolerance, members that answer, last comparison, last backup and release. */
 function Summary({ view }: { readonly view: ClusterView }) {
   const { leader, members, invited, voters, faultTolerance, asked } = view;
   const all = [...members, ...invited];
@@ -182,6 +189,7 @@ function Summary({ view }: { readonly view: ClusterView }) {
       `${count(voters.length, 'voter')}, ${count(learners, 'learner')}`,
       answering < all.length ? 'warn' : '',
     ],
+    comparisonTile(view),
     backup === null
       ? ['Last backup', 'None', 'none is recorded', '']
       : [
@@ -205,6 +213,27 @@ function Summary({ view }: { readonly view: ClusterView }) {
   );
 }
 
+const TONE_OF_RESULT = { equal: '', alone: '', incomplete: 'warn', outvoted: 'warn', disputed: 'bad' };
+
+function comparisonTile(view: ClusterView): string[] {
+  const comparison = lastComparisonOf(view);
+  const name = 'Last comparison';
+  if (comparison !== null)
+    return [
+      name,
+      ageOf(comparison),
+      summarizeComparison(comparison, view),
+      TONE_OF_RESULT[resultOf(comparison, view)],
+    ];
+  const isAvailable = view.asked.feature_level >= COMPARISON_LEVEL;
+  return [
+    name,
+    'None',
+    isAvailable ? 'none since the nodes started' : `it needs feature level ${COMPARISON_LEVEL}`,
+    '',
+  ];
+}
+
 function MemberRow({ member, view }: { readonly member: Member; readonly view: ClusterView }) {
   const { id, role, address, status, lag } = member;
   const links = Object.values(status?.links ?? {});
@@ -214,6 +243,12 @@ function MemberRow({ member, view }: { readonly member: Member; readonly view: C
       <th scope="row">{id}</th>
       <td>
         <Badge tone={toneOf(member, view)}>{role}</Badge>
+        {member.damage !== null && (
+          <>
+            {' '}
+            <Badge tone="bad">damaged</Badge>
+          </>
+        )}
       </td>
       <td>
         <Text of={address} />

@@ -18,6 +18,7 @@ const PASSED: Readonly<Record<string, string>> = {
   connections: 'All members are connected',
   current: 'No member is stale',
   quarantine: 'No member is in quarantine',
+  data: 'No member is known to be damaged',
   failures: 'Enough voters are running',
   lag: 'No member is far behind',
   disks: 'No disk hangs or is nearly full',

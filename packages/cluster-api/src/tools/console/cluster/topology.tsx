@@ -1,5 +1,6 @@
 import { type ClusterView, hasCaughtUp, isInvited, isStuck, type Member } from '../../shared/cluster-view.ts';
 import { isUnwell } from '../../shared/invited-learner-checks.ts';
+import { isServing } from '../../shared/member-checks.ts';
 import { formatBytes } from '../../shared/text.ts';
 import type { Tone } from '../parts/layout.tsx';
 
@@ -24,7 +25,7 @@ interface PositionedMember {
 export function toneOf(member: Member, view: ClusterView): Tone {
   if (isInvited(member)) return isUnwell(member, view) ? 'warn' : 'plain';
   const { status, role, lag } = member;
-  if (status === null || role === 'quarantined' || isStuck(member)) return 'bad';
+  if (status === null || !isServing(member) || isStuck(member)) return 'bad';
   if (
     member.isStale ||
     status.sync_fault ||

@@ -5,6 +5,7 @@ import {
   isStuck,
   type Member,
 } from '../../shared/cluster-view.ts';
+import { ageOf, COMPARISON_LEVEL, lastComparisonOf, summarizeComparison } from '../../shared/comparisons.ts';
 import {
   chooseRows,
   describeMissingStatus,
@@ -12,6 +13,7 @@ import {
   summarizeInvited,
 } from '../../shared/invited-learner-checks.ts';
 import { backupPlacesOf, describeBackup, describePlace, lastBackupOf } from '../../shared/last-backup.ts';
+import { isServing } from '../../shared/member-checks.ts';
 import { formatBytes, printable } from '../../shared/text.ts';
 import { formatDocument, formatTable, type OutputForm } from '../framework/output.ts';
 
@@ -41,6 +43,7 @@ export function formatStatus(view: ClusterView, layout: StatusOptions): string {
     voters,
     changing: isChanging,
     fault_tolerance: faultTolerance,
+    last_comparison: lastComparisonOf(view),
     last_backup: lastBackupOf(view),
     backup_places: backupPlacesOf(view),
     members: all.map((member) => documentOf(member, lastEraseVersion)),
@@ -67,10 +70,16 @@ function tableOf(
     formatTable([HEADINGS, ...rows]).replace(/ +$/gm, ''),
     ...(omittedCount > 0 ? [`${summarizeInvited(view)}; --all shows the ${omittedCount} without a row`] : []),
     ...(isChanging ? ['a change of the voters is in progress'] : []),
+    ...(view.asked.feature_level < COMPARISON_LEVEL ? [] : [`last comparison: ${describeComparison(view)}`]),
     ...(backup === null ? [] : [`last backup: ${describeBackup(backup)}`]),
     ...backupPlacesOf(view).map((place) => `  in ${printable(place.name)}: ${describePlace(place)}`),
     ...(isWorking ? [describeTolerance(view)] : []),
   ].join('\n');
+}
+
+function describeComparison(view: ClusterView): string {
+  const comparison = lastComparisonOf(view);
+  return comparison === null ? 'none yet' : `${ageOf(comparison)}, ${summarizeComparison(comparison, view)}`;
 }
 
 /** Returns one member as `-o json` prints it. */
@@ -86,6 +95,8 @@ function documentOf(member: Member, lastEraseVersion: number) {
     applied: status?.last_applied?.index ?? null,
     lag,
     stale: status && isStale,
+    damage: member.damage,
+    last_repair: status?.last_repair ?? null,
     feature_level: status?.feature_level ?? null,
     max_feature_level: status?.max_feature_level ?? null,
     release: status?.release ?? null,
@@ -103,7 +114,9 @@ function documentOf(member: Member, lastEraseVersion: number) {
   };
 }
 
-function describeLink(member: Member, view: ClusterView): string | null {
+/** Says why the member gives no status, or no data. */
+function describeAbsence(member: Member, view: ClusterView): string | null {
+  if (member.damage !== null) return 'damaged';
   if (isInvited(member)) return describeMissingStatus(member, view);
   if (!member.isConnected) return `node ${view.asked.id} is not connected to it`;
   return member.status === null ? `does not answer, but node ${view.asked.id} is connected to it` : null;
@@ -112,9 +125,18 @@ function describeLink(member: Member, view: ClusterView): string | null {
 function rowOf(member: Member, view: ClusterView, lastEraseVersion: number): string[] {
   const { id, address, role, status, lag, isStale } = member;
   const start = [String(id), printable(address), role];
-  const link = describeLink(member, view);
+  const absence = describeAbsence(member, view);
   if (status === null)
-    return [...start, '-', '-', String((isInvited(member) ? lag : null) ?? '-'), '-', '-', '-', link ?? ''];
+    return [
+      ...start,
+      '-',
+      '-',
+      String((isInvited(member) ? lag : null) ?? '-'),
+      '-',
+      '-',
+      '-',
+      absence ?? '',
+    ];
   const { version, last_applied, feature_level: level, max_feature_level: max } = status;
   return [
     ...start,
@@ -125,10 +147,10 @@ function rowOf(member: Member, view: ClusterView, lastEraseVersion: number): str
     status.release,
     status.disk_free_bytes === null ? '-' : formatBytes(status.disk_free_bytes),
     [
-      ...(link === null ? [] : [link]),
+      ...(absence === null ? [] : [absence]),
       ...(status.stuck_threads ?? []).map((name) => `${name} thread stuck`),
       ...(status.dropped_log_lines ? [`${status.dropped_log_lines} log lines dropped`] : []),
-      ...(isStale && role !== 'quarantined' && !isStuck({ status }) ? ['stale'] : []),
+      ...(isStale && isServing(member) && !isStuck({ status }) ? ['stale'] : []),
       ...(status.sync_fault ? [printable(status.sync_fault)] : []),
       ...(status.disk_short ? ['disk nearly full'] : []),
       ...((status.cleared_version ?? 0) < lastEraseVersion

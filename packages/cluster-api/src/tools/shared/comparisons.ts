@@ -1,0 +1,170 @@
+import type { ClusterStatus, ComparedNode, Comparison } from '@metad/metad-api/client';
+import { type ClusterView, listNodes, type Member } from './cluster-view.ts';
+import {
+  checkMembers,
+  DAMAGED,
+  type Fault,
+  isServing,
+  joinFaults,
+  type MemberCheck,
+} from './member-checks.ts';
+import { formatSpan, plural, printable } from './text.ts';
+
+// Evaluates the comparisons of the nodes' rows, for health, `status`, `check data` and the console.
+
+/** The first feature level at which nodes compare their rows. */
+export const COMPARISON_LEVEL = 6;
+
+export const DISPUTE_REMEDY = 'follow "Nodes have different data" in docs/operations/incidents.md';
+
+/** For how long a repair is a warning. The alert MetadStateRepaired lasts as long. */
+const RECENT_REPAIR_MS = 86_400_000;
+
+/** A member, with the result of one comparison. */
+export type Compared = Member & ComparedNode;
+
+const ABSENT: ComparedNode = { verdict: 'absent', hash: null, unconfirmed_copy_of: null };
+
+/** Joins a comparison with the present members. One that has joined since counts as absent. */
+export function compared<M extends Member>(
+  members: readonly M[],
+  { nodes }: Comparison,
+): (M & ComparedNode)[] {
+  return members.map((member) => ({ ...member, ...(nodes[member.id] ?? ABSENT) }));
+}
+
+export function having<Node extends ComparedNode>(verdict: Node['verdict'], nodes: readonly Node[]): Node[] {
+  return nodes.filter((node) => node.verdict === verdict);
+}
+
+/**
+ * Returns the newest comparison that a trusted member knows: a node that was cut off or quarantined still reports an
+ * older one. Of several views of it, the one with the most reports counts.
+ */
+export function lastComparisonOf({ asked, members }: ClusterView): Comparison | null {
+  const known = [asked, ...members.map(({ status }) => status)].flatMap((status) => status?.comparison ?? []);
+  return known.sort((a, b) => b.index - a.index || countReports(b) - countReports(a))[0] ?? null;
+}
+
+function countReports({ nodes }: Comparison): number {
+  return Object.values(nodes).filter(({ verdict }) => verdict !== 'absent').length;
+}
+
+/** Like `comparison.result`, but an invited learner makes no dispute: it may report anything. */
+export function resultOf(comparison: Comparison, { members }: ClusterView): Comparison['result'] {
+  if (comparison.result !== 'disputed') return comparison.result;
+  const hashes = compared(members, comparison).flatMap(({ verdict, hash }) =>
+    verdict === 'absent' ? [] : [hash],
+  );
+  return hashes.some((hash) => hash === null || hash !== hashes[0]) ? 'disputed' : 'incomplete';
+}
+
+/** The beginning of a hash, which is enough to tell nodes apart. */
+export function shortHash(hash: string): string {
+  return printable(hash.slice(0, 12));
+}
+
+/** Says which nodes have the same rows: `9f86d081884c on node 1, node 2; a corrupt state on node 3`. */
+function describeGroups(nodes: readonly Compared[]): string {
+  const reported = nodes.filter(({ verdict }) => verdict !== 'absent');
+  return [...Map.groupBy(reported, ({ hash }) => hash)]
+    .map(([hash, group]) => `${hash === null ? 'a corrupt state' : shortHash(hash)} on ${listNodes(group)}`)
+    .join('; ');
+}
+
+/** Formats the age of a comparison. It has no seconds, so that `status --watch` does not print it again and again. */
+export function ageOf({ time }: Comparison): string {
+  const ms = Date.now() - Date.parse(time);
+  return ms < 60_000 ? 'just now' : `${formatSpan(ms)} ago`;
+}
+
+/** Says in a few words what a comparison has found: `3 nodes agree, node 4 was absent`. */
+export function summarizeComparison(comparison: Comparison, view: ClusterView): string {
+  const members = compared(view.members, comparison);
+  const all = [...members, ...compared(view.invited, comparison)];
+  const agreeing = having('agrees', all);
+  const found = {
+    equal: `${plural(agreeing.length, 'node agrees', 'nodes agree')}`,
+    alone: `${listNodes(agreeing)} had nobody to compare with`,
+    outvoted: `${listNodes(having('outvoted', all)) || 'a former member'} differed from the others`,
+    disputed: `no majority confirmed ${listNodes(having('disputed', members))}`,
+    incomplete: 'too few voters took part',
+  }[resultOf(comparison, view)];
+  const absent = having('absent', members);
+  return absent.length === 0 ? found : `${found}, without ${listNodes(absent)}`;
+}
+
+/** Returns a fault if members are damaged, or if the last comparison has found a difference that still exists. */
+export function findDataFault(view: ClusterView): Fault | null {
+  const comparison = lastComparisonOf(view);
+  const checks = comparison === null ? [DAMAGED] : [DAMAGED, stillOutvoted(comparison)];
+  const faults = [comparison && findDispute(comparison, view), checkMembers(checks, view)];
+  return joinFaults(faults.filter((fault) => fault !== null));
+}
+
+function findDispute(comparison: Comparison, view: ClusterView): Fault | null {
+  if (resultOf(comparison, view) !== 'disputed') return null;
+  const groups = describeGroups(compared(view.members, comparison));
+  return {
+    fault: `no majority confirms the data, so clients may get wrong answers (${groups})`,
+    remedy: DISPUTE_REMEDY,
+  };
+}
+
+/** A node decides only about itself. So it goes on serving if it lacks the reports by which the others outvote it. */
+function stillOutvoted({ index, nodes }: Comparison): MemberCheck {
+  // A node that reports no comparison has restarted, and would have kept its state aside if it had to.
+  const isMended = ({ comparison: own, last_repair: repair }: ClusterStatus) =>
+    !own || (own.index === index && Date.parse(repair?.time ?? '') >= Date.parse(own.time));
+  return {
+    has: ({ id, role, status }) =>
+      nodes[id]?.verdict === 'outvoted' && role !== 'quarantined' && (status === null || !isMended(status)),
+    describe: ({ nodes: names }) => ({
+      fault: `the data of ${names} differed from those of the majority in the last comparison`,
+      remedy: `make sure that ${names} runs and has links with the voters, and run metadctl check data`,
+    }),
+  };
+}
+
+export function wasRepairedLately({ status }: Member): boolean {
+  return Date.now() - Date.parse(status?.last_repair?.time ?? '') < RECENT_REPAIR_MS;
+}
+
+/** Returns a fault for each member that has replaced its state in the last day. */
+export function findRepairFaults({ members }: ClusterView): Fault[] {
+  return members.filter(wasRepairedLately).flatMap(({ id, status }) => {
+    if (!status?.last_repair) return [];
+    const { time, reason, kept_file: file } = status.last_repair;
+    const age = formatSpan(Math.max(0, Date.now() - Date.parse(time)));
+    const kept = file === null ? '' : `. It keeps the replaced state in ${printable(file)}`;
+    return {
+      fault: `node ${id} replaced its state ${age} ago, because ${printable(reason)}${kept}`,
+      remedy: `check the disk and the memory of node ${id}`,
+    };
+  });
+}
+
+const UNCOMPARED: readonly MemberCheck[] = [
+  {
+    has: ({ isVoter, status }) => isVoter && typeof status?.unconfirmed_copy_of === 'number',
+    describe: ({ nodes }) => ({
+      fault: `no comparison has confirmed the snapshot that ${nodes} has installed, so it can't outvote other voters`,
+      remedy: 'run metadctl check data while all voters run',
+    }),
+  },
+  {
+    has: ({ status }) => status?.comparison_overdue === true,
+    describe: ({ nodes }) => ({
+      fault: `no comparison has confirmed the data of ${nodes} in time, so damage there would go unnoticed`,
+      remedy: 'run metadctl check data while all voters run',
+    }),
+  },
+];
+
+/** Returns a fault if members serve rows that should have been confirmed by now. */
+export function findUncomparedFault(view: ClusterView): Fault | null {
+  const serving = view.members.filter(
+    (member) => (member.status?.feature_level ?? 0) >= COMPARISON_LEVEL && isServing(member),
+  );
+  return checkMembers(UNCOMPARED, view, serving);
+}
