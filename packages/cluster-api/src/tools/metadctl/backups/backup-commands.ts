@@ -16,6 +16,7 @@ import {
 } from '../framework/manage-command.ts';
 import { describeSplit, findSplit } from '../framework/same-cluster-check.ts';
 import { encrypterFor } from './age-encryption.ts';
+import { stateFileSource } from './backup-of-state.ts';
 import { backUp } from './backup-to-file.ts';
 import { backUpToTarget } from './backup-to-target.ts';
 import { OBJECT_URL, targetAt } from './find-backup.ts';
@@ -57,6 +58,10 @@ function backupCommand(options: ProgramOptions): Command {
     )
     .option('--force', 'Replace the file if it exists')
     .option('--local', 'Save the state of this node as it is. This works without a majority')
+    .option(
+      '--from_state <file>',
+      "Save this state file instead of asking a node, such as a repair's damaged-state.db",
+    )
     .action((destination: string, flags: BackupFlags, command: Command) =>
       withClient(command, options, (session) => backUpTo(destination, flags, session)),
     )
@@ -71,6 +76,7 @@ interface BackupFlags {
   readonly place?: string;
   readonly force?: boolean;
   readonly local?: boolean;
+  readonly from_state?: string;
 }
 
 async function backUpTo(destination: string, flags: BackupFlags, session: ManageSession): Promise<void> {
@@ -93,21 +99,20 @@ async function backUpTo(destination: string, flags: BackupFlags, session: Manage
         `--keep, --every and --place need a folder or s3://BUCKET/PREFIX, not ${JSON.stringify(destination)}; end a new folder in /`,
         EXIT.usage,
       );
+    const saving = { file: destination, replaces: force, encrypt, signal, output, print };
+    if (flags.from_state !== undefined)
+      return backUp(stateFileSource(flags.from_state), { ...saving, local: true });
     // That is no reason to refuse, because whoever merges the clusters wants a backup first. In a folder or a bucket,
     // the attempt to record the backup gives the warning.
     const split = findSplit(await session.probeEndpoints());
     if (split !== null) warn(`the backup is of only one cluster: ${describeSplit(split)}`);
-    return backUp(cluster, {
-      file: destination,
-      replaces: force,
-      local,
-      encrypt,
-      signal,
-      output,
-      print,
-      warn,
-    });
+    return backUp(cluster, { ...saving, local, warn });
   }
+  if (flags.from_state !== undefined)
+    throw new CommandError(
+      '--from_state needs a file or a pipe as the target, not a folder or a bucket',
+      EXIT.usage,
+    );
   if (isUrl(destination) && OBJECT_URL.test(destination))
     throw new CommandError(
       'metadctl names the backups in a bucket by itself; pass only s3://BUCKET/PREFIX, and end it in / if the prefix ends in .backup, .gz or .age',

@@ -1,5 +1,6 @@
 import { renameSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { isatty } from 'node:tty';
 import { syncDirectory } from '@metad/kv-store/internal';
@@ -9,7 +10,8 @@ import { withFileErrors } from '../backup-targets/backup-target.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { formatDocument, type OutputForm } from '../framework/output.ts';
 import type { Encrypt } from './age-encryption.ts';
-import { type BackupDescription, describeContent } from './describe-content.ts';
+import { describeChecks, warningAbout } from './confirmation.ts';
+import { describeContent } from './describe-content.ts';
 import { download, packed, summary, type VerifiedCopy, withVerifiedCopy, writeAnew } from './download.ts';
 import { type BackupSource, type TakeOptions, takeBackup } from './take-backup.ts';
 
@@ -22,7 +24,7 @@ export interface BackUpOptions extends TakeOptions {
   readonly encrypt?: Encrypt | undefined;
   readonly output?: OutputForm;
   readonly print: (text: string) => void;
-  /** The last word of the summary for a plain file. The default is `verified`. */
+  /** The end of the summary for a plain file. By default, it says what was checked. */
   readonly verdict?: string;
 }
 
@@ -35,20 +37,31 @@ export async function backUp(cluster: BackupSource, options: BackUpOptions): Pro
   await (isPiped ? backUpToStream : backUpToFile)(cluster, options);
 }
 
-interface Written extends BackupDescription {
+type Taken = Omit<VerifiedCopy, 'content'>;
+
+interface Written extends Taken {
   readonly bytes: number;
   readonly startedMs: number;
   readonly isLocal: boolean;
 }
 
-/** Formats the result in the form of `--output`. `name` is what people call the file. */
+/** Warns of an unconfirmed backup, and formats the result in the form of `--output`. `name` is what people call the file. */
 function report(name: string, written: Written, options: BackUpOptions): string {
-  const { file, encrypt, output = 'table', verdict = 'verified' } = options;
-  const { bytes, startedMs, isLocal, lines, fields } = written;
-  const document = { location: file, bytes, encrypted: encrypt !== undefined, local: isLocal, ...fields };
+  const { bytes, startedMs, isLocal, lines, fields, manifest } = written;
+  const { file, encrypt, warn, output = 'table', verdict = describeChecks(manifest) } = options;
+  const warning = warningAbout(manifest);
+  if (warning !== null) warn?.(warning);
+  const document = {
+    location: file,
+    bytes,
+    encrypted: encrypt !== undefined,
+    local: isLocal,
+    confirmed_by: manifest.confirmedBy,
+    ...fields,
+  };
   return formatDocument(document, output, {
     table: () =>
-      `${summary(name, { bytes, startedMs, verdict: encrypt ? 'verified, encrypted' : verdict })}\n${lines}`,
+      `${summary(name, { bytes, startedMs, verdict: encrypt ? `${verdict}, encrypted` : verdict })}\n${lines}`,
     value: () => file,
   });
 }
@@ -59,14 +72,16 @@ async function backUpToFile(cluster: BackupSource, options: BackUpOptions): Prom
   refuseExisting(options);
   const startedMs = performance.now();
   await withTemporaryCopy({ name: 'the downloaded backup', parent: dirname(file) }, async (part) => {
-    const takeEncrypted = async (copy: VerifiedCopy): Promise<BackupDescription> => {
+    const takeEncrypted = async (copy: VerifiedCopy): Promise<Taken> => {
       await writeAnew(part, packed(copy, options));
       return copy;
     };
+    const takePlain = async (body: Readable): Promise<Taken> => {
+      const manifest = await download(body, part);
+      return { ...describeContent(part, manifest), manifest };
+    };
     const taken = await takeBackup(cluster, options, async (body, isLocal) => ({
-      ...(encrypt
-        ? await withVerifiedCopy(body, takeEncrypted)
-        : describeContent(part, await download(body, part))),
+      ...(await (encrypt ? withVerifiedCopy(body, takeEncrypted) : takePlain(body))),
       isLocal,
     }));
     const { size: bytes } = statSync(part);

@@ -11,6 +11,7 @@ import {
   UNKNOWN_CLUSTER,
 } from './catalogue.ts';
 import { checkStored, type StoredCheck } from './check-stored.ts';
+import { describeChecks, warningAbout } from './confirmation.ts';
 import { packed, summary, type VerifiedCopy, withVerifiedCopy } from './download.ts';
 import { type BackupStatus, type RecordOptions, readBackupStatus, recordBackup } from './record-backup.ts';
 import { type BackupSource, takeBackup } from './take-backup.ts';
@@ -60,7 +61,12 @@ export async function backUpToTarget(options: TargetOptions): Promise<TargetRepo
     warn(
       `the server has confirmed the backup, but nothing shows that restore would find it; run metadctl verify with a key that may read. The cause: ${check.reason}`,
     );
-  const report = { ...reportOf(backup, options), checked: check.type === 'found', ...copy.fields };
+  const report = {
+    ...reportOf(backup, options),
+    checked: check.type === 'found',
+    confirmed_by: copy.manifest.confirmedBy,
+    ...copy.fields,
+  };
   if (backup.isLocal || copy.manifest.cluster === null) return report;
   const { cluster, version, bytes, isEncrypted: encrypted } = backup;
   const record = {
@@ -120,8 +126,10 @@ async function storeUnlessNeedless(
     if (other !== undefined) return { backup: other };
     const name = backupNameOf(manifest, planned);
     const bytes = await target.store(name, packed(copy, options), warn);
-    const verdict = `verified, ${encrypt ? 'encrypted' : 'not encrypted'}`;
+    const verdict = `${describeChecks(manifest)}, ${encrypt ? 'encrypted' : 'not encrypted'}`;
     print(`${summary(target.location + name, { bytes, startedMs, verdict })}\n${copy.lines}`);
+    const warning = warningAbout(manifest);
+    if (warning !== null) warn(warning);
     const cluster = manifest.cluster ?? UNKNOWN_CLUSTER;
     return { backup: { ...planned, name, bytes, cluster, version: manifest.version }, copy };
   };

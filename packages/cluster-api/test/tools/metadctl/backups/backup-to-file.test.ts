@@ -70,6 +70,22 @@ test('a complete backup is stored', async () => {
   expect(readdirSync(dir)).toEqual(['metad.backup']);
 });
 
+test('a node that finds itself damaged is passed over', async () => {
+  const damaged = await port((request, response) =>
+    response.writeHead(request.url?.includes('backup') ? 503 : 200).end('{"message":"damaged"}'),
+  );
+  const intact = await port((_, response) => response.end(whole));
+  const client = new MetadManageClient({ endpoints: [damaged.href, intact.href], startAt: 'first' });
+  onTestFinished(() => client.close());
+  const said: string[] = [];
+  const say = (text: string) => void said.push(text);
+  const options = { file, replaces: false, local: false, signal: interrupt.signal, output: 'json' } as const;
+  await backUp(client.cluster, { ...options, print: say, warn: say });
+  const [warning, report = ''] = said;
+  expect(warning).toMatch(/^no quorum has confirmed this backup.* from feature level 6 on/);
+  expect(JSON.parse(report)).toMatchObject({ local: false, confirmed_by: [] });
+});
+
 const BUSY = { message: 'busy', details: { cause: 'busy', remedy: 'waitForBackup' } };
 const BUSY_IN_0_5 = { message: 'another backup of this node is in progress: try again later' };
 

@@ -1,0 +1,21 @@
+import { createReadStream, statSync } from 'node:fs';
+import { buildSnapshot } from '@metad/kv-store';
+import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import type { BackupSource } from './take-backup.ts';
+
+/**
+ * Makes backups from a state file instead of a node. That is the way back to a state that a repair has replaced, if the
+ * majority was wrong. The id of the cluster is not in that file.
+ */
+export function stateFileSource(stateFile: string): BackupSource {
+  if (!statSync(stateFile, { throwIfNoEntry: false })?.isFile())
+    throw new CommandError(`--from_state: ${stateFile} is not a file`, EXIT.usage);
+  return {
+    withBackup: (read) =>
+      withTemporaryCopy({ name: stateFile }, (to) => {
+        buildSnapshot({ stateFile, to, cluster: null });
+        return read(createReadStream(to));
+      }),
+  };
+}

@@ -1,0 +1,24 @@
+import type { SnapshotManifest } from '@metad/kv-store';
+import { COMPARISON_LEVEL } from '../../shared/comparisons.ts';
+
+// The checksum of a backup shows only that the file is what the node has written. Its rows are confirmed if other voters
+// had the same ones in a comparison right before the copy.
+
+type Confirmation = Pick<SnapshotManifest, 'confirmedBy' | 'featureLevel'>;
+
+/** Says what was checked, for the line that reports a written backup. */
+export function describeChecks({ confirmedBy }: Confirmation): string {
+  if (confirmedBy.length === 0) return 'unconfirmed, checksum verified';
+  if (confirmedBy.length === 1) return 'from a single voter, checksum verified';
+  return `confirmed by nodes ${confirmedBy.slice(0, -1).join(', ')} and ${confirmedBy.at(-1)}, verified`;
+}
+
+/** Returns the warning for a new backup that is unconfirmed, or null. A single voter has done all that it can. */
+export function warningAbout({ confirmedBy, featureLevel }: Confirmation): string | null {
+  if (confirmedBy.length > 0) return null;
+  const cause =
+    featureLevel < COMPARISON_LEVEL
+      ? `Nodes compare their data from feature level ${COMPARISON_LEVEL} on; upgrade all nodes`
+      : 'Too few voters have answered, or their data differ; run metadctl check data';
+  return `no quorum has confirmed this backup, so it has any damage that its node has. ${cause}`;
+}
