@@ -61,3 +61,14 @@ test.each([
     output: expect.stringMatching(/^metadctl: .+ needs feature level 3; upgrade all nodes.*\n$/),
   });
 });
+
+test('check data is refused, and the cluster is healthy without comparisons', async () => {
+  expect(await run('check data')).toEqual({
+    code: 1,
+    output: expect.stringMatching(
+      /^metadctl: a comparison needs feature level 6, but the cluster has level 2; /,
+    ),
+  });
+  expect((await run('check health')).output).toMatch(/^ok +data$/m);
+  expect((await run('status')).output).not.toContain('comparison');
+});

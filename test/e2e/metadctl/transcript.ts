@@ -132,6 +132,7 @@ export const CHAPTERS: readonly Chapter[] = [
     group: 'Cluster',
     about: 'Check health and quorum, and change the membership.',
     commands: [
+      'metadctl check data',
       'metadctl status',
       'metadctl check health',
       'metadctl member add 4 10.0.0.4:21001',

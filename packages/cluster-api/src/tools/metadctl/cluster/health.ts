@@ -4,6 +4,7 @@ import { type Finding, findingOf, testCluster, warningsOf } from '../../shared/h
 import { CommandError } from '../framework/command-error.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
+import { checkDataCommand } from './check-data.ts';
 import { readEndpoints } from './read-cluster.ts';
 
 /**
@@ -28,7 +29,10 @@ export function checkCommand(options: ProgramOptions): Command {
         if (failed.length > 0) throw new CommandError(`${failed.length} of ${results.length} tests failed`);
       }),
   );
-  return new Command('check').description('Look for problems.').addCommand(health);
+  return new Command('check')
+    .description('Look for problems.')
+    .addCommand(health)
+    .addCommand(checkDataCommand(options));
 }
 
 function rowsOf({ test, passed, warning, fault, remedy }: Finding): string[][] {

@@ -36,8 +36,11 @@ export interface ProgramOptions {
 /** What {@link withClient} passes to a command. */
 export interface ManageSession {
   readonly client: MetadManageClient;
-  /** Returns a separate client for each endpoint, for a request that every node must get. */
-  readonly eachNode: () => EndpointClient[];
+  /**
+   * Returns a separate client for each endpoint, for a request that every node must get. Without `retries`, a
+   * call fails at the first refusal, however long its time limit is.
+   */
+  readonly eachNode: (options?: { readonly retries: boolean }) => EndpointClient[];
   /**
    * Asks each of several endpoints for its status. `client` and those of `eachNode` do that by themselves before the
    * first write, and refuse endpoints of several clusters.
@@ -77,7 +80,7 @@ interface ManageFlags extends ConnectionFlags {
  */
 const PATIENCE_MS = 20_000;
 /** Turns retries off: a call gives up at once if the pause before its next attempt would outlast its time limit. */
-const ONE_ATTEMPT = { firstBackoffMs: 2 * PATIENCE_MS, maxBackoffMs: 2 * PATIENCE_MS };
+const ONE_ATTEMPT = { firstBackoffMs: 86_400_000, maxBackoffMs: 86_400_000 };
 const DEFAULT_ENDPOINTS = 'http://127.0.0.1:9611';
 
 /** Makes a command that uses the manage port. Its options can also be given as METADCTL_ variables. */
@@ -145,7 +148,7 @@ export async function withClient<T>(
     };
     return await act({
       client: open(guards),
-      eachNode: () => openEach(guards),
+      eachNode: ({ retries } = { retries: true }) => openEach({ ...guards, ...(!retries && ONE_ATTEMPT) }),
       probeEndpoints: () => probeEndpoints(probes, { signal, timeoutMs: times.statusMs }),
       signal,
       output,

@@ -9,10 +9,7 @@ import { CommandError, EXIT } from './command-error.ts';
 const WRITE_PROBE_MS = 500;
 /** `status` and `check health` look for problems, so they wait longer. */
 const STATUS_PROBE_MS = 1_500;
-/**
- * The limit for `METADCTL_PROBE_MS`. Up to this time, a probe makes only one attempt; see `ONE_ATTEMPT` in
- * manage-command.ts.
- */
+/** The limit for `METADCTL_PROBE_MS`: the time limit of any other request. */
 const MAX_PROBE_MS = 20_000;
 
 export interface ProbeTimes {

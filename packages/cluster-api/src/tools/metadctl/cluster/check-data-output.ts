@@ -1,0 +1,108 @@
+import type { Comparison } from '@metad/metad-api/client';
+import { type ClusterView, isInvited, listNodes } from '../../shared/cluster-view.ts';
+import {
+  type Compared,
+  compared,
+  DISPUTE_REMEDY,
+  having,
+  resultOf,
+  shortHash,
+} from '../../shared/comparisons.ts';
+import { chooseRows } from '../../shared/invited-learner-checks.ts';
+import { plural, printable } from '../../shared/text.ts';
+import { EXIT } from '../framework/command-error.ts';
+import { formatTable } from '../framework/output.ts';
+
+/** A comparison, and the cluster right before it. */
+export interface Checked {
+  readonly comparison: Comparison;
+  readonly view: ClusterView;
+  /** Whether the node that has answered votes. A learner gets only the voters' hashes. */
+  readonly isFromVoter: boolean;
+}
+
+export function nodesOf({ comparison, view }: Checked): Compared[] {
+  return compared([...view.members, ...view.invited], comparison);
+}
+
+/** Returns the comparison as `-o json` prints it. */
+export function documentOf(checked: Checked) {
+  const { index, time } = checked.comparison;
+  const nodes = nodesOf(checked).map(({ id, role, isVoter, verdict, hash, unconfirmed_copy_of, damage }) => ({
+    id,
+    role,
+    voter: isVoter,
+    verdict,
+    hash,
+    unconfirmed_copy_of,
+    damage,
+  }));
+  return { result: resultOf(checked.comparison, checked.view), index, time, nodes };
+}
+
+/** Formats a row for each member. Of many invited learners, it shows only some that don't agree. */
+export function tableOf(checked: Checked): string {
+  const { comparison, view } = checked;
+  const shown = chooseRows(view, ({ id }) => comparison.nodes[id]?.verdict !== 'agrees');
+  const rows = compared([...view.members, ...shown], comparison).map((node) => [
+    String(node.id),
+    node.role,
+    node.verdict,
+    node.hash === null ? '-' : shortHash(node.hash),
+    noteOn(node, checked),
+  ]);
+  const omitted = view.invited.length - shown.length;
+  return [
+    formatTable([['NODE', 'ROLE', 'VERDICT', 'HASH', ''], ...rows]).replace(/ +$/gm, ''),
+    ...(omitted > 0 ? [`-o json also shows ${plural(omitted, 'invited learner')} without a row`] : []),
+  ].join('\n');
+}
+
+function noteOn(node: Compared, { isFromVoter }: Checked): string {
+  const { verdict, hash, damage, role, isVoter, isConnected, unconfirmed_copy_of: source } = node;
+  if (verdict !== 'absent') {
+    if (hash === null) return 'SQLite reports its state as corrupt';
+    return source === null || verdict === 'agrees' ? '' : `an unconfirmed copy of node ${source}`;
+  }
+  if (damage !== null) return printable(damage);
+  if (role === 'quarantined') return '';
+  if (!isVoter && !isFromVoter) return 'only a voter gets its hash: name one in --endpoints';
+  return isConnected ? 'it has not reported in time' : 'not connected';
+}
+
+export interface Conclusion {
+  /** It claims only what was compared. */
+  readonly text: string;
+  readonly exitCode: number;
+}
+
+/** As in `check health`, an invited learner is named, but does not change the exit code. */
+export function conclude(checked: Checked): Conclusion {
+  const nodes = nodesOf(checked);
+  const result = resultOf(checked.comparison, checked.view);
+  if (result === 'disputed')
+    return { text: `no majority confirms the data; ${DISPUTE_REMEDY}`, exitCode: EXIT.failed };
+  const [outvoted, absent] = [having('outvoted', nodes), having('absent', nodes)];
+  const text = [
+    describeAgreement(result, having('agrees', nodes), nodes.length),
+    ...(outvoted.length > 0 ? [`other data on ${listNodes(outvoted)}`] : []),
+    ...(absent.length > 0 ? [`not compared: ${listNodes(absent)}`] : []),
+  ].join('; ');
+  const isTrusted = (node: Compared) => !isInvited(node);
+  const differs = ({ verdict, damage }: Compared) =>
+    verdict === 'outvoted' || (verdict === 'absent' && damage !== null);
+  if (nodes.filter(isTrusted).some(differs))
+    return {
+      text: `${text}. A node that differs stops serving; metadctl check health shows its repair`,
+      exitCode: EXIT.failed,
+    };
+  return { text, exitCode: result === 'incomplete' || absent.some(isTrusted) ? EXIT.unavailable : EXIT.done };
+}
+
+function describeAgreement(result: Comparison['result'], agreeing: readonly Compared[], all: number): string {
+  if (result === 'incomplete') return 'too few voters can confirm the data';
+  if (result === 'alone')
+    return `${listNodes(agreeing)} has nobody to compare with. It passes SQLite's own checks, which miss a changed value`;
+  if (agreeing.length === all) return `all ${all} nodes have the same data`;
+  return `${listNodes(agreeing)} ${agreeing.length === 1 ? 'has the confirmed data' : 'have the same data'}`;
+}

@@ -1,0 +1,191 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ClusterStatus } from '@metad/metad-api/client';
+import type { Command } from 'commander';
+import { SETTINGS } from '../../../server/for-tools.ts';
+import { type ClusterView, listNodes, type Member } from '../../shared/cluster-view.ts';
+import { COMPARISON_LEVEL, having, resultOf } from '../../shared/comparisons.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { confirm } from '../framework/confirm.ts';
+import { flagParser } from '../framework/flag-parser.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../framework/manage-command.ts';
+import { hideProgress, showProgress, waitUntil } from '../framework/progress.ts';
+import { type Checked, conclude, documentOf, nodesOf, tableOf } from './check-data-output.ts';
+import { readCluster } from './read-cluster.ts';
+
+/** For how long refusals are repeated. It outlasts an election. A comparison that has begun may take much longer. */
+const REFUSED_PATIENCE_MS = 20_000;
+const RETRY_PAUSE_MS = 500;
+const REPAIR_PATIENCE_MS = 30 * 60_000;
+
+interface CheckFlags {
+  readonly trust?: number;
+  readonly yes?: true;
+  readonly dry_run?: true;
+}
+
+/** `check data`: lets all nodes compare their rows now. With `--trust`, it ends a dispute. */
+export function checkDataCommand(options: ProgramOptions): Command {
+  return manageCommand('data', 'Let all nodes compare their data now.')
+    .option(
+      '--trust <id>',
+      'If no majority agrees, replace the data of all other nodes with those of this voter',
+      flagParser(SETTINGS.shape.id),
+    )
+    .option('--yes', 'With --trust: replace without a question')
+    .option('--dry_run', 'With --trust: only show which nodes would be replaced')
+    .action((flags: CheckFlags, command: Command) => {
+      if (flags.trust === undefined && (flags.yes || flags.dry_run))
+        throw new CommandError('--yes and --dry_run need --trust', EXIT.usage);
+      return withClient(command, options, (session) => checkData(flags, session));
+    });
+}
+
+async function checkData({ trust, ...flags }: CheckFlags, session: ManageSession): Promise<void> {
+  const before = await readCluster(session.client.cluster, { signal: session.signal });
+  const level = Math.max(before.asked.feature_level, before.leader?.feature_level ?? 0);
+  if (level < COMPARISON_LEVEL)
+    throw new CommandError(
+      `a comparison needs feature level ${COMPARISON_LEVEL}, but the cluster has level ${level}; upgrade all nodes, and check the level with metadctl status`,
+    );
+  if (trust !== undefined && !before.voters.includes(trust))
+    throw new CommandError(
+      `--trust: node ${trust} is no voter; the voters are ${before.voters.join(', ')}`,
+      EXIT.usage,
+    );
+  const checked = await compare(session);
+  if (trust === undefined) return report(checked, session);
+  const isDecided = !['disputed', 'incomplete'].includes(resultOf(checked.comparison, checked.view));
+  // A repair also waits if the nodes run different releases, and `--trust` overrules that.
+  if (isDecided && checked.view.members.every(({ damage }) => damage === null)) {
+    session.warn('--trust has no effect, because a majority agrees');
+    return report(checked, session);
+  }
+  await imposeRows(checked, { trust, ...flags }, session);
+}
+
+/** Prints the result. Throws a CommandError unless all members have the same data. */
+function report(checked: Checked, { show }: ManageSession, more = {}): void {
+  const { text, exitCode } = conclude(checked);
+  const document = { ...documentOf(checked), ...more };
+  show(document, {
+    table: () => tableOf(checked) + (exitCode === EXIT.done ? `\n${text}` : ''),
+    value: () => document.result,
+  });
+  if (exitCode !== EXIT.done) throw new CommandError(text, exitCode);
+}
+
+/** Lets every node that differs from the trusted voter repair itself, waits for that, and compares again. */
+async function imposeRows(
+  checked: Checked,
+  { trust, yes, dry_run }: CheckFlags & { readonly trust: number },
+  session: ManageSession,
+): Promise<void> {
+  const { signal, output, print, show } = session;
+  const all = nodesOf(checked);
+  const hash = hashOfTrusted(checked, trust, session);
+  const differing = all.filter(
+    (one) => one.damage !== null || (one.verdict !== 'absent' && one.hash !== hash),
+  );
+  const unknown = having('absent', all).filter((one) => !differing.includes(one));
+  const plan = [
+    differing.length > 0
+      ? `This replaces the data of ${listNodes(differing)}.`
+      : 'No node that has reported differs.',
+    ...(unknown.length > 0
+      ? [`The data of ${listNodes(unknown)} are not known, and are replaced if they differ.`]
+      : []),
+  ].join(' ');
+  const preview = `${tableOf(checked)}\n${plan}`;
+  if (dry_run)
+    return show(
+      { ...documentOf(checked), would_replace: idsOf(differing) },
+      { table: () => preview, value: () => idsOf(differing).join('\n') },
+    );
+  if (output === 'table') print(preview);
+  if (!yes) await confirm(`${output === 'table' ? '' : `${plan} `}Trust the data of node ${trust}?`, signal);
+  const imposed = await compare(session, trust);
+  hashOfTrusted(imposed, trust, session);
+  const replaced = nodesOf(imposed).filter(
+    ({ verdict, damage }) => verdict === 'outvoted' || damage !== null,
+  );
+  await waitForRepairs(replaced, session);
+  if (output === 'table') print('\nThe next comparison:');
+  report(await compare(session), session, { trusted: trust, replaced: idsOf(replaced) });
+}
+
+function idsOf(members: readonly Member[]): number[] {
+  return members.map(({ id }) => id);
+}
+
+/** Throws a CommandError if the node's rows can't be a model for the others. */
+function hashOfTrusted(checked: Checked, trust: number, { output, print }: ManageSession): string {
+  const { verdict = 'absent', hash = null } = checked.comparison.nodes[trust] ?? {};
+  if (hash !== null && verdict !== 'outvoted') return hash;
+  if (output === 'table') print(tableOf(checked));
+  const why =
+    verdict === 'absent'
+      ? 'it has not reported'
+      : hash === null
+        ? 'its state is corrupt'
+        : 'a majority has outvoted it';
+  throw new CommandError(`node ${trust} can't be trusted, because ${why}`);
+}
+
+/** Waits until these members have replaced their state since their status was read, or can't do so. */
+async function waitForRepairs(replaced: readonly Member[], { client, signal }: ManageSession): Promise<void> {
+  const isPending = ({ id, role, isConnected, status, damage }: Member) => {
+    const earlier = replaced.find((one) => one.id === id);
+    if (earlier === undefined || !isConnected || role === 'quarantined') return false;
+    return (
+      damage !== null || (status !== null && status.last_repair?.time === earlier.status?.last_repair?.time)
+    );
+  };
+  await waitUntil(
+    async () => (await readCluster(client.cluster, { signal })).members.filter(isPending),
+    (pending) => (pending.length === 0 ? null : `waiting for the repair of ${listNodes(pending)}`),
+    {
+      signal,
+      patienceMs: REPAIR_PATIENCE_MS,
+      giveUp: (obstacle) =>
+        new CommandError(`still ${obstacle}; run metadctl check health`, EXIT.unavailable),
+    },
+  );
+}
+
+/** Runs one comparison at the best endpoint. A refusal is repeated for a while, each time with a new choice. */
+async function compare(session: ManageSession, trust?: number): Promise<Checked> {
+  const { client, signal, probeEndpoints } = session;
+  const nodes = session.eachNode({ retries: false });
+  const deadline = performance.now() + REFUSED_PATIENCE_MS;
+  for (;;) {
+    const view = await readCluster(client.cluster, { signal });
+    const statuses = nodes.length === 1 ? [view.asked] : (await probeEndpoints()).map(({ status }) => status);
+    const ranks = statuses.map((status) => rankOf(status, view));
+    const best = ranks.indexOf(Math.max(...ranks));
+    showProgress('comparing the data');
+    try {
+      const comparison = await (nodes[best]?.client ?? client).cluster.compare({ trust, signal });
+      return { comparison, view, isFromVoter: view.voters.includes(statuses[best]?.id ?? view.asked.id) };
+    } catch (error) {
+      // A comparison without `trust` changes nothing by itself, so it may also be repeated after a lost answer.
+      const kinds = trust === undefined ? ['unavailable', 'unknownOutcome'] : ['unavailable'];
+      if (!kinds.includes(Object(error).kind) || performance.now() > deadline) throw error;
+      await sleep(RETRY_PAUSE_MS, undefined, { signal });
+    } finally {
+      hideProgress();
+    }
+  }
+}
+
+/** The leader has links with all members, and each voter gets the hashes of learners. Higher is better. */
+function rankOf(status: ClusterStatus | null, { asked, voters }: ClusterView): number {
+  if (status === null) return 0;
+  if (status.cluster !== asked.cluster || status.damage || status.current_leader === null) return 1;
+  if (status.state === 'Leader') return 4;
+  return voters.includes(status.id) ? 3 : 2;
+}
