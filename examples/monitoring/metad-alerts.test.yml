@@ -419,3 +419,60 @@ tests:
           - { labels: '{job="one", place="remote"}', value: 1 }
           - { labels: '{job="all", place="local"}', value: 1 }
           - { labels: '{job="all", place="remote"}', value: 1 }
+
+  - name: a difference that lasts, but not one that a repair ends, or that only a stale or invited node still reports
+    interval: 1m
+    input_series:
+      - { series: 'metad_comparison_differing_nodes{job="disputed", instance="a"}', values: "3x20" }
+      - { series: 'metad_comparison_differing_nodes{job="disputed", instance="b"}', values: "3x20" }
+      - { series: 'metad_comparison_differing_nodes{job="repaired", instance="a"}', values: "0x14 1x3 0x2" }
+      - { series: 'metad_comparison_differing_nodes{job="ended", instance="a"}', values: "0x20" }
+      - { series: 'metad_comparison_differing_nodes{job="ended", instance="b"}', values: "3x20" }
+      - { series: 'metad_stale{job="ended", instance="b"}', values: "1x20" }
+      - {
+          series: 'metad_comparison_differing_nodes{job="ended", instance="c", invited="true"}',
+          values: "1x20",
+        }
+    promql_expr_test:
+      - expr: count by (job, severity) (ALERTS{alertname="MetadDataDiffer", alertstate="firing"})
+        eval_time: 18m
+        exp_samples:
+          - { labels: '{job="disputed", severity="critical"}', value: 1 }
+
+  - name: a repair that waits, but not a quick one, and not in quarantine
+    interval: 1m
+    input_series:
+      - { series: 'metad_state_damaged{job="metad", instance="waits"}', values: "1x20" }
+      - { series: 'metad_state_damaged{job="metad", instance="quick"}', values: "0x18 1x1" }
+      - { series: 'metad_state_damaged{job="metad", instance="quarantined"}', values: "1x20" }
+      - { series: 'metad_quarantined{job="metad", instance="quarantined"}', values: "1x20" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="MetadStateDamaged", alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{instance="waits"}', value: 1 }
+
+  - name: a repair is reported for a day
+    interval: 1m
+    input_series:
+      - { series: 'metad_last_repair_timestamp_seconds{job="metad", instance="a"}', values: "0x9 600x1500" }
+      - { series: 'metad_last_repair_timestamp_seconds{job="metad", instance="never"}', values: "0x1510" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="MetadStateRepaired", alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{instance="a"}', value: 1 }
+      - expr: ALERTS{alertname="MetadStateRepaired"}
+        eval_time: 25h
+        exp_samples: []
+
+  - name: a comparison is overdue
+    interval: 1m
+    input_series:
+      - { series: 'metad_comparison_overdue{job="metad", instance="a"}', values: "1x20" }
+      - { series: 'metad_comparison_overdue{job="metad", instance="b"}', values: "0x14 1x5" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="MetadComparisonOverdue", alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{instance="a"}', value: 1 }

@@ -115,6 +115,44 @@ groups:
           action: Start it with an empty data directory, and run metadctl member replace.
           page: docs/operations/incidents.md#a-quarantined-node
 
+      - alert: MetadDataDiffer
+        # A repair ends with a new comparison, so a difference that lasts is one that the nodes can't mend.
+        # A stale node may have missed that comparison.
+        expr: >-
+          max by (job) (metad_comparison_differing_nodes{invited!="true"} unless on (job, instance) metad_stale == 1) > 0
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "The nodes of {{ $labels.job }} have different data, so clients may get wrong answers"
+          action: metadctl check data names the nodes. If no majority agrees, choose the node to trust.
+          page: docs/operations/incidents.md#nodes-have-different-data
+
+      - alert: MetadStateDamaged
+        expr: metad_state_damaged == 1 unless on (job, instance) metad_quarantined == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} serves nothing: its state is damaged, and not yet repaired"
+          action: metadctl check health says what the repair waits for.
+          page: docs/operations/incidents.md#a-damaged-node
+
+      - alert: MetadStateRepaired
+        expr: time() - (metad_last_repair_timestamp_seconds > 0) < 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} replaced its damaged state {{ $value | humanizeDuration }} ago"
+          action: Check the disk and the memory of this machine. metadctl check health has the reason.
+          page: docs/operations/incidents.md#a-damaged-node
+
+      - alert: MetadComparisonOverdue
+        expr: metad_comparison_overdue == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The data of {{ $labels.instance }} have not been compared in time, so damage would go unnoticed"
+          action: Run metadctl check data. It names the nodes that do not take part.
+          page: docs/operations/damage.md#when-nodes-compare
+
       - alert: MetadDiskFull
         expr: metad_disk_short == 1
         for: 1m
