@@ -1,6 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
+import { verifyBackup } from '@metad/kv-store';
+import { COMPARISON_LEVEL } from '@metad/kv-store/internal';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
 import { send, versionOf } from '../harness/http.ts';
@@ -41,6 +43,11 @@ describe.for(readReleases())('written by $name', ({ name, archive, state }) => {
     expect(versionOf(await manage(node, 'PUT', '/v1/data/new', 'value'))).toBeGreaterThan(state.version);
     await cluster.stop(1);
     await metadctlOk('verify', node.dataDir);
+  });
+
+  test('a backup from before comparisons counts as unconfirmed', () => {
+    const { featureLevel, confirmedBy } = verifyBackup(join(files, 'backup'));
+    if (featureLevel < COMPARISON_LEVEL) expect(confirmedBy).toEqual([]);
   });
 
   test('a restore warns if it drops the need for session tokens', async () => {
