@@ -9,6 +9,8 @@ import { waitUntil } from './wait-until.ts';
 
 const LOG_TAIL_CHARS = 20_000;
 const PROBE_TIMEOUT_MS = 2_000;
+/** A timed comparison writes an entry at a moment that a test can't know. The flag turns them on again. */
+const NO_TIMED_COMPARISONS = { METAD_COMPARE_INTERVAL: '0' };
 
 export interface Node {
   readonly id: number;
@@ -137,7 +139,8 @@ export class NodeSet {
   launch(id: number, ...flags: string[]): ScriptProcess {
     if (this.runningIds.includes(id)) throw new Error(`node ${id} runs already`);
     const release = this.#releases.get(id) ?? METAD;
-    const process = new ScriptProcess(release, [...this.args(id), ...flags], this.#environments.get(id));
+    const environment = { ...(release === METAD && NO_TIMED_COMPARISONS), ...this.#environments.get(id) };
+    const process = new ScriptProcess(release, [...this.args(id), ...flags], environment);
     this.#processes.set(id, process);
     return process;
   }

@@ -165,7 +165,7 @@ export function otherFramesOf(scene: Scene): Omit<OfEachKind<PeerFrame>, 'messag
     digests: [{ type: 'digests', marks }],
     comparison: (
       [
-        { type: 'request', after: logIndex(HUGE), isUrgent: true, trusted: scene.from },
+        // A request for a comparison is allowed, and adds an entry: see learner-rights.comparison.test.ts.
         { type: 'prepare' },
         ...marks.map(
           ({ index, digest }) =>

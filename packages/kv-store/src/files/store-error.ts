@@ -19,10 +19,20 @@ export type StoreErrorCode =
 export class StoreError extends Error {
   override readonly name = 'StoreError';
   readonly code: StoreErrorCode;
+  /**
+   * The open database whose bytes have caused the error, if any.
+   * @internal
+   */
+  readonly damagedFile: string | undefined;
 
-  constructor(code: StoreErrorCode, message: string, options?: ErrorOptions) {
+  constructor(
+    code: StoreErrorCode,
+    message: string,
+    options?: ErrorOptions & { readonly damagedFile?: string | undefined },
+  ) {
     super(message, options);
     this.code = code;
+    this.damagedFile = options?.damagedFile;
   }
 }
 
@@ -43,9 +53,13 @@ export async function namingFileAsync<T>(file: string, action: () => Promise<T>)
   }
 }
 
+/** The errors of SQLite that the bytes in a file can cause. */
+const CONTENT_CODES = /^SQLITE_(CORRUPT|NOTADB|ERROR|CONSTRAINT|MISMATCH|TOOBIG)/;
+
 function withFile(file: string, error: unknown, advice: string): unknown {
   if (error instanceof Database.SqliteError) {
-    return new StoreError(codeOf(error.code), describe(file, error, advice), { cause: error });
+    const damagedFile = CONTENT_CODES.test(error.code) ? file : undefined;
+    return new StoreError(codeOf(error.code), describe(file, error, advice), { cause: error, damagedFile });
   }
   if (isSystemError(error)) {
     const message = withAdvice(`${file}: ${error.message}`, diskAdvice(error.code));
@@ -74,11 +88,7 @@ export function isFull(error: unknown): error is StoreError & { readonly code: '
  */
 export function isCausedByContent(error: unknown): boolean {
   if (!(error instanceof StoreError)) return !isSystemError(error);
-  if (error.code !== 'io') return error.code === 'damaged' || error.code === 'newerFormat';
-  const { cause } = error;
-  return (
-    cause instanceof Database.SqliteError && /^SQLITE_(ERROR|CONSTRAINT|MISMATCH|TOOBIG)/.test(cause.code)
-  );
+  return error.code === 'damaged' || error.code === 'newerFormat' || error.damagedFile !== undefined;
 }
 
 /** Whether this is an error of Node's file functions. */
@@ -93,6 +103,7 @@ export function decoding<T>(file: string, decode: () => T): T {
   } catch (error) {
     throw new StoreError('damaged', `${file} is damaged: it has invalid values; ${REBUILD_ADVICE}`, {
       cause: error,
+      damagedFile: file,
     });
   }
 }

@@ -15,7 +15,12 @@ export function startWorker(caller: string, name: string, options: WorkerOptions
 /** The message that a worker posts after a job. An error loses its class on the way, so its parts are sent. */
 export type JobResult<T> =
   | { readonly type: 'done'; readonly value: T }
-  | { readonly type: 'failed'; readonly code: StoreErrorCode; readonly message: string };
+  | {
+      readonly type: 'failed';
+      readonly code: StoreErrorCode;
+      readonly message: string;
+      readonly damagedFile?: string | undefined;
+    };
 
 /** Runs a job inside a worker, and returns the message to post. An error that is not a StoreError ends the thread. */
 export function runJob<T>(job: () => T): JobResult<T> {
@@ -23,7 +28,7 @@ export function runJob<T>(job: () => T): JobResult<T> {
     return { type: 'done', value: job() };
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
-    return { type: 'failed', code: error.code, message: error.message };
+    return { type: 'failed', code: error.code, message: error.message, damagedFile: error.damagedFile };
   }
 }
 
@@ -47,7 +52,7 @@ export async function runInWorker<T>(
         reject(signal.aborted ? signal.reason : new Error(`${worker.name} ended with exit code ${code}`));
       });
     });
-    if (result.type === 'failed') throw new StoreError(result.code, result.message);
+    if (result.type === 'failed') throw new StoreError(result.code, result.message, result);
     return result.value;
   } finally {
     signal.removeEventListener('abort', abort);

@@ -107,7 +107,7 @@ export class StateCheckpoints {
     const worker = startWorker(import.meta.url, 'checkpoint-worker', { workerData: this.#file });
     worker.on('message', (result: JobResult<boolean>) => {
       if (result.type === 'done') this.#afterWorker(result.value);
-      else this.#noteFailure(new StoreError(result.code, result.message));
+      else this.#noteFailure(new StoreError(result.code, result.message, result));
     });
     worker.on('error', (error) => this.#noteFailure(error));
     // The worker must not keep the process alive.

@@ -164,7 +164,7 @@ export class Daemon {
         return metricsText(metrics, clusterApi.requests, sample);
       },
       clusterApi,
-      survivesCorruptRead: (message) => this.#parts.dataChecks.survivesCorruptRead(message),
+      survivesCorruptRead: (file) => this.#parts.dataChecks.survivesCorruptRead(file),
       onBehind: () => snapshots.readerBehind(),
       onReopened: () => snapshots.readerReopened(),
     });

@@ -59,7 +59,7 @@ export interface ServedNode {
   readonly clusterApi: Pick<ClusterApi, 'runTask'>;
   readonly trace: Pick<WriteTrace, 'begin' | 'answered'>;
   /** The HTTP thread has found the state file corrupt. Resolves to false if the process must end. */
-  readonly survivesCorruptRead: (message: string) => Promise<boolean>;
+  readonly survivesCorruptRead: (file: string) => Promise<boolean>;
   /** A snapshot has replaced the state file, but the HTTP thread still reads the old one. */
   readonly onBehind: () => void;
   /** The HTTP thread has opened the new state file. */
@@ -267,7 +267,7 @@ export class HttpThread {
         this.#refuseToListen(new ListenError(message.message));
         return;
       case 'corruptRead':
-        void this.#takeCorruptRead(message.message);
+        void this.#takeCorruptRead(message.file, message.message);
         return;
       case 'fault':
         this.#fail(new StoreError('damaged', message.message));
@@ -277,10 +277,10 @@ export class HttpThread {
     }
   }
 
-  async #takeCorruptRead(message: string): Promise<void> {
+  async #takeCorruptRead(file: string, message: string): Promise<void> {
     if (this.#isCheckingState) return;
     this.#isCheckingState = true;
-    if (!(await this.#service.survivesCorruptRead(message))) this.#fail(new StoreError('damaged', message));
+    if (!(await this.#service.survivesCorruptRead(file))) this.#fail(new StoreError('damaged', message));
     this.#isCheckingState = false;
   }
 

@@ -101,8 +101,10 @@ async function run(data: WorkerData): Promise<void> {
 }
 
 function faultOf(error: unknown): ToConsensus {
-  if (error instanceof StoreError)
-    return { type: error.code === 'damaged' ? 'corruptRead' : 'fault', message: error.message };
+  if (error instanceof StoreError) {
+    const { damagedFile: file, message } = error;
+    return file === undefined ? { type: 'fault', message } : { type: 'corruptRead', file, message };
+  }
   return { type: 'fault', message: error instanceof Error ? (error.stack ?? error.message) : String(error) };
 }
 

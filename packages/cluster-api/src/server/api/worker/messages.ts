@@ -78,7 +78,7 @@ export type ToConsensus =
   /** A bug, or an error of the database. The process must end with this message. */
   | { readonly type: 'fault'; readonly message: string }
   /** SQLite has reported the state file as corrupt. The thread goes on. */
-  | { readonly type: 'corruptRead'; readonly message: string };
+  | { readonly type: 'corruptRead'; readonly file: string; readonly message: string };
 
 /** The port numbers in use. They differ from the settings where a setting has port 0. */
 export interface HttpPorts {

@@ -91,10 +91,10 @@ export class DataChecks {
    * Takes the finding of another thread that the state file is corrupt. Resolves to false if neither a repair nor an
    * operator's decision follows from it; the process must end then.
    */
-  async survivesCorruptRead(message: string): Promise<boolean> {
+  async survivesCorruptRead(file: string): Promise<boolean> {
     const { node, store } = this.#options;
     // Until the repair, that thread still has the file that was set aside.
-    if (node.state.damage !== null || !message.startsWith(store.stateFile)) return store.canRepair;
+    if (node.state.damage !== null || file !== store.stateFile) return store.canRepair;
     const round = store.canRepair ? await this.comparisons.confirm() : null;
     return node.state.damage !== null || node.state.quarantine !== null || round?.own?.hash === CORRUPT;
   }

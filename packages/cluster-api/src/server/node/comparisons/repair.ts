@@ -1,4 +1,4 @@
-import { CommandFormatError, type SnapshotManifest, type Store, StoreError } from '@metad/kv-store';
+import { type SnapshotManifest, type Store, StoreError } from '@metad/kv-store';
 import type { LastRepair } from '@metad/metad-api/client';
 import { compareLogId, type NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
@@ -101,7 +101,7 @@ export class Repair {
     // Everybody may read the reason at `/ready`, and the message of a decoder can quote a value.
     const reason =
       error instanceof StoreError
-        ? `its state is corrupt (${withoutAdvice(error.message)})`
+        ? 'SQLite reports its state as corrupt'
         : 'it could not apply an entry to its rows';
     // Not lasting: if a bug is the cause, the next release can go on with this state.
     this.#setAside(reason, { lasting: false });
@@ -195,18 +195,8 @@ export class Repair {
 
 /**
  * Whether damage in the state file can be the cause of an error. Applying trusts the rows, so there a wrong row can
- * also break an assertion, a decoder or a constraint. A command that this release can't read is no such error.
+ * also break an assertion or a decoder.
  */
 export function isDamageOf(stateFile: string, error: unknown, source: 'apply' | 'other'): boolean {
-  if (!(error instanceof StoreError)) return source === 'apply';
-  if (error.cause instanceof CommandFormatError || !error.message.startsWith(stateFile)) return false;
-  return (
-    error.code === 'damaged' ||
-    (source === 'apply' && /\(SQLITE_(CONSTRAINT|ERROR|MISMATCH)/.test(error.message))
-  );
-}
-
-/** The advice of a StoreError is for a node that can't repair itself. */
-function withoutAdvice(message: string): string {
-  return message.split('; ', 1)[0] ?? message;
+  return error instanceof StoreError ? error.damagedFile === stateFile : source === 'apply';
 }

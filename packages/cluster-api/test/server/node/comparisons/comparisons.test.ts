@@ -72,7 +72,11 @@ class FakeNode {
       runtime: SYSTEM_RUNTIME,
       node,
       store: { state: this.state, unconfirmedCopyOf: null },
-      hasher: { prepare: async () => undefined, stop: async () => undefined, begin: () => ({ result: hashed() }) },
+      hasher: {
+        prepare: async () => undefined,
+        stop: async () => undefined,
+        begin: () => ({ result: hashed() }),
+      },
       peers: new ComparisonPeers({ node, transport, now: () => performance.now() } as never),
       intervalMs,
       time: Date.now,

@@ -1,4 +1,4 @@
-import { CommandFormatError, StoreError } from '@metad/kv-store';
+import { StoreError } from '@metad/kv-store';
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import { isDamageOf, Repair, type RepairOptions } from '../../../../src/server/node/comparisons/repair.ts';
@@ -53,18 +53,11 @@ test.for([
 );
 
 test.for([
-  [new StoreError('damaged', `${STATE}: malformed (SQLITE_CORRUPT)`), true, true],
-  [new StoreError('io', `${STATE}: UNIQUE failed (SQLITE_CONSTRAINT_UNIQUE)`), true, false],
+  [new StoreError('damaged', 'a malformed page', { damagedFile: STATE }), true, true],
   [new SyntaxError('not JSON'), true, false],
-  [new StoreError('damaged', '/data/log.db: malformed (SQLITE_CORRUPT)'), false, false],
-  [new StoreError('io', `${STATE}: disk I/O error (SQLITE_IOERR_READ)`), false, false],
-  [new StoreError('full', `${STATE}: full (SQLITE_FULL)`), false, false],
-  [new StoreError('newerFormat', `${STATE}: entry 5 raises the cluster to feature level 9`), false, false],
-  [
-    new StoreError('damaged', 'entry 5 cannot be read', { cause: new CommandFormatError('unknown') }),
-    false,
-    false,
-  ],
+  [new StoreError('damaged', 'a malformed page of the log', { damagedFile: '/data/log.db' }), false, false],
+  [new StoreError('io', 'an I/O error'), false, false],
+  [new StoreError('damaged', 'a command that cannot be read'), false, false],
 ] as const)(
   '%s can be damage of the state while applying: %s, elsewhere: %s',
   ([error, inApply, elsewhere]) => {
