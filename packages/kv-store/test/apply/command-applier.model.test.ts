@@ -16,7 +16,7 @@ import { buildSnapshot } from '../../src/snapshots/build-snapshot.ts';
 import { StateDatabase } from '../../src/state/state-database.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';
 import type { StateView } from '../../src/state/state-view.ts';
-import { anyWrite, bareEntry, dump, temporaryDirectory } from '../support/fixtures.ts';
+import { anyWrite, bareEntry, dump, hashOf, temporaryDirectory } from '../support/fixtures.ts';
 import { NaiveWrites } from '../support/naive-history.ts';
 
 /** Low limits, so that trimming happens. */
@@ -193,6 +193,7 @@ test('the same entries make the same rows in all tables: in batches, replayed, o
       });
       batched.state.close();
       expect(dump(batched.file)).toEqual(expected);
+      expect(hashOf(batched.file)).toBe(hashOf(one.file));
       expect(found).toEqual(results);
 
       // Simulates a crash here, and another node that continues with a copy.
@@ -207,6 +208,7 @@ test('the same entries make the same rows in all tables: in batches, replayed, o
         const later = rest.length > 0 ? again.apply(rest).results : [];
         again.close();
         expect(dump(file)).toEqual(expected);
+        expect(hashOf(file)).toBe(hashOf(one.file));
         expect(later).toEqual(results.slice(at));
       }
     }),

@@ -150,6 +150,20 @@ describe.for(types)('%s', (type) => {
   });
 });
 
+test.for([null, 300])(
+  'compareRows that trusts %s needs level 6, has its code, and is no part of a write',
+  (trusted) => {
+    const command = { type: 'compareRows', trusted } as const;
+    const bytes = encodeCommand(command);
+    expect(Buffer.from(bytes).toString('hex')).toBe(trusted === null ? '019209a0' : '019209a3333030');
+    expect(decodeCommand(bytes)).toEqual(command);
+    expect(levelsThatAllow(command)).toEqual(LEVELS.filter((level) => level >= 6));
+    expect(mayGrowState(command)).toBe(false);
+    expect(() => encodeCommand(writeWith(command as never))).toThrow(/a write cannot start a comparison/);
+    expect(() => encodeCommand({ ...command, trusted: 0 })).toThrow(/invalid node id/);
+  },
+);
+
 test('setFeatureLevel has its code outside a write, is allowed at every level, and needs no quota', () => {
   const command = { type: 'setFeatureLevel', level: 2 } as const;
   expect([...encodeCommand(command)]).toEqual([1, 0x92, 7, 2]);

@@ -16,6 +16,7 @@ import {
 import { encodeCommand } from '../../src/commands/command-codec.ts';
 import type { Leaf } from '../../src/commands/state-content.ts';
 import { version } from '../../src/commands/version.ts';
+import { hashState } from '../../src/compare/row-hash.ts';
 import type { LogStore } from '../../src/log/log-store.ts';
 import type { LogBatch } from '../../src/log/log-writes.ts';
 import { StateDatabase } from '../../src/state/state-database.ts';
@@ -136,6 +137,13 @@ export function rowVersion(file: string, path: string): number | undefined {
   } finally {
     db.close();
   }
+}
+
+/** The hash by which nodes compare their rows. */
+export function hashOf(file: string): string {
+  const result = hashState(file);
+  if (result.type === 'damaged') throw new Error(`${file} is damaged: ${result.reason}`);
+  return result.hash;
 }
 
 /** The whole state as plain data: the leaves and rules that readers see, and all rows of all tables. */

@@ -10,7 +10,7 @@ import type { Binding, HostRecord } from '../../../src/commands/registry.ts';
 import { version } from '../../../src/commands/version.ts';
 import { buildSnapshot } from '../../../src/snapshots/build-snapshot.ts';
 import { StateMachine } from '../../../src/state/state-machine.ts';
-import { applyCommands, temporaryDirectory } from '../../support/fixtures.ts';
+import { applyCommands, hashOf, temporaryDirectory } from '../../support/fixtures.ts';
 import { findViolations, hostsIn, type Rows, rowsOf } from '../../support/registry-invariants.ts';
 
 /** Most changes are large, and have too many names. */
@@ -154,6 +154,7 @@ test.for([3, 4, 5, 6])(
         applyCommands(other, ...writes.slice(15).flat());
         const copy = new Database(to, { readonly: true });
         expect(rowsOf(copy)).toEqual(rowsOf(db));
+        expect(hashOf(to)).toBe(hashOf(file));
         const settingsOf = (one: Database.Database) =>
           one.prepare('SELECT name, value FROM settings ORDER BY 1').raw().all();
         expect(settingsOf(copy)).toEqual(settingsOf(db));

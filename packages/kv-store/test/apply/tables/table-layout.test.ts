@@ -16,6 +16,7 @@ import {
   applyCommands,
   catchUp,
   dump,
+  hashOf,
   lookInto,
   openStore,
   put,
@@ -164,7 +165,7 @@ test('both layouts, and a state that is converted on the way, give the same resu
       const [first, ...others] = nodes.map((node) => applyCommands(node.state, command));
       for (const other of others) expect(other).toEqual(first);
     }
-    const [first, ...others] = nodes.map(({ file }) => dump(file));
+    const [first, ...others] = nodes.map(({ file }) => [dump(file), hashOf(file)]);
     for (const { state } of nodes) state.close();
     for (const other of others) expect(other).toEqual(first);
   });
