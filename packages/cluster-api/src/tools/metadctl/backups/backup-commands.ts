@@ -237,8 +237,10 @@ const VERIFY_NOTES = `
 The command fails when data is damaged, or when backups differ. A backup may be
 gzipped or encrypted. Pass - to read one from standard input.
 
-To check that all nodes have the same data, back up each node with --local while
-no client writes. Then verify these backups together.
+One backup or directory gets only checksums and SQLite's checks, which don't find
+a value that was wrong before. Of several backups, the first is compared with
+each other one, and up to 100 differences are listed, without values. A repair's
+damaged-state.db can stand for a backup there.
 `;
 
 const RESTORE_NOTES = `

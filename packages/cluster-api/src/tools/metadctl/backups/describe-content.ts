@@ -4,7 +4,8 @@ import type { LogId, Membership } from '@metad/raft-core';
 
 // Describes the content of a backup or a data directory, for the output of `backup` and `verify`. Three hashes appear
 // there: `checksum` covers the bytes of a backup file, `digest` the applied log entries, and `content` the stored
-// values, mappings and rules.
+// values, mappings and rules. `content` is released, and a restore keeps it. So it has no hosts or settings, and `verify`
+// compares the rows themselves.
 
 export interface BackupDescription {
   /** For people: one property on each line. */

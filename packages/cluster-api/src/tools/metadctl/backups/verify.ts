@@ -1,4 +1,6 @@
-import { type SnapshotManifest, StoreError, verifyBackup, verifyDataDirectory } from '@metad/kv-store';
+import { closeSync, openSync, readSync } from 'node:fs';
+import { StoreError, verifyBackup, verifyDataDirectory } from '@metad/kv-store';
+import { hashState } from '@metad/kv-store/internal';
 import type { InitialState } from '@metad/raft-core';
 import { inputName, withBackupFile } from '../../../common/backup-streams/backup-input.ts';
 import { QuarantineError, refuseQuarantined } from '../../../server/for-tools.ts';
@@ -7,8 +9,8 @@ import { isDirectory } from '../backup-targets/backup-target.ts';
 import { CommandError } from '../framework/command-error.ts';
 import type { ProgramOptions } from '../framework/manage-command.ts';
 import { formatDocument, type OutputForm } from '../framework/output.ts';
+import { type ComparedFile, compareFiles } from './compare-backups.ts';
 import {
-  type BackupDescription,
   contentRows,
   describeContent,
   formatLogId,
@@ -23,9 +25,16 @@ export interface VerifyFlags extends BackupSourceFlags {
   readonly output?: OutputForm;
 }
 
+type Print = (text: string) => void;
+
+/** An element of the output for scripts. */
+interface Item extends Readonly<Record<string, unknown>> {
+  readonly location: string;
+}
+
 /**
- * Reads backups or one data directory completely, and prints what they contain. Several backups must be of the same cluster
- * at the same log index: then all nodes must have the same data. Throws an error for damaged or different data.
+ * Reads backups or one data directory completely, and prints what they contain. Compares the first backup with each
+ * other one. Throws an error for damaged or different data.
  */
 export async function verify(
   paths: readonly string[],
@@ -35,61 +44,85 @@ export async function verify(
   // People see each result at once. A script gets one document, and none after a failure.
   const print = output === 'table' ? options.print : () => undefined;
   const findBackup = await backupFinder(paths, flags, options);
-  const backups: VerifiedBackup[] = [];
-  const items: { readonly location: string; readonly type: string }[] = [];
-  for (const path of paths) {
-    if (!isDirectory(path) || isBackupFolder(path, flags)) {
-      const input = await findBackup(path);
-      const backup = await withBackupFile(input, (file) => verifyFile(file, inputName(input.path), print));
-      backups.push(backup);
-      items.push({ location: input.path, type: 'backup', ...backup.fields });
-    } else if (paths.length === 1) items.push(verifyDirectory(path, print));
-    else
-      throw new CommandError(`${path} is a directory; verify it alone, because only backups can be compared`);
-  }
-  const [first, ...others] = backups;
-  if (first !== undefined && others.length > 0) {
-    for (const other of others) expectEqual(first, other);
-    print(`all ${backups.length} backups have the same data`);
-  }
+  const [firstPath = '', ...otherPaths] = paths;
+  const directory = paths.find((path) => isDirectory(path) && !isBackupFolder(path, flags));
+  if (directory !== undefined && otherPaths.length > 0)
+    throw new CommandError(
+      `${directory} is a directory; verify it alone, because only backups can be compared`,
+    );
+  const items: Item[] = [];
+  const failures: string[] = [];
+  const withVerified = async (path: string, use: (file: ComparedFile) => unknown): Promise<void> => {
+    const input = await findBackup(path);
+    await withBackupFile(input, (file) => {
+      const name = inputName(input.path);
+      const isState = otherPaths.length > 0 && isStateFile(file);
+      const fields = isState ? checkStateFile(file, name, print, failures) : verifyFile(file, name, print);
+      items.push({ location: input.path, ...fields });
+      return use({ file, name, cluster: fields.cluster });
+    });
+  };
+  const compareWithOthers = async (first: ComparedFile): Promise<void> => {
+    for (const path of otherPaths) {
+      await withVerified(path, (other) => {
+        const { isSame, text } = compareFiles(first, other);
+        if (text !== null && isSame) print(text);
+        else if (text !== null) failures.push(text);
+      });
+    }
+  };
+  if (directory === undefined) await withVerified(firstPath, compareWithOthers);
+  else items.push(verifyDirectory(directory, print));
+  if (failures.length > 0) throw new CommandError(failures.join('\n'));
+  if (otherPaths.length > 0) print(`all ${paths.length} backups have the same data`);
   const value = () => items.map(({ location }) => location).join('\n');
   if (output !== 'table') options.print(formatDocument(items, output, { table: value, value }));
 }
 
-interface VerifiedBackup extends Pick<BackupDescription, 'fields'> {
-  readonly name: string;
-  readonly manifest: SnapshotManifest;
-}
-
-function verifyFile(file: string, name: string, print: (text: string) => void): VerifiedBackup {
+function verifyFile(file: string, name: string, print: Print) {
   const manifest = verifyBackup(file);
+  const { cluster, confirmedBy } = manifest;
   const { lines, fields } = describeContent(file, manifest);
   print(`${name} is intact: a backup of ${formatBytes(manifest.bytes)}`);
   print(lines);
-  return { name, manifest, fields };
+  print(`Its checksum and SQLite's checks passed. ${describeConfirmation(confirmedBy)}`);
+  return { type: 'backup', ...fields, cluster, confirmed_by: confirmedBy };
 }
 
-function expectEqual(one: VerifiedBackup, other: VerifiedBackup): void {
-  const position = ({ manifest }: VerifiedBackup) =>
-    `${formatLogId(manifest.meta.last)} of cluster ${manifest.cluster ?? 'unknown'}`;
-  if (position(one) !== position(other)) {
-    throw new CommandError(
-      `cannot compare ${one.name} at ${position(one)} with ${other.name} at ${position(other)}; ` +
-        'take both backups again while no client writes',
-    );
+function describeConfirmation(voters: readonly number[]): string {
+  if (voters.length > 1)
+    return `Its data was confirmed by nodes ${voters.slice(0, -1).join(', ')} and ${voters.at(-1)}.`;
+  const why =
+    voters.length === 1 ? `It is from a single voter, node ${voters[0]}` : 'Its data is unconfirmed';
+  return `${why}: it has any wrong value that its node had.`;
+}
+
+/** A node keeps its state in SQLite's WAL mode, which the header shows. No backup has that mode. */
+function isStateFile(file: string): boolean {
+  const header = Buffer.alloc(20);
+  try {
+    const handle = openSync(file, 'r');
+    try {
+      readSync(handle, header);
+    } finally {
+      closeSync(handle);
+    }
+  } catch {
+    // The verification says why the file can't be read.
+    return false;
   }
-  if (one.manifest.digest !== other.manifest.digest) throw difference(one, other, 'their digests');
-  if (one.fields.content !== other.fields.content) throw difference(one, other, 'their content');
+  return header.toString('latin1').startsWith('SQLite format 3') && header[19] === 2;
 }
 
-function difference(one: VerifiedBackup, other: VerifiedBackup, where: string): CommandError {
-  return new CommandError(
-    `${one.name} and ${other.name} differ in ${where}, although both are at ${formatLogId(one.manifest.meta.last)}; ` +
-      'compare them with the backup of a third node, and rebuild the node that is wrong',
-  );
+/** Checks a file such as a repair's `damaged-state.db`. A corrupt one is still compared, as far as that is possible. */
+function checkStateFile(file: string, name: string, print: Print, failures: string[]) {
+  const result = hashState(file);
+  if (result.type === 'damaged') failures.push(`${name} is damaged: ${result.reason}`);
+  else print(`${name} is a state file, which has no checksum. SQLite's checks passed.`);
+  return { type: 'state_file', cluster: null };
 }
 
-function verifyDirectory(path: string, print: (text: string) => void) {
+function verifyDirectory(path: string, print: Print) {
   const { identity, initial, version, featureLevel, digest, snapshot, stateFile } = readDirectory(path);
   const membership = initial.memberships.at(-1)?.membership;
   const content = readContent(stateFile);
@@ -106,6 +139,10 @@ function verifyDirectory(path: string, print: (text: string) => void) {
       ['level', String(featureLevel)],
       ['digest', digest],
     ]),
+  );
+  print(
+    "Only SQLite's own checks and the checksums of the log and the snapshot ran. They don't find a wrong value; " +
+      'metadctl check data compares the running nodes.',
   );
   return {
     location: path,

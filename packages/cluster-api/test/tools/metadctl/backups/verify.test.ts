@@ -1,4 +1,4 @@
-import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ beforeEach(() => {
 afterEach(() => rmSync(dir, { recursive: true }));
 
 /** Takes a backup of a node after a number of writes. `sql` then changes its rows directly. */
-function backup(name: string, writes: number, sql = ''): string {
+function backup(name: string, writes: number, sql = '', confirmedBy: number[] = []): string {
   const store = Store.open(join(dir, `${name}-data`));
   for (let index = 1; index <= writes; index += 1) {
     const leaves = [[`/a/${index}`, `value ${index}`]] as const;
@@ -41,7 +41,7 @@ function backup(name: string, writes: number, sql = ''): string {
   db.exec(sql);
   db.close();
   const file = join(dir, name);
-  buildSnapshot({ stateFile: state, to: file, cluster: 'one' });
+  buildSnapshot({ stateFile: state, to: file, cluster: 'one', confirmedBy });
   return file;
 }
 
@@ -64,15 +64,76 @@ test('backups of equal nodes are equal', async () => {
   expect(new Set(output.match(/content +\w{64}/g)).size).toBe(1);
 });
 
-test('a value that was edited in one database is found', async () => {
-  const edit = "UPDATE data SET value = 'edited' WHERE path = '/a/2'";
-  await expect(lines(backup('one', 3), backup('two', 3, edit))).rejects.toThrow(
-    /one and \S+two differ in their content, although both are at index 3 of term 1/,
+test('one backup says who has confirmed it', async () => {
+  expect(await lines(backup('one', 1, '', [1, 2, 5]))).toContain('confirmed by nodes 1, 2 and 5.');
+  expect(await lines(backup('two', 1, '', [4]))).toContain(
+    'from a single voter, node 4: it has any wrong value',
   );
+  expect(await lines(backup('three', 1))).toContain('Its data is unconfirmed');
 });
 
-test('backups at different log indexes cannot be compared', async () => {
-  await expect(lines(backup('one', 3), backup('two', 4))).rejects.toThrow(
-    /index 3 .*index 4 .*while no client writes/,
+test('a directory says that no value was compared', async () => {
+  backup('one', 0);
+  expect(await lines(join(dir, 'one-data'))).toMatch(/Only SQLite's own checks .* don't find a wrong value/);
+});
+
+/** The error's lines, without the directory of the files. */
+async function failure(...files: readonly string[]): Promise<string[]> {
+  const error = await lines(...files).then(
+    () => expect.unreachable(),
+    (thrown: Error) => thrown,
   );
+  return error.message.replaceAll(`${dir}/`, '').split('\n');
+}
+
+const EDIT = "UPDATE data SET value = 'edited' WHERE path = '/a/2';";
+
+test('a value, a boot file and a credential that differ are named, without values', async () => {
+  const rows = (value: string) => `INSERT INTO registry VALUES ('file', 'web/user-data', 1, 1, '${value}');
+    INSERT INTO settings VALUES ('credential/token/${'ab'.repeat(32)}', '${value}');`;
+  const more = "INSERT INTO data VALUES ('/line' || char(10), 0, 'x', 1)";
+  const files = [backup('one', 3, rows('right')), backup('two', 3, rows('right'))];
+  expect(await failure(...files, backup('three', 3, rows('wrong') + EDIT + more))).toEqual([
+    'one and three differ in their content, although both are at version 3: 4 differences',
+    '  data /a/2: differs',
+    expect.stringMatching(/^ {2}data \/line\S+: only in three$/),
+    '  boot file web/user-data: differs',
+    '  setting credential/token/abababab…: differs',
+  ]);
+});
+
+test('backups of different versions fail, and tell writes from damage', async () => {
+  const one = backup('one', 3);
+  expect(await failure(one, backup('two', 4))).toEqual([
+    expect.stringMatching(/^one is at version 3, and two at version 4, .*while no client writes$/),
+    '  data /a/4: only in two (written in between)',
+  ]);
+  expect(await failure(backup('three', 4, EDIT), one)).toEqual([
+    expect.stringContaining('1 difference that no write explains'),
+    '  data /a/2: differs',
+    '  data /a/4: only in three (written in between)',
+  ]);
+});
+
+test('at most 100 differences are listed', async () => {
+  const listed = await failure(backup('one', 130), backup('two', 130, "UPDATE data SET value = ''"));
+  expect(listed.slice(101)).toEqual(['  and 30 more']);
+});
+
+test('a state file is compared with a backup, also if it is corrupt, but is no backup itself', async () => {
+  const one = backup('one', 3);
+  expect(await lines(one, `${one}-state.db`)).toMatch(/is a state file.*\nall 2 backups have the same data/);
+  await expect(lines(`${one}-state.db`)).rejects.toThrow(/has no manifest/);
+  const kept = `${backup('two', 3)}-state.db`;
+  const bytes = readFileSync(kept);
+  // The path in the table no longer matches the one in its index.
+  bytes.write('/a/7value 0', bytes.indexOf('/a/2value 2'));
+  writeFileSync(kept, bytes);
+  expect(await failure(kept, one)).toEqual([
+    expect.stringMatching(
+      /^two-state.db is damaged: SQLite's integrity check failed: row 2 missing from index/,
+    ),
+    expect.stringContaining('differ in their content'),
+    '  data /a/2: differs',
+  ]);
 });

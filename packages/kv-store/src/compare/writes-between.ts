@@ -1,0 +1,131 @@
+import type Database from 'better-sqlite3';
+import { decodeNames } from '../apply/history/history-changes.ts';
+import { INVITATION_USES_SETTING, REJOIN_SETTING } from '../apply/settings/rejoin-records.ts';
+import type { Position } from '../apply/tables/position.ts';
+import { HOSTS_LEVEL } from '../commands/feature-level.ts';
+import { BACKUP_PLACE_SETTING, BACKUP_SETTING, ERASED_SETTING, isRecordKind } from '../commands/registry.ts';
+
+/**
+ * Why a row differs between two states. `write`: a write between them has changed it. `none`: no write has, so one of
+ * them is damaged. `unknown`: a write may have, but the history does not tell.
+ */
+export type Cause = 'none' | 'unknown' | 'write';
+
+/** One of two states that are attached to a connection. */
+export interface Side {
+  readonly schema: string;
+  readonly position: Position;
+}
+
+export interface DifferingRow {
+  readonly table: string;
+  /** The table, or the kind of a row of the table `registry`. */
+  readonly kind: string;
+  /** The rest of the key. */
+  readonly name: string;
+  /** Null if both states have the row. */
+  readonly onlyIn: Side | null;
+  /** The version of the row's last change in the newer state; null if there is no such row or column. */
+  readonly newerVersion: number | null;
+}
+
+/** The prefixes of the settings that change without a version. */
+const UNVERSIONED_SETTINGS = [BACKUP_SETTING, BACKUP_PLACE_SETTING, REJOIN_SETTING, INVITATION_USES_SETTING];
+
+/** What the newer of two states tells about the entries since the older one. */
+export class WritesBetween {
+  readonly older: Side;
+  readonly newer: Side;
+  /** Whether the states have different versions. */
+  readonly makeVersions: boolean;
+  /** Whether any entry between them can have changed a row. A comparison, which precedes each backup, has not. */
+  readonly #mayChangeRows: boolean;
+  /** Each `KIND NAME` that the history has. */
+  readonly #changed = new Set<string>();
+  #hasAllNames: boolean;
+  /** Whether a write may have changed a host, or a mapping or rules that a host follows. */
+  #mayChangeHosts = false;
+  readonly #hasErase: boolean;
+
+  constructor(db: Database.Database, [one, other]: readonly [Side, Side]) {
+    const isInOrder = one.position.applied.index <= other.position.applied.index;
+    [this.older, this.newer] = isInOrder ? [one, other] : [other, one];
+    const [from, to] = [this.older.position, this.newer.position];
+    this.makeVersions = from.version !== to.version;
+    // Each write sets the time, also one that makes no version.
+    const markOf = ({ version, time, featureLevel, membership }: Position) =>
+      [version, time, featureLevel, membership.logId.index].join();
+    this.#mayChangeRows = from.applied.index !== to.applied.index && markOf(from) !== markOf(to);
+    this.#hasAllNames = to.historyStart <= from.version;
+    this.#hasErase = this.makeVersions && this.#readHistory(db) > from.version;
+    this.#mayChangeHosts ||= !this.#hasAllNames;
+  }
+
+  /** Returns null for a difference that is only a side effect of the writes, such as a new row of the history. */
+  causeOf(row: DifferingRow): Cause | null {
+    if (!this.#mayChangeRows) return 'none';
+    switch (row.table) {
+      case 'data':
+      case 'mapping':
+      case 'rules':
+        return this.#causeByVersion(row);
+      case 'registry':
+        return this.#causeInRegistry(row);
+      case 'settings':
+        // The history does not name settings.
+        return this.makeVersions || UNVERSIONED_SETTINGS.some((prefix) => row.name.startsWith(prefix))
+          ? 'unknown'
+          : 'none';
+      case 'requests':
+        return row.onlyIn !== null || this.#hasErase ? null : 'none';
+      default:
+        // The history and the values for undo: versions add and trim rows, but only an erase changes one.
+        return (row.onlyIn !== null && this.makeVersions) || this.#hasErase ? null : 'none';
+    }
+  }
+
+  #causeInRegistry(row: DifferingRow): Cause | null {
+    const [from, to] = [this.older.position, this.newer.position];
+    // Reports make no version. Nor does the entry that raises the level and creates the hosts of older mappings.
+    if (row.kind === 'report' || (from.featureLevel < HOSTS_LEVEL && to.featureLevel >= HOSTS_LEVEL))
+      return 'unknown';
+    if (!isRecordKind(row.kind)) return this.#mayChangeHosts ? null : 'none';
+    const cause = this.#causeByVersion(row);
+    // A host that only a mapping has made goes with that mapping, and the history may not name it.
+    return cause === 'none' && row.onlyIn === this.older && this.#mayChangeHosts ? 'unknown' : cause;
+  }
+
+  #causeByVersion({ kind, name, newerVersion }: DifferingRow): Cause {
+    const [from, to] = [this.older.position, this.newer.position];
+    const isNew = newerVersion !== null && newerVersion > from.version && newerVersion <= to.version;
+    if (isNew || this.#changed.has(`${kind} ${name}`)) return 'write';
+    // A removed row has no version, and the undo of a very large deletion brings rows back with their old ones.
+    const hasTrueVersion = newerVersion !== null && to.versionFloor <= from.version;
+    return this.#hasAllNames || hasTrueVersion ? 'none' : 'unknown';
+  }
+
+  /** Notes the names that the versions between the states have changed. Returns the version of the last erase. */
+  #readHistory(db: Database.Database): number {
+    const { schema, position } = this.newer;
+    try {
+      const rows = db.prepare<[number], string | null>(
+        `SELECT changes FROM ${schema}.history WHERE version > ?`,
+      );
+      for (const changes of rows.pluck().iterate(this.older.position.version)) {
+        if (changes === null) this.#hasAllNames = false;
+        for (const [kind, name] of decodeNames(changes ?? '[]')) {
+          this.#changed.add(`${kind} ${name}`);
+          if (kind !== 'data') this.#mayChangeHosts = true;
+        }
+      }
+      if (position.featureLevel < HOSTS_LEVEL) return 0;
+      return Number(
+        db.prepare(`SELECT value FROM ${schema}.settings WHERE name = ?`).pluck().get(ERASED_SETTING) ?? 0,
+      );
+    } catch {
+      // The history may be the damaged part. The comparison of its rows reports that.
+      this.#hasAllNames = false;
+      return 0;
+    }
+  }
+}

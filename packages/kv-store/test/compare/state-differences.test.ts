@@ -1,0 +1,71 @@
+import { copyFileSync } from 'node:fs';
+import { join } from 'node:path';
+import Database from 'better-sqlite3';
+import { expect, test } from 'vitest';
+import { isLong } from '../../../../test/effort.ts';
+import type { Command } from '../../src/commands/command.ts';
+import { findDifferences } from '../../src/compare/state-differences.ts';
+import { StateMachine } from '../../src/state/state-machine.ts';
+import { applyCommands, put, temporaryDirectory } from '../support/fixtures.ts';
+import { applyRandomLog, SMALL_LIMITS, seeded } from '../support/random-log.ts';
+
+const SEEDS = Array.from({ length: isLong ? 40 : 2 }, (_, i) => i + 1);
+
+test.for(SEEDS)('no difference between two points of log %i counts as damage', (seed) => {
+  const [directory, below] = [temporaryDirectory(), seeded(seed)];
+  const entries = applyRandomLog(join(directory, 'all.db'), { seed, level: 6, length: 200 });
+  const files: string[] = [];
+  const causes = new Set<string>();
+  for (let at = 0; at < entries.length; ) {
+    const [file, before] = [join(directory, `${at}.db`), files.at(-1)];
+    if (before !== undefined) copyFileSync(before, file);
+    const state = StateMachine.open(file, SMALL_LIMITS);
+    at += state.apply(entries.slice(at, at + 1 + below(2) * below(20))).results.length;
+    state.close();
+    files.push(file);
+    for (const other of [before ?? file, files[below(files.length)] ?? file]) {
+      const { listed, unreadable } = findDifferences(below(2) === 0 ? [file, other] : [other, file], 1000);
+      expect([...listed.filter(({ cause }) => cause === 'none'), ...unreadable], `${other} ${file}`).toEqual(
+        [],
+      );
+      for (const { cause } of listed) causes.add(cause);
+    }
+  }
+  expect(causes).toEqual(new Set(['write', 'unknown']));
+});
+
+const RECORD: Command = { type: 'recordBackup', value: 'first' };
+
+function stateAfter(commands: readonly Command[], sql = ''): string {
+  const file = join(temporaryDirectory(), 'state.db');
+  const state = StateMachine.open(file);
+  applyCommands(
+    state,
+    { type: 'setFeatureLevel', level: 6 },
+    put('/a', '1'),
+    put('/b', '1'),
+    RECORD,
+    ...commands,
+  );
+  state.close();
+  new Database(file).exec(sql).close();
+  return file;
+}
+
+function listed(one: string, other: string): string[] {
+  return findDifferences([one, other], 9).listed.map((difference) => Object.values(difference).join());
+}
+
+test('a record without a version is damage only if no write lies between the states', () => {
+  const one = stateAfter([]);
+  const compared = stateAfter([{ type: 'compareRows', trusted: null }], "UPDATE settings SET value = 'x'");
+  expect(listed(one, compared)).toEqual(['settings,backup/last,,none']);
+  expect(listed(one, stateAfter([RECORD]))).toEqual(['settings,backup/last,,unknown']);
+});
+
+test('damage is told from writes, also in the history and if a row is lost', () => {
+  const damage = "DELETE FROM data WHERE path = '/a'; UPDATE history SET author = '' WHERE version = 1";
+  expect(
+    listed(stateAfter([]), stateAfter([{ type: 'deleteValue', tree: 'data', path: '/b' }], damage)),
+  ).toEqual(['data,/a,first,none', 'history,1,,none', 'data,/b,first,write']);
+});
