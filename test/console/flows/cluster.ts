@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { waitUntil } from '../../harness/wait-until.ts';
 import type { Stage } from '../stage.ts';
 
 /** The page of a healthy cluster. */
@@ -31,7 +32,11 @@ export function clusterFlows(stage: Stage): void {
 
   test('shows the last comparison', async () => {
     const { client, tab } = stage;
-    await client.cluster.compare();
+    // A node that has just started may be absent at first.
+    await waitUntil(async () => {
+      const { nodes } = await client.cluster.compare();
+      return Object.values(nodes).every(({ verdict }) => verdict === 'agrees');
+    }, 'a comparison of all nodes');
     await tab.go('#/cluster');
     await tab.sees('3 nodes agree');
   });
