@@ -1,13 +1,6 @@
 import type { ClusterStatus, ComparedNode, Comparison } from '@metad/metad-api/client';
 import { type ClusterView, listNodes, type Member } from './cluster-view.ts';
-import {
-  checkMembers,
-  DAMAGED,
-  type Fault,
-  isServing,
-  joinFaults,
-  type MemberCheck,
-} from './member-checks.ts';
+import { checkMembers, DAMAGED, type Fault, isServing, type MemberCheck } from './member-checks.ts';
 import { formatSpan, plural, printable } from './text.ts';
 
 // Evaluates the comparisons of the nodes' rows, for health, `status`, `check data` and the console.
@@ -78,28 +71,29 @@ export function ageOf({ time }: Comparison): string {
   return ms < 60_000 ? 'just now' : `${formatSpan(ms)} ago`;
 }
 
-/** Says in a few words what a comparison has found: `3 nodes agree, node 4 was absent`. */
+/** Says in a few words what a comparison has found: `3 nodes agree; absent: node 4`. */
 export function summarizeComparison(comparison: Comparison, view: ClusterView): string {
   const members = compared(view.members, comparison);
   const all = [...members, ...compared(view.invited, comparison)];
   const agreeing = having('agrees', all);
   const found = {
-    equal: `${plural(agreeing.length, 'node agrees', 'nodes agree')}`,
+    equal: plural(agreeing.length, 'node agrees', 'nodes agree'),
     alone: `${listNodes(agreeing)} had nobody to compare with`,
     outvoted: `${listNodes(having('outvoted', all)) || 'a former member'} differed from the others`,
     disputed: `no majority confirmed ${listNodes(having('disputed', members))}`,
     incomplete: 'too few voters took part',
   }[resultOf(comparison, view)];
   const absent = having('absent', members);
-  return absent.length === 0 ? found : `${found}, without ${listNodes(absent)}`;
+  return absent.length === 0 ? found : `${found}; absent: ${listNodes(absent)}`;
 }
 
 /** Returns a fault if members are damaged, or if the last comparison has found a difference that still exists. */
 export function findDataFault(view: ClusterView): Fault | null {
   const comparison = lastComparisonOf(view);
   const checks = comparison === null ? [DAMAGED] : [DAMAGED, stillOutvoted(comparison)];
-  const faults = [comparison && findDispute(comparison, view), checkMembers(checks, view)];
-  return joinFaults(faults.filter((fault) => fault !== null));
+  const [dispute, damage] = [comparison && findDispute(comparison, view), checkMembers(checks, view)];
+  // A repair waits for the end of a dispute, so only that has a remedy.
+  return dispute && damage ? { ...dispute, fault: `${dispute.fault}; ${damage.fault}` } : (dispute ?? damage);
 }
 
 function findDispute(comparison: Comparison, view: ClusterView): Fault | null {
@@ -138,7 +132,7 @@ export function findRepairFaults({ members }: ClusterView): Fault[] {
     const age = formatSpan(Math.max(0, Date.now() - Date.parse(time)));
     const kept = file === null ? '' : `. It keeps the replaced state in ${printable(file)}`;
     return {
-      fault: `node ${id} replaced its state ${age} ago, because ${printable(reason)}${kept}`,
+      fault: `node ${id} replaced its state ${age} ago: ${printable(reason)}${kept}`,
       remedy: `check the disk and the memory of node ${id}`,
     };
   });

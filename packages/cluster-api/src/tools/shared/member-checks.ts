@@ -175,10 +175,7 @@ export const DAMAGED: MemberCheck = {
   has: ({ damage, role }) => damage !== null && role !== 'quarantined',
   describe: ({ members }) => ({
     fault: members
-      .map(
-        ({ id, damage }) =>
-          `node ${id} serves nothing until it is repaired, because ${printable(damage ?? '')}`,
-      )
+      .map(({ id, damage }) => `node ${id} serves nothing until it is repaired: ${printable(damage ?? '')}`)
       .join('; '),
     remedy:
       'wait, because a damaged node repairs itself. If that takes more than a few minutes, follow "A damaged node" in ' +

@@ -168,7 +168,7 @@ const MEMBER_CASES: readonly [
   [
     'is damaged',
     (id) => reporting(id, DAMAGED),
-    { data: '^node # serves nothing .*, because its rows differ => wait.*"A damaged node"' },
+    { data: '^node # serves nothing .*: its rows differ => wait.*"A damaged node"' },
     false,
   ],
   [
@@ -387,6 +387,11 @@ test.for<[string, Situation, Said]>([
     {
       data: /aa on node 1, node 4; bb on node 2; a corrupt state on node 3.* => .*"Nodes have different data"/,
     },
+  ],
+  [
+    'a repair waits for the end of a dispute',
+    { all: DISPUTE, ...reporting(3, DAMAGED) },
+    { data: /^no majority.*; node 3 serves nothing.* => follow "Nodes have different data" in \S+$/ },
   ],
   [
     'only one node knows of the dispute',

@@ -110,9 +110,11 @@ async function imposeRows(
   if (!yes) await confirm(`${output === 'table' ? '' : `${plan} `}Trust the data of node ${trust}?`, signal);
   const imposed = await compare(session, trust);
   hashOfTrusted(imposed, trust, session);
-  const replaced = nodesOf(imposed).filter(
-    ({ verdict, damage }) => verdict === 'outvoted' || damage !== null,
-  );
+  // An outvoted node answers at once, so it may lack the reports of others that differ too.
+  const replaced = all.filter((one) => {
+    const verdict = imposed.comparison.nodes[one.id]?.verdict;
+    return verdict === 'outvoted' || (verdict === 'absent' && differing.includes(one));
+  });
   await waitForRepairs(replaced, session);
   if (output === 'table') print('\nThe next comparison:');
   report(await compare(session), session, { trusted: trust, replaced: idsOf(replaced) });
@@ -136,17 +138,21 @@ function hashOfTrusted(checked: Checked, trust: number, { output, print }: Manag
   throw new CommandError(`node ${trust} can't be trusted, because ${why}`);
 }
 
-/** Waits until these members have replaced their state since their status was read, or can't do so. */
+/** Waits until these members have a new state and can take part in a comparison, or will not be repaired. */
 async function waitForRepairs(replaced: readonly Member[], { client, signal }: ManageSession): Promise<void> {
-  const isPending = ({ id, role, isConnected, status, damage }: Member) => {
-    const earlier = replaced.find((one) => one.id === id);
-    if (earlier === undefined || !isConnected || role === 'quarantined') return false;
-    return (
-      damage !== null || (status !== null && status.last_repair?.time === earlier.status?.last_repair?.time)
-    );
+  const readPending = async () => {
+    const { members } = await readCluster(client.cluster, { signal });
+    // No comparison waits for a node as long as its peers list it here.
+    const repairing = members.flatMap(({ status }) => status?.repairing ?? []);
+    return members.filter(({ id, role, isConnected, isStale, status, damage }) => {
+      const earlier = replaced.find((one) => one.id === id);
+      if (earlier === undefined || !isConnected || role === 'quarantined') return false;
+      const hasOldState = status !== null && status.last_repair?.time === earlier.status?.last_repair?.time;
+      return (hasOldState && earlier.damage === null) || damage !== null || isStale || repairing.includes(id);
+    });
   };
   await waitUntil(
-    async () => (await readCluster(client.cluster, { signal })).members.filter(isPending),
+    readPending,
     (pending) => (pending.length === 0 ? null : `waiting for the repair of ${listNodes(pending)}`),
     {
       signal,
@@ -165,7 +171,7 @@ async function compare(session: ManageSession, trust?: number): Promise<Checked>
   for (;;) {
     const view = await readCluster(client.cluster, { signal });
     const statuses = nodes.length === 1 ? [view.asked] : (await probeEndpoints()).map(({ status }) => status);
-    const ranks = statuses.map((status) => rankOf(status, view));
+    const ranks = statuses.map((status) => rankOf(status, view, trust));
     const best = ranks.indexOf(Math.max(...ranks));
     showProgress('comparing the data');
     try {
@@ -182,10 +188,14 @@ async function compare(session: ManageSession, trust?: number): Promise<Checked>
   }
 }
 
-/** The leader has links with all members, and each voter gets the hashes of learners. Higher is better. */
-function rankOf(status: ClusterStatus | null, { asked, voters }: ClusterView): number {
+/**
+ * Higher is better. The trusted node is never outvoted, the leader has links with all members, and each voter gets the
+ * hashes of learners.
+ */
+function rankOf(status: ClusterStatus | null, { asked, voters }: ClusterView, trust?: number): number {
   if (status === null) return 0;
   if (status.cluster !== asked.cluster || status.damage || status.current_leader === null) return 1;
+  if (status.id === trust) return 5;
   if (status.state === 'Leader') return 4;
   return voters.includes(status.id) ? 3 : 2;
 }
