@@ -12,6 +12,7 @@ import { describeMachine, loadAverage } from './report.mjs';
 import { measureAgent } from './suites/agent.ts';
 import { measureApply } from './suites/apply.ts';
 import { measureBackups } from './suites/backup.ts';
+import { measureComparisons } from './suites/compare.ts';
 import { measureConsole } from './suites/console.ts';
 import { measureDelivery } from './suites/delivery.ts';
 import { measureElections } from './suites/elections.ts';
@@ -51,6 +52,7 @@ const SUITES = {
   console: measureConsole,
   apply: measureApply,
   backup: measureBackups,
+  compare: measureComparisons,
   identity: measureIdentity,
   memory: measureMemory,
   release: measureLastRelease,
@@ -80,6 +82,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   apply       metadctl apply of a CSV table with 10,000 and with 100,000 hosts, compared with release 0.4.0
   backup      time and memory of metadctl with a state of 1 GiB, plain and encrypted; needs age-keygen, and for a
               bucket root and SeaweedFS's weed on the PATH
+  compare     a comparison of the rows of 100,000 hosts: its time, compared with a plain backup, its memory, and the
+              latency of reads and writes meanwhile
   operator    host show, host list, list and find with 1,000 and with 100,000 hosts
   delivery    with 100,000 hosts: cached reads with and without the request log, and metadctl readers;
               metadctl rollout with 10,000 waiting hosts on three voters and a learner

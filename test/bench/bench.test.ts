@@ -51,6 +51,7 @@ const TABLES = {
   ...(spawnSync('age', ['--version']).error === undefined && {
     backup: ['a state of', 'backup, encrypted in a folder', 'restore, a plain file'],
   }),
+  compare: ['POST /compare', "a guest's read, during a comparison", 'a write, alone', 'longest write'],
   overwrites: ['overwrites; MB', 'the most of each'],
 };
 

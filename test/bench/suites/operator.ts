@@ -22,6 +22,7 @@ export interface Fleet {
   readonly endpoint: string;
   readonly pid: number;
   readonly metadata: number;
+  readonly cluster: number;
   readonly client: MetadManageClient;
   readonly stop: () => Promise<void>;
 }
@@ -112,7 +113,7 @@ function tasksFor(pageSize: number): Task[] {
   ];
 }
 
-function metadctl(line: string, { endpoint }: Fleet): Promise<unknown> {
+export function metadctl(line: string, { endpoint }: Fleet): Promise<unknown> {
   const env = { METADCTL_CONFIG: '/dev/null', METADCTL_ENDPOINTS: endpoint };
   return promisify(execFile)(process.execPath, [METADCTL, ...line.split(' ')], {
     env,
@@ -120,7 +121,7 @@ function metadctl(line: string, { endpoint }: Fleet): Promise<unknown> {
   });
 }
 
-async function timeOf(run: () => Promise<unknown>): Promise<number> {
+export async function timeOf(run: () => Promise<unknown>): Promise<number> {
   const started = performance.now();
   await run();
   return performance.now() - started;
@@ -175,7 +176,7 @@ async function measureGuest(fleet: Fleet): Promise<void> {
 
 /** `script` starts the node of an earlier release. */
 export async function startFleet(dir: string, hosts: number, script?: string): Promise<Fleet> {
-  const [metadata = 0, manage, cluster] = await reservePorts(3);
+  const [metadata = 0, manage, cluster = 0] = await reservePorts(3);
   const node = {
     id: 1,
     metadata,
@@ -199,7 +200,7 @@ export async function startFleet(dir: string, hosts: number, script?: string): P
     client.close();
     return end(node.child, 'SIGTERM');
   };
-  return { hosts, endpoint, metadata, pid: node.child?.pid ?? 0, client, stop };
+  return { hosts, endpoint, metadata, cluster, pid: node.child?.pid ?? 0, client, stop };
 }
 
 function registrationOf(host: number) {
