@@ -210,6 +210,8 @@ export interface RolloutOptions extends ManageReadOptions {
   readonly states?: readonly RolloutState[] | undefined;
   /** Only open requests and those of this many last seconds count. Default: all. */
   readonly activeSeconds?: number | undefined;
+  /** Each running guest asks at least this often. A range is then unknown only for this long after a restart. */
+  readonly pauseSeconds?: number | undefined;
   /** At most 1000, default 100. */
   readonly limit?: number | undefined;
 }
@@ -269,11 +271,12 @@ export class Audience {
   rollout(version: number, options: AppliedOptions): Promise<Rollout<AppliedState>>;
   async rollout(
     version: number,
-    { states, activeSeconds, limit, applied, ...options }: Partial<AppliedOptions> = {},
+    { states, activeSeconds, pauseSeconds, limit, applied, ...options }: Partial<AppliedOptions> = {},
   ): Promise<Rollout<AppliedState>> {
     const query = {
       state: states?.join(),
       active: activeSeconds,
+      pause: pauseSeconds,
       limit,
       applied: applied ? 'true' : undefined,
     };
