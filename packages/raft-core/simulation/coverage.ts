@@ -19,6 +19,7 @@ export const COVERED = [
   'partition: one way',
   'partition: ring',
   'partition: flapping',
+  'lasting faults',
   'message lost',
   'message held',
   'message duplicated',
@@ -42,28 +43,39 @@ export const COVERED = [
 ] as const;
 export type Covered = (typeof COVERED)[number];
 
-/** Counts the events of each kind. */
-export class Coverage {
-  readonly #counts = new Map<Covered, number>(COVERED.map((kind) => [kind, 0]));
+/** Counts the events of each of the given kinds. */
+export class Counter<Kind extends string> {
+  readonly #counts: Map<Kind, number>;
 
-  met(kind: Covered, times = 1): void {
+  constructor(kinds: readonly Kind[]) {
+    this.#counts = new Map(kinds.map((kind) => [kind, 0]));
+  }
+
+  met(kind: Kind, times = 1): void {
     this.#counts.set(kind, this.count(kind) + times);
   }
 
-  count(kind: Covered): number {
+  count(kind: Kind): number {
     return this.#counts.get(kind) ?? 0;
   }
 
   /** Adds the counts of another run. */
-  add(other: Coverage): void {
-    for (const kind of COVERED) this.met(kind, other.count(kind));
+  add(other: Counter<Kind>): void {
+    for (const [kind, count] of other.#counts) this.met(kind, count);
   }
 
   counts(): Readonly<Record<string, number>> {
     return Object.fromEntries(this.#counts);
   }
 
-  missing(): Covered[] {
-    return COVERED.filter((kind) => this.count(kind) === 0);
+  missing(): Kind[] {
+    return [...this.#counts.keys()].filter((kind) => this.count(kind) === 0);
+  }
+}
+
+/** Counts the events of the core's simulation. */
+export class Coverage extends Counter<Covered> {
+  constructor() {
+    super(COVERED);
   }
 }

@@ -1,5 +1,4 @@
 import type { NodeId } from '@metad/raft-core';
-import type { Coverage } from './coverage.ts';
 import { type EventQueue, TICK } from './event-queue.ts';
 import type { Random } from './random.ts';
 
@@ -29,11 +28,15 @@ export interface Link {
   readonly to: NodeId;
 }
 
+interface NetworkCoverage {
+  met(kind: 'message lost' | 'message held' | 'message duplicated'): void;
+}
+
 /** Connections that lose, duplicate, delay and reorder messages. Each direction can be blocked. */
 export class Network {
   readonly #queue: EventQueue;
   readonly #random: Random;
-  readonly #coverage: Coverage;
+  readonly #coverage: NetworkCoverage;
   /** The held messages of each blocked connection, or null if it loses them. */
   readonly #cut = new Map<string, (() => void)[] | null>();
   readonly #lastArrival = new Map<string, number>();
@@ -42,7 +45,7 @@ export class Network {
   /** The number of sent messages, without duplicates. */
   sent = 0;
 
-  constructor(queue: EventQueue, random: Random, coverage: Coverage) {
+  constructor(queue: EventQueue, random: Random, coverage: NetworkCoverage) {
     this.#queue = queue;
     this.#random = random;
     this.#coverage = coverage;

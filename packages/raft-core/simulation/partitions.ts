@@ -5,7 +5,7 @@ import type { Random } from './random.ts';
 
 /** A set of blocked connections. `flapping`: they fail repeatedly. */
 export interface Partition {
-  readonly kind: Covered;
+  readonly kind: Extract<Covered, `partition: ${string}`>;
   readonly links: readonly Link[];
   readonly flapping: boolean;
 }

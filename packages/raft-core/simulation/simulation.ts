@@ -3,10 +3,12 @@ import type { Coverage } from './coverage.ts';
 import { drill } from './drills.ts';
 import { TICK } from './event-queue.ts';
 import { Violation } from './invariant.ts';
+import { outlastMinority } from './lasting-faults.ts';
 import { checkLinearizable } from './linearizability.ts';
 import { describeViolation } from './linearizability-report.ts';
 import { MemoryStore } from './memory-store.ts';
 import { Nemesis } from './nemesis.ts';
+import type { Operation } from './operation.ts';
 import { Operator } from './operator.ts';
 import { drawProfile, type Profile } from './profile.ts';
 import { Random } from './random.ts';
@@ -36,7 +38,7 @@ export interface SimulationResult {
   readonly nodeTicks: number;
 }
 
-/** Runs a cluster with the faults of its seed, then without faults, and checks all invariants. */
+/** Runs a cluster with the faults of its seed, then with lasting faults of a minority, then without faults. */
 export function simulate({ seed, store, profile, trace = false }: SimulationOptions): SimulationResult {
   const random = new Random(seed);
   const drawn = { ...drawProfile(random), ...profile };
@@ -64,15 +66,19 @@ function play(cluster: SimulatedCluster): void {
   const disturbances = [new Nemesis(cluster), new Operator(cluster), clients];
   cluster.run(cluster.profile.ticks);
   for (const disturbance of disturbances) disturbance.stop();
+  outlastMinority(cluster, clients);
   recover(cluster, clients);
   drillSuccession(cluster, clients);
   drill(cluster, clients);
-  checkHistory(cluster, clients);
+  const unknown = clients.history.filter(
+    ({ type, outcome }) => type === 'read' && outcome.type === 'unknown',
+  );
+  cluster.world.coverage.met('read unknown', unknown.length);
+  checkHistory(clients.history);
 }
 
-function checkHistory(cluster: SimulatedCluster, { history }: Clients): void {
-  const unknown = history.filter(({ type, outcome }) => type === 'read' && outcome.type === 'unknown');
-  cluster.world.coverage.met('read unknown', unknown.length);
+/** Throws a Violation unless the history is linearizable. */
+export function checkHistory(history: readonly Operation[]): void {
   const verdict = checkLinearizable(history);
   if (verdict.type === 'violation') throw new Violation('linearizability', describeViolation(verdict));
   if (verdict.type === 'undecided') {
@@ -80,16 +86,20 @@ function checkHistory(cluster: SimulatedCluster, { history }: Clients): void {
   }
 }
 
-/** Any other error is a failure, too. */
 function failureOf(act: () => void): SimulationResult['failure'] {
   try {
     act();
     return null;
   } catch (error) {
-    if (error instanceof Violation) return { invariant: error.invariant, message: error.message };
-    const { name, message, stack = message } = error as Error;
-    return { invariant: name, message: stack };
+    return failureFrom(error);
   }
+}
+
+/** Any error other than a Violation is a failure, too. */
+export function failureFrom(error: unknown): SimulationResult['failure'] {
+  if (error instanceof Violation) return { invariant: error.invariant, message: error.message };
+  const { name, message, stack = message } = error as Error;
+  return { invariant: name, message: stack };
 }
 
 function describeProfile({ voters, learners, nodes, network, ticks }: Profile): string {
