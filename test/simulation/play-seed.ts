@@ -1,41 +1,48 @@
-import type { SimulationResult } from '@metad/raft-core/simulation';
-import { loadMutant, mutantNamed } from './mutants/catalogue.ts';
+import { loadEngine, type Setting } from './layers.ts';
 
-/** The options of a simulation. */
-export interface Setting {
-  readonly store: 'memory' | 'files';
-  /** The length of the fault phase, or null if it depends on the seed. */
-  readonly ticks: number | null;
+/** The lines of a trace that a failure shows. */
+const LAST_LINES = 40;
+
+/** Runs one seed. Prints its whole trace, or the end of the trace if it fails. Returns whether all checks passed. */
+export async function showSeed(
+  options: Setting & { readonly seed: number; readonly trace: boolean; readonly mutant: string | null },
+): Promise<boolean> {
+  const { seed, mutant } = options;
+  const { failure, trace } = await (await loadEngine(mutant, options))(seed, options.trace);
+  for (const line of trace) process.stdout.write(`${line}\n`);
+  if (failure === null) process.stdout.write(`seed ${seed}: no violation\n`);
+  else if (options.trace) process.stdout.write(`seed ${seed}: ${failure.message}\n`);
+  else process.stdout.write(`${await describeFailure(seed, options, mutant)}\n`);
+  return failure === null;
 }
 
-/** Loads the real simulator, or one with a known bug. Returns a function that runs one seed. */
-export async function loadEngine(
-  mutant: string | null,
-  { store, ticks }: Setting,
-): Promise<(seed: number, trace: boolean) => SimulationResult> {
-  const { simulate } = await (mutant === null
-    ? import('@metad/raft-core/simulation')
-    : loadMutant(mutantNamed(mutant)));
-  // Loaded only on demand, because SQLite takes longer to load than the simulator.
-  const files = store === 'files' ? { store: (await import('./file-store.ts')).openFileStore } : {};
-  const profile = ticks === null ? {} : { profile: { ticks } };
-  return (seed, trace) => simulate({ seed, trace, ...files, ...profile });
+/** Runs a failed seed again. Returns what has failed, the last events before, and the command for all of them. */
+export async function describeFailure(
+  seed: number,
+  setting: Setting,
+  mutant: string | null = null,
+): Promise<string> {
+  const { failure, trace } = await (await loadEngine(mutant, setting))(seed, true);
+  return [
+    `seed ${seed}: ${failure?.message}`,
+    'The last events, with their time:',
+    // The last line is the failure.
+    ...trace.slice(-LAST_LINES - 1, -1),
+    `All events: ${commandFor(seed, setting, mutant)}`,
+  ].join('\n');
 }
 
-/** Runs one seed and prints its trace. Returns whether all checks passed. */
-export async function showSeed(options: {
-  readonly seed: number;
-  readonly trace: boolean;
-  readonly store: 'memory' | 'files';
-  readonly ticks: number | null;
-  readonly mutant: string | null;
-}): Promise<boolean> {
-  const { seed, trace, store, ticks, mutant } = options;
-  const play = await loadEngine(mutant, { store, ticks });
-  const result = play(seed, trace);
-  for (const line of result.trace) process.stdout.write(`${line}\n`);
-  process.stdout.write(
-    result.failure === null ? `seed ${seed}: no violation\n` : `seed ${seed}: ${result.failure.message}\n`,
-  );
-  return result.failure === null;
+export function commandFor(
+  seed: number,
+  { layer, store, ticks }: Setting,
+  mutant: string | null = null,
+): string {
+  return [
+    'npm run simulate --',
+    ...(layer === 'core' ? [] : ['--layer', layer]),
+    ...(store === 'memory' ? [] : ['--store', store]),
+    ...(ticks === null ? [] : ['--ticks', ticks]),
+    ...(mutant === null ? [] : ['--mutant', mutant]),
+    `--seed ${seed} --trace`,
+  ].join(' ');
 }

@@ -1,11 +1,11 @@
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
-import type { Setting } from './play-seed.ts';
+import type { Setting } from './layers.ts';
 
 /** One run of the simulator. */
 export interface Job {
   readonly seed: number;
-  /** The name of the known bug in its core, or null. */
+  /** The name of the known bug in its code, or null. */
   readonly mutant: string | null;
 }
 
@@ -14,6 +14,9 @@ export interface JobResult extends Job {
   readonly counts: Readonly<Record<string, number>>;
   readonly nodeTicks: number;
 }
+
+/** The failed check of a job that did not end. */
+export const STUCK = 'endless loop';
 
 /** A longer run is in an endless loop. Most runs take less than a tenth of a second. */
 const MAX_JOB_MS = 120_000;
@@ -80,7 +83,7 @@ function runJob(worker: Worker, job: Job): Promise<JobResult | null> {
 
 function stuckAt(job: Job): JobResult {
   const failure = {
-    invariant: 'progress',
+    invariant: STUCK,
     message: `did not end within ${MAX_JOB_MS / 1000} s: probably an endless loop`,
   };
   return { ...job, failure, counts: {}, nodeTicks: 0 };

@@ -1,9 +1,10 @@
-import { MUTANTS, mutantNamed } from './mutants/catalogue.ts';
+import { type Layer, mutantNamed, mutantsOf } from './layers.ts';
 import type { Mutant } from './mutants/mutant.ts';
 import { type Job, type JobResult, runJobs } from './seed-pool.ts';
 import { Totals } from './totals.ts';
 
 export interface MutantRun {
+  readonly layer: Layer;
   /** The maximum number of seeds per mutant. */
   readonly seeds: number;
   /** The names of the mutants to run. Empty for all. */
@@ -17,12 +18,13 @@ export interface MutantRun {
  * mutants were caught.
  */
 export async function showMutants(run: MutantRun): Promise<boolean> {
-  const mutants = run.only.length === 0 ? MUTANTS : run.only.map(mutantNamed);
+  const known = mutantsOf(run.layer);
+  const mutants = run.only.length === 0 ? known : run.only.map((name) => mutantNamed(known, name));
   const width = Math.max(...mutants.map(({ name }) => name.length));
   say(`${'mutant'.padEnd(width)}  ${'caught'.padStart(13)}  first seed  by`);
   const trials = new Map(mutants.map((mutant) => [mutant.name, new Trial(mutant, run)]));
   const next = () => [...trials.values()].find((trial) => trial.isWaiting)?.next() ?? null;
-  await runJobs({ store: 'memory', ticks: null }, next, (result) => {
+  await runJobs({ layer: run.layer, store: 'memory', ticks: null }, next, (result) => {
     const trial = trials.get(result.mutant ?? '');
     trial?.add(result);
     if (trial?.isOver) say(trial.row(width));
@@ -40,7 +42,7 @@ class Trial {
   readonly #totals = new Totals();
   #running = 0;
 
-  constructor({ name, seed: first }: Mutant, { seeds, untilCaught }: MutantRun) {
+  constructor({ name, seed: first }: Pick<Mutant, 'name' | 'seed'>, { seeds, untilCaught }: MutantRun) {
     this.#name = name;
     const all = Array.from({ length: seeds }, (_, index) => index + 1);
     this.#seeds = untilCaught && first !== undefined ? [first, ...all] : all;

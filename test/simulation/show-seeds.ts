@@ -1,4 +1,6 @@
-import { runJobs } from './seed-pool.ts';
+import type { Setting } from './layers.ts';
+import { commandFor, describeFailure } from './play-seed.ts';
+import { runJobs, STUCK } from './seed-pool.ts';
 import { Totals } from './totals.ts';
 
 /** A tick corresponds to the default heartbeat interval. */
@@ -9,14 +11,14 @@ const MAX_SHOWN = 10;
  * Runs seeds and prints which events occurred, and how to repeat failed seeds. Returns whether all checks
  * passed.
  */
-export async function showSeeds(options: {
-  readonly from: number;
-  readonly seeds: number | null;
-  readonly minutes: number | null;
-  readonly store: 'memory' | 'files';
-  readonly ticks: number | null;
-}): Promise<boolean> {
-  const { from, seeds, minutes, store, ticks } = options;
+export async function showSeeds(
+  options: Setting & {
+    readonly from: number;
+    readonly seeds: number | null;
+    readonly minutes: number | null;
+  },
+): Promise<boolean> {
+  const { from, seeds, minutes, layer, store, ticks } = options;
   const started = performance.now();
   const end = minutes === null ? Number.POSITIVE_INFINITY : started + minutes * 60_000;
   const last = seeds === null ? Number.POSITIVE_INFINITY : from + seeds - 1;
@@ -24,29 +26,26 @@ export async function showSeeds(options: {
   const totals = new Totals();
   const progress = setInterval(() => process.stderr.write(`${totals.seeds} seeds\n`), 30_000);
   await runJobs(
-    { store, ticks },
+    { layer, store, ticks },
     () => (next > last || performance.now() > end ? null : { seed: next++, mutant: null }),
     (result) => totals.add(result),
   );
   clearInterval(progress);
-  print(totals, { store, minutes: (performance.now() - started) / 60_000 });
+  await print(totals, options, (performance.now() - started) / 60_000);
   return totals.failures.length === 0 && totals.missing().length === 0;
 }
 
-function print(
-  totals: Totals,
-  { store, minutes }: { readonly store: string; readonly minutes: number },
-): void {
+async function print(totals: Totals, setting: Setting, minutes: number): Promise<void> {
   const width = Math.max(...totals.counts().map(([kind]) => kind.length));
   for (const [kind, count] of totals.counts()) say(`${kind.padEnd(width)} ${String(count).padStart(9)}`);
   const hours = (totals.nodeTicks * TICK_MS) / 3_600_000;
   say(
     `\n${totals.seeds} seeds, ${hours.toFixed(1)} node-hours in ${minutes.toFixed(1)} min: ${Math.round(hours / minutes)} a minute`,
   );
-  for (const { seed, failure } of totals.failures.slice(0, MAX_SHOWN)) {
-    say(
-      `\nseed ${seed}: ${failure?.message}\n  npm run simulate -- --seed ${seed} --trace${store === 'files' ? ' --store files' : ''}`,
-    );
+  for (const [i, { seed, failure }] of totals.failures.slice(0, MAX_SHOWN).entries()) {
+    // The trace needs a second run, which would not end either.
+    if (i === 0 && failure?.invariant !== STUCK) say(`\n${await describeFailure(seed, setting)}`);
+    else say(`\nseed ${seed}: ${failure?.message}\n  ${commandFor(seed, setting)}`);
   }
   if (totals.missing().length > 0)
     say(`these events never occurred, so they were not tested: ${totals.missing().join(', ')}`);

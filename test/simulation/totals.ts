@@ -1,4 +1,3 @@
-import { COVERED } from '@metad/raft-core/simulation';
 import type { JobResult } from './seed-pool.ts';
 
 /** The totals of many runs. */
@@ -22,7 +21,7 @@ export class Totals {
   }
 
   counts(): readonly (readonly [kind: string, count: number])[] {
-    return COVERED.map((kind) => [kind, this.#counts.get(kind) ?? 0]);
+    return [...this.#counts];
   }
 
   /** The kinds of events that never occurred. */

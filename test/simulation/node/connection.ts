@@ -1,0 +1,177 @@
+import type { Message } from '@metad/raft-core';
+import type { PeerIdentity } from '../../../packages/cluster-api/src/server/peers/handshake/peer-identity.ts';
+import type { SnapshotChannel } from '../../../packages/cluster-api/src/server/peers/transport.ts';
+import type { Call, CallOutcome } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
+import {
+  decodeFrame,
+  encodeFrame,
+  FRAME_HEADER_BYTES,
+  type PeerFrame,
+} from '../../../packages/cluster-api/src/server/peers/wire/frame.ts';
+import type { SnapshotFrame } from '../../../packages/cluster-api/src/server/peers/wire/snapshot-frame.ts';
+import { describeMessage } from '../../../packages/raft-core/simulation/describe-message.ts';
+import type { Link } from '../../../packages/raft-core/simulation/network.ts';
+import type { VirtualProcess } from './virtual-process.ts';
+
+/** The receiver of a connection's frames. */
+export interface ConnectionHandlers {
+  messages(messages: readonly Message[]): void;
+  call(call: Call): Promise<CallOutcome>;
+  snapshot(frame: SnapshotFrame, channel: SnapshotChannel): void;
+  disk(writableBytes: number, from: PeerIdentity): void;
+  closed(connection: Connection): void;
+}
+
+/** A connection is closed after this many pings without any frame from the peer. */
+const MAX_SILENT_PINGS = 2;
+
+/**
+ * One end of a TCP connection on the simulated network. Frames arrive once and in order. After a lost frame nothing
+ * arrives any more, until one end gives up the connection.
+ */
+export class Connection implements SnapshotChannel {
+  readonly peer: PeerIdentity;
+  readonly #process: VirtualProcess;
+  readonly #route: Link;
+  readonly #abort = new AbortController();
+  readonly #calls = new Map<number, (outcome: CallOutcome) => void>();
+  /** The frames that wait for an earlier one, or for `open`, by their serial. */
+  readonly #arrived = new Map<number, PeerFrame>();
+  #other: Connection = this;
+  #handlers: ConnectionHandlers | null = null;
+  #isClosed = false;
+  #sent = 0;
+  #received = 0;
+  #silentPings = 0;
+
+  constructor(process: VirtualProcess, self: PeerIdentity, peer: PeerIdentity) {
+    this.peer = peer;
+    this.#process = process;
+    this.#route = { from: self.node, to: peer.node };
+  }
+
+  static join(one: Connection, other: Connection): void {
+    one.#other = other;
+    other.#other = one;
+  }
+
+  get closed(): AbortSignal {
+    return this.#abort.signal;
+  }
+
+  open(handlers: ConnectionHandlers): void {
+    this.#handlers = handlers;
+    if (this.#isClosed) handlers.closed(this);
+    this.#takeArrived();
+  }
+
+  /** Sends a frame of a snapshot. */
+  send(frame: SnapshotFrame): void {
+    const offset = 'offset' in frame ? ` at ${frame.offset}` : '';
+    this.#process.note(() => `→ n${this.peer.node} snapshot ${frame.type}${offset}`);
+    this.write({ type: 'snapshot', frame });
+  }
+
+  quiet(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  write(frame: PeerFrame): void {
+    if (this.#isClosed || !this.#process.isAlive) return;
+    if (frame.type === 'messages')
+      for (const one of frame.messages) this.#process.note(() => describeMessage(one));
+    const serial = this.#sent++;
+    this.#process.world.network.send(this.#route, () => this.#other.#arrive(serial, frame));
+  }
+
+  call(call: Call, timeoutMs: number): Promise<CallOutcome> {
+    const { random, troubles, queue } = this.#process.world;
+    const id = this.#sent;
+    this.write(overWire({ type: 'call', id, call }));
+    if (random.chance(troubles.resetDuringCall))
+      queue.after(random.below(10), () => (random.chance(0.5) ? this : this.#other).reset());
+    this.#process.after(timeoutMs, () => this.#settle(id, { type: 'unknown', message: 'no answer in time' }));
+    return new Promise((resolve) => this.#calls.set(id, resolve));
+  }
+
+  ping(): void {
+    this.#silentPings += 1;
+    if (this.#silentPings > MAX_SILENT_PINGS) this.destroy('the peer is silent');
+    else this.write({ type: 'ping', sentAt: null });
+  }
+
+  /** The network breaks the connection. */
+  reset(): void {
+    if (!this.#isClosed) this.#process.met('connection reset');
+    this.#process.run(() => this.destroy('it was reset'));
+  }
+
+  destroy(reason: string): void {
+    if (this.#isClosed || !this.#process.isAlive) return;
+    this.#process.note(() => `closes a connection with n${this.peer.node}: ${reason}`);
+    this.hangUp();
+    for (const id of this.#calls.keys())
+      this.#settle(id, { type: 'unknown', message: 'the connection broke' });
+    this.#abort.abort(reason);
+    this.#handlers?.closed(this);
+  }
+
+  /** The operating system closes the socket. The news may overtake frames, which are then lost. */
+  hangUp(): void {
+    this.#isClosed = true;
+    const other = this.#other;
+    this.#process.world.network.send(this.#route, () =>
+      other.#process.run(() => other.destroy('the peer has closed it')),
+    );
+  }
+
+  #arrive(serial: number, frame: PeerFrame): void {
+    if (this.#isClosed) {
+      this.hangUp();
+      return;
+    }
+    this.#process.run(() => {
+      if (serial >= this.#received) this.#arrived.set(serial, frame);
+      this.#takeArrived();
+    });
+  }
+
+  #takeArrived(): void {
+    while (this.#handlers !== null && !this.#isClosed) {
+      const frame = this.#arrived.get(this.#received);
+      if (frame === undefined) return;
+      this.#arrived.delete(this.#received++);
+      this.#silentPings = 0;
+      this.#handle(frame, this.#handlers);
+    }
+  }
+
+  #handle(frame: PeerFrame, handlers: ConnectionHandlers): void {
+    if (frame.type === 'messages') handlers.messages(frame.messages);
+    else if (frame.type === 'snapshot') handlers.snapshot(frame.frame, this);
+    else if (frame.type === 'disk') handlers.disk(frame.writableBytes, this.peer);
+    else if (frame.type === 'answer') this.#settle(frame.id, frame.outcome);
+    else if (frame.type === 'call') void this.#answer(frame.id, handlers.call(frame.call));
+  }
+
+  async #answer(id: number, answer: Promise<CallOutcome>): Promise<void> {
+    const outcome = await answer;
+    this.#process.note(() => `→ n${this.peer.node} answer ${describeOutcome(outcome)}`);
+    this.write(overWire({ type: 'answer', id, outcome }));
+  }
+
+  #settle(id: number, outcome: CallOutcome): void {
+    this.#calls.get(id)?.(outcome);
+    this.#calls.delete(id);
+  }
+}
+
+/** The leader stamps a command in place, so it must get its own bytes. */
+function overWire(frame: PeerFrame): PeerFrame {
+  return decodeFrame(encodeFrame(frame).subarray(FRAME_HEADER_BYTES));
+}
+
+export function describeOutcome(outcome: CallOutcome): string {
+  if (outcome.type === 'done') return `done at ${outcome.logId.term}.${outcome.logId.index}`;
+  return outcome.type === 'refused' ? `refused: ${outcome.error.type}` : `unknown: ${outcome.message}`;
+}

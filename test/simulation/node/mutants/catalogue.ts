@@ -1,0 +1,20 @@
+import { importPatched } from '../../mutants/patch.ts';
+import { ANSWER_MUTANTS } from './answer-mutants.ts';
+import { DRIVER_MUTANTS } from './driver-mutants.ts';
+import { FORWARDING_MUTANTS } from './forwarding-mutants.ts';
+import type { NodeMutant } from './mutant.ts';
+
+/** The bugs of the server's loop that its simulation must detect. */
+export const NODE_MUTANTS: readonly NodeMutant[] = [
+  ...DRIVER_MUTANTS,
+  ...ANSWER_MUTANTS,
+  ...FORWARDING_MUTANTS,
+];
+
+export const NODE = new URL('../../../../packages/cluster-api/src/server/node/', import.meta.url).href;
+const SIMULATION = new URL('..', import.meta.url).href;
+
+export async function loadNodeMutant(mutant: NodeMutant): Promise<typeof import('../simulation.ts')> {
+  const sources = { engine: `${SIMULATION}simulation.ts`, patched: NODE, reloaded: [SIMULATION, NODE] };
+  return (await importPatched(mutant, sources)) as typeof import('../simulation.ts');
+}

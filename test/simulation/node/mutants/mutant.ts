@@ -1,0 +1,7 @@
+import type { Mutant } from '../../mutants/mutant.ts';
+
+/** A bug of the server's loop, as a patch that is applied when the code is loaded. The product does not contain it. */
+export interface NodeMutant extends Pick<Mutant, 'name' | 'story' | 'edits' | 'seed'> {
+  /** The file to patch, relative to packages/cluster-api/src/server/node. */
+  readonly file: string;
+}

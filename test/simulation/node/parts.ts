@@ -1,0 +1,247 @@
+import type { NodeIdentity, StateView } from '@metad/kv-store';
+import type { Message } from '@metad/raft-core';
+import { CallRouter } from '../../../packages/cluster-api/src/server/node/calls/call-router.ts';
+import { FeatureLevels } from '../../../packages/cluster-api/src/server/node/calls/feature-levels.ts';
+import { LeaderCalls } from '../../../packages/cluster-api/src/server/node/calls/leader-calls.ts';
+import { StateQuota } from '../../../packages/cluster-api/src/server/node/calls/state-quota.ts';
+import { Node } from '../../../packages/cluster-api/src/server/node/consensus/node.ts';
+import type { NodeOptions } from '../../../packages/cluster-api/src/server/node/consensus/node-options.ts';
+import type { DiskSpace } from '../../../packages/cluster-api/src/server/node/disk/disk-reserve.ts';
+import { DiskReports, DiskWatch } from '../../../packages/cluster-api/src/server/node/disk/disk-watch.ts';
+import { Admissions } from '../../../packages/cluster-api/src/server/node/learners/admissions.ts';
+import { admitPeer } from '../../../packages/cluster-api/src/server/node/membership/admit-peer.ts';
+import type { ConsensusMetrics } from '../../../packages/cluster-api/src/server/node/metrics/consensus-metrics.ts';
+import { SnapshotBuilds } from '../../../packages/cluster-api/src/server/node/snapshots/builds.ts';
+import { LogCompaction } from '../../../packages/cluster-api/src/server/node/snapshots/log-compaction.ts';
+import { SnapshotReceiving } from '../../../packages/cluster-api/src/server/node/snapshots/receiving.ts';
+import { SnapshotSender } from '../../../packages/cluster-api/src/server/node/snapshots/sender.ts';
+import { supportedLevels } from '../../../packages/cluster-api/src/server/peers/handshake/peer-identity.ts';
+import { isSnapshotRequest } from '../../../packages/cluster-api/src/server/peers/wire/snapshot-frame.ts';
+import { TICK } from '../../../packages/raft-core/simulation/event-queue.ts';
+import type { DiskHealth } from './disk.ts';
+import type { VirtualStore } from './store.ts';
+import { type TransportOptions, VirtualTransport } from './transport.ts';
+import type { VirtualProcess } from './virtual-process.ts';
+
+export const MEMBERSHIP_TICKS = 40;
+export const IDENTIFY_TICKS = 5;
+const PLENTY_BYTES = 2 ** 30;
+/** The cluster's time at the start of a run. */
+const EPOCH_MS = 1_800_000_000_000;
+
+/** Takes any measurement, and does nothing. The real metrics watch the real process. */
+const METER = new Proxy({}, { get: () => () => undefined });
+const NO_METRICS = new Proxy({}, { get: () => METER }) as ConsensusMetrics;
+
+/** A state without invited learners. */
+const NO_SETTINGS: Pick<StateView, 'setting'> = { setting: () => undefined };
+
+export interface PartsOptions {
+  readonly runtime: VirtualProcess;
+  readonly identity: NodeIdentity;
+  readonly store: VirtualStore;
+  readonly health: DiskHealth;
+  readonly logger: NodeOptions['logger'];
+  readonly locate: TransportOptions['locate'];
+  readonly onSend: (message: Message) => void;
+  readonly onFault: (error: unknown) => void;
+}
+
+/**
+ * The production code of a node, connected as by the daemon's `NodeParts`, `PeerGate` and `Snapshots`. Only the
+ * runtime, the store and the transport are simulated. Left out: the APIs, invited learners, the rewrites of files, and
+ * the comparisons of digests, clocks and disks.
+ */
+export class Parts {
+  readonly transport: VirtualTransport;
+  readonly node: Node;
+  readonly router: CallRouter;
+  readonly #options: PartsOptions & { readonly metrics: ConsensusMetrics; readonly tickMs: number };
+  readonly #diskWatch: DiskWatch;
+  readonly #sender: SnapshotSender;
+  readonly #receiving: SnapshotReceiving;
+  readonly #compaction: LogCompaction;
+  readonly #leaderCalls: LeaderCalls;
+
+  constructor(options: PartsOptions) {
+    const { profile } = options.runtime.world;
+    const { node: id, instance } = options.identity;
+    this.#options = { ...options, metrics: NO_METRICS, tickMs: TICK };
+    this.transport = this.#createTransport();
+    this.#diskWatch = this.#createDiskWatch();
+    const node = new Node({
+      ...this.#options,
+      raft: { ...profile.raft, id, instance, random: options.runtime.random },
+      transport: this.transport,
+      sendSnapshot: (message) => this.#sender.send(message),
+      patienceTicks: profile.patienceTicks,
+      lastStateTicks: 0,
+      maxInflightProposals: profile.maxOpenCalls,
+      disk: this.#diskWatch,
+    });
+    this.node = node;
+    const shared = {
+      ...this.#options,
+      node,
+      transport: this.transport,
+      limits: profile.snapshots,
+      status: () => node.status(),
+      spareBytes: () => this.#space.spareBytes,
+      onFault: (error: unknown) => node.fail(error),
+    };
+    this.#sender = new SnapshotSender({
+      ...shared,
+      builds: new SnapshotBuilds({ ...shared, onEnd: () => undefined }),
+      membership: () => node.status().membership.membership,
+      compacted: () => options.store.log.compacted.index,
+      report: (peer, result) => node.reports.snapshot(peer, result),
+    });
+    this.#receiving = new SnapshotReceiving({
+      ...shared,
+      install: (message) => node.installSnapshot(message),
+    });
+    this.#compaction = new LogCompaction({
+      ...shared,
+      settings: profile.compaction,
+      neededForSnapshots: () => this.#sender.needed,
+      compact: (upTo) => node.compactLog(upTo),
+      isTight: () => this.#space.isTight,
+    });
+    this.#leaderCalls = this.#createLeaderCalls();
+    this.router = new CallRouter({
+      ...shared,
+      leaderCalls: this.#leaderCalls,
+      maxOpenCalls: profile.maxOpenCalls,
+      maxOpenBytes: PLENTY_BYTES,
+      leaderWaitMs: profile.patienceTicks * TICK,
+      proposeTimeoutMs: profile.patienceTicks * TICK,
+      membershipTimeoutMs: MEMBERSHIP_TICKS * TICK,
+    });
+  }
+
+  start(): void {
+    this.node.start();
+    this.#diskWatch.start();
+    this.#compaction.start();
+    this.#options.runtime.every(TICK, () => this.#compaction.tick());
+  }
+
+  get #space(): DiskSpace {
+    const isShort = this.#options.health.space !== 'free';
+    const bytes = isShort ? 0 : PLENTY_BYTES;
+    return {
+      freeBytes: bytes,
+      reserveBytes: 0,
+      writableBytes: bytes,
+      spareBytes: bytes,
+      isShort,
+      isTight: isShort,
+      isUsedUp: isShort,
+    };
+  }
+
+  #createTransport(): VirtualTransport {
+    const { runtime, identity, locate, onSend } = this.#options;
+    const levels = supportedLevels(runtime.world.profile.maxFeatureLevel);
+    const run = String(runtime.random());
+    return new VirtualTransport({
+      process: runtime,
+      self: identity.node,
+      locate,
+      onSend,
+      handlers: {
+        identity: () => ({
+          ...identity,
+          run,
+          levels,
+          membership: this.node.status().committedMembership.logId,
+        }),
+        admit: (peer) => admitPeer(identity, peer, this.node.status()),
+        receive: (messages) => this.node.receive(messages),
+        call: (call) => this.#leaderCalls.executeForwarded(call).finally(() => this.node.sendCommitIndex()),
+        snapshot: (frame, channel) =>
+          isSnapshotRequest(frame)
+            ? this.#receiving.receive(frame, channel)
+            : this.#sender.receive(frame, channel),
+        disk: (writableBytes, from) => this.#diskWatch.reports.note(from.node, writableBytes),
+        notMember: (without) => this.node.reports.notMember(without),
+        unreachable: (peer) => this.node.reports.unreachable(peer),
+        // The daemon reports it only while the node reaches a quorum. More false alarms must do no harm either.
+        down: (peer) => {
+          if (this.node.state.leader === peer) runtime.met('leader reported down');
+          this.node.reports.down(peer);
+        },
+      },
+    });
+  }
+
+  #createDiskWatch(): DiskWatch {
+    const self = this.#options.identity.node;
+    const space = () => this.#space;
+    return new DiskWatch({
+      ...this.#options,
+      self,
+      reserve: {
+        get space() {
+          return space();
+        },
+        maintain: space,
+        expect: () => false,
+        spendOn: (action) => action(),
+        spendOnLater: (action) => action(),
+      },
+      reports: new DiskReports({
+        self,
+        membership: () => this.node.status().membership.membership,
+        isLinked: (peer) => this.transport.linkedPeer(peer) !== null,
+      }),
+      send: (writableBytes) => this.transport.sendWritableBytes(writableBytes),
+      handOver: (to) => this.node.transferLeadership(to),
+    });
+  }
+
+  #createLeaderCalls(): LeaderCalls {
+    const { runtime, store, identity, logger } = this.#options;
+    const { node, transport } = this;
+    const now = () => EPOCH_MS + runtime.now();
+    const currentLevel = () => store.state.featureLevel;
+    const levels = new FeatureLevels({
+      node,
+      currentLevel,
+      own: supportedLevels(runtime.world.profile.maxFeatureLevel),
+      levelsOf: (peer) => transport.linkedPeer(peer)?.levels ?? null,
+      logger,
+    });
+    const requiredLevel = () => levels.required;
+    const admissions = new Admissions({
+      node,
+      state: {
+        read: (reader) => reader(NO_SETTINGS as StateView),
+        membership: () => store.state.membership,
+        applied: () => store.state.applied,
+        now,
+        execute: (call) => this.router.execute(call),
+      },
+      requiredLevel,
+      patienceTicks: MEMBERSHIP_TICKS,
+      logger,
+    });
+    return new LeaderCalls({
+      runtime,
+      node,
+      transport,
+      now,
+      currentLevel,
+      requiredLevel,
+      admissions,
+      voterListKeeper: { announcing: (_added, change) => change() },
+      clusterId: () => identity.cluster,
+      quota: new StateQuota({ runtime, maxBytes: PLENTY_BYTES, usedBytes: () => store.state.bytes }),
+      maxEntryBytes: 1024,
+      maxUndoBytes: 0,
+      votersShortOfSpace: (bytes) => this.#diskWatch.reports.neededVotersShortOfSpace(bytes),
+      identifyTimeoutMs: IDENTIFY_TICKS * TICK,
+      membershipPatienceTicks: MEMBERSHIP_TICKS,
+    });
+  }
+}

@@ -1,0 +1,80 @@
+import { setImmediate } from 'node:timers/promises';
+import type { Counter } from '../../../packages/raft-core/simulation/coverage.ts';
+import { TICK } from '../../../packages/raft-core/simulation/event-queue.ts';
+import { Random } from '../../../packages/raft-core/simulation/random.ts';
+import {
+  checkHistory,
+  failureFrom,
+  type SimulationResult,
+} from '../../../packages/raft-core/simulation/simulation.ts';
+import { Clients } from './clients.ts';
+import { Cluster } from './cluster.ts';
+import type { NodeEvent } from './events.ts';
+import { Nemesis } from './nemesis.ts';
+import { Operator } from './operator.ts';
+import { drawProfile, type NodeProfile } from './profile.ts';
+import { expectProgressOfMajority, expectRecovery } from './progress.ts';
+import { World } from './world.ts';
+
+export interface NodeSimulationOptions {
+  /** Determines the whole run. Equal seeds produce equal traces. */
+  readonly seed: number;
+  /** Replaces parts of the random profile. */
+  readonly profile?: Partial<NodeProfile>;
+  /** Records the trace, which takes time. */
+  readonly trace?: boolean;
+}
+
+export interface NodeSimulationResult extends Omit<SimulationResult, 'coverage'> {
+  readonly coverage: Counter<NodeEvent>;
+}
+
+/**
+ * Runs a cluster of the production code (`Parts`) in virtual time: with the random faults of its seed, then with lasting
+ * faults of a minority, then without faults.
+ */
+export async function simulate({
+  seed,
+  profile,
+  trace = false,
+}: NodeSimulationOptions): Promise<NodeSimulationResult> {
+  const random = new Random(seed);
+  const world = new World(random, { ...drawProfile(random), ...profile }, trace);
+  const { voters, nodes, ticks, faults } = world.profile;
+  world.trace.note(
+    'all',
+    () =>
+      `seed ${seed}: ${voters} voters of ${nodes} nodes, ${ticks} ticks with the faults [${faults.join(', ')}]`,
+  );
+  const failure = await withoutUnhandledRejections(() => play(world)).then(() => null, failureFrom);
+  if (failure !== null) world.trace.note('all', () => failure.message);
+  return {
+    seed,
+    failure,
+    coverage: world.coverage,
+    trace: world.trace.lines,
+    nodeTicks: (world.queue.now / TICK) * nodes,
+  };
+}
+
+async function play(world: World): Promise<void> {
+  const cluster = new Cluster(world);
+  const clients = new Clients(cluster);
+  const disturbances = [new Nemesis(cluster), new Operator(cluster, clients), clients];
+  await world.run(world.profile.ticks);
+  for (const disturbance of disturbances) disturbance.stop();
+  await expectProgressOfMajority(cluster, clients);
+  await expectRecovery(cluster, clients);
+  checkHistory(clients.history);
+}
+
+/** A rejection that nobody handles would end a real node. Node.js reports it only once the real event loop runs again. */
+async function withoutUnhandledRejections(run: () => Promise<void>): Promise<void> {
+  const errors: unknown[] = [];
+  const note = (error: unknown) => errors.push(error);
+  process.on('unhandledRejection', note);
+  await run().catch(note);
+  await setImmediate();
+  process.off('unhandledRejection', note);
+  if (errors.length > 0) throw errors[0];
+}

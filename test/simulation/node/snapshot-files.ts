@@ -1,0 +1,127 @@
+import { hash } from 'node:crypto';
+import { type SnapshotManifest, type SnapshotOffer, StoreError } from '@metad/kv-store';
+import { assert, compareLogId, type LogId } from '@metad/raft-core';
+import type { OpenSnapshot } from '../../../packages/cluster-api/src/server/node/snapshots/builds.ts';
+import type { PartialSnapshot } from '../../../packages/cluster-api/src/server/node/snapshots/receiving.ts';
+import type { Disk, DiskHealth } from './disk.ts';
+import { decodeState, encodeState, type State } from './state.ts';
+import type { VirtualProcess } from './virtual-process.ts';
+
+export const DISK_FULL = new StoreError('full', 'the disk is full');
+
+/** The snapshot files of a process: the part of kv-store's `SnapshotStore` that sending and receiving use. */
+export class SnapshotFiles {
+  received: { readonly file: string; readonly manifest: SnapshotManifest; readonly state: State } | null =
+    null;
+  readonly #process: VirtualProcess;
+  readonly #disk: Disk;
+  readonly #health: DiskHealth;
+  #partial: PartialSnapshot | null = null;
+
+  constructor(process: VirtualProcess, disk: Disk, health: DiskHealth) {
+    this.#process = process;
+    this.#disk = disk;
+    this.#health = health;
+  }
+
+  get newest(): { readonly file: string; readonly last: LogId } | null {
+    return this.#disk.snapshot && { file: 'snapshot', last: this.#disk.snapshot.applied };
+  }
+
+  async build(): Promise<SnapshotManifest> {
+    const { state } = this.#disk;
+    await this.#work(100);
+    if (this.#health.space === 'full') throw DISK_FULL;
+    this.#disk.snapshot = state;
+    return manifestOf(state, encodeState(state));
+  }
+
+  async openNewest(): Promise<OpenSnapshot | null> {
+    const state = this.#disk.snapshot;
+    if (state === null) return null;
+    const bytes = encodeState(state);
+    return {
+      manifest: manifestOf(state, bytes),
+      read: (offset, maxBytes) => this.#work(2).then(() => bytes.subarray(offset, offset + maxBytes)),
+      close: () => this.#work(2),
+    };
+  }
+
+  receive(offer: SnapshotOffer): PartialSnapshot {
+    if (this.#partial?.hasEnded !== false || this.#partial.offer.checksum !== offer.checksum)
+      this.#partial = this.#createPartial(offer);
+    else if (this.#partial.offset > 0) this.#process.met('snapshot resumed');
+    return this.#partial;
+  }
+
+  takeReceived(last: LogId): State {
+    const state = this.received?.state;
+    assert(
+      state !== undefined && compareLogId(state.applied, last) === 0,
+      'only a complete snapshot can be installed',
+    );
+    this.dropReceived();
+    return state;
+  }
+
+  dropReceived(): void {
+    this.#partial = null;
+    this.received = null;
+  }
+
+  removeUnread(): void {
+    this.#disk.snapshot = null;
+  }
+
+  doubt(): void {
+    // These files are never damaged.
+  }
+
+  #createPartial(offer: SnapshotOffer): PartialSnapshot {
+    const bytes = Buffer.alloc(offer.bytes);
+    const partial = {
+      offer,
+      offset: 0,
+      hasEnded: false,
+      write: async (offset: number, chunk: Uint8Array) => {
+        if (offset !== partial.offset) return { type: 'misplaced', offset: partial.offset } as const;
+        await this.#work(20);
+        if (this.#health.space === 'full') throw DISK_FULL;
+        bytes.set(chunk, offset);
+        partial.offset += chunk.byteLength;
+        return { type: 'written', offset: partial.offset } as const;
+      },
+      finish: async () => {
+        if (partial.offset < offer.bytes) return { type: 'incomplete', offset: partial.offset } as const;
+        await this.#work(300);
+        assert(hash('sha256', bytes) === offer.checksum, 'a snapshot arrives as it was offered');
+        const state = decodeState(bytes);
+        this.received = { file: 'received', manifest: manifestOf(state, bytes), state };
+        return { type: 'complete', manifest: this.received.manifest } as const;
+      },
+      abandon: async () => {
+        partial.hasEnded = true;
+      },
+    };
+    return partial;
+  }
+
+  #work(maxMs: number): Promise<void> {
+    return this.#process.sleep(Math.floor(this.#process.random() ** 2 * maxMs));
+  }
+}
+
+function manifestOf({ applied, membership, featureLevel, version }: State, bytes: Buffer): SnapshotManifest {
+  const meta = { last: applied, membership: membership.membership, membershipLogId: membership.logId };
+  const checksum = hash('sha256', bytes);
+  return {
+    format: 1,
+    cluster: null,
+    featureLevel,
+    meta,
+    version,
+    digest: checksum,
+    bytes: bytes.length,
+    checksum,
+  };
+}
