@@ -57,6 +57,8 @@ type Write struct {
 	IfAbsent bool
 	// IfVersion requires that the path exists, and is unchanged since this version. 0 requires nothing.
 	IfVersion uint64
+	// IsVersioned says that the body has conditions, and that each of them names a version.
+	IsVersioned bool
 }
 
 // Answer is the result of a call.
@@ -75,6 +77,10 @@ func NewManage(options ManageOptions) (*Manage, error) {
 	}
 	if options.AttemptTimeout == 0 {
 		options.AttemptTimeout = min(max(options.Timeout/2, minAttemptTimeout), maxAttemptTimeout)
+		if len(options.Nodes) > 1 {
+			// A node that answers only its probes must leave time for the next one.
+			options.AttemptTimeout = min(options.AttemptTimeout, options.Timeout/2)
+		}
 	}
 	client, err := New(options.Options)
 	if err != nil {
@@ -98,7 +104,7 @@ func (m *Manage) Read(ctx context.Context, path string) (Answer, error) {
 
 // Query is a Read with parameters.
 func (m *Manage) Query(ctx context.Context, path string, query url.Values) (Answer, error) {
-	return m.call(ctx, request{method: http.MethodGet, path: path, query: query, header: m.header})
+	return m.call(ctx, request{method: http.MethodGet, path: path, query: query, header: m.header}, false)
 }
 
 // Write sends all its attempts with one idempotency key, so the cluster applies at most one of them. If it fails, nothing was
@@ -123,18 +129,19 @@ func (m *Manage) Write(ctx context.Context, write Write) (Answer, error) {
 	if err := m.expectOneCluster(ctx); err != nil {
 		return Answer{}, err
 	}
-	return m.call(ctx, r)
+	return m.call(ctx, r, write.IsVersioned || write.IfVersion != 0)
 }
 
-func (m *Manage) call(ctx context.Context, r request) (Answer, error) {
+func (m *Manage) call(ctx context.Context, r request, isVersioned bool) (Answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, m.timeout)
 	defer cancel()
 	nodes := m.client.nodes
 	failures := make([]error, len(nodes))
 	mayBeApplied := false
 	fail := func(err error) (Answer, error) {
-		// A node looks for the key before it checks the conditions. So a 412 also says that no earlier attempt was applied.
-		if mayBeApplied && !HasStatus(err, http.StatusPreconditionFailed) {
+		// A node looks for the key before it checks the conditions. So a 412 says that no earlier attempt was applied so far.
+		// A path stays changed since a version. But it can be absent again, and then a slow node may still apply that attempt.
+		if mayBeApplied && !(isVersioned && HasStatus(err, http.StatusPreconditionFailed)) {
 			err = fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 		}
 		return Answer{}, err
@@ -143,7 +150,10 @@ func (m *Manage) call(ctx context.Context, r request) (Answer, error) {
 	for tried := 1; ctx.Err() == nil; tried++ {
 		answer, isInDoubt, err := m.try(ctx, index, index == replacement, r)
 		mayBeApplied = mayBeApplied || isInDoubt
-		if err == nil || !(isTransient(err) || m.isUninformedDenial(ctx, index, err)) {
+		if m.isUninformedDenial(ctx, index, err) {
+			err = uninformedDenial{err}
+		}
+		if err == nil || !isTransient(err) {
 			m.current.Store(int64(index))
 			if err != nil {
 				return fail(err)
@@ -268,17 +278,14 @@ func (m *Manage) expectOneCluster(ctx context.Context) error {
 	return nil
 }
 
-// commonDenial returns a denial if each node has been tried, and all that have answered deny the sender.
-func commonDenial(failures []error) error {
-	var denial error
+// commonDenial returns a denial if each node denies the sender. One that does not answer may be the one that knows it.
+func commonDenial(failures []error) (denial error) {
 	for _, err := range failures {
-		refusal, isAnswer := errors.AsType[*Refusal](err)
-		if err == nil || (isAnswer && !isDenial(refusal)) {
+		uninformed, ok := errors.AsType[uninformedDenial](err)
+		if !ok {
 			return nil
 		}
-		if isAnswer {
-			denial = refusal
-		}
+		denial = uninformed.denial
 	}
 	return denial
 }

@@ -106,6 +106,16 @@ func TestAFailedWriteSaysWhetherItMayBeApplied(t *testing.T) {
 	}
 }
 
+func TestAPathThatExistsDoesNotEndTheDoubtAboutAnEarlierAttempt(t *testing.T) {
+	for first, isUnknown := range map[int]bool{503: false, 504: true} {
+		nodes := scriptedNodes{statuses: []int{first, 412}}
+		_, err := manageOf(t, time.Minute, nodes.start(t, "c")).Write(t.Context(), Write{Method: http.MethodPut, Path: "/v1/data/a", IfAbsent: true})
+		if !HasStatus(err, 412) || errors.Is(err, ErrUnknownOutcome) != isUnknown {
+			t.Errorf("after %d: %v", first, err)
+		}
+	}
+}
+
 func TestAWriteThatReachesNoNodeIsNotApplied(t *testing.T) {
 	server := new(scriptedNodes).start(t, "c")
 	server.Close()

@@ -98,6 +98,15 @@ func (m *Manage) watchNode(ctx context.Context, index int, patience time.Duratio
 	}
 }
 
+// uninformedDenial does not unwrap, because a caller would take its status for the cluster's word on the sender.
+type uninformedDenial struct {
+	denial error
+}
+
+func (d uninformedDenial) Error() string {
+	return "refuses the sender, but is wiped or out of touch, so it may not know the credential"
+}
+
 // isUninformedDenial tells whether a node has refused the sender, but may not know the cluster's credentials.
 func (m *Manage) isUninformedDenial(ctx context.Context, index int, err error) bool {
 	return len(m.client.nodes) > 1 && isDenial(err) && m.probe(ctx, index, m.patience()) != current

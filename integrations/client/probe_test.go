@@ -37,17 +37,30 @@ func TestADenialIsFinalOnlyIfNoNodeKnowsBetter(t *testing.T) {
 	}
 }
 
+func TestTheDenialOfAWipedNodeDoesNotHideThatTheOthersAreDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, err := manageOfTimed(t, time.Minute, &timedNode{isWiped: true}, &timedNode{otherTime: time.Hour}).Read(t.Context(), "/v1/data")
+		if err == nil || isDenial(err) || !strings.Contains(err.Error(), "may not know the credential") || !strings.Contains(err.Error(), "node-1") {
+			t.Error(err)
+		}
+	})
+}
+
 // timedNode lives in virtual time, and is reached through pipes.
 type timedNode struct {
 	cluster string
 	// How long it takes for a write, and for any other request.
 	writeTime, otherTime time.Duration
-	stopsInBody          bool
+	stopsInBody, isWiped bool
 	writes               atomic.Int32
 }
 
 func (n *timedNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	io.Copy(io.Discard, r.Body)
+	if n.isWiped {
+		w.WriteHeader(http.StatusUnauthorized)
+		return
+	}
 	if r.Method == http.MethodGet {
 		Sleep(r.Context(), n.otherTime)
 		fmt.Fprintf(w, `{"Ok": {"cluster": %q}}`, n.cluster)
@@ -107,6 +120,7 @@ func TestAHungNodeIsLeftAndASlowOneIsNot(t *testing.T) {
 		{"hung", 4 * time.Second, &timedNode{writeTime: never, otherTime: never}, [2]int32{0, 1}},
 		{"stops in the body", 4 * time.Second, &timedNode{stopsInBody: true}, [2]int32{1, 1}},
 		{"passes only its probes", 30 * time.Second, &timedNode{writeTime: never}, [2]int32{1, 1}},
+		{"passes only its probes, in a short call", 4 * time.Second, &timedNode{writeTime: never}, [2]int32{1, 1}},
 		{"slow", 5 * time.Minute, &timedNode{writeTime: 2 * time.Minute, otherTime: time.Second}, [2]int32{1, 0}},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"metad/integrations/client"
@@ -50,8 +51,9 @@ func (b batch) preview() client.Write {
 }
 
 func (b batch) send(ctx context.Context, api *client.Manage) (client.Answer, error) {
+	isVersioned := !slices.ContainsFunc(b.If, func(condition object) bool { return condition["version"] == nil })
 	for end := time.Now().Add(addressWait); ; client.Sleep(ctx, addressPause) {
-		answer, err := api.Write(ctx, client.Write{Method: http.MethodPost, Path: "/v1/batch", Body: b})
+		answer, err := api.Write(ctx, client.Write{Method: http.MethodPost, Path: "/v1/batch", Body: b, IsVersioned: isVersioned})
 		refused, isRefused := errors.AsType[*client.Refusal](err)
 		switch {
 		case !isRefused || errors.Is(err, client.ErrUnknownOutcome):
