@@ -121,25 +121,29 @@ func writeData(ctx context.Context, api *client.Manage, c change) (written, erro
 	return result, err
 }
 
-// moveData is for a path that moves above or below itself.
+// moveData changes the path in one write.
 func moveData(ctx context.Context, api *client.Manage, c change) (written, error) {
 	var b batch
 	b.require(inData, c.priorKey, c.before)
-	if isAbove(c.key, c.priorKey) {
-		upper, err := readFree(ctx, api, c.key, c.priorKey)
+	if !isAbove(c.priorKey, c.key) {
+		free, err := readFree(ctx, api, c.key, c.priorKey)
 		if err != nil {
 			return written{}, err
 		}
-		b.require(inData, c.key, upper)
+		b.require(inData, c.key, free)
 	}
 	b.remove("/v1/data" + c.priorKey)
 	b.add("post", "/v1/data"+c.key, orEmpty(c.wanted["value"]))
 	hiddenChanges := watchHiddenAbove(ctx, api, min(c.key, c.priorKey))
+	otherChanges := func() []string { return nil }
+	if c.leaves {
+		otherChanges = watchHiddenAbove(ctx, api, max(c.key, c.priorKey))
+	}
 	answer, err := b.send(ctx, api)
 	if err != nil {
 		return written{}, err
 	}
-	return written{warnings: append(answer.Warnings, hiddenChanges()...)}, nil
+	return written{warnings: slices.Concat(answer.Warnings, hiddenChanges(), otherChanges())}, nil
 }
 
 func previewData(t trial) client.Write {

@@ -12,6 +12,15 @@ import (
 
 func writeHost(ctx context.Context, api *client.Manage, c change) (result written, err error) {
 	var b batch
+	if c.leaves {
+		// A host can't be renamed, so the batch removes it and adds another.
+		b.require(inHosts, "/"+c.priorKey, c.before)
+		b.remove("/v1/hosts/" + c.priorKey)
+		if _, err := addData(ctx, api, change{key: c.priorKey, before: c.before}, &b); err != nil {
+			return written{}, err
+		}
+		c.before = nil
+	}
 	b.require(inHosts, "/"+c.key, c.before)
 	files, err := bootFilesOf(c.config)
 	if err != nil {

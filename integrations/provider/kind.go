@@ -68,6 +68,8 @@ type found struct {
 type change struct {
 	// priorKey differs from key if an update moves the resource.
 	key, priorKey string
+	// leaves is set if the two have nothing in common.
+	leaves bool
 	// before is nil for a new resource.
 	before *found
 	// wanted has the canonical forms of the configuration. It is nil for a removal.
@@ -81,7 +83,7 @@ type written struct {
 	warnings []string
 	// computed has values for the attributes that the plan has left unknown.
 	computed object
-	// incomplete says why some of those are missing.
+	// incomplete says which later step has failed.
 	incomplete error
 }
 
@@ -93,6 +95,11 @@ func (k kind) describe(resource object) string {
 func (k kind) overlap(a, b object) bool {
 	first, second := k.owns(a), k.owns(b)
 	return len(first) > 0 && len(second) > 0 && first[0].overlaps(second[0])
+}
+
+// leaves tells whether the key of `config` is unknown, or has nothing in common with that of `prior`.
+func (k kind) leaves(prior, config object) bool {
+	return prior[k.key] != config[k.key] && !k.overlap(prior, config)
 }
 
 // removedBy returns the places that are emptied when `prior` changes to `config`, or is removed. Addresses don't count: they have no
@@ -169,6 +176,24 @@ func documentOf(path string, answer client.Answer) (*found, error) {
 		return nil, fmt.Errorf("the answer for %s is not a JSON object", path)
 	}
 	return &found{attributes: document, version: answer.Version}, nil
+}
+
+// putDocument writes the document of a key below a route. A new key is created before the old one is removed: no batch has networks.
+func putDocument(ctx context.Context, api *client.Manage, c change, route string, document object) (written, error) {
+	write := client.Write{Method: http.MethodPut, Path: route + c.key, Body: document}
+	if !c.leaves {
+		return writeDocument(ctx, api, c, write)
+	}
+	result, err := writeDocument(ctx, api, change{wanted: c.wanted}, write)
+	if err != nil {
+		return written{}, err
+	}
+	removed, err := writeDocument(ctx, api, change{before: c.before}, client.Write{Path: route + c.priorKey})
+	if err != nil {
+		result.incomplete = fmt.Errorf("%q may still exist, and is in no state; remove it with metadctl. The cause: %v", c.priorKey, err)
+	}
+	result.warnings = append(result.warnings, removed.warnings...)
+	return result, nil
 }
 
 // writeDocument replaces or removes the document at a path, on the condition that it is still as in `c.before`.

@@ -146,6 +146,7 @@ func (l *lifecycle) Update(ctx context.Context, req resource.UpdateRequest, resp
 	left := n.Adopted
 	if err == nil {
 		left = n.Adopted.after(planned, objectOf(req.Config.Raw))
+		left.Files = left.Files && !l.leaves(prior, planned)
 	}
 	notes{Adopted: left}.save(ctx, resp.Private, &resp.Diagnostics)
 	if err != nil {
@@ -214,7 +215,7 @@ func (l *lifecycle) apply(ctx context.Context, prior, config object) (result wri
 	ctx = context.WithoutCancel(ctx)
 	c := change{key: textOf(prior[l.key]), priorKey: textOf(prior[l.key]), config: config}
 	if config != nil {
-		c.key = textOf(config[l.key])
+		c.key, c.leaves = textOf(config[l.key]), prior != nil && l.leaves(prior, config)
 		if c.wanted, err = l.canonical(config); err != nil {
 			return written{}, err
 		}
@@ -230,10 +231,10 @@ func (l *lifecycle) apply(ctx context.Context, prior, config object) (result wri
 			}
 		}
 		result, err = l.write(ctx, l.api, c)
-		if !client.HasStatus(err, http.StatusPreconditionFailed) {
+		if !client.HasStatus(err, http.StatusPreconditionFailed) || errors.Is(err, client.ErrUnknownOutcome) {
 			return result, err
 		}
-		if prior == nil {
+		if prior == nil || c.leaves {
 			// A host has a second condition, on its data.
 			if present, err := l.read(ctx, l.api, config); err != nil || (present != nil && present.version != 0) {
 				return written{}, cmp.Or(err, errExists)
@@ -264,7 +265,7 @@ func (l *lifecycle) finish(plan tftypes.Value, result written, diagnostics *diag
 	}
 	addWarnings(diagnostics, result.warnings)
 	if result.incomplete != nil {
-		addError(diagnostics, "Cannot read "+l.describe(planned)+" after writing it", result.incomplete)
+		addError(diagnostics, "A step has failed after writing "+l.describe(planned), result.incomplete)
 	}
 	return plain.With(plan, computed)
 }

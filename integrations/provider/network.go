@@ -89,7 +89,7 @@ func networkDocument(wanted object) object {
 }
 
 func writeNetwork(ctx context.Context, api *client.Manage, c change) (written, error) {
-	return writeDocument(ctx, api, c, client.Write{Method: http.MethodPut, Path: "/v1/networks/" + c.key, Body: networkDocument(c.wanted)})
+	return putDocument(ctx, api, c, "/v1/networks/", networkDocument(c.wanted))
 }
 
 func previewNetwork(t trial) client.Write {

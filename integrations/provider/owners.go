@@ -217,7 +217,8 @@ func (o *owners) noteState(places []place) {
 	o.inState.add(places, &owner{})
 }
 
-// areInState tells whether a refreshed resource has one of the places. A tainted resource is planned as a new one, and this is its only trace.
+// areInState tells whether a refreshed resource has one of the places. A tainted resource is planned as a new one, and this is
+// its only trace. An apply refreshes nothing.
 func (o *owners) areInState(places []place) bool {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()

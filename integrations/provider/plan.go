@@ -26,18 +26,12 @@ func (l *lifecycle) ModifyPlan(ctx context.Context, req resource.ModifyPlanReque
 	case config == nil:
 		err = l.owners.planRemoval(l.removedBy(prior, nil), self)
 	case prior == nil:
-		if self.prior != nil {
-			n.Successor = knownPart(config)
-			maps.DeleteFunc(n.Successor, func(name string, _ any) bool { return l.schema.Attributes[name].IsWriteOnly() })
-		}
+		// Any creation may replace a tainted resource. OpenTofu tells only the removal of that one, which gets these notes.
+		n.Successor = knownPart(config)
+		maps.DeleteFunc(n.Successor, func(name string, _ any) bool { return l.schema.Attributes[name].IsWriteOnly() })
 		err = l.planCreation(ctx, self, n.Adopted, config, resp)
 	case l.mustReplace(prior, config):
 		resp.RequiresReplace = path.Paths{path.Root(l.key)}
-		if !plain.IsKnown(config[l.key]) {
-			addWarnings(&resp.Diagnostics, []string{fmt.Sprintf(
-				"%s is replaced, and its new %s can't be checked before the apply; with create_before_destroy, a refusal would lose nothing",
-				self.before, l.key)})
-		}
 	case req.Plan.Raw.Equal(req.State.Raw) && l.ignoresAll(config):
 		err = l.owners.claim(l.owns(config), self)
 	default:
@@ -64,10 +58,14 @@ func (l *lifecycle) ownerOf(ticket string, prior, config object) *owner {
 	return l.owners.ownerOf(ticket, &owner{before: before, after: after, prior: prior, advice: advice})
 }
 
-// mustReplace is false for a key that moves above or below itself, or gets another spelling. That is one atomic write, whereas the
-// two steps of a replacement would be in each other's way.
+// mustReplace is true for another key that the plan can check. Any other change of the key is an update, which removes the old
+// resource only together with the creation of the new one, or after it:
+//
+//   - The key moves above or below itself, or gets another spelling. The two steps of a replacement would be in each other's way.
+//   - The key is unknown. A replacement would remove the resource before anybody knows whether the new key is free.
+//   - The resource was not refreshed. So it is when an apply plans that update again with the known key, and must get an update again.
 func (l *lifecycle) mustReplace(prior, config object) bool {
-	return prior[l.key] != config[l.key] && !l.overlap(prior, config)
+	return plain.IsKnown(config[l.key]) && l.leaves(prior, config) && l.owners.areInState(l.owns(prior)[:1])
 }
 
 // ignoresAll recognizes `ignore_changes = all` for a host. OpenTofu then passes the state as the configuration, with an instance_id
@@ -79,10 +77,12 @@ func (l *lifecycle) ignoresAll(config object) bool {
 
 // planCreation is also for the second half of a replacement. `self.prior` is then the resource that goes.
 func (l *lifecycle) planCreation(ctx context.Context, self *owner, a adopted, config object, resp *resource.ModifyPlanResponse) error {
-	if key, isKnown := config[l.key].(string); isKnown && l.checkNew != nil {
-		if err := l.checkNew(key); err != nil {
-			return err
-		}
+	if self.prior != nil && !plain.IsKnown(config[l.key]) {
+		return fmt.Errorf("it would replace %s, and its %s can't be checked before that is removed. "+
+			"First apply the resources that it depends on, with -target", self.before, l.key)
+	}
+	if err := l.checkNewKey(config); err != nil {
+		return err
 	}
 	if err := l.owners.claim(l.owns(config), self); err != nil {
 		return err
@@ -97,6 +97,30 @@ func (l *lifecycle) planCreation(ctx context.Context, self *owner, a adopted, co
 	return l.tryInPlan(ctx, self, trial{config: knownPart(config), prior: replaced, isNew: true}, &resp.Diagnostics)
 }
 
+func (l *lifecycle) checkNewKey(config object) error {
+	if key, isKnown := config[l.key].(string); isKnown && l.checkNew != nil {
+		return l.checkNew(key)
+	}
+	return nil
+}
+
+// planMove is for an update that may give the resource another place. Its result is that of a replacement.
+func (l *lifecycle) planMove(ctx context.Context, self *owner, prior, config object, resp *resource.ModifyPlanResponse) error {
+	if !plain.IsKnown(config[l.key]) {
+		// The computed attributes stay unknown, because the key may turn out to be the same.
+		addWarnings(&resp.Diagnostics, []string{fmt.Sprintf("if the %s of %s turns out to change, the update replaces it", l.key, self.before)})
+		return nil
+	}
+	if err := l.checkNewKey(config); err != nil {
+		return err
+	}
+	addWarnings(&resp.Diagnostics, []string{fmt.Sprintf("the update replaces %s by %s", self.before, self.after)})
+	if _, err := l.planComputed(config, nil, adopted{}, resp); err != nil {
+		return err
+	}
+	return l.tryInPlan(ctx, self, trial{config: knownPart(config), prior: prior, isNew: true}, &resp.Diagnostics)
+}
+
 func (l *lifecycle) planUpdate(ctx context.Context, self *owner, a adopted, config object, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) error {
 	if err := l.owners.claim(l.owns(config), self); err != nil {
 		return err
@@ -104,6 +128,9 @@ func (l *lifecycle) planUpdate(ctx context.Context, self *owner, a adopted, conf
 	prior := a.ownPart(self.prior, config)
 	if err := l.owners.planRemoval(l.removedBy(prior, config), self); err != nil {
 		return err
+	}
+	if l.leaves(prior, config) {
+		return l.planMove(ctx, self, prior, config, resp)
 	}
 	computed, err := l.planComputed(config, self.prior, a, resp)
 	if err != nil || resp.Plan.Raw.Equal(req.State.Raw) {

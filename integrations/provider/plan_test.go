@@ -144,11 +144,11 @@ func TestWhatARefusedPreviewMeans(t *testing.T) {
 	} {
 		node := newCannedNode(t, object{"/v1/data/a": "1"})
 		saved := &instance{kind: dataKind, state: storedAt("/a"), config: dataAt("/b")}
-		start(t, node).plan(saved)
+		start(t, node).refreshAndPlan(saved)
 		node.previewStatus = status
 		creation, replacement, removal := start(t, node), start(t, node), start(t, node)
 		creation.plan(&instance{kind: dataKind, config: dataAt("/b")})
-		replacement.plan(&instance{kind: dataKind, state: storedAt("/a"), config: dataAt("/b")})
+		replacement.refreshAndPlan(&instance{kind: dataKind, state: storedAt("/a"), config: dataAt("/b")})
 		removal.destroy(saved)
 		expectText(t, http.StatusText(status), creation.errors, want.creation)
 		expectText(t, http.StatusText(status), replacement.errors, want.replacement)
@@ -162,12 +162,54 @@ func TestWhatARefusedPreviewMeans(t *testing.T) {
 func TestAReplacementKeepsItsDataIfTheNewPlaceIsTakenAfterThePlan(t *testing.T) {
 	node := newCannedNode(t, object{"/v1/data/a": "1"})
 	resource := &instance{kind: dataKind, state: storedAt("/a"), config: dataAt("/b")}
-	start(t, node).plan(resource)
+	start(t, node).refreshAndPlan(resource)
 	node.set("/v1/data/b", "theirs")
 	apply := start(t, node)
 	apply.destroy(resource)
 	expectText(t, "errors", apply.errors, `it stays, because the data "/b" could not replace it: it exists`)
 	expectText(t, "writes", node.written(), "")
+}
+
+func TestATaintedResourceGoesOnlyIfItsReplacementCanBeCreated(t *testing.T) {
+	for path, want := range map[any]string{"/a": "", "/free": "", "/taken": "it exists", plain.Unknown{}: "is not known yet"} {
+		node := newCannedNode(t, object{"/v1/data/a": "1", "/v1/data/taken": "theirs"})
+		resource, plan, apply := &instance{kind: dataKind, config: dataAt(path)}, start(t, node), start(t, node)
+		plan.refresh(&instance{kind: dataKind, state: storedAt("/a")})
+		plan.plan(resource)
+		resource.state = storedAt("/a")
+		apply.destroy(resource)
+		expectText(t, "errors", apply.errors, want)
+		if isRemoved := node.written() != ""; isRemoved != (want == "") || strings.Contains(plan.warnings, "would fail") != (path == "/taken") {
+			t.Errorf("%v: wrote %q after %q", path, node.written(), plan.warnings)
+		}
+	}
+}
+
+func TestAKeyThatThePlanDoesNotKnowChangesByAnUpdate(t *testing.T) {
+	for path, want := range map[string]struct{ err, write string }{
+		"/a":     {},
+		"/taken": {err: "it exists"},
+		"/free": {write: `{"if":[{"path":"/a","tree":"data","version":7},{"absent":true,"path":"/free","tree":"data"}],` +
+			`"do":[{"delete":"/v1/data/a"},{"post":"/v1/data/free","value":"1"}]}`},
+	} {
+		node := newCannedNode(t, object{"/v1/data/a": "1", "/v1/data/taken": "theirs"})
+		resource, apply := &instance{kind: dataKind, state: storedAt("/a"), config: dataAt(plain.Unknown{})}, start(t, node)
+		if !start(t, node).refreshAndPlan(resource) || resource.isReplaced {
+			t.Fatal("expected an update")
+		}
+		resource.config = dataAt(path)
+		if apply.apply(resource); resource.isReplaced {
+			t.Error(path, "the apply has planned a replacement")
+		}
+		expectText(t, path, apply.errors, want.err)
+		expectText(t, path, node.written(), want.write)
+	}
+}
+
+func TestAForcedReplacementNeedsAKnownKey(t *testing.T) {
+	plan := start(t, newCannedNode(t, object{"/v1/data/a": "1"}))
+	plan.refreshAndPlan(&instance{kind: dataKind, state: storedAt("/a"), config: dataAt(plain.Unknown{}), isForced: true})
+	expectText(t, "errors", plan.errors, "its path can't be checked before that is removed")
 }
 
 func TestASavedPlanHasNoWriteOnlyFile(t *testing.T) {

@@ -3,7 +3,6 @@ package provider
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -61,7 +60,7 @@ func readRange(ctx context.Context, api *client.Manage, prior object) (*found, e
 }
 
 func writeRange(ctx context.Context, api *client.Manage, c change) (written, error) {
-	return writeDocument(ctx, api, c, client.Write{Method: http.MethodPut, Path: "/v1/ranges/" + c.key, Body: grantDocument(c.wanted)})
+	return putDocument(ctx, api, c, "/v1/ranges/", grantDocument(c.wanted))
 }
 
 func previewRange(t trial) client.Write {

@@ -152,6 +152,11 @@ func (p *process) refresh(i *instance) {
 	}
 }
 
+func (p *process) refreshAndPlan(i *instance) bool {
+	p.refresh(i)
+	return p.plan(i)
+}
+
 func (p *process) plan(i *instance) bool {
 	config := i.config
 	if config != nil {

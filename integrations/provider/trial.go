@@ -130,7 +130,10 @@ func (l *lifecycle) tryInPlan(ctx context.Context, self *owner, t trial, diagnos
 	case isRefused && (refused.isInvalid || t.replaces()):
 		return refused
 	case isRefused && (t.prior != nil || !l.owners.areInState(l.owns(t.config)[:1])):
-		return l.owners.willFail(self, refused)
+		if err := l.owners.willFail(self, refused); err != nil {
+			return err
+		}
+		addWarnings(diagnostics, []string{fmt.Sprintf("as the cluster is now, the apply would fail for %s: %v", self.after, refused)})
 	case err != nil && !isRefused && answerIn(err) == nil && !l.isUnreachable.Swap(true):
 		addWarnings(diagnostics, []string{"the cluster can't be reached, so it has not checked the planned writes"})
 	}
@@ -138,9 +141,14 @@ func (l *lifecycle) tryInPlan(ctx context.Context, self *owner, t trial, diagnos
 }
 
 // expectSuccessor tries a replacement again before its first step. The plan may be old, or made with a credential that only reads.
+// For a tainted resource this is the only check: its plan has seen just a creation.
 func (l *lifecycle) expectSuccessor(ctx context.Context, prior, successor object) error {
-	if successor[l.key] == nil {
+	if successor == nil {
 		return nil
+	}
+	if successor[l.key] == nil {
+		return fmt.Errorf("it stays, because the %s of its replacement is not known yet. Run `tofu untaint` for it, or first "+
+			"apply the resources that it depends on, with -target", l.key)
 	}
 	if err := l.try(ctx, trial{config: successor, prior: prior, isNew: true}); err != nil {
 		// Without %w: a preview writes nothing, whatever its outcome.
