@@ -8,7 +8,15 @@ import type { Cluster } from '../../harness/cluster.ts';
 import { Database } from '../../harness/sqlite.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 
-export const STATES = ['down', 'hung', 'stops in a body', 'wiped', 'stale', 'quarantined'] as const;
+export const STATES = [
+  'down',
+  'hung',
+  'answers only probes',
+  'stops in a body',
+  'wiped',
+  'stale',
+  'quarantined',
+] as const;
 export type State = (typeof STATES)[number];
 export type Port = 'manage' | 'metadata';
 /** The stale and the wiped node accept the manage token, but don't know the credential. */
@@ -41,11 +49,13 @@ export class BadEndpoints {
   async start(): Promise<void> {
     await this.#startNodes();
     await this.#spoilNodes();
-    const [down = 0, hung = 0, manage = 0, metadata = 0] = await this.#cluster.ports(4);
+    const [down = 0, hung = 0, mute = 0, manage = 0, metadata = 0] = await this.#cluster.ports(5);
     await this.#serve(hung, () => undefined);
+    await this.#serve(mute, (request, response) => PROBES.has(request.url) && response.end());
     for (const [port, own] of [['manage', manage] as const, ['metadata', metadata] as const]) {
       await this.#serve(own, stoppingProxy(this.#cluster.node(1).ports[port]));
       this.#ports.set(`down ${port}`, down).set(`hung ${port}`, hung).set(`stops in a body ${port}`, own);
+      this.#ports.set(`answers only probes ${port}`, mute);
       for (const [state, id] of Object.entries(NODES))
         this.#ports.set(`${state} ${port}`, this.#cluster.node(id).ports[port]);
     }

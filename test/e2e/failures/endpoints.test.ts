@@ -37,7 +37,10 @@ function cellsOf(lists: readonly List[], senders: readonly Sender[]): Cell[] {
   );
 }
 
-const CELLS = STATES.flatMap((bad) => {
+/** A client can't tell this state from a large request, so each of its cells waits for ten seconds or more. */
+const SLOW_STATE = 'answers only probes';
+
+const CELLS = STATES.filter((bad) => isLong || bad !== SLOW_STATE).flatMap((bad) => {
   const others: List[] = [
     [1, bad, 2],
     [1, 2, bad],
@@ -152,6 +155,27 @@ describe.concurrent.for(CELLS)('$name', (cell) => {
   );
 });
 
+describe.concurrent('a wiped node does not blame the credential while the others are down', () => {
+  const cell = { name: '', list: ['wiped', 'down', 'down'], sender: 'credential' } as const;
+  const CAUSE = /may not know the credential/;
+
+  test('the manage client', async () => {
+    await expect(manage(cell).data.get('/value', { timeoutMs: 2000 })).rejects.toMatchObject({
+      kind: 'unavailable',
+    });
+  });
+
+  if (isLong) {
+    test('metadctl', async () => {
+      expect(await run(cell, 'get', '/value')).toEqual({ code: 5, output: expect.stringMatching(CAUSE) });
+    });
+
+    test('the Go client', skipFor(missingGo), () =>
+      expect(go(cell, '/v1/data/value')).rejects.toThrow(CAUSE),
+    );
+  }
+});
+
 test('no write has got a second version', async () => {
   await cluster.converged([1, 2]);
   expect(await cluster.version(1)).toBe(newVersion + writes);
@@ -188,7 +212,7 @@ describe('without a quorum', () => {
 
   const WARNING = /warning: this is a local backup: it may lack recent writes/;
   const lists = isLong
-    ? STATES.filter((bad) => bad !== 'stops in a body').flatMap((bad): List[] => [
+    ? STATES.filter((bad) => bad !== 'stops in a body' && bad !== SLOW_STATE).flatMap((bad): List[] => [
         [2, bad, 'down'],
         ['down', 2, bad],
         [bad, 'down', 2],

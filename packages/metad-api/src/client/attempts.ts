@@ -12,6 +12,8 @@ export const READ_PATIENCE_MS = 4000;
 export const WRITE_PATIENCE_MS = 7000;
 /** If the replacement of a node stops answering too, the request itself is the likely cause. So it gets this much longer. */
 const REPLACEMENT_FACTOR = 4;
+/** A node may pass its probes and still never answer. After this many times the patience, a second node is asked too. */
+const OVERDUE_FACTOR = 4;
 /** How long the node in use may take for a probe, before the others are probed too. */
 const HEAD_START_MS = 1000;
 const NO_ANSWER = 'does not answer';
@@ -33,6 +35,8 @@ export interface AttemptsOptions {
   readonly deadlineMs: number;
   /** It also limits each wait for probes. */
   readonly patienceMs: number;
+  /** Whether two nodes may work on the request at once: it is a read, or has an idempotency key. */
+  readonly isIdempotent?: boolean;
   /** For a request that each node answers from its own view: rates a successful answer. */
   readonly knowledgeOf?: ((answer: NodeAnswer) => Knowledge) | undefined;
   /**
@@ -52,10 +56,16 @@ export class Attempts {
   readonly #options: AttemptsOptions;
   #replacement: RingNode | null = null;
   #isFirst = true;
+  #hasHedged = false;
 
   constructor(connection: Connection, options: AttemptsOptions) {
     this.#connection = connection;
     this.#options = options;
+  }
+
+  /** Whether two nodes have had the request at once. Then the answer of one says nothing about the other. */
+  get hasHedged(): boolean {
+    return this.#hasHedged;
   }
 
   /** Moves the client to a current node, or else to one that answers. */
@@ -78,13 +88,14 @@ export class Attempts {
   /**
    * If the node knows too little for its answer to count, asks the others, and returns the best answer. A wiped or
    * stale node does not know a credential that the cluster has, so its 401 or 403 is not final. It has not applied the
-   * request either, so a write can be sent again.
+   * request either, so a write can be sent again. If a node that may know better does not answer, the attempt has failed.
    */
   async confirm(first: Attempt, outgoing = this.#options.outgoing): Promise<Attempt> {
     const connection = this.#connection;
     if (connection.size === 1 || connection.port !== 'manage') return first;
     let best = { attempt: first, knowledge: await this.#rate(first) };
-    for (let others = connection.othersThan(first.node); best.knowledge < KNOWLEDGE.full; ) {
+    let others = connection.othersThan(first.node);
+    while (best.knowledge < KNOWLEDGE.full) {
       const next = await connection.probes.findBest(others, this.#probeOptions());
       if (next === null) break;
       const attempt = await this.#sendWatched(next.node, outgoing);
@@ -96,13 +107,14 @@ export class Attempts {
       if (knowledge > best.knowledge) best = { attempt, knowledge };
     }
     if (best.attempt !== first) connection.use(best.attempt.node);
-    return best.attempt;
+    const isDoubted = best.knowledge === KNOWLEDGE.none && isDenial(best.attempt) && others.length > 0;
+    return isDoubted ? doubtedDenial(best.attempt.node, others) : best.attempt;
   }
 
   async #rate({ node, result }: Attempt): Promise<Knowledge> {
     if (result.type === 'failed') return KNOWLEDGE.full;
     if (result.status === 200) return this.#options.knowledgeOf?.(result) ?? KNOWLEDGE.full;
-    if (result.status !== 401 && result.status !== 403) return KNOWLEDGE.full;
+    if (!isDenial({ node, result })) return KNOWLEDGE.full;
     const health = await this.#connection.probes.healthOf(node, this.#probeOptions());
     return health === HEALTH.current ? KNOWLEDGE.full : KNOWLEDGE.none;
   }
@@ -116,19 +128,56 @@ export class Attempts {
     const timeLimitMs = Math.max(1, Math.min(request.timeLimitMs, deadlineMs - performance.now()));
     if (connection.size === 1) return connection.ask({ ...request, timeLimitMs }, signal, node);
     const patienceMs = this.#options.patienceMs * (node === this.#replacement ? REPLACEMENT_FACTOR : 1);
-    // Two signals, because the body of a download outlives the watch.
-    const [left, ended] = [new AbortController(), new AbortController()];
-    const signals = signal === undefined ? [left.signal] : [signal, left.signal];
+    // Each request has its own signal, because the body of a download outlives the watch.
+    const [left, hedge, ended] = [new AbortController(), new AbortController(), new AbortController()];
+    const signalsOf = (own: AbortController) => (signal === undefined ? [own.signal] : [signal, own.signal]);
+    const limited = { maxPauseMs: patienceMs, ...request, timeLimitMs };
+    const mayHedge = this.#options.isIdempotent && connection.port === 'manage';
     const outcome = await Promise.race([
-      connection.ask({ maxPauseMs: patienceMs, ...request, timeLimitMs }, signals, node),
+      connection.ask(limited, signalsOf(left), node),
       this.#findReplacement(node, patienceMs, connection.signals(ended.signal)),
-    ]).finally(() => ended.abort());
-    if ('result' in outcome) return outcome;
-    left.abort();
+      ...(mayHedge ? [this.#hedge(node, limited, connection.signals(signalsOf(hedge)))] : []),
+    ])
+      .catch((error: unknown) => {
+        for (const own of [left, hedge]) own.abort();
+        throw error;
+      })
+      .finally(() => ended.abort());
+    if ('result' in outcome) {
+      (outcome.node === node ? hedge : left).abort();
+      if (outcome.node !== node) connection.use(outcome.node);
+      return outcome;
+    }
+    for (const own of [left, hedge]) own.abort();
     this.#replacement = outcome.replacement;
     connection.use(outcome.replacement);
     const reason = outcome.health === HEALTH.unresponsive ? NO_ANSWER : 'is stale, and has not answered';
     return { node, result: noAnswer(reason, true) };
+  }
+
+  /**
+   * Sends an overdue request to another current node. The first one keeps it, because it may only be slow. So this never
+   * resolves unless the second one does better.
+   */
+  async #hedge(first: RingNode, request: Outgoing, signals: Signals): Promise<Attempt> {
+    const connection = this.#connection;
+    await pause(Math.min(request.timeLimitMs / 2, this.#options.patienceMs * OVERDUE_FACTOR), signals);
+    const options = { ...this.#probeOptions(), signals };
+    const best = await connection.probes.findBest(connection.othersThan(first), options);
+    if (best?.health === HEALTH.current && (await this.#passesGuard(best.node))) {
+      for (const one of signals) one.throwIfAborted();
+      this.#hasHedged = true;
+      const attempt = await connection.ask(request, signals, best.node);
+      if (attempt.result.type === 'answer' && attempt.result.status < 500 && attempt.result.status !== 429)
+        return attempt;
+    }
+    return await new Promise<never>(() => undefined);
+  }
+
+  /** A refusal does not end the call, because the first node may still answer. */
+  async #passesGuard({ url }: RingNode): Promise<boolean> {
+    const [verdict] = await Promise.allSettled([this.#options.guard?.(url)]);
+    return verdict.status === 'fulfilled';
   }
 
   async #admits(node: RingNode): Promise<boolean> {
@@ -173,6 +222,16 @@ export class Attempts {
     const limitMs = Math.max(1, Math.min(patienceMs, deadlineMs - performance.now()));
     return { limitMs, signals: this.#connection.signals(signal) };
   }
+}
+
+function isDenial({ result }: Attempt): boolean {
+  return result.type === 'answer' && (result.status === 401 || result.status === 403);
+}
+
+function doubtedDenial(node: RingNode, unresponsive: readonly RingNode[]): Attempt {
+  const origins = unresponsive.map(({ url }) => url.origin).join(', ');
+  const reason = `refuses the sender, but is wiped or out of touch, so it may not know the credential; no answer from ${origins}`;
+  return { node, result: noAnswer(reason, false), isDoubtedDenial: true };
 }
 
 function noAnswer(reason: string, mayHaveArrived: boolean): NoAnswer {

@@ -47,7 +47,8 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
   const search = { ...plan, deadlineMs, classify: (attempt: Attempt) => classify(attempt, plan) };
   // A short call keeps most of its time for the other nodes.
   const patienceMs = Math.min(plan.isWrite ? WRITE_PATIENCE_MS : READ_PATIENCE_MS, plan.timeoutMs / 4);
-  const attempts = new Attempts(connection, { ...plan, deadlineMs, patienceMs });
+  const isIdempotent = !plan.isWrite || 'idempotency-key' in plan.outgoing.headers;
+  const attempts = new Attempts(connection, { ...plan, deadlineMs, patienceMs, isIdempotent });
   if (plan.choosesNode) await attempts.chooseNode();
   let failures = 0;
   let mayHaveApplied = false;
@@ -59,6 +60,7 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
       const isAborted = connection.signals(plan.signal).some(({ aborted }) => aborted);
       throw mayHaveApplied && reported !== null && !isAborted ? givenUp(reported, true) : error;
     });
+    mayHaveApplied ||= plan.isWrite && attempts.hasHedged;
     const { attempt, outcome } = await preferCurrent(connection, sent, search);
     if (outcome.type === 'done') return outcome.value;
     if (outcome.type === 'refused') {
@@ -78,7 +80,10 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
     const pauseMs = connection.pauseMs(failures);
     // An attempt that the call's own deadline cut short says less than the failure before it.
     const wasCutShort = attempt.result.type === 'failed' && leftMs < plan.outgoing.timeLimitMs;
-    if (reported === null || !(wasCutShort || attempt.wasSkipped))
+    // A doubted denial names the nodes that don't answer, too.
+    const isCovered: boolean | undefined =
+      reported?.attempt.isDoubtedDenial && attempt.result.type === 'failed';
+    if (reported === null || attempt.isDoubtedDenial || !(wasCutShort || attempt.wasSkipped || isCovered))
       reported = { attempt, reason: outcome.reason };
     if (performance.now() + pauseMs >= deadlineMs) throw givenUp(reported, mayHaveApplied);
     await pause(pauseMs, connection.signals(plan.signal));

@@ -48,6 +48,8 @@ export interface Attempt {
   readonly result: NodeAnswer | NoAnswer;
   /** Set if the request was held back, because the node does not answer its probe. */
   readonly wasSkipped?: true;
+  /** Set if the node has refused the sender, while the nodes that may know better don't answer. */
+  readonly isDoubtedDenial?: true;
 }
 
 /**

@@ -35,6 +35,7 @@ export async function download<T>(connection: Connection, plan: DownloadPlan<T>)
     outgoing,
     signal,
     patienceMs,
+    isIdempotent: true,
     deadlineMs: Number.POSITIVE_INFINITY,
   });
   if (plan.choosesNode) await attempts.chooseNode();

@@ -65,7 +65,9 @@ async function write(
     timeoutMs,
     signal: undefined,
     classify: (result) => (result.status === 200 ? done('done') : classifyProblem<string>(result)),
-  }).catch(({ kind }) => kind);
+  }).catch(({ kind, mayHaveApplied }) =>
+    mayHaveApplied && kind !== 'unknownOutcome' ? `${kind}, in doubt` : kind,
+  );
   await vi.advanceTimersByTimeAsync(timeoutMs + 10_000);
   expect(vi.getTimerCount(), 'timers that outlive the call').toBe(0);
   return [asked, await outcome];
@@ -113,7 +115,7 @@ describe('a guarded write', () => {
   });
 });
 
-describe('a slow request', () => {
+describe('a slow write without a key', () => {
   test('is sent once while its node passes the probes', async () => {
     const busy = { ms: 500_000, probeMs: 2000 };
     expect(await write([busy, {}], { timeoutMs: 600_000 })).toEqual([[0], 'done']);
@@ -126,6 +128,39 @@ describe('a slow request', () => {
   test('that blocks each node is repeated only once', async () => {
     const blocked = { ms: 12_000, isBlocked: true };
     expect(await write([blocked, blocked, blocked])).toEqual([[0, 1], 'done']);
+  });
+});
+
+describe('a node that answers only its probes', () => {
+  const MUTE = { ms: NEVER };
+  const keyed = (timeoutMs = 20_000) => ({
+    timeoutMs,
+    outgoing: {
+      method: 'PUT',
+      target: '/v1/data',
+      headers: { 'idempotency-key': 'k' },
+      timeLimitMs: timeoutMs,
+    },
+  });
+
+  test.each([1000, 20_000, 600_000])('does not use up a time limit of %i ms', async (timeoutMs) => {
+    expect(await write([MUTE, HUNG, {}], keyed(timeoutMs))).toEqual([[0, 2], 'done']);
+    expect(await write([MUTE, {}], { timeoutMs, isWrite: false })).toEqual([[0, 1], 'done']);
+  });
+
+  test('keeps the request, because it may only be slow', async () => {
+    const slow = { ms: 15_000 };
+    expect(await write([slow, slow], keyed())).toEqual([[0, 1], 'done']);
+    expect(await write([slow, { status: 503 }], keyed())).toEqual([[0, 1], 'done']);
+  });
+
+  test('may still apply a write that the second node refuses', async () => {
+    expect(await write([MUTE, { status: 412 }], keyed())).toEqual([[0, 1], 'preconditionFailed, in doubt']);
+  });
+
+  test('does not send the write to a node that the guard refuses', async () => {
+    const guard = async ({ pathname }: URL) => expect(pathname).toBe('/0');
+    expect(await write([{ ms: 15_000 }, {}], { ...keyed(), guard })).toEqual([[0], 'done']);
   });
 });
 
@@ -142,7 +177,11 @@ describe('a denial', () => {
   });
 
   test('is final if no node accepts the sender', async () => {
-    expect(await write([WIPED, HUNG, WIPED])).toEqual([[0, 2], 'forbidden']);
+    expect(await write([WIPED, WIPED, WIPED])).toEqual([[0, 1, 2], 'forbidden']);
+  });
+
+  test('does not hide that the nodes that may accept the sender are down', async () => {
+    expect((await write([WIPED, HUNG, WIPED]))[1]).not.toBe('forbidden');
   });
 
   test('does not hide a lost quorum', async () => {
