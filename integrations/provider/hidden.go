@@ -22,7 +22,16 @@ const hiddenName = "hidden_sha256"
 
 var hiddenAttribute = schema.MapAttribute{
 	Computed: true, ElementType: types.StringType,
-	Description: "The SHA-256 checksum, by path, of each value that a branch hides in the data. A change of the data deletes these values",
+	Description: "A random text, by path, for each value that a branch hides in the data. It changes with that value. A change of the data deletes these values",
+}
+
+// tokensOf withholds the checksums of hidden values. A plan prints the attribute, and a checksum would let its reader test guesses.
+func tokensOf(checksums object, withholder plain.Withholder) object {
+	tokens := object{}
+	for path, checksum := range checksums {
+		tokens[path] = withholder.Token(checksum)
+	}
+	return tokens
 }
 
 // plannedHidden keeps the hidden values unless the attribute with the data changes its meaning.

@@ -80,7 +80,8 @@ func (l *lifecycle) ValidateConfig(_ context.Context, req resource.ValidateConfi
 
 // Read keeps the state's spelling of each attribute whose meaning has not changed.
 func (l *lifecycle) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	prior := objectOf(req.State.Raw)
+	n := notesOf(ctx, req.Private, &resp.Diagnostics)
+	prior := n.revealed(req.State.Raw)
 	fresh, err := l.read(ctx, l.api, prior)
 	switch {
 	case err != nil:
@@ -89,8 +90,12 @@ func (l *lifecycle) Read(ctx context.Context, req resource.ReadRequest, resp *re
 		resp.State.RemoveResource(ctx)
 	default:
 		l.owners.noteState(l.owns(prior))
-		resp.State.Raw = plain.With(req.State.Raw, l.differences(prior, fresh.attributes))
-		n := notesOf(ctx, req.Private, &resp.Diagnostics)
+		changed, withholder := l.differences(prior, fresh.attributes), n.Withheld.Withholder()
+		if checksums, hasHidden := fresh.attributes[hiddenName]; hasHidden {
+			changed[hiddenName] = tokensOf(membersOf(checksums), withholder)
+		}
+		resp.State.Raw = withholder.With(req.State.Raw, changed)
+		n.Withheld = withholder.Table(plain.Of(resp.State.Raw))
 		n.Adopted.addAddresses(prior, fresh.attributes)
 		n.save(ctx, resp.Private, &resp.Diagnostics)
 	}
@@ -136,19 +141,19 @@ func (l *lifecycle) Create(ctx context.Context, req resource.CreateRequest, resp
 }
 
 func (l *lifecycle) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	prior := objectOf(req.State.Raw)
 	n := notesOf(ctx, req.Private, &resp.Diagnostics)
+	prior := n.revealed(req.State.Raw)
 	var result written
-	planned, err := l.planned(objectOf(req.Plan.Raw), objectOf(req.Config.Raw), prior)
+	planned, err := l.planned(n.revealed(req.Plan.Raw), objectOf(req.Config.Raw), prior)
 	if err == nil {
 		result, err = l.change(ctx, n, n.Adopted.ownPart(prior, planned), planned)
 	}
-	left := n.Adopted
+	left := notes{Adopted: n.Adopted, Withheld: n.Withheld}
 	if err == nil {
-		left = n.Adopted.after(planned, objectOf(req.Config.Raw))
-		left.Files = left.Files && !l.leaves(prior, planned)
+		left = notes{Adopted: n.Adopted.after(planned, objectOf(req.Config.Raw)), Withheld: n.Withheld.UsedBy(plain.Of(req.Plan.Raw))}
+		left.Adopted.Files = left.Adopted.Files && !l.leaves(prior, planned)
 	}
-	notes{Adopted: left}.save(ctx, resp.Private, &resp.Diagnostics)
+	left.save(ctx, resp.Private, &resp.Diagnostics)
 	if err != nil {
 		addError(&resp.Diagnostics, "Cannot change "+l.describe(prior), err)
 		return
@@ -180,9 +185,9 @@ func (l *lifecycle) planned(plan, config, prior object) (object, error) {
 }
 
 func (l *lifecycle) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	prior := objectOf(req.State.Raw)
 	n := notesOf(ctx, req.Private, &resp.Diagnostics)
-	notes{Adopted: n.Adopted}.save(ctx, resp.Private, &resp.Diagnostics)
+	prior := n.revealed(req.State.Raw)
+	notes{Adopted: n.Adopted, Withheld: n.Withheld}.save(ctx, resp.Private, &resp.Diagnostics)
 	own := n.Adopted.ownPart(prior, n.Successor)
 	var result written
 	err := l.expectSuccessor(ctx, own, n.Successor)
@@ -249,6 +254,8 @@ func (l *lifecycle) expectUnchanged(prior object, fresh *found) error {
 	if fresh == nil {
 		return errors.New("it was removed after the plan. " + advice)
 	}
+	// The removal of a tainted resource does not get its private state, so it can't compare what that has withheld.
+	prior = membersOf(plain.Assumed(prior, fresh.attributes))
 	if changed := slices.Sorted(maps.Keys(l.differences(prior, fresh.attributes))); len(changed) > 0 {
 		return fmt.Errorf("it has changed after the plan: %s. %s", strings.Join(changed, ", "), advice)
 	}

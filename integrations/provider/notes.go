@@ -7,6 +7,9 @@ import (
 	"reflect"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"metad/integrations/provider/plain"
 )
 
 const notesKey = "notes"
@@ -18,6 +21,13 @@ type notes struct {
 	// Successor is the known configuration of the resource that replaces this one, without write-only attributes.
 	Successor object  `json:"successor,omitempty"`
 	Adopted   adopted `json:"adopted,omitzero"`
+	// Withheld has what the tokens in the state stand for.
+	Withheld plain.Withheld `json:"withheld,omitempty"`
+}
+
+// revealed returns the attributes of a state or a plan, without tokens.
+func (n notes) revealed(value tftypes.Value) object {
+	return membersOf(n.Withheld.Revealed(plain.Of(value)))
 }
 
 // privateState is a type that the framework does not export.

@@ -18,7 +18,7 @@ func (l *lifecycle) ModifyPlan(ctx context.Context, req resource.ModifyPlanReque
 	prior, config := objectOf(req.State.Raw), objectOf(req.Config.Raw)
 	n := notesOf(ctx, req.Private, &resp.Diagnostics)
 	if prior != nil || n.Ticket == "" {
-		n = notes{Ticket: rand.Text(), Adopted: n.Adopted}
+		n = notes{Ticket: rand.Text(), Adopted: n.Adopted, Withheld: n.Withheld}
 	}
 	self := l.ownerOf(n.Ticket, prior, config)
 	var err error

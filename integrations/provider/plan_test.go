@@ -206,6 +206,29 @@ func TestAKeyThatThePlanDoesNotKnowChangesByAnUpdate(t *testing.T) {
 	}
 }
 
+func TestAStateHasNoChecksumOfAHiddenValue(t *testing.T) {
+	hiding := func(value string) object { return object{"values": object{"/a": value}} }
+	for _, isTainted := range []bool{false, true} {
+		node := newCannedNode(t, object{"/v1/data/a": object{"b": "1"}, "/v1/hidden/a": hiding("weak")})
+		// Release 0.5.0 has written such states.
+		old := object{"path": "/a", "value": object{"b": "1"}, hiddenName: object{"/a": checksumOf([]byte("weak"))}}
+		resource, plan := &instance{kind: dataKind, state: old}, start(t, node)
+		plan.refresh(resource)
+		first := membersOf(resource.state[hiddenName])["/a"]
+		if plan.refreshAndPlan(resource); first == checksumOf([]byte("weak")) || first != membersOf(resource.state[hiddenName])["/a"] {
+			t.Errorf("expected one token, not %v and %v", first, resource.state)
+		}
+		want := "it has changed after the plan: " + hiddenName
+		if isTainted {
+			resource.plannedPrivate, want = nil, ""
+		}
+		node.set("/v1/hidden/a", hiding("newer"))
+		apply := start(t, node)
+		apply.destroy(resource)
+		expectText(t, "errors", apply.errors, want)
+	}
+}
+
 func TestAForcedReplacementNeedsAKnownKey(t *testing.T) {
 	plan := start(t, newCannedNode(t, object{"/v1/data/a": "1"}))
 	plan.refreshAndPlan(&instance{kind: dataKind, state: storedAt("/a"), config: dataAt(plain.Unknown{}), isForced: true})

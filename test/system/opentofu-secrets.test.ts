@@ -68,6 +68,11 @@ const DRIFTS: readonly (readonly [value: string, below: string, body?: unknown])
   [MAP, 'tls', { on: true }],
   [MAP, 'password', `${SECRET}-new`],
   [MAP, 'password', { old: SECRET }],
+  [MAP, 'copy', SECRET],
+  [MAP, '', { user: 'ann', moved: { to: SECRET } }],
+  ['tomap({ pin = sensitive(1234), port = 80 })', 'pin', SECRET],
+  ['tolist([sensitive(1234), 80])', '0', SECRET],
+  [LIST, '', [SECRET]],
   [`{ db = ${MAP}, port = 80 }`, 'port', 81],
   [`[${MAP}, 80]`, '1', 81],
   [`sensitive(${MAP})`, 'tls', { on: true }],
@@ -119,7 +124,7 @@ describe('the provider', skipFor(missingTofu), () => {
 
     await drift();
     expectNoSecret(tofu, await tofu.apply('-refresh-only'), await tofu.ok('show'), await tofu.plan());
-    expectNoSecret(tofu, await tofu.apply('-replace=metad_data.d0', '-replace=metad_host.h15'));
+    expectNoSecret(tofu, await tofu.apply('-replace=metad_data.d0', '-replace=metad_host.h20'));
     await drift();
     expectNoSecret(tofu, await tofu.ok('destroy', '-auto-approve'));
   });
@@ -179,6 +184,38 @@ describe('the provider', skipFor(missingTofu), () => {
     expectNoSecret(tofu, await tofu.apply(), await tofu.ok('show'));
     const expected = { 0: { 0: SECRET, 1: 'a', 2: 'a' }, 1: { 0: 'b' } };
     expect(await read('/nested')).toEqual({ ...values.map(() => expected) });
+    await tofu.expectEmptyPlan();
+  });
+
+  test('keeps a moved secret that is ignored, without showing it or a checksum of a hidden value', async () => {
+    const ignoring = (user: string) =>
+      resource(
+        'metad_data',
+        `path = "/moved"\nvalue = { db = ${MAP}, user = "${user}" }\nlifecycle { ignore_changes = [value.db] }`,
+      );
+    const tofu = await open(ignoring('a'));
+    await tofu.apply();
+    await write('POST', '/moved/db', { old: SECRET });
+    await write('PUT', '/moved/db', SECRET);
+    await tofu.expectEmptyPlan();
+    tofu.write(withVariables(ignoring('b')));
+    const applied = await tofu.apply();
+    expect(applied).toMatch(/- "\/moved\/db" = "\(withheld \w+\)"/);
+    expect(await read('/moved')).toEqual({ db: { old: SECRET }, user: 'b' });
+    await tofu.ok('taint', 'metad_data.it');
+    expectNoSecret(tofu, applied, await tofu.ok('show'), await tofu.apply());
+  });
+
+  test('does not crash OpenTofu if an ignored item of a list changes its type', async () => {
+    const ignored = 'lifecycle { ignore_changes = [value[0]] }';
+    const tofu = await open(resource('metad_data', `path = "/items"\nvalue = tolist([1, 2])\n${ignored}`));
+    await tofu.apply();
+    await write('POST', '/items/0', 'none');
+    expect(await tofu.fails('apply', '-auto-approve')).toContain("ignore_changes can't keep value/0");
+    expect(await read('/items')).toEqual({ 0: 'none', 1: '2' });
+    await write('POST', '/items', [5, 'none']);
+    await tofu.apply();
+    expect(await read('/items')).toEqual({ 0: '5', 1: '2' });
     await tofu.expectEmptyPlan();
   });
 

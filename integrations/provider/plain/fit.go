@@ -18,8 +18,8 @@ import (
 // OpenTofu crashes if it has another type than the members beside it.
 
 // fit converts a value so that each path of `like` leads to the same place in it.
-func fit(like tftypes.Value, value any) tftypes.Value {
-	f := fitter{maxItems: longestList(Of(like)), sets: map[string]bool{}}
+func fit(like tftypes.Value, value any, withhold func(part any) string) tftypes.Value {
+	f := fitter{withhold: withhold, maxItems: longestList(Of(like)), sets: map[string]bool{}}
 	must(tftypes.Walk(like, func(_ *tftypes.AttributePath, part tftypes.Value) (bool, error) {
 		if part.Type().Is(tftypes.Set{}) {
 			f.sets[setKey(part.Type(), Of(part))] = true
@@ -34,13 +34,15 @@ type fitter struct {
 	maxItems int
 	// sets has the key of each set in `like`. Their items are in OpenTofu's order.
 	sets map[string]bool
+	// withhold returns the text that stands for a part in a patch. No path of `like` leads there, so OpenTofu would print it.
+	withhold func(part any) string
 }
 
 func setKey(set tftypes.Type, items any) string {
 	return fmt.Sprintf("%v %#v", set, items)
 }
 
-// unordered stands for a branch that its set can't hold. A patch would show the secrets in it.
+// unordered stands for a branch that its set can't hold. A list shows more of it than a patch.
 type unordered struct{}
 
 // loosely keeps only the kinds of collections. `like` is nil for a new part.
@@ -58,10 +60,13 @@ func (f fitter) loosely(like tftypes.Type, value any) tftypes.Value {
 		}
 	case tftypes.Map:
 		if isObject {
-			return f.asMap(like, object)
+			return f.asCollection(like, object)
 		}
 	case tftypes.List, tftypes.Set, tftypes.Tuple:
-		if _, isList := value.([]any); (isList && like.Is(tftypes.List{})) || f.staysInOrder(like, value) {
+		if list := listBehind(like); list != nil && isBranch(value) {
+			return f.asCollection(list, value)
+		}
+		if f.staysInOrder(like, value) {
 			wanted, fits := definite(like, true), true
 			if items := f.exactly(wanted, value, "", func(string, any) { fits = false }); fits {
 				return As(wanted, items)
@@ -83,24 +88,54 @@ func (f fitter) asTuple(like tftypes.Type, value any) tftypes.Value {
 	if rest != nil {
 		items = append(items, f.loosely(nil, Object{restName: rest}))
 	}
-	return tftypes.NewValue(tftypes.Tuple{ElementTypes: mapped(items, tftypes.Value.Type)}, items)
+	return tupleOf(items)
 }
 
-// asMap keeps the type of the members. Only if one of their sets can't hold its items, the sets become lists.
-func (f fitter) asMap(like tftypes.Map, object Object) tftypes.Value {
-	wanted := definite(like, true).(tftypes.Map)
-	members, needsLists := Object{}, false
-	patch := func(path string, value any) {
-		members[patchName(path, value)] = nil
-		needsLists = needsLists || value == (unordered{})
-	}
-	for name, member := range object {
-		members[name] = f.exactly(wanted.ElementType, member, "/"+name, patch)
-	}
+// asCollection keeps the type of the members of a map, or of the items of a list. Only if one of their sets can't hold its items, the
+// sets become lists. A list with patches becomes a tuple, whose last item has them.
+func (f fitter) asCollection(like tftypes.Type, value any) tftypes.Value {
+	wanted, patches, needsLists := definite(like, true), Object{}, false
+	fitted := f.exactly(wanted, value, "", func(path string, part any) {
+		switch part {
+		case unordered{}:
+			needsLists = true
+		case absent{}:
+			patches[patchName(path)] = nil
+		default:
+			patches[patchName(path, f.withhold(part))] = nil
+		}
+	})
 	if needsLists {
-		return f.asMap(definite(like, false).(tftypes.Map), object)
+		return f.asCollection(definite(like, false), value)
 	}
-	return As(wanted, members)
+	if members, isMap := fitted.(Object); isMap {
+		maps.Copy(members, patches)
+	} else if len(patches) > 0 {
+		items := mapped(fitted.([]any), func(item any) tftypes.Value { return As(itemType(wanted, 0), item) })
+		return tupleOf(append(items, As(tftypes.DynamicPseudoType, Object{restName: patches})))
+	}
+	return As(wanted, fitted)
+}
+
+// listBehind returns the type of a list, also of one that `asCollection` has made a tuple. It is nil for any other type.
+func listBehind(like tftypes.Type) tftypes.Type {
+	if like.Is(tftypes.List{}) {
+		return like
+	}
+	tuple, _ := like.(tftypes.Tuple)
+	if len(tuple.ElementTypes) < 2 {
+		return nil
+	}
+	items := tuple.ElementTypes[:len(tuple.ElementTypes)-1]
+	last, _ := tuple.ElementTypes[len(items)].(tftypes.Object)
+	if last.AttributeTypes[restName] == nil || slices.ContainsFunc(items, func(item tftypes.Type) bool { return !item.Equal(items[0]) }) {
+		return nil
+	}
+	return tftypes.List{ElementType: items[0]}
+}
+
+func tupleOf(items []tftypes.Value) tftypes.Value {
+	return tftypes.NewValue(tftypes.Tuple{ElementTypes: mapped(items, tftypes.Value.Type)}, items)
 }
 
 // staysInOrder tells whether a set of this type comes back from OpenTofu as the same list.
@@ -124,6 +159,10 @@ func (f fitter) staysInOrder(wanted tftypes.Type, value any) bool {
 // exactly returns a value of this type. It passes each part that the type can't hold to `patch`.
 func (f fitter) exactly(wanted tftypes.Type, value any, path string, patch func(path string, value any)) any {
 	object, isObject := value.(Object)
+	// After drift to a text and back, a number is still spelled as a text.
+	if text, isText := value.(string); isText && !wanted.Is(tftypes.String) {
+		value = spelledLeaf(text, nil)
+	}
 	switch {
 	case value == nil:
 		return nil

@@ -6,7 +6,9 @@ import (
 	"maps"
 	"math/rand/v2"
 	"reflect"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
@@ -73,9 +75,11 @@ func drifted(random *rand.Rand, tree any) any {
 	return tree
 }
 
+var withholder = Withheld{}.Withholder()
+
 // refreshed returns the state as it comes back from OpenTofu.
 func refreshed(t *testing.T, state tftypes.Value, value any) tftypes.Value {
-	sent, err := tfprotov6.NewDynamicValue(stateType, With(state, Object{"value": value}))
+	sent, err := tfprotov6.NewDynamicValue(stateType, withholder.With(state, Object{"value": value}))
 	if err == nil {
 		state, err = sent.Unmarshal(stateType)
 	}
@@ -90,7 +94,14 @@ func stateOf(wanted tftypes.Type, value any) tftypes.Value {
 }
 
 func valueIn(state tftypes.Value) any {
-	return Of(state).(Object)["value"]
+	return withholder.table.Revealed(Of(state)).(Object)["value"]
+}
+
+// shownIn returns the JSON of what OpenTofu has, with `*` for each token.
+func shownIn(state tftypes.Value) string {
+	var attributes map[string]tftypes.Value
+	must(state.As(&attributes))
+	return regexp.MustCompile(`\(withheld \w+\)`).ReplaceAllString(jsonOf(Of(attributes["value"])), "*")
 }
 
 // storedAt follows the steps of a path through a stored tree.
@@ -151,20 +162,23 @@ func TestPlaceholdersStandOnlyForWhatDoesNotFit(t *testing.T) {
 		{numberSets, `{"a": [1]}`, `{"a": [2, 1]}`, `{"a": [2, 1]}`},
 		{numbers, `[1, 2]`, `[1, 2, 3]`, `[1, 2, 3]`},
 		{tftypes.DynamicPseudoType, `["a", 2]`, `{"1": 2}`, `["(metad: absent)", 2]`},
-		{numbers, `[1]`, `{"0": 1, "20240131": 2}`, `[1, {"(metad: rest)/": {"20240131": 2}}]`},
-		{numbers, `[1]`, `{"0": 1}`, `[1, {"(metad: rest)/": {}}]`},
-		{tftypes.Map{ElementType: texts}, `{"a": {}}`, `{"a": {}, "b": "x"}`, `{"a": {}, "b": null, "(metad: patch) [\"/b\",\"x\"]": null}`},
+		{numbers, `[1]`, `{"0": 1, "20240131": 2}`, `[1, {"(metad: rest)/": {"(metad: patch) [\"/20240131\",\"*\"]": null}}]`},
+		{tftypes.DynamicPseudoType, `[1]`, `{"0": 1}`, `[1, {"(metad: rest)/": {}}]`},
+		{tftypes.Map{ElementType: tftypes.Number}, `{"pin": 1234}`, `{"pin": "1234x"}`, `{"pin": null, "(metad: patch) [\"/pin\",\"*\"]": null}`},
+		{texts, `{"a": "secret", "b": "x"}`, `{"b": "x", "c": "secret", "d": "x"}`, `{"b": "x", "c": "*", "d": "x"}`},
+		{texts, `{"a": "db-1", "b": "db-2"}`, `{"a": "db-2", "b": "db-1"}`, `{"a": "db-2", "b": "db-1"}`},
+		{numbers, `[1, 1234, 5678]`, `[1, 1234, 5678, 9]`, `[1, 1234, 5678, 9]`},
+		{tftypes.DynamicPseudoType, `["ann", "secret", 1234]`, `["secret", 1234]`, `["*", "*"]`},
+		{tftypes.Map{ElementType: texts}, `{"a": {}}`, `{"a": {}, "b": "x"}`, `{"a": {}, "b": null, "(metad: patch) [\"/b\",\"*\"]": null}`},
 		{
 			tftypes.Map{ElementType: tftypes.Tuple{ElementTypes: []tftypes.Type{tftypes.Number}}}, `{}`, `{"a": {"0": 1, "b": 2}}`,
-			`{"a": [1], "(metad: patch) [\"/a/b\",2]": null}`,
+			`{"a": [1], "(metad: patch) [\"/a/b\",\"*\"]": null}`,
 		},
 		{users, `{"a": {"id": 1}}`, `{"a": {}}`, `{"a": {"id": null}, "(metad: patch) [\"/a/id\"]": null}`},
 	} {
 		state := refreshed(t, stateOf(c.like, parsed(t, c.old)), parsed(t, c.new))
-		var attributes map[string]tftypes.Value
-		must(state.As(&attributes))
-		if shown := Of(attributes["value"]); !reflect.DeepEqual(shown, parsed(t, c.shown)) {
-			t.Errorf("%s is shown as %#v", c.new, shown)
+		if shown := shownIn(state); shown != jsonOf(parsed(t, c.shown)) {
+			t.Errorf("%s is shown as %s", c.new, shown)
 		}
 		if !reflect.DeepEqual(valueIn(state), parsed(t, c.new)) {
 			t.Errorf("%s comes back as %#v", c.new, valueIn(state))
@@ -187,6 +201,33 @@ func TestARefreshKeepsTheTypeOfMembers(t *testing.T) {
 		must(refreshed(t, stateOf(c.like, parsed(t, c.old)), parsed(t, c.new)).As(&attributes))
 		if got := attributes["value"].Type(); !got.Equal(c.like) {
 			t.Errorf("%s has the type %v", c.new, got)
+		}
+	}
+}
+
+func TestTheItemsOfAListKeepTheirTypeThroughAnyDrift(t *testing.T) {
+	state := stateOf(tftypes.List{ElementType: tftypes.Number}, parsed(t, `[1, 2]`))
+	for _, drift := range []string{`["x", 2]`, `[{"a": 1}, true]`, `{"1": 2}`, `{"0": "x", "name": 1}`, `[3]`} {
+		state = refreshed(t, state, parsed(t, drift))
+		first, _, err := tftypes.WalkAttributePath(state, tftypes.NewAttributePath().WithAttributeName("value").WithElementKeyInt(0))
+		if err != nil || !first.(tftypes.Value).Type().Is(tftypes.Number) {
+			t.Errorf("%s: %v, %v", drift, first, err)
+		}
+	}
+}
+
+func TestANumberThatHasBeenATextFitsItsListAgain(t *testing.T) {
+	state := refreshed(t, stateOf(tftypes.List{ElementType: tftypes.Number}, parsed(t, `[1]`)), parsed(t, `["x"]`))
+	if shown := shownIn(refreshed(t, state, Spelled(Object{"0": "5"}, valueIn(state)))); shown != "[5]" {
+		t.Error(shown)
+	}
+}
+
+func TestAMovedTextStaysWithheldThroughLaterDrift(t *testing.T) {
+	state := stateOf(tftypes.DynamicPseudoType, parsed(t, `{"a": "secret"}`))
+	for _, drift := range []string{`{"b": "secret"}`, `{"b": "secret", "c": 1}`, `{"d": {"e": "secret"}}`, `{"d": "secret"}`} {
+		if state = refreshed(t, state, parsed(t, drift)); strings.Contains(shownIn(state), "secret") {
+			t.Errorf("%s is shown", drift)
 		}
 	}
 }

@@ -18,9 +18,9 @@ const (
 	wholePrefix = placeholder + "whole) "
 	// These two are names, and have a slash, which no stored name has.
 	//
-	// The only member of a list's last item. It has the members that are no items.
+	// The only member of a list's last item. It has the members that are no items, or the patches of the list.
 	restName = placeholder + "rest)/"
-	// It precedes the JSON of a path below a map, and of the value there. Without a value, the path is absent.
+	// It precedes the JSON of a path below a map or a list, and of a token for the value there. Without one, the path is absent.
 	patchPrefix = placeholder + "patch) "
 )
 
@@ -58,16 +58,12 @@ func jsonOf(value any) string {
 	return string(text)
 }
 
-func patchName(path string, value any) string {
-	patch := []any{path, value}
-	if value == (absent{}) {
-		patch = patch[:1]
-	}
-	return patchPrefix + jsonOf(patch)
+func patchName(pathAndToken ...any) string {
+	return patchPrefix + jsonOf(pathAndToken)
 }
 
 // StrayNull returns the path of a null that is in a plan, but in neither the configuration nor the state; "" if there is none.
-// `ignore_changes` copies a member of a map without its patch. Writing the null in it would empty what is left to others.
+// `ignore_changes` copies a member of a map or an item of a list without its patch. Writing the null in it would empty what is left to others.
 func StrayNull(plan, config, state any) string {
 	configured, stored := partsOf(config), partsOf(state)
 	isEmptyIn := func(parts Object, name string) bool {
@@ -155,9 +151,9 @@ func restoredList(list []any) any {
 	}
 	last, _ := list[len(list)-1].(Object)
 	if rest, hasRest := last[restName].(Object); hasRest {
-		items := restoredMembers(byIndex(list[:len(list)-1]))
-		maps.Copy(items, restoredMembers(rest))
-		return items
+		items := byIndex(list[:len(list)-1])
+		maps.Copy(items, rest)
+		return restoredObject(items)
 	}
 	return listIfIndexed(restoredMembers(byIndex(list)))
 }

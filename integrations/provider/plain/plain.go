@@ -95,15 +95,26 @@ func As(wanted tftypes.Type, value any) tftypes.Value {
 }
 
 // With replaces some attributes of an object. The others keep their exact types, which a plain value does not have.
-// A dynamic attribute keeps the kinds of its collections, so that its sensitive parts stay hidden.
 func With(object tftypes.Value, changed Object) tftypes.Value {
+	return with(object, changed, func(_ tftypes.Value, value any) tftypes.Value { return As(tftypes.DynamicPseudoType, value) })
+}
+
+// With is for a refresh. A dynamic attribute keeps the kinds of its collections, so that its sensitive parts stay hidden. Parts that
+// may be sensitive, but have left their places, are withheld.
+func (h Withholder) With(state tftypes.Value, changed Object) tftypes.Value {
+	return with(state, changed, func(old tftypes.Value, value any) tftypes.Value {
+		return fit(old, h.withoutMoved(value, withoutPlaceholders(Of(old))), h.Token)
+	})
+}
+
+func with(object tftypes.Value, changed Object, convert func(old tftypes.Value, value any) tftypes.Value) tftypes.Value {
 	var members map[string]tftypes.Value
 	must(object.As(&members))
 	members = maps.Clone(members)
 	objectType := object.Type().(tftypes.Object)
 	for name, value := range changed {
 		if old := members[name]; isDynamic(objectType, name) && old.IsKnown() && !old.IsNull() && value != nil && IsKnown(value) {
-			members[name] = fit(old, value)
+			members[name] = convert(old, value)
 		} else {
 			members[name] = As(objectType.AttributeTypes[name], value)
 		}

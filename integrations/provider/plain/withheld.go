@@ -1,0 +1,148 @@
+package plain
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+)
+
+// A shorter text is no secret, and often equals another one by chance.
+const minSecretLength = 4
+
+var tokenPattern = regexp.MustCompile(`^\(withheld [A-Z2-7]{10}\)$`)
+
+// Withheld has the parts of a resource that may be secrets, but lie where OpenTofu would print them. The state has a random token in
+// the place of each. This table from tokens to parts belongs into the private state, which no command prints.
+type Withheld map[string]any
+
+// Withholder makes the table of one refresh. A part keeps its earlier token, so that it does not look changed.
+type Withholder struct {
+	table Withheld
+	// tokens is by the JSON of the part.
+	tokens map[string]string
+}
+
+// Withholder returns one that starts with this table.
+func (w Withheld) Withholder() Withholder {
+	h := Withholder{Withheld{}, map[string]string{}}
+	for token, part := range w {
+		h.table[token], h.tokens[jsonOf(part)] = part, token
+	}
+	return h
+}
+
+// Token returns the text that stands for a part.
+func (h Withholder) Token(part any) string {
+	if h.table.has(part) {
+		return part.(string)
+	}
+	key := jsonOf(part)
+	if h.tokens[key] == "" {
+		h.tokens[key] = "(withheld " + rand.Text()[:10] + ")"
+		h.table[h.tokens[key]] = h.table.Revealed(part)
+	}
+	return h.tokens[key]
+}
+
+// Table returns the part of the table that this state needs.
+func (h Withholder) Table(state any) Withheld {
+	return h.table.UsedBy(state)
+}
+
+// withoutMoved withholds each text of `fresh` that the state has elsewhere, if it lies at a new key or at another index. OpenTofu hides
+// a secret only at its old place. A key that the state has keeps its text: with `ignore_changes`, other resources may read it there.
+func (h Withholder) withoutMoved(fresh, state any) any {
+	known := map[string]bool{}
+	eachLeaf(h.table.Revealed(state), func(leaf any) {
+		switch leaf.(type) {
+		case string, json.Number:
+			known[fmt.Sprint(leaf)] = len(fmt.Sprint(leaf)) >= minSecretLength
+		}
+	})
+	var walk func(fresh, old any, isItem bool) any
+	walk = func(fresh, old any, isItem bool) any {
+		if isBranch(fresh) {
+			_, wasList := old.([]any)
+			oldParts := partsOf(old)
+			return withParts(fresh, func(name string, part any) any { return walk(part, oldParts[name], isItem || wasList) })
+		}
+		isNewPlace := old == nil || isBranch(old) || isToken(old) || (isItem && fmt.Sprint(old) != fmt.Sprint(fresh))
+		if fresh != nil && isNewPlace && known[fmt.Sprint(fresh)] {
+			return h.Token(fresh)
+		}
+		return fresh
+	}
+	return walk(fresh, state, false)
+}
+
+func (w Withheld) has(token any) bool {
+	text, _ := token.(string)
+	_, isPresent := w[text]
+	return isPresent
+}
+
+// Revealed replaces each token of the table by its part.
+func (w Withheld) Revealed(value any) any {
+	if w.has(value) {
+		return w[value.(string)]
+	}
+	return withParts(value, func(_ string, part any) any { return w.Revealed(part) })
+}
+
+// UsedBy returns the part of the table whose tokens are in a value; nil if there are none.
+func (w Withheld) UsedBy(value any) (used Withheld) {
+	eachLeaf(value, func(leaf any) {
+		if token, _ := leaf.(string); w.has(token) {
+			if used == nil {
+				used = Withheld{}
+			}
+			used[token] = w[token]
+		}
+	})
+	return used
+}
+
+// Assumed replaces each token by what `fresh` has in its place. It is for a state whose table is lost.
+func Assumed(state, fresh any) any {
+	if isToken(state) {
+		return fresh
+	}
+	freshParts := partsOf(fresh)
+	return withParts(state, func(name string, part any) any { return Assumed(part, freshParts[name]) })
+}
+
+func isToken(value any) bool {
+	text, _ := value.(string)
+	return tokenPattern.MatchString(text)
+}
+
+// withParts converts each member or item of a branch. A leaf stays.
+func withParts(value any, convert func(name string, part any) any) any {
+	switch value := value.(type) {
+	case []any:
+		items := slices.Clone(value)
+		for i, item := range items {
+			items[i] = convert(fmt.Sprint(i), item)
+		}
+		return items
+	case Object:
+		members := maps.Clone(value)
+		for name, member := range members {
+			members[name] = convert(name, member)
+		}
+		return members
+	}
+	return value
+}
+
+func eachLeaf(value any, visit func(leaf any)) {
+	if !isBranch(value) {
+		visit(value)
+	}
+	for _, part := range partsOf(value) {
+		eachLeaf(part, visit)
+	}
+}
