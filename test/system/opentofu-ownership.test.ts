@@ -142,6 +142,73 @@ describe('the provider', skipFor(missingTofu), () => {
     expect(await tofu.apply()).toContain('1 added, 0 changed, 2 destroyed');
   });
 
+  describe('with another key', () => {
+    /** One resource of each kind. `late` makes their keys unknown in the plan. */
+    const keyed = (number: number | 'late', input = 0) => {
+      const key = (text: string) =>
+        `format("${text}", ${number === 'late' ? 'terraform_data.it.output' : number})`;
+      return (
+        resource('terraform_data', `input = ${input}`) +
+        resource('metad_data', `path = ${key('/key-%d')}\nvalue = "mine"`) +
+        resource('metad_host', `name = ${key('key-%d')}\naddresses = ["10.6.0.1"]\ndata = "mine"`) +
+        resource('metad_network', `name = ${key('key-%d')}`) +
+        resource('metad_range', `range = ${key('10.7.%d.0/24')}\nmapping = { a = "/mine" }`)
+      );
+    };
+    const routes = (n: number) =>
+      [
+        `data/key-${n}`,
+        `hosts/key-${n}`,
+        `data/nodes/key-${n}`,
+        `networks/key-${n}`,
+        `ranges/10.7.${n}.0/24`,
+      ].map((route) => `/v1/${route}`);
+    async function expectOnlyAt(number: number, not: number): Promise<void> {
+      for (const [n, status] of [[number, 200] as const, [not, 404] as const])
+        for (const route of routes(n))
+          expect(await cluster.manage(1, 'GET', route), route).toMatchObject({ status });
+    }
+    let tofu: Workspace;
+
+    beforeAll(async () => {
+      await write('PUT', '/v1/data/key-9', 'theirs');
+      await write('PUT', '/v1/hosts/key-9', { addresses: [] });
+      await write('PUT', '/v1/networks/key-9', {});
+      await write('PUT', '/v1/ranges/10.7.9.0/24', { mapping: { a: '/theirs' } });
+      tofu = await open(keyed(1));
+      await tofu.apply();
+    }, 600_000);
+
+    test('keeps tainted resources whose new keys are taken or unknown, and replaces them otherwise', async () => {
+      for (const kind of ['data', 'host', 'network', 'range']) await tofu.ok('taint', `metad_${kind}.it`);
+      const before = await version();
+      for (const configuration of [keyed(9), keyed('late', 9)]) {
+        tofu.write(configuration);
+        expect((await tofu.fails('apply', '-auto-approve')).match(/it stays, because/g)).toHaveLength(4);
+        expect(await version()).toBe(before);
+      }
+      tofu.write(keyed(2));
+      expect(await tofu.apply()).toContain('4 destroyed');
+      await expectOnlyAt(2, 1);
+    });
+
+    test('that is unknown in the plan, removes nothing unless that key is free', async () => {
+      const before = await version();
+      tofu.write(keyed('late', 9));
+      expect(await tofu.fails('plan', '-replace=metad_data.it')).toContain(
+        "can't be checked before that is removed",
+      );
+      expect((await tofu.fails('apply', '-auto-approve')).match(/it exists/g)).toHaveLength(4);
+      tofu.write(keyed('late', 2));
+      await tofu.apply();
+      expect(await version()).toBe(before);
+      tofu.write(keyed('late', 3));
+      expect(await tofu.apply()).toContain('0 added, 5 changed, 0 destroyed');
+      await expectOnlyAt(3, 2);
+      await tofu.expectEmptyPlan();
+    });
+  });
+
   test('plans new resources for a cluster that does not run yet', async () => {
     await cluster.add(2);
     const endpoints = `endpoints = ["127.0.0.1:${cluster.node(2).ports.manage}"]`;
@@ -173,6 +240,9 @@ describe('the provider', skipFor(missingTofu), () => {
     const old = await Workspace.open(cluster.scratch('state'), earlier, first);
     await old.apply();
     await write('PUT', '/v1/hosts/leased/addresses/10.5.0.2@old');
+    await write('PUT', '/v1/data/old', 'hidden');
+    await old.apply('-refresh-only');
+    expect(old.state).toContain('"/old": "');
 
     rmSync(join(old.folder, '.terraform.lock.hcl'));
     const tofu = await Workspace.open(old.folder, env, all(1));

@@ -98,6 +98,7 @@ class Story {
     const configuration = step.resources.map(textOf).join('');
     tofu.write(configuration + step.blocks.join(''));
     if (step.forgotten.length > 0) await tofu.ok('state', 'rm', ...step.forgotten);
+    for (const address of step.tainted) await tofu.ok('taint', address);
     await this.#serveDhcp(step);
     const planned = await version();
     const parallelism = `-parallelism=${this.#random.pick([1, 10])}`;

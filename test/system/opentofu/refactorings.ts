@@ -26,10 +26,12 @@ export class Step {
   readonly options: string[] = [];
   /** Resources for `tofu state rm`. */
   readonly forgotten: string[] = [];
+  /** Resources for `tofu taint`. */
+  readonly tainted: string[] = [];
   /** The names of hosts that may get another id. */
   readonly replacedHosts: string[] = [];
   /** Null if the edit may succeed or fail. */
-  outcome: 'applied' | 'refused' | null = null;
+  outcome: 'applied' | 'refused' | 'failed' | null = null;
   readonly random: Random;
   readonly nextNumber: () => number;
   readonly #taken = new Set<Resource>();
@@ -63,6 +65,12 @@ export class Step {
   /** Whether nothing but the resource itself had its places before this step. */
   isFree(one: Resource): boolean {
     return this.#before.every((other) => other.label === one.label || !collide(one, other));
+  }
+
+  /** The key of another resource of this kind, in the configuration or outside it. */
+  takenKey({ kind, label }: Resource): string | undefined {
+    return this.random.pick(this.#before.filter((other) => other.kind === kind && other.label !== label))
+      ?.key;
   }
 
   invent(kind = this.random.pick(['data', 'data', 'host', 'host', 'range', 'network'] as const)): Resource {
@@ -160,6 +168,20 @@ const REFACTORINGS: Record<string, (step: Step) => Outcome> = {
   'another key': withOne((step, one) => {
     step.rekey(one, step.random.pick(KEYS[one.kind]) ?? '');
     return step.isFree(one) && canReplace(one) ? 'applied' : null;
+  }),
+  'another key, which the plan does not know': withOne((step, one) => {
+    const free = KEYS[one.kind].filter((key) => step.isFree({ ...one, key }));
+    const bad = step.random.pick([step.takenKey(one), step.random.pick(INVALID_KEYS[one.kind])]);
+    const good = bad === undefined || step.random.chance(0.5) ? step.random.pick(free) : undefined;
+    step.rekey(one, good ?? bad ?? '');
+    one.isLate = true;
+    return good === undefined ? 'failed' : 'applied';
+  }),
+  'a tainted resource with another key': withOne((step, one) => {
+    step.tainted.push(addressOf(one));
+    const taken = step.random.chance(0.6) ? step.takenKey(one) : undefined;
+    step.rekey(one, taken ?? step.random.pick(KEYS[one.kind]) ?? '');
+    return step.isFree(one) && !one.createsFirst ? 'applied' : null;
   }),
   'an invalid key': withOne((step, one) => {
     step.rekey(one, step.random.pick(INVALID_KEYS[one.kind]) ?? '');
