@@ -65,8 +65,8 @@ type timing struct {
 	backoff client.Backoff
 	// How long a reload keeps the next one waiting.
 	slowReload time.Duration
-	// How long a stop waits for a reload.
-	stopWait time.Duration
+	// How long a stop waits for a reload that may be restarting the agent.
+	restartWait time.Duration
 }
 
 // New reads and checks all resources. It changes no file, and sends no request.
@@ -76,7 +76,7 @@ func New(settings config.Settings, nodes *client.Client, log *slog.Logger, out i
 		client:       nodes,
 		log:          log,
 		out:          out,
-		timing:       timing{client.Backoff{First: time.Second, Max: time.Minute}, 3 * time.Second, 5 * time.Second},
+		timing:       timing{client.Backoff{First: time.Second, Max: time.Minute}, 3 * time.Second, time.Second},
 		dueReloads:   state.DueReloads(settings.StateDir),
 		stops:        state.Stops{Folder: settings.StateDir},
 		staged:       state.Staged(settings.StateDir),

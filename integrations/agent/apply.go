@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"metad/integrations/agent/state"
+	"metad/integrations/client"
 )
 
 // apply does all that needs no waiting for a reload or for another run: the files, then the reloads, then the failed
@@ -52,7 +53,7 @@ func (a *Agent) updateFiles(ctx context.Context) {
 	defer state.Release(lock)
 	a.removeLeftovers()
 	a.renewVisited()
-	for isFresh := false; a.sweep(ctx, &isFresh); {
+	for isFresh := false; a.sweep(ctx, &isFresh) || a.maybeRecheck(); {
 	}
 	a.queueReloads()
 }
@@ -86,6 +87,20 @@ func (a *Agent) sweep(ctx context.Context, isFresh *bool) (again bool) {
 		}
 	}
 	return again
+}
+
+// maybeRecheck repeats a failed check before its reload, if a file with that reload has been replaced since. For example,
+// a certificate may be checked against its key, which comes later. The reload must not meet only half of the pair.
+func (a *Agent) maybeRecheck() (hasRetry bool) {
+	for _, t := range a.targets {
+		if t.isDue || t.reload == nil || t.failure == nil || t.failure.step != client.Check || t.hasTimedOut() {
+			continue
+		}
+		if slices.ContainsFunc(t.reload.targets, func(other *target) bool { return other.replacedAt > t.progress }) {
+			t.isDue, hasRetry = true, true
+		}
+	}
+	return hasRetry
 }
 
 // markDependents handles a destination that is a resource file or a template. It returns whether it is a template.

@@ -75,6 +75,41 @@ func TestChecksThatNeedEarlierReloadsPassBeforeTheClaim(t *testing.T) {
 	}
 }
 
+func TestACheckThatNeedsALaterFilePassesBeforeTheirReload(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	reload := reloadCmd("cat out/certificate out/key >> reloads")
+	g.resource("certificate", showX, reload, checkCmd("cmp {{.src}} out/key"))
+	g.resource("key", showX, reload)
+	g.must(g.once())
+	g.node.Set(selfAt(2, `{"x":"2"}`))
+	g.must(g.once())
+	g.expectFile("reloads", "1122")
+}
+
+func TestAFailedCheckHoldsBackNoSharedReload(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	reload := reloadCmd("echo out/* >> reloads")
+	g.resource("a", showX, reload)
+	g.resource("b", showX, reload, checkCmd("test -e reloads"))
+	g.resource("c", showX, reload, checkCmd("false"))
+	g.mustFail(g.once())
+	g.expectFile("reloads", "out/a\nout/a out/b\n")
+	g.expectClaims("/self check 1")
+	g.untilLog("a file with the same reload has failed")
+}
+
+func TestAStopWaitsForAReloadThatDoesNotRestartTheAgent(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	g.timing.restartWait = time.Nanosecond
+	// The counter appears when the stop begins.
+	g.resource("a", showX, reloadCmd("touch reached; until test -e state/stops-*; do sleep 0.01; done; sleep 0.1; touch done"))
+	stop := g.watch()
+	g.untilFile("reached", "")
+	stop()
+	g.expectFile("done", "")
+	g.expectFiles("state/*")
+}
+
 func TestAFailureGetsOneMoreAttemptBeforeTheClaimUnlessItTimedOut(t *testing.T) {
 	g := newGuest(t, selfAt(1, `{"x":"1"}`))
 	g.resource("a", showX, reloadCmd("echo >> reloads; false"))

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"metad/integrations/agent/command"
@@ -35,8 +34,6 @@ type endedReload struct {
 	dests []string
 	// Whether the command is probably one that restarts the agent.
 	mayRestart bool
-	// Whether the agent was stopping when the command ended.
-	hasMetStop bool
 	err        error
 }
 
@@ -154,11 +151,11 @@ func (a *Agent) startReloads(ctx context.Context) {
 
 func (a *Agent) start(ctx context.Context, r *reload) {
 	r.queuedAt = time.Time{}
-	ended := endedReload{reload: r, mayRestart: strings.Contains(r.line, "metad-agent")}
-	run := command.Command{Line: r.line, Limit: a.settings.CommandTimeout, StopWait: a.timing.stopWait, Lock: r.lock}
-	for _, t := range a.replacedTargets(r) {
+	ended := endedReload{reload: r}
+	run := command.Command{Line: r.line, Limit: a.settings.CommandTimeout, Lock: r.lock}
+	replaced := a.replacedTargets(r)
+	for _, t := range replaced {
 		ended.dests, run.Markers = append(ended.dests, t.Dest), append(run.Markers, a.dueReloads.File(t.Dest))
-		ended.mayRestart = ended.mayRestart || a.folder.IsWrittenBy(t.Resource)
 	}
 	if ended.dests == nil {
 		r.release()
@@ -169,24 +166,24 @@ func (a *Agent) start(ctx context.Context, r *reload) {
 		return
 	}
 	run.Markers = append(run.Markers, a.stops.File(ended.dests[0]))
-	if ended.mayRestart {
-		run.StopWait /= 5
+	ended.mayRestart = a.mayRestart(r.line, replaced)
+	run.StopWait = a.stopWait(ended.mayRestart)
+	if i := slices.IndexFunc(r.targets, (*target).needsRetry); i >= 0 {
+		// Holding the reload back would let one broken file block all others, and its check may need this very reload.
+		a.log.Warn("reloading although a file with the same reload has failed", "dest", ended.dests[0], "failed", r.targets[i].Dest)
 	}
 	r.startedAt, r.isDue = time.Now(), false
 	go func() {
-		ended.err = run.Run(ctx)
-		ended.hasMetStop = ctx.Err() != nil
+		ended.err = a.runCountingStop(ctx, run, ended.dests[0])
 		a.ended <- ended
 	}()
 }
 
 func (a *Agent) endReload(ended endedReload) {
 	r, about := ended.reload, []any{"dest", ended.dests[0], "files", len(ended.dests)}
-	if errors.Is(ended.err, command.ErrStopped) && a.hasCausedStop(ended) {
+	// An innocent command that a stop has ended must stay due. But one that restarts the agent would then do so for ever.
+	if errors.Is(ended.err, command.ErrStopped) && ended.mayRestart {
 		ended.err = nil
-	}
-	if ended.err != nil && ended.hasMetStop {
-		a.stops.Add(ended.dests[0])
 	}
 	if errors.Is(ended.err, command.ErrLeftRunning) {
 		a.log.Info("the reload goes on without the agent", about...)

@@ -1,9 +1,15 @@
 package agent
 
 import (
+	"context"
 	"fmt"
+	"os"
 	"slices"
+	"strings"
+	"sync"
+	"time"
 
+	"metad/integrations/agent/command"
 	"metad/integrations/client"
 )
 
@@ -18,10 +24,34 @@ func (a *Agent) leaveReloads() {
 	}
 }
 
-// hasCausedStop decides about a command that was stopped together with the agent, as by a service manager that signals all
-// processes of a service. An innocent one must stay due, but one that restarts the agent would then do so for ever.
-func (a *Agent) hasCausedStop(ended endedReload) bool {
-	return ended.mayRestart || a.stops.Count(ended.dests[0]) > 0
+// mayRestart guesses whether a reload restarts the agent. A stop during its last attempt counts as a sign.
+func (a *Agent) mayRestart(line string, replaced []*target) bool {
+	writesResource := func(t *target) bool { return a.folder.IsWrittenBy(t.Resource) }
+	return strings.Contains(line, "metad-agent") || slices.ContainsFunc(replaced, writesResource) || a.stops.Count(replaced[0].Dest) > 0
+}
+
+// stopWait returns how long a stop waits for a reload. One that restarts the agent may itself be waiting for the stop.
+func (a *Agent) stopWait(mayRestart bool) time.Duration {
+	switch {
+	case !mayRestart:
+		return a.settings.CommandTimeout
+	case os.Getpid() == 1:
+		// The command can't go on alone, so it gets half of the time after which Docker kills a container.
+		return 5 * time.Second
+	default:
+		return a.timing.restartWait
+	}
+}
+
+// runCountingStop notes a stop as soon as it begins, because the agent may be killed while it waits for the command.
+func (a *Agent) runCountingStop(ctx context.Context, run command.Command, dest string) error {
+	count := sync.OnceFunc(func() { a.stops.Add(dest) })
+	forget := context.AfterFunc(ctx, count)
+	err := run.Run(ctx)
+	if forget(); ctx.Err() != nil {
+		count()
+	}
+	return err
 }
 
 // maybePutOff handles a command that restarts the agent and then fails. It gets its second try at the next start. After

@@ -43,6 +43,8 @@ type target struct {
 	probes   render.Probes
 	// Since the last news.
 	replacements int
+	// Agent.progress after the last replacement.
+	replacedAt int
 }
 
 // change is a file that differs from the destination.
@@ -198,7 +200,7 @@ func (t *target) install(staged string, c *change) error {
 	}
 	a.stops.Clear(t.Dest)
 	a.progress++
-	t.replacements++
+	t.replacements, t.replacedAt = t.replacements+1, a.progress
 	a.log.Info("the file has been updated", "dest", t.Dest, "version", t.version())
 	return state.SyncFolder(filepath.Dir(t.Dest))
 }

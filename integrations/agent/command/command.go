@@ -20,6 +20,8 @@ const (
 	outputGrace = 200 * time.Millisecond
 	// How much later than its command the agent may get a signal that was sent to both.
 	signalGrace = time.Second
+	// The least time that a command has after the agent has left it. A service manager needs some to start the next agent.
+	exitGrace = 10 * time.Second
 )
 
 // The runner waits for its guard, runs the command, and removes the markers after a success. It does so even if the
@@ -42,9 +44,9 @@ wait $timer && kill -9 0`
 var (
 	// ErrTimeLimit means that the command's process group was killed at the time limit.
 	ErrTimeLimit = errors.New("killed")
-	// ErrLeftRunning means that the command goes on without the agent, until its time limit.
+	// ErrLeftRunning means that the command goes on without the agent, until its time limit or for exitGrace.
 	ErrLeftRunning = errors.New("still running")
-	// ErrStopped means that the signal which stops the agent has also ended the command.
+	// ErrStopped means that the stop of the agent has also ended the command.
 	ErrStopped = errors.New("stopped together with the agent")
 )
 
@@ -53,7 +55,7 @@ type Command struct {
 	Line  string
 	Limit time.Duration
 	// How long a stop waits before it leaves the command running, because the command may be waiting for that stop.
-	// Zero: it waits until the time limit.
+	// It waits no longer than the time limit. Zero: the command is never left, but killed at its limit.
 	StopWait time.Duration
 	// Stays open until the command ends, even if the agent ends first. It may be nil.
 	Lock *os.File
@@ -61,7 +63,7 @@ type Command struct {
 	Markers []string
 }
 
-// Run returns nil if the command has succeeded. The end of the context means that the agent stops; it kills nothing.
+// Run returns nil if the command has succeeded. The end of the context means that the agent stops; see StopWait.
 func (c Command) Run(ctx context.Context) error {
 	var output [2]int
 	if err := syscall.Pipe2(output[:], syscall.O_CLOEXEC); err != nil {
@@ -145,12 +147,17 @@ func (c Command) wait(ctx context.Context, p processes) error {
 			return fmt.Errorf("%w after %s", ErrTimeLimit, c.Limit)
 		case <-stop:
 			stop = nil
-			// No process outlives process 1.
-			if c.StopWait > 0 && os.Getpid() != 1 {
-				leave = time.After(min(c.StopWait, time.Until(deadline)/2))
+			if c.StopWait > 0 {
+				limit, leave = nil, time.After(min(c.StopWait, time.Until(deadline)))
 			}
 		case <-leave:
-			fmt.Fprintln(p.toGuard, seconds(time.Until(deadline)))
+			// No process outlives process 1.
+			if os.Getpid() == 1 {
+				_ = syscall.Kill(-p.runner.pid, syscall.SIGKILL)
+				<-p.runner.ended
+				return ErrStopped
+			}
+			fmt.Fprintln(p.toGuard, seconds(max(time.Until(deadline), min(exitGrace, c.Limit))))
 			return ErrLeftRunning
 		}
 	}

@@ -58,6 +58,30 @@ func TestACommandThatIsLeftRunningKeepsItsTimeLimit(t *testing.T) {
 	fakenode.Until(t, "the end of the command", func() bool { return hasEnded(strings.TrimSpace(string(pid))) })
 }
 
+func TestACommandThatWaitsForTheStopDoesNotTimeOut(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const line = "echo $$ > pid; until test -e stopped; do sleep 0.01; done; touch done"
+	// After the stop, the command has the limit once more. A busy machine may need a longer one.
+	for limit := 100 * time.Millisecond; ; limit *= 2 {
+		_, _ = os.Remove("stopped"), os.Remove("pid")
+		began := time.Now()
+		err := Command{Line: line, Limit: limit, StopWait: time.Hour}.Run(stopped())
+		if errors.Is(err, ErrTimeLimit) && limit < 10*time.Second {
+			continue
+		}
+		if !errors.Is(err, ErrLeftRunning) || time.Since(began) < limit {
+			t.Fatal(err, time.Since(began))
+		}
+		_ = os.WriteFile("stopped", nil, 0o644)
+		if pid, _ := os.ReadFile("pid"); len(pid) > 0 {
+			fakenode.Until(t, "the end of the command", func() bool { return hasEnded(strings.TrimSpace(string(pid))) })
+		}
+		if _, err := os.Stat("done"); err == nil {
+			return
+		}
+	}
+}
+
 func TestTheCommandIsAnOrdinaryScript(t *testing.T) {
 	const line = "# a comment\ntest $# = 0 && test -z \"$(cat)\" && ! test -e /dev/fd/3 && ! test -e /dev/fd/4 && exec true"
 	if err := (Command{Line: line, Limit: time.Minute, Markers: []string{t.TempDir() + "/marker"}}).Run(t.Context()); err != nil {

@@ -284,3 +284,27 @@ func TestProcessOneLeavesNoZombies(t *testing.T) {
 	m.keep("a", "", "(sleep 0.01 & echo $! > orphan); while kill -0 $(cat orphan); do sleep 0.01; done; test $PPID = 1")
 	m.must(m.start(append(m.unshare("--pid"), "sh", "agent", "-once")...).Wait())
 }
+
+// Like `docker restart`, the reload waits for the end of process 1.
+func TestAReloadThatRestartsProcessOneRunsOnce(t *testing.T) {
+	m := newMachine(t)
+	m.keep("a", "", "echo >> restarts; kill 1; : metad-agent; sleep 600")
+	m.must(m.start(append(m.unshare("--pid"), "sh", "agent", "-watch", "-command-timeout=10m")...).Wait())
+	m.keep("a", "", "echo >> restarts")
+	m.must(m.agent("-once").Wait())
+	m.expect("restarts", "\n")
+}
+
+// The agent can't tell this reload from an innocent one, until the service manager has lost its patience once.
+func TestARestartThatEndsWithAKillDoesNotRepeatForEver(t *testing.T) {
+	m := newMachine(t)
+	m.keep("a", "", "test -e restarts || first=1; echo >> restarts; kill $PPID; "+
+		`until test -s state/stops-*; do sleep 0.01; done; test -z "$first" || kill -9 $PPID 0; `+gate)
+	if m.agent("-watch").Wait() == nil {
+		t.Fatal("the agent was not killed")
+	}
+	m.must(m.agent("-watch", "-command-timeout=10m").Wait())
+	m.open()
+	m.must(m.agent("-once").Wait())
+	m.expect("restarts", "\n\n")
+}
