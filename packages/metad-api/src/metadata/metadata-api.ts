@@ -90,7 +90,6 @@ interface MetadataParts {
 interface Read extends Question, WaitQuery {
   readonly reply: Reply;
   readonly hasEnvelope: boolean;
-  readonly isEmbedded: boolean;
   /** The version that the client already has, from `If-None-Match`. `any` for `*`; null for none. */
   readonly etagVersion: ReturnType<typeof heldVersion>;
 }
@@ -207,7 +206,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (prefersEvents(accept)) return this.#openStream({ client, path, namedBy, form }, query, reply);
     if (query !== null || hasConditions(request)) {
       const etagVersion = heldVersion(request, format);
-      const read = { client, path, namedBy, form, hasEnvelope, isEmbedded: hasEnvelope, reply, etagVersion };
+      const read = { client, path, namedBy, form, hasEnvelope, reply, etagVersion };
       return this.#answerWithOptions(read, query);
     }
     const problem = this.#freshness.findProblem();
@@ -315,7 +314,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
   /** Holds the read until its answer may have changed. Returns an answer only when the read can't be held. */
   async #wait(read: Read, query: URLSearchParams): Promise<Answer | null> {
     const { settings, feed, waits } = this.#parts;
-    const { client, path, namedBy, form, hasEnvelope, isEmbedded, reply, etagVersion } = read;
+    const { client, path, namedBy, form, hasEnvelope, reply, etagVersion } = read;
     const { request } = reply;
     const timeoutMs = readTimeoutMs(query, settings);
     if (timeoutMs.type === 'problem') return this.#problem(timeoutMs.problem, form);
@@ -345,7 +344,6 @@ export class MetadataApi implements WaitListener<HeldRead> {
         namedBy,
         form,
         hasEnvelope,
-        isEmbedded,
         reply,
         etagVersion,
         share: share.value,

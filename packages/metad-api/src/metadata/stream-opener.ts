@@ -81,7 +81,7 @@ export class StreamOpener {
         fields,
         read: () => {
           reply.noteProgress();
-          return answers.answer({ client, path, form: EVENT_FORM, isEmbedded: true }, request);
+          return answers.answer({ client, path, form: EVENT_FORM, isEvent: true }, request);
         },
         admit: (answer) => {
           let release = (): void => undefined;

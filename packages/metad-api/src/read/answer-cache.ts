@@ -5,7 +5,7 @@ import type { Answer, Body } from '../http/answer.ts';
 import { RecentSeeds } from '../view/boot-files.ts';
 import { type ClientProfile, followsRanges } from '../view/client-profiles.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
-import type { RequestedResource } from './answer-keys.ts';
+import { isEmbedded, type RequestedResource } from './answer-keys.ts';
 import type { Bookmark } from './cache-notes.ts';
 import { type ChangeStamps, hashOf, type Slots, slotOf, slotsOfPaths } from './change-stamps.ts';
 import { type Cached, SecondChanceCache } from './second-chance-cache.ts';
@@ -94,8 +94,9 @@ export class CachedAnswer implements Entry, Bookmark {
 const FORMATS = { text: 0, json: 1, yaml: 2 } as const;
 
 /** Packs the format and both flags into one number. */
-function formCodeOf({ form, isEmbedded }: RequestedResource): number {
-  return FORMATS[form.format] + (form.pretty ? 4 : 0) + (isEmbedded ? 8 : 0);
+function formCodeOf(resource: RequestedResource): number {
+  const { form } = resource;
+  return FORMATS[form.format] + (form.pretty ? 4 : 0) + (isEmbedded(resource) ? 8 : 0);
 }
 
 /**

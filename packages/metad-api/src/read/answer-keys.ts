@@ -15,17 +15,19 @@ export interface Question {
   readonly client: string | null;
   readonly path: string;
   readonly form: Form;
-  /**
-   * Whether the answer goes into an event of a stream, or into the wrapper of `envelope=true`. It is JSON then, even
-   * for a boot file.
-   */
-  readonly isEmbedded?: boolean;
+  /** Whether the answer goes into an event of a stream. */
+  readonly isEvent?: boolean;
   /** The read writes its notes for the request log and the envelope into this object. */
   readonly reply?: CacheNotes & EnvelopeNotes;
 }
 
 /** A question without its client: the path and the form of the answer. */
-export type RequestedResource = Pick<Question, 'path' | 'form' | 'isEmbedded' | 'reply'>;
+export type RequestedResource = Pick<Question, 'path' | 'form' | 'isEvent' | 'reply'>;
+
+/** Whether the answer goes into an event or into an envelope. It is JSON then, even for a boot file. */
+export function isEmbedded({ isEvent, reply }: RequestedResource): boolean {
+  return isEvent === true || reply?.hasEnvelope === true;
+}
 
 /**
  * Returns the cache key of the fragment (the rendered text) that holds a whole answer. Two reads with equal keys have
@@ -33,13 +35,14 @@ export type RequestedResource = Pick<Question, 'path' | 'form' | 'isEmbedded' | 
  * paths and the rules below them. So thousands of clients that map one branch at `/self/cluster` share its answer,
  * whatever their other rules are.
  */
-export function answerKey(profile: ClientProfile, { path, form, isEmbedded }: RequestedResource): string {
+export function answerKey(profile: ClientProfile, resource: RequestedResource): string {
+  const { path, form } = resource;
   const source = onlySourceOf(profile, path);
   const content = source && profile.access && describe(source, profile.access);
   if (content) return JSON.stringify([formKeyOf(form), ...content]);
   return JSON.stringify([
     profile.id,
-    isEmbedded && bootAt(profile, path) !== null ? `embedded ${formKeyOf(form)}` : formKeyOf(form),
+    isEmbedded(resource) && bootAt(profile, path) !== null ? `embedded ${formKeyOf(form)}` : formKeyOf(form),
     path,
   ]);
 }

@@ -21,6 +21,7 @@ import { AnswerAssembler } from './answer-assembler.ts';
 import { AnswerCache, type CachedAnswer, type Content, Fragment } from './answer-cache.ts';
 import {
   answerKey,
+  isEmbedded,
   MAX_TOP_LEVEL_FIELDS,
   type Question,
   type TopLevelField,
@@ -308,14 +309,11 @@ function* readWhole({ question, view, version, profile, cache }: UncachedRead): 
 }
 
 /** A boot file is sent as it is, whatever format the client accepts. */
-function bootFileOutcome(
-  bytes: Buffer | null,
-  { form, isEmbedded }: Question,
-  version: Version,
-): TreeReadOutcome {
+function bootFileOutcome(bytes: Buffer | null, question: Question, version: Version): TreeReadOutcome {
   if (bytes === null) return refuse(MISSING);
+  const { form } = question;
   const parts = { form, version, headers: tagHeaders(version, form.format) };
-  if (isEmbedded)
+  if (isEmbedded(question))
     return { type: 'made', answer: answerOf({ ...parts, body: renderDocument(fileDocument(bytes), form) }) };
   const isText = isUtf8(bytes);
   const contentType = isText ? CONTENT_TYPE.text : 'application/octet-stream';

@@ -78,7 +78,7 @@ function describeObstacle(obstacle: Obstacle, mayReadRules: boolean): Problem {
 function nameOfChanged({ kind, name }: Omit<Extract<Obstacle, { type: 'overwrites' }>, 'type'>): string {
   if (kind === 'data') return name;
   if (kind === 'session') return `the session mode of ${name}`;
-  return kind === 'rules' ? `the rules of ${name}` : `the ${kind} ${name}`;
+  return kind === 'rules' ? `the rule list of ${name}` : `the ${kind} ${name}`;
 }
 
 function describeFailed(
@@ -96,10 +96,10 @@ function describeFailure(condition: Precondition, now: Version): string {
   const { tree, path } = condition;
   if (tree === 'hostData')
     return `${dataPathOf(path.slice(1))} has changed after the version in If-Match, or its last change is unknown`;
-  const name =
-    tree === 'rules'
-      ? `the rule list of ${path.slice(1)}`
-      : nameOfChanged({ kind: tree, name: tree === 'data' || tree === 'mapping' ? path : path.slice(1) });
+  const name = nameOfChanged({
+    kind: tree,
+    name: tree === 'data' || tree === 'mapping' ? path : path.slice(1),
+  });
   switch (condition.type) {
     case 'unchangedSince':
       if (condition.version > now)
