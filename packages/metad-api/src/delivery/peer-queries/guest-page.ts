@@ -2,13 +2,13 @@ import { z } from 'zod';
 import { REFUSAL_CAUSES, type RefusalCause } from '../../client/delivery-guests.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
 import type { GuestStatusTracker } from '../request-log/guest-status.ts';
-import { type GuestStatus, NEVER, type Refusal } from '../request-log/refusal.ts';
+import { type GuestStatus, NEVER, RECENT_MS, type Refusal } from '../request-log/refusal.ts';
 import type { RequestLog } from '../request-log/request-log.ts';
 import { parseWithSchema } from './parse-json.ts';
 import { COUNT, NAME } from './peer-query.ts';
 
 // The answer to another member's query of the kind `guests`: when this node last served and refused each registered
-// address, which is one with a host, a mapping or rules.
+// address, which is one with a host, a mapping or rules. A guest of a range is listed only while it fails to apply.
 
 /**
  * The maximum number of guests in a page. Even with the longest names, a page is smaller than the 256 KiB that a node
@@ -123,6 +123,10 @@ export function* listGuests(from: number, log: RequestLog, statuses: GuestStatus
     if (record?.category.type === 'registered') {
       const { refusal, emptyBoot, hasFailed } = record;
       page.add(client, { servedAt: record.lastServed(now), refusal, emptyBoot, hasFailed }, now);
+    } else if (record?.category.type === 'range' && record.hasFailed) {
+      // The guests of a range come and go, so one that has stopped asking is left out.
+      const isAsking = !record.isSilentSince(now - RECENT_MS);
+      if (isAsking) page.add(client, { servedAt: now, refusal: null, emptyBoot: null, hasFailed: true }, now);
     }
     if (meter.shouldYieldAfter(record?.revision === revision ? GUEST_COST : CLASSIFYING_COST)) yield;
   }

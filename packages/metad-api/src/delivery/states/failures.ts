@@ -1,9 +1,8 @@
 import type { StateView } from '@metad/kv-store';
-import { claimedVersion } from '../../client/claim.ts';
 import type { HostStanding } from '../../client/delivery-states.ts';
 import { QUERY_COST, StepMeter, type Steps, stepwise } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
-import { findGivenUpPaths } from '../peer-queries/claimed-paths.ts';
+import { findGivenUpPaths, latestClaimsOf } from '../peer-queries/claimed-paths.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
 
 export type Failure = NonNullable<HostStanding['failure']>;
@@ -68,17 +67,14 @@ function* addFailures(
  * path, at any node, or when the guest gives up the path.
  */
 function findFailure(requests: readonly SeenRequest[]): { client: string; failure: Failure } | null {
-  const claimed = requests
-    .flatMap(({ client, path, claims }) => (claims === null ? [] : { client, path, claims }))
-    .sort(
-      (a, b) =>
-        b.claims.time - a.claims.time || claimedVersion(b.claims.latest) - claimedVersion(a.claims.latest),
-    );
   const givenUp = findGivenUpPaths(requests);
-  for (const [path, [last]] of Map.groupBy(claimed, (one) => one.path)) {
-    if (last === undefined || !('failed' in last.claims.latest) || givenUp.has(path)) continue;
-    const { failed: version, step } = last.claims.latest;
-    return { client: last.client, failure: { version, step, path } };
-  }
-  return null;
+  const failing = requests.filter(({ path, claims }) => {
+    if (claims === null || 'applied' in claims.latest || givenUp.has(path)) return false;
+    return claims === latestClaimsOf(requests.filter((one) => one.path === path));
+  });
+  const newest = latestClaimsOf(failing);
+  const request = failing.find(({ claims }) => claims === newest);
+  if (request === undefined || newest === null || 'applied' in newest.latest) return null;
+  const { failed: version, step } = newest.latest;
+  return { client: request.client, failure: { version, step, path: request.path } };
 }

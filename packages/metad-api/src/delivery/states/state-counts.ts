@@ -70,7 +70,7 @@ export function* countStates(feed: Pick<ChangeFeed, 'read'>, states: GuestStates
   return { total, hosts, withoutHost, tenants, truncated, queriedAt, unresponsive };
 }
 
-/** Counts the addresses that have only a mapping or rules. A silent one counts only if it has failed. */
+/** Counts the addresses that have no host. A silent one, or one of a range, counts only if it has failed. */
 function* countWithoutHost(
   feed: Pick<ChangeFeed, 'read'>,
   states: GuestStates,

@@ -381,6 +381,26 @@ describe('a boot', () => {
   });
 });
 
+test('a guest of a range counts while it fails to apply, until it recovers at any node or stops asking', async () => {
+  const node = new ObservedNode();
+  node.start(2);
+  await node.write('PUT', '/v1/data/roles/web', { port: '80' });
+  const version = await node.write('PUT', '/v1/ranges/10.0.8.0/24', { mapping: { role: '/roles/web' } });
+  const failed = async () => {
+    node.clock.advance(LATER_MS);
+    const { networks } = await node.get<GuestCounts>('/v1/guests');
+    return networks.flatMap(({ steps }) => steps);
+  };
+  await node.read('10.0.8.1', `/self?applied=${version}`);
+  for (const guest of ['10.0.8.2', '10.0.8.3'])
+    await node.read(guest, `/self?failed=${version}&step=reload`, { at: 2 });
+  expect(await failed()).toEqual([{ step: 'reload', count: 2 }]);
+  await node.read('10.0.8.2', `/self?applied=${version}`);
+  expect(await failed()).toEqual([{ step: 'reload', count: 1 }]);
+  node.clock.advance(10 * 60_000);
+  expect(await failed()).toEqual([]);
+});
+
 test('members that are down, old or dishonest are named, and the others count', async () => {
   const node = await Fleet.served(inRed);
   const old = node.start(4).apps.observations;
