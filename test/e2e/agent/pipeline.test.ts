@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { isLong } from '../../effort.ts';
 import { missingGo } from '../../harness/agent.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
@@ -24,11 +25,11 @@ async function startGuest(name: string, address: string, role: string | string[]
   return guest;
 }
 
-/** Returns a function that starts the manual's script with `sh`. */
-function installPipeline() {
+/** Returns a function that starts the manual's script with `sh`. `flags` replace its times. */
+function installPipeline(flags?: string) {
   const folder = cluster.scratch('pipeline');
   const [script = ''] = commandsIn('docs/operations/delivery.md', '### A pipeline');
-  writeFileSync(join(folder, 'pipeline'), script);
+  writeFileSync(join(folder, 'pipeline'), script.replace(/--active \S+ --timeout \S+/, flags ?? '$&'));
   writeFileSync(join(folder, 'run.sh'), `exec sh '${folder}/pipeline' "$@"\n`);
   const metadctl = `#!/bin/sh\nexec '${process.execPath}' '${METADCTL}' "$@"\n`;
   writeFileSync(join(folder, 'metadctl'), metadctl, { mode: 0o755 });
@@ -48,9 +49,14 @@ test("the manual's pipeline, after a restart of every node", {
     await startGuest('web-1', '127.0.1.2', '/roles/web'),
     await startGuest('web-2', '127.0.1.3', '/roles/web'),
   ];
-  for (const id of cluster.ids) await cluster.kill9(id);
-  await Promise.all(cluster.ids.map((id) => cluster.start(id)));
-  const start = installPipeline();
+  // After a restart, this range is unknown for the time of `--active`.
+  await manage.ranges.put('127.0.2.0/24', { mapping: { role: '/roles/web' } });
+  const restartNodes = async () => {
+    for (const id of cluster.ids) await cluster.kill9(id);
+    await Promise.all(cluster.ids.map((id) => cluster.start(id)));
+  };
+  await restartNodes();
+  const start = installPipeline(isLong ? undefined : '--active 12s --timeout 5m');
   const run = async (release: string) => {
     const pipeline = start(release);
     return { code: (await pipeline.exited).code, output: pipeline.log };
@@ -74,6 +80,8 @@ test("the manual's pipeline, after a restart of every node", {
   await guests[0]?.kill();
   const cancelled = start('cancelled');
   await waitUntil(async () => (await values())[0] === 'cancelled', 'the write for the canary');
+  expect(await run('at-once')).toMatchObject({ code: 1, output: expect.stringContaining('Another run') });
+  expect(await values()).toEqual(['cancelled', '2']);
   cancelled.signal('SIGTERM');
   await guests[0]?.start('--watch');
   expect([(await cancelled.exited).code, await values()], cancelled.log).toEqual([1, ['2', '2']]);
@@ -107,4 +115,12 @@ test("the manual's pipeline, after a restart of every node", {
   const { code, output } = await run('4');
   expect([code, await values(), files()], output).toEqual([0, ['4', '4'], '4,4,4']);
   expect(output).toContain('warning: left out 1 host that was failing before');
+
+  // No node remembers that the canary has ever asked.
+  await guests[0]?.kill();
+  await restartNodes();
+  const stuck = installPipeline('--active 1s --timeout 2s')('5');
+  expect([(await stuck.exited).code, await values()], stuck.log).toEqual([1, ['4', '4']]);
+  expect(stuck.log).toContain('is applied on 0 hosts');
+  expect(await manage.data.get('/locks')).toMatchObject({ found: false });
 });

@@ -124,8 +124,7 @@ test(`files and the gate agree with plain reads through ${ROUNDS} rounds (seed $
       const step = nextStep();
       story.push(`  ${tenant.name} after version ${tenant.versions.at(-1)}: ${JSON.stringify(step)}`);
       tenant.ask(index === 0 ? others : others.toReversed());
-      operator.mayLackRequests ||= restarted !== null;
-      return operator.take(step);
+      return operator.take(step, restarted !== null);
     });
     await Promise.all([...steps, restarted && restart(restarted, nextSignal())]);
   }

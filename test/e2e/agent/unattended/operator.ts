@@ -26,14 +26,26 @@ interface Change {
   readonly after: ReadonlyMap<Machine, View>;
 }
 
+/** What the gate must say of one version. It names machines and ranges, and all others must pass. */
+interface Prediction {
+  readonly failing: string[];
+  /** These keep the version from passing, but don't fail it. */
+  readonly holding: string[];
+  /** The test can't tell whether a node has lost requests of these. */
+  readonly doubtful: string[];
+}
+
 const POLL = { timeout: 60_000, interval: 25 };
 
 /** Changes one tenant step by step, as a pipeline would. After each step it checks the gate and all files. */
 export class Operator {
   /** The outcomes of the gate that were checked. */
   readonly outcomes = new Set<'passed' | 'failed' | 'held back'>();
-  /** Whether a node has lost its request log, or may lose it during this step. */
-  mayLackRequests = false;
+  /** Whether a node restarts during this step, and whether one has done so in an earlier step. */
+  #isRestarting = false;
+  #hasRestarted = false;
+  /** The ids of the hosts that were there before such an earlier restart. */
+  readonly #olderThanRestart = new Set<string>();
   readonly #cluster: Cluster;
   readonly #tenant: Tenant;
   /** For each machine, the contents that its files have been allowed to get in this step. */
@@ -44,7 +56,16 @@ export class Operator {
     this.#tenant = tenant;
   }
 
-  async take(step: Step): Promise<void> {
+  /** `isRestarting`: a node restarts meanwhile, and is back before the next step. */
+  async take(step: Step, isRestarting: boolean): Promise<void> {
+    const hosts = [...this.#tenant.views.values()].flatMap((view) => view.hosts);
+    this.#isRestarting = isRestarting;
+    await this.#take(step);
+    this.#hasRestarted ||= isRestarting;
+    if (isRestarting) for (const { id } of hosts) this.#olderThanRestart.add(id);
+  }
+
+  async #take(step: Step): Promise<void> {
     const { fault } = step;
     const machine = this.#tenant.machines[step.machine] as Machine;
     if (fault.type === 'stopped') await machine.stop(fault.signal);
@@ -133,8 +154,9 @@ export class Operator {
 
   /** The gate must pass if, and only if, each machine that the version concerns has the files of the version. */
   async #checkGate(change: Change): Promise<void> {
-    const { failing, doubtful } = this.#predict(change);
-    if (failing.length + doubtful.length === 0) {
+    const { failing, holding, doubtful } = this.#predict(change);
+    const blocking = [...new Set([...failing, ...holding])].sort();
+    if (blocking.length + doubtful.length === 0) {
       const ran = await this.#rollout(change);
       this.#expectApplied(change);
       expect(ran).toMatchObject({ code: 0, output: expect.stringMatching(/"outcome": ?"passed"/) });
@@ -143,11 +165,17 @@ export class Operator {
     }
     await waitUntil(async () => {
       const { hosts, counts } = await this.#look(change);
-      const names = hosts.map((host) => this.#nameOf(host)).filter((name) => !doubtful.includes(name));
-      expect([...new Set(names)].sort(), JSON.stringify(hosts)).toEqual(failing);
+      const namesOf = (some: typeof hosts) => [...new Set(some.map((host) => this.#nameOf(host)))].sort();
+      const found = {
+        failing: namesOf(hosts.filter(({ state }) => state === 'failed')),
+        blocking: namesOf(hosts).filter((name) => blocking.includes(name) || !doubtful.includes(name)),
+      };
+      expect(found, JSON.stringify(hosts)).toEqual({ failing, blocking });
       return Number(counts.applied) >= minimumOf(change);
-    }, `version ${change.version} to be held back only by [${failing}]`);
-    this.#expectApplied(change, doubtful);
+    }, `version ${change.version} to be held back only by [${blocking}]`);
+    // The guest of an unknown range may be missing from the result.
+    const isRangeUnknown = [...holding, ...doubtful].includes(this.#tenant.range);
+    this.#expectApplied(change, isRangeUnknown ? this.#tenant.machines.at(-1) : undefined);
     if (failing.length === 0) return;
     expect(await this.#rollout(change)).toMatchObject({
       code: 1,
@@ -156,35 +184,36 @@ export class Operator {
     this.outcomes.add('failed');
   }
 
-  /**
-   * Returns the machines that must fail a version, and the machines and ranges that may hold it back:
-   * - A locked-out machine whose files happen to be right.
-   * - A machine whose address the version takes. It fails only if its long poll was open at that very moment.
-   * - A host without an address, which keeps the state that it had.
-   * - A range after a restart, because nobody knows which guests it has.
-   */
-  #predict(change: Change): { failing: string[]; doubtful: string[] } {
-    const [failing, doubtful]: [string[], string[]] = [[], []];
+  #predict(change: Change): Prediction {
+    const prediction: Prediction = { failing: [], holding: [], doubtful: [] };
+    const mayLackRequests = this.#hasRestarted || this.#isRestarting;
     for (const [machine, after] of change.after) {
       const before = change.before.get(machine) as View;
-      const isRenderedAnew = !isDeepStrictEqual(before.rendered, after.rendered);
-      const isConcerned = isRenderedAnew || !isDeepStrictEqual(before.hosts, after.hosts);
-      const isWrong = !isDeepStrictEqual(after.expected, after.rendered);
-      const isReleased = before.owner !== undefined && after.owner === undefined;
-      if (isReleased) doubtful.push(machine.name);
-      else if (after.isListed && isRenderedAnew && isWrong) failing.push(machine.name);
-      else if (after.isLockedOut && after.isListed && isConcerned) doubtful.push(machine.name);
-      else if (after.hosts.some(({ addresses }) => addresses.length === 0)) doubtful.push(machine.name);
-      const isGuestOfRange = machine === this.#tenant.machines.at(-1);
-      if (isGuestOfRange && isRenderedAnew && this.mayLackRequests) doubtful.push(this.#tenant.range);
+      const differs = (part: (view: View) => unknown) => !isDeepStrictEqual(part(before), part(after));
+      const isRenderedAnew = differs((view) => view.rendered);
+      // A locked-out machine fails each version that changes its access or its answers, even if its files are right.
+      const hasOtherAccess = !before.isLockedOut || differs((view) => view.owner);
+      if (after.isLockedOut && (hasOtherAccess || (after.isListed && isRenderedAnew)))
+        prediction.failing.push(machine.name);
+      // A host without an address stays behind with what it had asked for. A restart hides what that was.
+      const host = after.withoutAddress;
+      if (host !== null && before.owner === undefined) {
+        const mayBeUnknown = mayLackRequests && differs((view) => view.withoutAddress?.allowed);
+        if (differs((view) => view.withoutAddress?.asked)) prediction.holding.push(machine.name);
+        else if (mayBeUnknown)
+          prediction[this.#olderThanRestart.has(host.id) ? 'holding' : 'doubtful'].push(machine.name);
+      }
+      // After a restart, nobody knows which guests a range has.
+      if (machine === this.#tenant.machines.at(-1) && isRenderedAnew && mayLackRequests)
+        prediction[this.#hasRestarted ? 'holding' : 'doubtful'].push(this.#tenant.range);
     }
-    return { failing, doubtful };
+    return prediction;
   }
 
   /** Once the gate lets a machine pass, the files that the version changes must be in place and reloaded. */
-  #expectApplied(change: Change, except: readonly string[] = []): void {
+  #expectApplied(change: Change, except?: Machine): void {
     for (const [machine, { expected }] of change.after)
-      for (const name of except.includes(machine.name) ? [] : changedFiles(change, machine))
+      for (const name of machine === except ? [] : changedFiles(change, machine))
         expect([machine.files[name], machine.loaded[name]], `${name} of ${machine.name} at the gate`).toEqual(
           [expected[name], expected[name]],
         );

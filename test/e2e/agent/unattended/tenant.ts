@@ -38,14 +38,23 @@ export interface View {
   /** What the files must be: `rendered`, or what they were before the lock-out. */
   readonly expected: Files;
   readonly isLockedOut: boolean;
-  /** The version since which the machine has been locked out, or has not been. */
+  /** The version since which the machine has had this owner, and has been locked out or has not been. */
   readonly since: number;
   /** Whether it has a host, or lies in the range. Other machines concern no later version. */
   readonly isListed: boolean;
   /** The hosts that were made for it, and the id of the one that has its address. */
   readonly hosts: readonly ManagedHost[];
   readonly owner: string | undefined;
+  /** Of a host without an address: the branches that its rules allow, and those of them that the agent had asked for. */
+  readonly withoutAddress: {
+    readonly id: string;
+    readonly allowed: Branches;
+    readonly asked: Branches;
+  } | null;
 }
+
+/** The content of some branches, by their paths. Missing ones are left out. */
+type Branches = Readonly<Record<string, unknown>>;
 
 /**
  * The data, the hosts, the range and the machines of one tenant. Each host maps `role` and `keys`. The branch `app` is
@@ -128,6 +137,7 @@ export class Tenant {
   /** Renews `views` after a version. */
   async look(version: number): Promise<void> {
     const { items } = await this.client.hosts.page({ prefix: this.name });
+    const data = await this.client.data.get(`/${this.name}`);
     const views = await Promise.all(
       this.machines.map(async (machine, index): Promise<[Machine, View]> => {
         const hosts = items.filter(({ name }) => name.startsWith(`${machine.name}-`));
@@ -138,12 +148,32 @@ export class Tenant {
         const isLockedOut = index < MACHINES_WITH_HOST && (host === undefined || hasUselessRules);
         const [before, rendered] = [this.views.get(machine), await this.#render(machine)];
         const expected = isLockedOut && before ? before.expected : rendered;
-        const since = before?.isLockedOut === isLockedOut ? before.since : version;
+        const since =
+          before?.isLockedOut === isLockedOut && before.owner === host?.id ? before.since : version;
         const isListed = hosts.length > 0 || Number(machine.address.split('.')[3]) >= 128;
-        return [machine, { rendered, expected, isLockedOut, since, isListed, hosts, owner: host?.id }];
+        const idle = hosts.find(({ addresses }) => addresses.length === 0);
+        const withoutAddress = idle
+          ? this.#branchesOf(idle, machine, data.found ? Object(data.value) : {})
+          : null;
+        return [
+          machine,
+          { rendered, expected, isLockedOut, since, isListed, hosts, owner: host?.id, withoutAddress },
+        ];
       }),
     );
     this.views = new Map(views);
+  }
+
+  #branchesOf({ id, rules, mapping }: ManagedHost, { resources }: Machine, data: Branches) {
+    const allowed = Object.entries(data)
+      .map(([name, content]) => [`/${this.name}/${name}`, content] as const)
+      .filter(([path]) => {
+        const ruleAt = (at: string) => rules?.find((rule) => rule.path === at);
+        return (ruleAt(path) ?? ruleAt(`/${this.name}`))?.mode === 1;
+      });
+    const paths = [...Object.values(mapping ?? {}), ...resources.map(({ prefix }) => prefix)];
+    const asked = allowed.filter(([path]) => paths.includes(path));
+    return { id, allowed: Object.fromEntries(allowed), asked: Object.fromEntries(asked) };
   }
 
   async #lastVersion(): Promise<number | undefined> {

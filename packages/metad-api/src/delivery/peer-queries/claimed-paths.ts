@@ -39,11 +39,15 @@ function hasOutlived(survivor: ClaimedPath, { requests, claims }: ClaimedPath): 
   const endedAt = Math.max(...requests.map(({ time }) => time));
   const { time: claimedAt, firstFailure } = survivor.claims;
   const aliveAt = survivor.requests.find(({ waitsWithClaim }) => waitsWithClaim)?.queriedAt ?? claimedAt;
-  const owesClaim = requests.some(({ sameSince }) => (sameSince ?? 0) > claimedVersion(claims.latest));
-  if (!owesClaim) return claimedAt + OVERLAP_MS >= endedAt && aliveAt - endedAt >= PAUSE_MS;
+  if (!owesClaim(requests, claims)) return claimedAt + OVERLAP_MS >= endedAt && aliveAt - endedAt >= PAUSE_MS;
   // A new failure may be about the unclaimed answer. Its claim may only have overtaken the one for this path.
   const isNewFailure = firstFailure !== null && aliveAt - firstFailure.time < PAUSE_MS;
   return !isNewFailure && claimedAt > endedAt && aliveAt - endedAt >= APPLY_MS;
+}
+
+/** Takes the requests for one path. Tells whether the guest was sent a new answer after its last claim. */
+export function owesClaim(requests: readonly SeenRequest[], { latest }: Claims): boolean {
+  return requests.some(({ sameSince }) => (sameSince ?? 0) > claimedVersion(latest));
 }
 
 /**

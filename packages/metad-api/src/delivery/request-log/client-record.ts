@@ -114,9 +114,10 @@ export class PathEntry implements TokenAndProxy {
    * only on the client's profile (its mapping, rules and boot files), so it is computed once for each revision.
    */
   reasonRevision = 0;
-  /** The result of `findDenial`, and the `ClientRecord.revision` for which it is valid: negative with an envelope. */
+  /** The result of `findDenial`, with the `ClientRecord.revision` and the form of request for which it is valid. */
   denial: Denial = null;
   denialRevision = 0;
+  denialHasEnvelope = false;
   /** Whether the client has ever been allowed to read this path. */
   wasServed = false;
   /** Whether the address had a host, a mapping or rules of its own at the time of the last request. */
@@ -192,6 +193,8 @@ export class ClientRecord implements GuestStatus {
   epoch: number;
   /** Counts how often `category` was computed, so it grows after each change of the client's profile. */
   revision = 1;
+  /** The last `revision` at which the client's rules were found to allow something of its mapping. */
+  mappedRevision = 0;
   /** The head of the linked list of entries. */
   newest: PathEntry | null = null;
   size = 0;
@@ -309,10 +312,10 @@ export class ClientRecord implements GuestStatus {
   }
 
   /**
-   * Returns a copy with up to `maxPaths` reads of the address's present owner. Open requests count as ended in the
-   * copy, with `reasonIfOpen`. The reads of cloud-init's data sources are the first to be left out.
+   * Returns a copy with up to `maxPaths` reads of the address's present owner. In the copy, open requests count as
+   * ended `now`. The reads of cloud-init's data sources are the first to be left out.
    */
-  copyOfReads(maxPaths: number, reasonIfOpen: string): ClientRecord {
+  copyOfReads(maxPaths: number, now: number): ClientRecord {
     const copy = new ClientRecord(this.client, this);
     copy.since = this.since;
     copy.forgotten = this.forgotten !== null && this.forgotten.version >= this.since ? this.forgotten : null;
@@ -322,7 +325,7 @@ export class ClientRecord implements GuestStatus {
     for (const entry of reads.slice(maxPaths)) copy.forget(entry);
     for (const entry of reads.slice(0, maxPaths)) {
       const closed = Object.assign(new PathEntry(entry.method, entry.path), entry, { open: null });
-      if (entry.open !== null) closed.reason = reasonIfOpen;
+      if (entry.open !== null) closed.time = now;
       for (const { sentVersion } of itemsOf(entry.open)) closed.noteSent(sentVersion, null);
       copy.add(closed);
     }

@@ -2,7 +2,6 @@ import type { StateView, Version } from '@metad/kv-store';
 import type { HostRecord } from '@metad/kv-store/internal';
 import { dataPathOf, hostNamedBy } from '@metad/kv-store/internal/host-model';
 import type { ClientRecord } from './client-record.ts';
-import { HANDOVER } from './reasons.ts';
 
 /** The reads that a machine made from an address that it has lost. A machine is a host, or an address without one. */
 interface FormerRecord {
@@ -79,8 +78,8 @@ export class FormerRecords {
   }
 
   /** Copies the reads of the present owner of an address. Returns false if the quota of former records is used up. */
-  maybeAdd(machine: string, from: ClientRecord): boolean {
-    const record = from.copyOfReads(MAX_FORMER_PATHS, HANDOVER);
+  maybeAdd(machine: string, from: ClientRecord, now: number): boolean {
+    const record = from.copyOfReads(MAX_FORMER_PATHS, now);
     if (record.size === 0 && record.forgotten === null) return true;
     const [oldest, ...others] = this.#byMachine.get(machine) ?? [];
     if (oldest !== undefined && others.length + 1 === MAX_PER_MACHINE) {

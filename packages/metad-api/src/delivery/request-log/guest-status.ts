@@ -132,6 +132,8 @@ export class GuestStatusTracker {
 
   #classify(read: Read, record: ClientRecord, outcome: Outcome): Verdict {
     const { entry, status } = outcome;
+    // This is the path of most reads. A success can hide a refusal only if the mapping is of no use.
+    if (status === 200 && record.mappedRevision === record.revision) return 'served';
     // The root and the branches of `/self` have an empty answer instead of a 404, and an envelope can deny access.
     const mayBeEmpty =
       status < STATUS_OF.badRequest &&
@@ -155,9 +157,12 @@ export class GuestStatusTracker {
     record: ClientRecord,
     { entry, status }: { readonly entry: PathEntry; readonly status: number },
   ): Verdict {
-    const revision = hasEnvelope ? -record.revision : record.revision;
-    if (entry.denialRevision !== revision) entry.denial = this.#findDenial(record, entry, hasEnvelope);
-    entry.denialRevision = revision;
+    if (entry.denialRevision !== record.revision || entry.denialHasEnvelope !== hasEnvelope) {
+      entry.denial = this.#findDenial(record, entry, hasEnvelope);
+      entry.denialRevision = record.revision;
+      entry.denialHasEnvelope = hasEnvelope;
+      if (entry.denial === null && isAtOrBelow(entry.path, SELF)) record.mappedRevision = record.revision;
+    }
     const { denial, wasServed } = entry;
     const isMissing = status === STATUS_OF.notFound;
     if (denial === null || (denial === 'seed' && !isMissing)) return 'served';

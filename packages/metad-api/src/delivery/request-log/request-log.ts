@@ -241,7 +241,7 @@ export class RequestLog {
   #keepFormer(view: StateView, machine: string, record: ClientRecord): void {
     record.isCopied = true;
     this.former.tidy(view, this.#expiryTime);
-    if (!this.former.maybeAdd(machine, record))
+    if (!this.former.maybeAdd(machine, record, this.now()))
       this.former.noteUntracked({ after: 0, version: view.version() });
   }
 

@@ -4,7 +4,6 @@ import { bootAt } from '../../view/cloud-init.ts';
 import { type GuestAccess, guestAccessOf } from '../../view/guest-access.ts';
 import { latestClaimsOf } from '../peer-queries/claimed-paths.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
-import { HANDOVER } from '../request-log/reasons.ts';
 import { PROFILE_LOAD_COST } from '../scan/scans.ts';
 import { type AppliedResult, strongestOf } from './applied-check.ts';
 import { type Machine, successorOf } from './machine.ts';
@@ -58,10 +57,8 @@ export class AccessCheck {
   #evaluateRead(read: SeenRequest): AppliedResult {
     const { timeline, scan } = this.#past;
     const { version } = timeline;
-    // If the version has taken the address, only a guest that was waiting at that moment counts. Any other one has
-    // probably been shut down, which is the usual reason to release an address or to remove a host.
-    const hasAddress = this.#hasAddress(read, version);
-    if (!hasAddress && !(read.reason === HANDOVER && this.#hasAddress(read, version - 1))) return NONE;
+    // `checkRelease` handles a version that has taken the address.
+    if (!this.#hasAddress(read, version)) return NONE;
     // A guest reads its boot files once, and has nothing to keep up to date.
     if ([version - 1, version].some((one) => bootAt(this.#profileAt(read, one), read.path) !== null))
       return NONE;

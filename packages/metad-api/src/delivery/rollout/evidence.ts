@@ -120,15 +120,20 @@ export class Evidence {
     return this.#findLossSince(0, Math.max(this.#activeSince, Date.now() - KEPT_MS));
   }
 
+  /** Returns the reason why some member's log may lack guests that take up to `ms` to ask again, or null. */
+  findLossWithin(ms: number): string | null {
+    const time = Math.max(this.#activeSince, Date.now() - ms);
+    return this.#findLossSince(0, time, time);
+  }
+
   /**
    * Returns the reason why some member's log may lack requests, whoever made them, or null. It ignores the losses from
-   * before the version `born`, and from before a time.
+   * before the version `born` or before `time`, and the members that went away before `awayTime`.
    */
-  #findLossSince(born: number, time = this.#activeSince): string | null {
+  #findLossSince(born: number, time = this.#activeSince, awayTime = this.#activeSince): string | null {
     const { nodes } = this.#clusterRequests;
     const unresponsive = nodes.find(
-      ({ failureReason, awaySince }) =>
-        failureReason !== null && (awaySince ?? Date.now()) >= this.#activeSince,
+      ({ failureReason, awaySince }) => failureReason !== null && (awaySince ?? Date.now()) >= awayTime,
     );
     if (unresponsive !== undefined) return `node ${unresponsive.id} has not answered`;
     for (const { id, loss } of nodes) {

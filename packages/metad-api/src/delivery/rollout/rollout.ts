@@ -8,7 +8,8 @@ import { MAX_CLIENTS_PER_QUERY } from '../peer-queries/peer-query.ts';
 import { Candidates, selectionAt } from '../readers/candidates.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';
 import { UNIDENTIFIED } from '../request-log/client-record.ts';
-import { isRegistered } from '../request-log/request-log.ts';
+import { machineOf } from '../request-log/former-records.ts';
+import { isRegistered, KEPT_MS } from '../request-log/request-log.ts';
 import { awaited, PROFILE_LOAD_COST, type Scan, type Work } from '../scan/scans.ts';
 import { AccessCheck } from './access-check.ts';
 import { AdmissionCheck } from './admission-check.ts';
@@ -16,6 +17,7 @@ import { AppliedCheck, strongestOf } from './applied-check.ts';
 import { DeliveryCheck } from './delivery-check.ts';
 import { Evidence } from './evidence.ts';
 import type { Machine } from './machine.ts';
+import { checkRelease, FAIL_OVER_MS, findReleases } from './release-check.ts';
 import { Tally, type TallyOptions } from './tally.ts';
 import type { VersionChange } from './version-change.ts';
 
@@ -44,8 +46,9 @@ import type { VersionChange } from './version-change.ts';
 // - `DeliveryCheck` searches a machine's responses for each difference, and `AppliedCheck` searches its claims.
 // - `AdmissionCheck` handles versions that change which requests are admitted, such as by requiring a session token.
 // - `AccessCheck` handles versions that lock a machine out, or let it in again. It applies only by claims.
+// - `checkRelease` does the same for versions that remove a host, or take its last address.
 //
-// A removed host is not listed, unless the version has removed it while its guest was waiting. Otherwise a rollout could
+// A removed host is not listed, unless the version has removed it while its guest is running. Otherwise a rollout could
 // never finish where hosts come and go. `rollout.model.test.ts` simulates guests that keep all their answers, and
 // compares each result with what those guests really have.
 
@@ -55,6 +58,8 @@ export interface RolloutOptions extends TallyOptions {
    * requests before this time, as by a restart, that makes no host unknown.
    */
   readonly activeSince: number;
+  /** Each running guest asks at least this often. So a range is unknown only for this long after a loss. Null: not known. */
+  readonly pauseMs: number | null;
 }
 
 /** A host or an address that the version may concern. `clients` has only the addresses by which it was found. */
@@ -100,6 +105,7 @@ export class Rollout {
     const found = yield* this.#findSubjects(candidates);
     const subjects = [...found.values()];
     const evidence = new Evidence(past, this.#clusterRequests, this.#options.activeSince);
+    const released = this.#options.byClaims ? yield* this.#classifyReleases(evidence) : null;
     // Ask at least once, even without subjects, so that a node that does not answer is always named.
     let batch: Batch | null = yield* this.#ask(subjects.slice(0, MAX_CLIENTS_PER_QUERY), evidence);
     for (let at = MAX_CLIENTS_PER_QUERY; batch !== null; at += MAX_CLIENTS_PER_QUERY) {
@@ -110,33 +116,38 @@ export class Rollout {
         at < subjects.length
           ? yield* this.#ask(subjects.slice(at, at + MAX_CLIENTS_PER_QUERY), evidence)
           : null;
-      for (const machine of machines) yield* this.#classify(machine, { evidence, seen, range: null });
+      for (const machine of machines)
+        if (!released?.has(machine.host?.id ?? ''))
+          yield* this.#classify(machine, { evidence, seen, range: null });
     }
     yield* this.#classifyRanges(candidates, evidence, found);
-    if (this.#options.byClaims) yield* this.#classifyRemovedHosts(evidence);
     return this.#tally;
   }
 
-  /** Lists the hosts that the version has locked out by removing them. */
-  *#classifyRemovedHosts(evidence: Evidence): Work<void> {
+  /** Lists the hosts whose guests the version has locked out by a release, or may have. Returns their ids. */
+  *#classifyReleases(evidence: Evidence): Work<Set<string>> {
     const { past } = this.#change;
-    const machines: Machine[] = [];
-    for (const [name, changes] of past.timeline.rows('host')) {
-      if (this.#scan.meter.shouldYieldAfter(2 * QUERY_COST)) yield;
-      if (!past.timeline.isChangedByVersion(changes)) continue;
-      const host = past.profiles.hostAt(name, this.#change.moments.before);
-      if (host?.isRegistered && this.#scan.view.registry().host(name)?.id !== host.id)
-        machines.push({ name, host, clients: new Map() });
+    const [releases, listed] = [yield* findReleases(past), new Set<string>()];
+    if (releases.length === 0) return listed;
+    const seen = yield* awaited(
+      this.#clusterRequests.ofClients(
+        releases.flatMap(({ addresses }) => addresses),
+        releases.map(({ name, host }) => machineOf(name, host)),
+      ),
+    );
+    const gap = evidence.findLossWithin(FAIL_OVER_MS);
+    for (const release of releases) {
+      if (this.#scan.meter.shouldYieldAfter(4 * PROFILE_LOAD_COST)) yield;
+      const result = checkRelease(past, release, seen);
+      const who = { host: release.name, address: null, range: null };
+      if (result.type === 'lockedOut') this.#tally.addFailed(who, result.read, { lockout: result.cause });
+      else if (result.type === 'superseded') yield* this.#tally.add(who, 'behind', result, null);
+      else if (result.type === 'unknown') yield* this.#tally.add(who, 'unknown', result, result.reason);
+      else if (gap !== null) yield* this.#tally.add(who, 'unknown', result, gap);
+      else continue;
+      listed.add(release.host.id);
     }
-    if (machines.length === 0) return;
-    const seen = yield* awaited(evidence.query(machines));
-    for (const machine of machines) {
-      const { reads, isActive } = evidence.of(machine, seen);
-      const result = yield* new AccessCheck(past, machine, reads.filter(isActive)).evaluate();
-      const who = { host: machine.name, address: null, range: null };
-      if (result.type === 'lockedOut')
-        this.#tally.addFailed(who, result.read, { lockout: 'its host was removed' });
-    }
+    return listed;
   }
 
   /** Starts the peer queries for some subjects, without waiting for the answers. */
@@ -268,11 +279,13 @@ export class Rollout {
       if (meter.shouldYieldAfter(4 * PROFILE_LOAD_COST)) yield;
       if (range !== undefined) yield* this.#classify(machine, { evidence, seen, range });
     }
+    const { pauseMs } = this.#options;
+    const loss =
+      pauseMs === null ? evidence.findLossOfRanges() : evidence.findLossWithin(Math.min(pauseMs, KEPT_MS));
     for (const range of ranges) {
       const overflowedNode = this.#clusterRequests.findOverflow(range, this.#options.activeSince);
       const gap =
-        evidence.findLossOfRanges() ??
-        (overflowedNode ? `node ${overflowedNode.id} has no room for more of its addresses` : null);
+        loss ?? (overflowedNode ? `node ${overflowedNode.id} has no room for more of its addresses` : null);
       if (gap !== null)
         yield* this.#tally.add({ host: null, address: null, range }, 'unknown', { type: 'none' }, gap);
     }

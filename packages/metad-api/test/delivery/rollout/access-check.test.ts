@@ -70,37 +70,3 @@ test('one forbidden path, and another host for the address, are no lock-out', as
   await agent.react();
   expect(await node.rollout(takeOver, APPLIED)).toMatchObject({ complete: true, counts: { applied: 1 } });
 });
-
-test.for([
-  [`/v1/hosts/a/addresses/${A}`, `it has lost the address ${A}`],
-  ['/v1/hosts/a', 'its host was removed'],
-] as const)(
-  'DELETE %s locks out a guest that waits, but not one that was shut down',
-  async ([target, cause]) => {
-    const { node, agent, hostsOf } = await shop();
-    await node.write('PUT', '/v1/ranges/10.0.0.0/24', { mapping: { app: '/app' } });
-    const version = await node.write('DELETE', target);
-    const failed = { host: 'a', state: 'failed', reason: `it is locked out: ${cause}` };
-    expect(await hostsOf(version)).toContainEqual(expect.objectContaining(failed));
-    await agent.stop();
-    await node.read(A, `/self?failed=${version}&step=render`);
-    // The range now knows the guest too, but it is still one machine.
-    expect(await node.rollout(version, APPLIED)).toMatchObject({ counts: { failed: 1 }, hosts: [failed] });
-
-    const other = await shop();
-    await other.agent.stop();
-    const quiet = await other.node.write('DELETE', target);
-    expect(await other.node.rollout(quiet, APPLIED)).toMatchObject({ complete: true });
-  },
-);
-
-test('a guest that did not wait when it lost its host fails as an address of its range', async () => {
-  const { node, agent, hostsOf } = await shop();
-  await node.write('PUT', '/v1/ranges/10.0.0.0/24', { mapping: { app: '/app' } });
-  await agent.stop();
-  const version = await node.write('DELETE', '/v1/hosts/a');
-  await node.read(A, `/self?failed=${version}&step=render`);
-  expect(await hostsOf(version)).toMatchObject([
-    { host: null, address: A, lockedOut: true, reason: expect.stringContaining('only a range') },
-  ]);
-});

@@ -598,3 +598,17 @@ test('a member answers for many hosts in several pages', async () => {
   expect(rollout).toMatchObject({ counts: { behind: 1100, idle: 3 }, truncated: true, hosts: { length: 5 } });
   expect(node.questions.length).toBeGreaterThan(2);
 });
+
+test('with `pause`, a range is unknown only for that long after a restart, also within `active`', async () => {
+  const node = new ObservedNode();
+  node.start(2);
+  await node.write('PUT', '/v1/ranges/10.0.8.0/24', { mapping: { role: '/roles/web' } });
+  node.start(2);
+  const version = await node.write('PUT', '/v1/data/roles/web/port', '80');
+  const unknown = { '10.0.8.0/24': 'unknown' };
+  node.clock.advance(1000);
+  expect(await node.states(version, 'active=6000&pause=600')).toEqual(unknown);
+  node.clock.advance(600_000);
+  expect(await node.states(version, 'active=6000')).toEqual(unknown);
+  expect(await node.states(version, 'active=6000&pause=600')).toEqual({});
+});

@@ -173,6 +173,8 @@ async function follow(
       limit,
       signal,
       activeSeconds: activeMs && Math.ceil(activeMs / 1000),
+      // This one does not grow. Otherwise a restart within the window would keep a range unknown for the whole wait.
+      pauseSeconds: active && Math.ceil(active / 1000),
     };
     // One poll may take as long as the whole wait, so that the command outlasts a lost quorum.
     const timeoutMs = Math.max(endsAt - begunAt, LAST_READ_MS);

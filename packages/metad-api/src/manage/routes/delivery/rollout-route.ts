@@ -53,6 +53,11 @@ const QUERY = z.object({
     .describe(
       'Only open requests and those of this many last seconds count. So an earlier restart, or a member that has been away for longer, leaves nothing unknown',
     ),
+  pause: wholeNumber({ min: 1, max: MAX_ACTIVE_SECONDS }, `expected 1 to ${MAX_ACTIVE_SECONDS} seconds`)
+    .optional()
+    .describe(
+      'Each running guest asks at least once in this many seconds. So a range is unknown only for this long after a restart, or after a member has gone away. Release 0.5.0 ignores this',
+    ),
   limit: LIMIT.optional(),
   ...READ_QUERY,
 });
@@ -132,14 +137,15 @@ export function rolloutRoute(app: PortApp, parts: ManageParts): void {
     const version = versionOf(c.req.valid('param').version);
     const byClaims = c.req.valid('query').applied === 'true';
     const blockingStates = byClaims ? BLOCKING_STATES.byClaims : BLOCKING_STATES.bySends;
-    const { state: states = blockingStates, active, limit } = c.req.valid('query');
+    const { state: states = blockingStates, active, pause, limit } = c.req.valid('query');
     const stateThatNeedsClaims = states.find((state) => state === 'applied' || state === 'failed');
     if (stateThatNeedsClaims && !byClaims)
       return respond(c, badOption('state', `"${stateThatNeedsClaims}" needs applied=true`));
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
     const activeSince = active === undefined ? 0 : Date.now() - active * 1000;
-    const options = { states, byClaims, activeSince, limit: pageSize(limit) };
+    const pauseMs = pause === undefined ? null : pause * 1000;
+    const options = { states, byClaims, activeSince, pauseMs, limit: pageSize(limit) };
     const clusterRequests = parts.deliveryTracker.clusterRequests();
     const result = await parts.scans.run(c.var.http, function* (scan) {
       const missing = findMissing(scan, version);
