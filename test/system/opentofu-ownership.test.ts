@@ -242,7 +242,7 @@ describe('the provider', skipFor(missingTofu), () => {
     await write('PUT', '/v1/hosts/leased/addresses/10.5.0.2@old');
     await write('PUT', '/v1/data/old', 'hidden');
     await old.apply('-refresh-only');
-    expect(old.state).toContain('"/old": "');
+    expect(old.state).toMatch(/"\/old": ?"[\da-f]{64}"/);
 
     rmSync(join(old.folder, '.terraform.lock.hcl'));
     const tofu = await Workspace.open(old.folder, env, all(1));
