@@ -1,14 +1,20 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { install } from './debian.ts';
-import { sh } from './shell.ts';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { buildAfterburn, unpackSystemdImds } from './agents-programs.ts';
+import { install, unpack } from './debian.ts';
+import { needs } from './needs.ts';
+import { ROOT, sh } from './shell.ts';
 import { Terminals } from './terminals.ts';
 
 // Guest agents other than cloud-init read a host. They ask 169.254.169.254, in a network that has no way out.
 
 const PYTHON = '/var/cache/metad-tests/agents';
-const IGNITION = '/var/cache/metad-tests/ignition';
 const MAC = '52:54:00:00:00:13';
-const KEYS = ['ssh-rsa AAAA ann', 'ssh-rsa AAAB bob'];
+/** Afterburn parses them. */
+const KEYS = ['ann', 'bob'].map(
+  (name, i) => `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(42)}${i} ${name}`,
+);
 const USER_DATA = '{"ignition": {"version": "3.3.0"}, "passwd": {"users": [{"name": "ann"}]}}';
 
 const FILES = {
@@ -36,11 +42,6 @@ let terminals: Terminals;
 beforeAll(async () => {
   const packages = ['cloudbase-init==1.1.9', 'botocore==1.45.8'];
   await sh('python3 -m venv "$1" && "$1/bin/pip" install --no-compile "$2" "$3"', PYTHON, ...packages);
-  // Installing the package would add it to this machine's initramfs.
-  await sh(
-    'mkdir -p "$1"; cd "$1"; test -d usr || { apt-get download ignition; dpkg -x ignition_*.deb .; }',
-    IGNITION,
-  );
   terminals = await Terminals.open();
   await terminals.run('ip address add 169.254.169.254/32 dev lo');
   await terminals.start('cd; metad --id 1 --listen 169.254.169.254:80 --aws_versions');
@@ -76,15 +77,84 @@ test('cloudbase-init reads the host and its network and posts a password, and bo
 });
 
 test.for(['aws', 'openstack'])('Ignition fetches its configuration on the platform %s', async (platform) => {
+  // Installing the package would add it to this machine's initramfs.
+  const ignition = await unpack('ignition');
   const config = await terminals.run(`
     cd; mount -t tmpfs tmpfs /run
     # Ignition would prefer a config drive of this machine.
     test ! -d /dev/disk || mount -t tmpfs tmpfs /dev/disk
-    env -i $(find ${IGNITION} -type f -name ignition) -platform ${platform} -stage fetch -log-to-stdout -root . >&2
+    env -i $(find ${ignition} -type f -name ignition) -platform ${platform} -stage fetch -log-to-stdout -root . >&2
     cat /run/ignition.json
   `);
   expect(JSON.parse(config).passwd.users).toMatchObject([{ name: 'ann' }]);
 });
+
+const ATTRIBUTES = {
+  HOSTNAME: 'win',
+  INSTANCE_ID: 'i-1',
+  INSTANCE_TYPE: 'standard',
+  IPV4_LOCAL: '169.254.169.254',
+};
+const ON_AWS = { ...ATTRIBUTES, AVAILABILITY_ZONE: 'eu-west-2b', REGION: 'eu-west-2' };
+
+describe('Afterburn reads the host', await needs('cargo'), () => {
+  test.for([
+    ['aws', 'required', ON_AWS],
+    ['aws', 'off', ON_AWS],
+    ['openstack', 'off', { ...ATTRIBUTES, INSTANCE_UUID: 'i-1' }],
+  ] as const)('as %s, with sessions %s', async ([provider, mode, attributes]) => {
+    const afterburn = await buildAfterburn();
+    const output = await terminals.run(`
+      cd $(mktemp -dp ~)
+      metadctl network set default --session ${mode} >&2
+      # Afterburn writes the keys to a user's home, and would prefer a config drive of this machine.
+      echo "root:x:0:0::$PWD:/bin/sh" > passwd
+      mount --bind passwd /etc/passwd
+      test ! -d /dev/disk || mount -t tmpfs tmpfs /dev/disk
+      env -i ${afterburn} multi --provider ${provider} --attributes attributes --hostname hostname --ssh-keys root >&2
+      cat hostname .ssh/authorized_keys.d/afterburn; sort attributes
+    `);
+    const lines = Object.entries(attributes).map(
+      ([name, value]) => `AFTERBURN_${provider.toUpperCase()}_${name}=${value}`,
+    );
+    expect(output.trim().split('\n')).toEqual(['win', ...KEYS, ...lines.sort()]);
+  });
+});
+
+test.for(['off', 'required'])(
+  'systemd-imds imports its credentials with the session mode %s',
+  async (mode) => {
+    const root = await unpackSystemdImds();
+    const page = readFileSync(join(ROOT, 'docs/operations/guest-agents.md'), 'utf8');
+    const options = page.match(/^systemd\.imds\..*/gm)?.join(' ');
+    const userData = '#systemd-userdata\n{"systemd.credentials": [{"name": "login.motd", "text": "Hello"}]}';
+    // It asks through each interface but the loopback, so it needs a machine of its own.
+    const credentials = await terminals.run(`
+    cd $(mktemp -dp ~)
+    printf %s '${userData}' > user-data
+    printf %s '${FILES['meta-data']}' > meta-data
+    metadctl network set default --session ${mode} >&2
+    metadctl host add systemd 10.0.0.14 --cloud-init . >&2
+    mount -t tmpfs tmpfs /run
+    ip netns add guest
+    ip link add guest-${mode} up type veth peer name eth0 netns guest
+    ip route replace 10.0.0.14 dev guest-${mode}
+    ip -n guest address add 10.0.0.14/24 dev eth0
+    ip -n guest link set eth0 up
+    ip -n guest route add 169.254.169.254 dev eth0
+    mount -t proc proc ${root}/proc; mount --rbind /dev ${root}/dev; mount -t tmpfs tmpfs ${root}/run
+    ip netns exec guest env -i SYSTEMD_PROC_CMDLINE='${options}' $(command -v chroot) ${root} \\
+      /usr/lib/systemd/systemd-imds --import >&2
+    metadctl host remove systemd >&2
+    cd ${root}/run/credstore; grep '' *
+  `);
+    expect(credentials.trim().split('\n')).toEqual([
+      'firstboot.hostname:systemd',
+      'login.motd:Hello',
+      `ssh.authorized_keys.root:${KEYS[0]}`,
+    ]);
+  },
+);
 
 test.for(['off', 'required'])('Ohai reads the host with the session mode %s', async (mode) => {
   await install('ohai');

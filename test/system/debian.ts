@@ -15,13 +15,27 @@ export const CLOUD_IMAGE = `
   apt-get clean
 `;
 
-/** Root file systems stay here for the next run. */
-const CACHE = '/var/cache/metad-tests';
+/** Root file systems and programs stay here for the next run. */
+export const CACHE = '/var/cache/metad-tests';
 
 /** Installs Debian packages on this machine, unless it has them. */
 export async function install(...packages: readonly string[]): Promise<void> {
   if (process.getuid?.() !== 0) throw new Error('the system tests need root: see test/README.md');
   await sh(`dpkg --status "$@" || { apt-get update && ${APT_INSTALL} "$@"; }`, ...packages);
+}
+
+/** Returns a folder with the files of Debian packages. Unlike `install`, it runs none of their scripts. */
+export async function unpack(...packages: readonly string[]): Promise<string> {
+  const folder = `${CACHE}/${packages.join('+')}`;
+  if (existsSync(folder)) return folder;
+  await sh(
+    `rm -rf ${folder}.new; mkdir -p ${folder}.new; cd ${folder}.new
+    apt-get download "$@" || { apt-get update; apt-get download "$@"; }
+    for file in *.deb; do dpkg --extract $file .; rm $file; done
+    mv ${folder}.new ${folder}`,
+    ...packages,
+  );
+  return folder;
 }
 
 /** Returns a folder with a minimal Debian, in which the script `setup` has run. Callers must not change it. */

@@ -1,0 +1,11 @@
+import { skipFor } from '../skips.ts';
+import { sh } from './shell.ts';
+
+/** Options that skip a test or a suite unless these programs are on the PATH. */
+export async function needs(...programs: readonly string[]): Promise<ReturnType<typeof skipFor>> {
+  const missing = await sh(
+    'for name; do command -v $name > /dev/null || echo -n "$name "; done',
+    ...programs,
+  );
+  return skipFor(missing === '' ? null : `not on the PATH, but in conda-forge: ${missing.trim()}`);
+}
