@@ -45,8 +45,8 @@ jobs:
       matrix:
         part: ${{ fromJSON(needs.parts.outputs.names) }}
     runs-on: ubuntu-24.04
-    # A part takes at most 20 minutes. The rest is for installing.
-    timeout-minutes: 35
+    # A part takes at most 20 minutes. The rest is for installing. Only `helm` takes 35, most of them for rollouts.
+    timeout-minutes: ${{ matrix.part == 'helm' && 60 || 35 }}
     container:
       image: node:24-bookworm
       # The tests mount small disks, trace system calls, and keep their data in /dev/shm.
@@ -60,11 +60,11 @@ jobs:
       - name: Trust the checkout, which belongs to another user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Install the programs that Debian lacks
-        if: contains(fromJSON('["helm", "opentofu", "opentofu-operations", "vault"]'), matrix.part)
+        if: contains(fromJSON('["agents", "helm", "helm-values", "opentofu", "opentofu-operations", "vault"]'), matrix.part)
         uses: mamba-org/setup-micromamba@v2
         with:
           environment-name: tools
-          create-args: -c conda-forge kubernetes-helm kubernetes-client kubernetes-server etcd opentofu vault
+          create-args: -c conda-forge kubernetes-helm kubernetes-client=1.34 kubernetes-server=1.34 kubernetes-node=1.34 etcd coredns opentofu rust vault
       - name: Run the part
         env:
           PART: ${{ matrix.part }}

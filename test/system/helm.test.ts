@@ -1,118 +1,38 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { parse, parseAllDocuments } from 'yaml';
 import { serveBucket } from '../harness/s3.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { skipFor } from '../skips.ts';
+import { install } from './debian.ts';
 import { commandsIn } from './document.ts';
-import { unpackImage } from './image.ts';
-import { BUCKET_SOCKET, DEAD } from './kubernetes/api.ts';
-import { Cluster, PROGRAMS } from './kubernetes/cluster.ts';
-import { addMachine, START_SCHEDULER, STOP_SCHEDULER } from './kubernetes/scheduler.ts';
+import { Cluster, PROGRAMS, prepareFolder } from './kubernetes/cluster.ts';
+import { machineSettings } from './kubernetes/isolation.ts';
+import { GATEWAY, LAST_ADDRESS_FILE, NODE } from './kubernetes/node.ts';
+import { ADD_UNUSED_VOLUMES, addMachine } from './kubernetes/objects.ts';
+import { needs } from './needs.ts';
 import { RELAY_URL } from './relay.ts';
-import { ROOT, sh } from './shell.ts';
+import { ROOT } from './shell.ts';
 
-const CHART = join(ROOT, 'examples/helm');
 const PAGE = 'docs/operations/kubernetes.md';
 const LIMIT_MS = 5 * 60_000;
 /** OpenShift gives a pod such ids. The learners run with them. */
 const ASSIGNED_IDS = '{runAsUser: 1000710000, runAsGroup: 0, fsGroup: 1000710000}';
-
-async function needs(...programs: readonly string[]): Promise<ReturnType<typeof skipFor>> {
-  const missing = await sh(
-    'for name; do command -v $name > /dev/null || echo -n "$name "; done',
-    ...programs,
-  );
-  return skipFor(missing === '' ? null : `not on the PATH, but in conda-forge: ${missing.trim()}`);
-}
-
-describe('the chart', await needs('helm'), () => {
-  test.each(['image=metad', 'image=metad,learners.secret=a,guests.type=NodePort'])(
-    'passes helm lint with %s',
-    async (values) => {
-      expect(await sh(`helm lint --strict ${CHART} --set ${values}`)).toContain('0 chart(s) failed');
-    },
-  );
-
-  test.each([
-    ['image=', /image: name the image/],
-    ['voters.count=4', /voters.count.*must be one of.* 3, 5, 7/],
-    ['voters.storage=10', /voters.storage/],
-    ['voters.directory=../x', /voters.directory/],
-    ['guests.type=ExternalName', /guests.type.*must be one of/],
-    ['guests.nodePort=30080', /guests.nodePort needs guests.type/],
-    ['guests.loadBalancerSourceRanges[0]=10.0.0.0/8', /loadBalancerSourceRanges needs guests.type/],
-    ['guests.type=LoadBalancer,guests.loadBalancerSourceRanges[0]=10.0.0.1', /loadBalancerSourceRanges/],
-    ['guests.preStopSeconds=30s', /guests.preStopSeconds/],
-    ['voters.minMachines=0', /voters.minMachines/],
-    ['backups.target=s3://a/b', /backups.recipients: name at least one/],
-    ['backups.target=/backups/', /backups.target/],
-    ['backups.keep=0', /backups.keep/],
-    ['learners.replicas=5', /learners.*replicas.* not allowed/],
-    ['learners.secret=metad-voters', /learners must not get the keys of the voters/],
-    ['learners.secret=a,extraSecret=metad-voters', /learners must not get the keys of the voters/],
-    ['settings.manage_token=secret', /settings.manage_token: a secret must not be a value/],
-    ['settings.manage-token=secret', /manage-token/],
-    ['settings.found=true', /settings.found: the chart decides/],
-    ['settings.advertise_cluster=10.0.0.1:21001', /settings.advertise_cluster: the chart decides/],
-  ])('refuses %s', async (value, message) => {
-    const output = await sh(`! helm template ${CHART} --set image=metad --set ${value} 2>&1`);
-    expect(output).toMatch(message);
-  });
-
-  /** The pods of the learners and of the voters. */
-  async function podsWith(values: string) {
-    const manifests = await sh(`helm template ${CHART} --set image=metad,learners.secret=a,${values}`);
-    const pods = parseAllDocuments(manifests).flatMap((one) => one.toJS().spec.template?.spec ?? []);
-    expect(pods).toHaveLength(2);
-    return pods;
-  }
-
-  test.each([
-    ['guests.type=ClusterIP', undefined, 60],
-    ['guests.type=LoadBalancer', 30, 90],
-    ['guests.type=LoadBalancer,guests.preStopSeconds=0', undefined, 60],
-    ['guests.type=NodePort,guests.preStopSeconds=120', 120, 180],
-  ])('with %s, a deleted pod has time to serve and to stop', async (values, hook, grace) => {
-    for (const { containers, terminationGracePeriodSeconds } of await podsWith(values))
-      expect([containers[0].lifecycle?.preStop.sleep.seconds, terminationGracePeriodSeconds]).toEqual([
-        hook,
-        grace,
-      ]);
-  });
-
-  test('can leave the ids to the platform', async () => {
-    const pods = await podsWith('platformAssignsIds=true');
-    expect(JSON.stringify(pods)).not.toMatch(/runAsUser|runAsGroup|"fsGroup"/);
-    for (const pod of pods) expect(pod.securityContext).toMatchObject({ runAsNonRoot: true });
-  });
-
-  test('a security context replaces only its keys, and only for its role', async () => {
-    const [learner, voter] = await podsWith(
-      'voters.securityContext.readOnlyRootFilesystem=false,voters.podSecurityContext.fsGroup=0',
-    );
-    expect(voter.securityContext).toEqual({ ...learner.securityContext, fsGroup: 0 });
-    expect(voter.containers[0].securityContext).toEqual({
-      ...learner.containers[0].securityContext,
-      readOnlyRootFilesystem: false,
-    });
-  });
-});
 
 // One story: each test continues with the cluster of the one before it.
 describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
   let folder: string;
   let cluster: Cluster;
   let hasFailed = false;
+  const settingsBefore = machineSettings();
 
   const run = async (script: string): Promise<string> => (await cluster.run(script)).trim();
   const follow = (heading: string): Promise<string> =>
     run(
       commandsIn(PAGE, heading)
         .join('')
+        .replace('guests:\n', 'voters: {minMachines: 1}\n$&')
         .replace('--remove_after 15m', '--remove_after 20s')
-        .replace('https://s3.example.com', RELAY_URL)
+        .replace('https://s3.example.com', `${RELAY_URL} --from-literal HTTP_PROXY=http://${GATEWAY}:8888`)
         .replace('s3://backups/', 's3://bucket/')
         .replace('--timeout 2m', '--timeout 5s')
         .replace('{secret: metad-learners}', `{secret: metad-learners, podSecurityContext: ${ASSIGNED_IDS}}`),
@@ -134,6 +54,7 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
   const pods = (component: string, path: string): string =>
     `kubectl get pods --selector app.kubernetes.io/component=${component} -o jsonpath='{.items[*].${path}}'`;
   const ready = (component: string): string => pods(component, 'status.containerStatuses[0].ready');
+  const VOTER_LOGS = 'kubectl logs --selector app.kubernetes.io/component=voter --tail -1';
 
   async function members(): Promise<{ id: number; address: string; voter: boolean; connected: boolean }[]> {
     return JSON.parse(await run(`${METADCTL} status -o json`)).members;
@@ -167,11 +88,10 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
   beforeAll(async () => {
     // Not in /tmp, which often allows no device files.
     folder = mkdtempSync('/var/tmp/metad-helm-');
-    mkdirSync(join(folder, 'image'));
-    await unpackImage(join(folder, 'image'));
+    const [image = ''] = /(?<=^image: ).*/m.exec(readFileSync(join(ROOT, PAGE), 'utf8')) ?? [];
+    await prepareFolder(folder, [image, 'docker.io/library/metad:next']);
     symlinkSync(join(ROOT, 'examples'), join(folder, 'examples'));
-    const { voters } = parse(readFileSync(join(CHART, 'values.yaml'), 'utf8'));
-    cluster = await Cluster.start(folder, voters.dnsCacheSeconds);
+    cluster = await Cluster.start(folder);
   });
 
   beforeEach(({ onTestFailed }) => {
@@ -185,17 +105,18 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
   afterAll(async () => {
     await cluster?.stop();
     rmSync(folder, { recursive: true });
+    expect(machineSettings(), 'the settings of this machine').toEqual(settingsBefore);
   });
 
   test('the scheduler puts no two voters on one machine, also in a drain, unless minMachines allows it', async () => {
     const kubectl = 'kubectl --namespace spread';
-    const helm =
-      'helm upgrade --install metad examples/helm --namespace spread --create-namespace --set image=metad';
+    const helm = `helm upgrade --install metad examples/helm --namespace spread --create-namespace \\
+      --set image=metad,voters.nodeSelector.kubelet=none,voters.storageClass=anywhere`;
     const placed = `${kubectl} get pods -o jsonpath='{range .items[*]}{.spec.nodeName}{.status.conditions[0].reason}{"\\n"}{end}' | sort | xargs`;
     const removePods = `${kubectl} delete pods --force --wait=false`;
     await run(`${['a', 'b', 'c', 'control'].map(addMachine).join('')}
       kubectl taint node control node-role.kubernetes.io/control-plane:NoSchedule
-      ${START_SCHEDULER}
+      ${ADD_UNUSED_VOLUMES}
       ${helm}`);
     await until(placed, 'a b c');
     // A controller that does not run here adds this taint to a cordoned node.
@@ -210,17 +131,17 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
       `${removePods} --selector "controller-revision-hash!=$(${kubectl} get statefulset metad -o jsonpath='{.status.updateRevision}')" > /dev/null; ${placed}`,
       'a a a',
     );
-    await run(
-      `${STOP_SCHEDULER}; helm uninstall metad --namespace spread; ${removePods} --all; kubectl delete node a control`,
-    );
+    await run(`helm uninstall metad --namespace spread; ${removePods} --all; kubectl delete node a control`);
   });
 
   test('voters start in a namespace that enforces "restricted"', async () => {
     await follow('## Start a cluster');
     await untilMembers({ learners: 0 });
     await expect(run('kubectl run unrestricted --image metad')).rejects.toThrow('violates PodSecurity');
-    expect(await run('ps -o uid= --ppid $(pgrep --parent $(cat pods/metad-1/pid))')).toBe('65532');
-    expect(await run('cat pods/*/log')).not.toContain('chmod');
+    const status = await run('cat /proc/$(process_of metad-1)/status');
+    for (const line of ['Uid:\t65532\t', 'CapBnd:\t0000000000000000', 'NoNewPrivs:\t1', 'Seccomp:\t2'])
+      expect(status).toContain(line);
+    expect(await run(VOTER_LOGS)).not.toContain('chmod');
     expect(await run('kubectl describe secret metad-voters')).not.toContain('ca.key');
   });
 
@@ -268,7 +189,7 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
     await until(READ, 'web');
     await run(policy('Cluster'));
     await until(READ, 'Not found');
-    expect(await run(`${METADCTL} requests --unknown`)).toContain('10.244.0.1');
+    expect(await run(`${METADCTL} requests --unknown`)).toContain(GATEWAY);
     await run(policy('Local'));
     await until(READ, 'web');
   });
@@ -282,33 +203,31 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
     expect(await run("kubectl get deployment/metad-learners -o jsonpath='{.spec.replicas}'")).toBe('5');
     await run('kubectl scale deployment/metad-learners --replicas 1');
     await untilMembers({ learners: 1 });
-    expect(await run(`cat pods/metad-?/log | grep -oP '"event":"\\K(left|absent)' | xargs`)).toBe(
+    expect(await run(`${VOTER_LOGS} | grep -oP '"event":"\\K(left|absent)' | xargs`)).toBe(
       'left left left left',
     );
   });
 
   test('a learner runs with the ids that it is given', async () => {
     const pod = await run(pods('learner', 'metadata.name'));
-    expect(await run(`ps -o uid:10=,gid:1= --ppid $(pgrep --parent $(cat pods/${pod}/pid))`)).toBe(
-      '1000710000 0',
-    );
+    expect(await run(`ps -o uid:10=,gid:1= $(process_of ${pod})`)).toBe('1000710000 0');
   });
 
   test('a killed container is the same learner afterwards, and a lost pod is removed', async () => {
     const before = await members();
     const pod = await run(pods('learner', 'metadata.name'));
-    await run(`kill -KILL $(cat pods/${pod}/pid)`);
+    await run(`kill -KILL $(process_of ${pod})`);
     await until(pods('learner', 'status.containerStatuses[0].restartCount'), '1');
     await untilMembers({ learners: 1 });
     expect((await members()).map(({ id }) => id)).toEqual(before.map(({ id }) => id));
 
-    await run(`kubectl delete pod ${pod} --force --grace-period 0`);
+    await run(`switch_off ${pod}; kubectl delete pod ${pod} --force --grace-period 0`);
     await untilMembers({ learners: 1 });
-    expect(await run(`cat pods/metad-?/log | grep -c '"event":"absent"'`)).toBe('1');
+    expect(await run(`${VOTER_LOGS} | grep -c '"event":"absent"'`)).toBe('1');
   });
 
   test('a deleted voter serves for longer than a load balancer needs to notice', async () => {
-    const address = await run("kubectl get pod metad-3 -o jsonpath='{.status.podIP}'");
+    const address = await run('address_of metad-3');
     const serving = `kubectl get endpointslices --selector kubernetes.io/service-name=metad \\
       -o jsonpath='{.items[*].endpoints[?(@.addresses[0]=="${address}")].conditions.serving}'`;
     const seconds = await run(`
@@ -354,7 +273,7 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
     expect(results.filter((result) => result !== '200 web')).toEqual([]);
     expect((await run(`${METADCTL} list /writes`)).split('\n')).toHaveLength(results.length);
     expect(await run(pods('voter', 'spec.containers[0].image'))).toBe('metad:next metad:next metad:next');
-    expect(await run('ps -o args= --ppid $(pgrep --parent $(cat pods/metad-1/pid))')).toContain(
+    expect(await run('ps -o args= $(process_of metad-1)')).toContain(
       '--max_leaves=1000000 --neutron_secret_file=/etc/metad/extra/secret --xff=true',
     );
     await untilMembers({ learners: 2 });
@@ -362,17 +281,23 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
     await untilMembers({ learners: 1 });
   });
 
-  test('all pods restart at once, with new addresses', async () => {
+  test("all pods restart at once, and each voter gets another's address", async () => {
     const addresses = async (): Promise<string[]> => (await run(pods('voter', 'status.podIP'))).split(' ');
-    const before = await addresses();
-    await run('kubectl delete pods --all');
+    const [first = '', ...others] = await addresses();
+    const rotated = [...others, first];
+    await run(`kubectl cordon ${NODE}; kubectl delete pods --all`);
+    for (const [i, address] of rotated.entries()) {
+      const name = `metad-${i + 1}`;
+      const binding = { apiVersion: 'v1', kind: 'Binding', metadata: { name }, target: { name: NODE } };
+      await run(`
+        printf ${address.replace(/\d+$/, (last) => `${Number(last) - 1}`)} > ${LAST_ADDRESS_FILE}
+        kubectl wait pod/${name} --for create
+        kubectl create -f - <<< '${JSON.stringify(binding)}'
+        kubectl wait pod/${name} --for jsonpath='{.status.podIP}' --timeout 5m`);
+    }
+    await run(`kubectl uncordon ${NODE}`);
     await untilMembers({ learners: 1 });
-    const after = await addresses();
-    expect(after.filter((address, i) => address === before[i])).toEqual([]);
-    expect(
-      after.some((address) => before.includes(address)),
-      "one has another's old address",
-    ).toBe(true);
+    expect(await addresses()).toEqual(rotated);
     await run(`${METADCTL} put /nodes/web-1/role db`);
     await until(READ, 'db');
   });
@@ -396,6 +321,27 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
     expect(await run(pods('voter', 'status.containerStatuses[0].restartCount'))).toBe('0 0 0');
   });
 
+  test('a changed Secret gives running voters a new certificate and a new token', async () => {
+    const processes = 'for node in 1 2 3; do process_of metad-$node; done';
+    const before = await run(processes);
+    const serial = await run(`
+      metadctl cert node --dir pki --id 2 --address metad-2.metad-voters.metad.svc,metad-manage.metad.svc --force >&2
+      openssl rand -hex 32 | tee new-token >> pki/manage-token
+      kubectl create secret generic metad-voters $(printf -- '--from-file=%s ' pki/ca.crt pki/node-* pki/*-token) \\
+        --dry-run=client -o yaml | kubectl replace -f - >&2
+      openssl x509 -noout -serial -in pki/node-2.crt`);
+    await until('openssl s_client -connect $(address_of metad-2):9611 | openssl x509 -noout -serial', serial);
+    await until(
+      `for node in 1 2 3; do
+        ${CURL} --connect-to ::$(address_of metad-$node) --cacert pki/ca.crt -H "Authorization: Bearer $(cat new-token)" \\
+          -o /dev/null -w '%{http_code} ' https://metad-manage.metad.svc:9611/v1/data/nodes
+      done`,
+      '200 200 200',
+    );
+    await untilMembers({ learners: 1 });
+    expect(await run(processes)).toBe(before);
+  });
+
   test('a drain can evict only one voter at a time', async () => {
     const evict = (name: string): Promise<string> =>
       run(`kubectl create --raw /api/v1/namespaces/metad/pods/${name}/eviction -f - \\
@@ -413,15 +359,11 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
   test('a voter that lost its machine and its volume is replaced', async () => {
     const claim = "kubectl get pvc data-metad-3 -o jsonpath='{.metadata.uid}'";
     const before = await run(claim);
-    await run(`kubectl annotate pod metad-3 ${DEAD}=`);
+    await run('switch_off metad-3');
     await follow('## Replace a voter that lost its volume');
     await untilMembers({ learners: 1 });
     expect(await run(claim)).not.toBe(before);
-    expect(
-      await run(
-        `${CURL} http://$(kubectl get pod metad-3 -o jsonpath='{.status.podIP}'):8080/self/node/role`,
-      ),
-    ).toBe('db');
+    expect(await run(`${CURL} http://$(address_of metad-3):8080/self/node/role`)).toBe('db');
   });
 
   test('voters go from 3 to 5 to 3', async () => {
@@ -441,7 +383,10 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
   });
 
   test('a backup is restored', async () => {
-    const [backUp, restore] = commandsIn(PAGE, '## Back up and restore');
+    // These values have `voters` already.
+    const [backUp, restore] = commandsIn(PAGE, '## Back up and restore').map((script) =>
+      script.replace(/echo 'voters: \{(.*)\}' >>/, "sed -i 's/^voters: {/&$1, /'"),
+    );
     await run(`${backUp} ${METADCTL} put /nodes/web-1/role lost`);
     await until(READ, 'lost');
     await run(`${restore} kubectl delete secret metad-learners`);
@@ -451,13 +396,22 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
     await until(READ, 'db');
   });
 
-  test('the job of the CronJob stores an encrypted backup, and the next one skips', async () => {
-    const bucket = await serveBucket(join(folder, BUCKET_SOCKET));
+  test('a job stores an encrypted backup through a proxy, and the next one of the schedule skips', async () => {
+    await install('tinyproxy-bin');
+    const bucket = await serveBucket(join(folder, 'bucket.sock'));
     try {
+      // The bucket is on the node's loopback, which pods reach only through the proxy.
+      await run(`
+        node ${import.meta.dirname}/relay.ts bucket.sock &> logs/relay &
+        printf 'Listen ${GATEWAY}\\nPort 8888\\n' > tinyproxy.conf
+        tinyproxy -d -c tinyproxy.conf &> logs/tinyproxy &
+        until ss -Htl | grep -cE ':(8333|8888) ' | grep -x 2; do sleep 1; done`);
       await follow('## Back up to a bucket');
-      await run(`kubectl create job second-backup --from cronjob/metad-backup
-        kubectl wait job/second-backup --for condition=Complete --timeout 5m`);
-      expect(await run('cat pods/second-backup-*/log')).toMatch(/^skipped/);
+      await run(`${UPGRADE} --set backups.schedule='* * * * *'`);
+      await until(
+        "kubectl logs $(kubectl get jobs -o name | grep metad-backup | sed -n 1p) | grep -o '^skipped'",
+        'skipped',
+      );
       expect(await run(`${METADCTL} status`)).toMatch(/last backup: .* ago, version \d+, encrypted/);
       expect(bucket.objects.size).toBe(1);
       for (const object of bucket.objects.values()) writeFileSync(join(folder, 'object'), object);

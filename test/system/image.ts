@@ -15,17 +15,6 @@ export async function buildImage(folder: string): Promise<string> {
   return podman;
 }
 
-/** Builds the image, and writes its files to `target/root` and its configuration to `target/config.json`. */
-export async function unpackImage(target: string): Promise<void> {
-  await sh(
-    `${await buildImage(target)} unshare --mount bash -ec "$1"`,
-    `cd ${target}
-    cp -a "$(podman image mount metad)" root
-    chmod 755 root
-    podman image inspect --format '{{json .Config}}' metad > config.json`,
-  );
-}
-
 /** Returns the variables with which Podman needs no systemd, and leaves the images of this machine alone. */
 function configurePodman(folder: string): string {
   writeFileSync(

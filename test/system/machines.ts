@@ -144,7 +144,7 @@ export class Machines {
 }
 
 /** Kills the processes of a control group, and removes it. */
-async function killGroup(group: string): Promise<void> {
+export async function killGroup(group: string): Promise<void> {
   await sh(`
     echo 1 > ${group}/cgroup.kill
     until grep -q 'populated 0' ${group}/cgroup.events; do sleep 0.1; done
