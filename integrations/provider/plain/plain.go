@@ -99,11 +99,11 @@ func With(object tftypes.Value, changed Object) tftypes.Value {
 	return with(object, changed, func(_ tftypes.Value, value any) tftypes.Value { return As(tftypes.DynamicPseudoType, value) })
 }
 
-// With is for a refresh. A dynamic attribute keeps the kinds of its collections, so that its sensitive parts stay hidden. Parts that
-// may be sensitive, but have left their places, are withheld.
+// With is for a refresh. A dynamic attribute keeps the kinds of its collections, so that its sensitive parts stay hidden. The value
+// of a patch is withheld. A text that fits is never: with `ignore_changes`, other resources may read it.
 func (h Withholder) With(state tftypes.Value, changed Object) tftypes.Value {
 	return with(state, changed, func(old tftypes.Value, value any) tftypes.Value {
-		return fit(old, h.withoutMoved(value, withoutPlaceholders(Of(old))), h.Token)
+		return fit(old, value, h.Token)
 	})
 }
 

@@ -2,15 +2,11 @@ package plain
 
 import (
 	"crypto/rand"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"regexp"
 	"slices"
 )
-
-// A shorter text is no secret, and often equals another one by chance.
-const minSecretLength = 4
 
 var tokenPattern = regexp.MustCompile(`^\(withheld [A-Z2-7]{10}\)$`)
 
@@ -50,32 +46,6 @@ func (h Withholder) Token(part any) string {
 // Table returns the part of the table that this state needs.
 func (h Withholder) Table(state any) Withheld {
 	return h.table.UsedBy(state)
-}
-
-// withoutMoved withholds each text of `fresh` that the state has elsewhere, if it lies at a new key or at another index. OpenTofu hides
-// a secret only at its old place. A key that the state has keeps its text: with `ignore_changes`, other resources may read it there.
-func (h Withholder) withoutMoved(fresh, state any) any {
-	known := map[string]bool{}
-	eachLeaf(h.table.Revealed(state), func(leaf any) {
-		switch leaf.(type) {
-		case string, json.Number:
-			known[fmt.Sprint(leaf)] = len(fmt.Sprint(leaf)) >= minSecretLength
-		}
-	})
-	var walk func(fresh, old any, isItem bool) any
-	walk = func(fresh, old any, isItem bool) any {
-		if isBranch(fresh) {
-			_, wasList := old.([]any)
-			oldParts := partsOf(old)
-			return withParts(fresh, func(name string, part any) any { return walk(part, oldParts[name], isItem || wasList) })
-		}
-		isNewPlace := old == nil || isBranch(old) || isToken(old) || (isItem && fmt.Sprint(old) != fmt.Sprint(fresh))
-		if fresh != nil && isNewPlace && known[fmt.Sprint(fresh)] {
-			return h.Token(fresh)
-		}
-		return fresh
-	}
-	return walk(fresh, state, false)
 }
 
 func (w Withheld) has(token any) bool {
