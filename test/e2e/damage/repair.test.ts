@@ -36,7 +36,7 @@ describe('three voters', () => {
     ]);
     const { confirmedBy } = verifyBackup((await backupOf(2)).file);
     expect(confirmedBy).toContain(2);
-    expect(confirmedBy?.length).toBeGreaterThanOrEqual(2);
+    expect(confirmedBy.length).toBeGreaterThanOrEqual(2);
     expect(await cluster.version(1)).toBe(version);
   });
 
