@@ -160,6 +160,16 @@ describe('compaction and snapshots', () => {
     expect(log.logId(logIndex(5))).toBeUndefined();
   });
 
+  test('a compaction that is reported after a later snapshot does not bring back the replaced log', () => {
+    const { log, disk } = filled([1, 1, 1, 1]);
+    log.commitTo(logIndex(2));
+    turn(log, disk);
+    log.restore({ last: logIdAt(4, 8), membership: membershipOf([]), membershipLogId: logIdAt(1, 1) });
+    log.compactTo(logIdAt(1, 2));
+    expect(log.compacted).toEqual(logIdAt(4, 8));
+    expect(log.holds(logIdAt(1, 3))).toBe(false);
+  });
+
   test('only applied entries can be compacted', () => {
     const { log } = filled([1, 1]);
     expect(() => log.compactTo(logIdAt(1, 2))).toThrow('only entries up to 0 are applied');

@@ -79,16 +79,19 @@ describe('a leader', () => {
     expect(solo.reads).toEqual([]);
   });
 
-  test('needs both majorities while the membership is joint', () => {
+  test.each([
+    ['old', [2, 3], 5],
+    ['new', [4, 5], 3],
+  ])('needs both majorities while the membership is joint, not only the %s voters', (_, some, other) => {
     const solo = new Solo({ voters: [1, 2, 3], learners: [4, 5] });
     solo.leadAndCommit();
     for (const learner of [4, 5]) solo.accept(learner, 2);
     solo.act((raft) => raft.proposeMembership({ type: 'setVoters', voters: [1, 4, 5].map(nodeId) }));
     read(solo, 1);
     const [sent] = only(solo.run(), 'heartbeat');
-    for (const node of [2, 3]) solo.contact(node, sent?.round ?? 0);
+    for (const node of some) solo.contact(node, sent?.round ?? 0);
     expect(solo.reads).toEqual([]);
-    solo.contact(5, sent?.round ?? 0);
+    solo.contact(other, sent?.round ?? 0);
     expect(solo.reads).toEqual([{ id: 1, index: 2 }]);
   });
 
@@ -248,6 +251,22 @@ describe('a follower or learner', () => {
       solo.tick(1);
     }
     expect(solo.droppedReads).toEqual([10]);
+  });
+
+  test.each([
+    ['an election timeout', (solo: Solo) => solo.tick(10)],
+    ['a broken connection', (solo: Solo) => solo.act((raft) => raft.reportUnreachable(nodeId(2)))],
+  ])('that has dropped a read after %s does not use its late response for the next read', (_, drop) => {
+    const solo = following();
+    read(solo, 10);
+    const { reads } = one(solo.run(), 'readIndexRequest');
+    drop(solo);
+    solo.run();
+    expect(solo.droppedReads).toEqual([10]);
+    read(solo, 10);
+    solo.run();
+    solo.receive({ type: 'readIndexResponse', ...solo.envelope(2), reads, index: logIndex(1) });
+    expect(solo.reads).toEqual([]);
   });
 
   test('uses new read ids after a restart, so that late responses match no read', () => {

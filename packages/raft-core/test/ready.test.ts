@@ -31,6 +31,18 @@ describe('the driver', () => {
     expect(solo.status.persisted).toBe(3);
   });
 
+  test('a candidate does not take its synced vote of an earlier term for that of its new term', () => {
+    const solo = new Solo({ voters: [1] });
+    solo.act((raft) => raft.campaign());
+    const first = solo.act((raft) => raft.ready());
+    solo.act((raft) => raft.campaign());
+    solo.finish(first);
+    expect(first.hardState).toMatchObject({ term: 2, votedFor: 1 });
+    expect(solo.status).toMatchObject({ role: 'candidate', term: 3 });
+    solo.run();
+    expect(solo.status).toMatchObject({ role: 'leader', term: 3 });
+  });
+
   test('a commit index alone needs no sync', () => {
     const solo = new Solo({ terms: [1, 1] });
     solo.receive(append(solo, { from: 2, term: 2, previous: [1, 3] }));

@@ -294,6 +294,19 @@ export class ScenarioCluster {
     this.inFlight.push(inFlight);
   }
 
+  /** Sends the node's state, although its core has not asked for that. */
+  sendSnapshot(node: ScenarioNode, to: NodeId): void {
+    const { meta: snapshot } = node.store.takeSnapshot();
+    this.#send(node, {
+      type: 'installSnapshot',
+      from: node.id,
+      to,
+      term: node.status.term,
+      snapshot,
+      round: 0,
+    });
+  }
+
   #persist(node: ScenarioNode, ready: Ready): void {
     const written = writeText(ready, node.disk);
     if (written !== undefined) this.#trace.detail(`${nodeText(node.id)} persists ${written}`);

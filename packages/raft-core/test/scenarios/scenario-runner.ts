@@ -88,6 +88,7 @@ class ScenarioRunner {
     },
     transfer: (words) => this.#transfer(words),
     step: (words) => this.#step(words),
+    snapshot: (words) => this.#cluster.sendSnapshot(this.#node(words), words.node()),
     deliver: (words) => this.#cluster.deliver(this.#select(words)),
     drop: (words) => this.#cluster.drop(this.#select(words)),
     duplicate: (words) => this.#cluster.inFlight.push(...this.#select(words).map((one) => ({ ...one }))),
