@@ -26,6 +26,12 @@ function heartbeat(inTerm: number, committed: number): Message {
   return { ...envelope(inTerm), type: 'heartbeat', committed: logIndex(committed), round: 1 };
 }
 
+const rejection: Message = {
+  ...envelope(3),
+  type: 'appendEntriesResponse',
+  result: { type: 'rejected', rejected: logIndex(9), hint: logIdAt(3, 7) },
+  round: 1,
+};
 const vote: Message = { ...envelope(4), type: 'requestVoteResponse', granted: true };
 const preVote: Message = { ...envelope(9), type: 'requestPreVote', lastLog: logIdAt(8, 99) };
 
@@ -41,6 +47,7 @@ test.each([
     [acknowledged(3, 7), acknowledged(4, 5)],
     mark(4, 5, 0),
   ],
+  ['an acknowledgement, despite a later rejection', [acknowledged(3, 7), rejection], mark(3, 7, 0)],
   ['a vote', [acknowledged(3, 7), vote], mark(4, 0, 0)],
   ['nothing of a pre-vote', [preVote], NO_MARK],
   ['the commit index of a leader, permanently', [heartbeat(3, 6), vote], mark(4, 0, 6)],

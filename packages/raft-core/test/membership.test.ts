@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { bootstrapLog } from '../src/bootstrap.ts';
-import { logIndex, type NodeId, nodeId } from '../src/ids.ts';
+import { logIndex, type NodeId, nodeId, term } from '../src/ids.ts';
 import { EMPTY_MEMBERSHIP, isSoleVoter, members, voters } from '../src/membership.ts';
 import { changeMembership, leaveJoint } from '../src/membership-change.ts';
 import { Cluster, membershipOf } from './support/cluster.ts';
@@ -361,6 +361,22 @@ test('running nodes without a log can form a cluster, and elect a leader once a 
     'only a node with an empty log can form a cluster',
   );
 });
+
+test.each([
+  [0, { term: 1, votedFor: 1 }],
+  [1, { term: 1, votedFor: 1 }],
+  [5, { term: 5, votedFor: null }],
+])(
+  'a node in term %i that forms a cluster has no vote left in term 1, and keeps a later term',
+  (seen, expected) => {
+    const cluster = new Cluster({ seed: 1, voters: 0, standbys: 3 });
+    const node = cluster.node(2);
+    const envelope = { from: nodeId(3), to: node.id, term: term(seen) };
+    cluster.input(node, (raft) => raft.step({ type: 'heartbeatResponse', ...envelope, round: 0 }));
+    cluster.input(node, (raft) => raft.bootstrap(membershipOf(ids(1, 2, 3))));
+    expect(node.status).toMatchObject(expected);
+  },
+);
 
 describe('whole clusters', () => {
   test('grow from one node to three, and shrink to another one', () => {

@@ -24,6 +24,10 @@ test.for<[string, MembershipChange]>([
   ['move it', { type: 'moveNodes', addresses: new Map([[INVITED, 'a:1']]) }],
   ['make it a trusted learner', { ...JOIN, record: { addr: 'a:1', instance: 'key' } }],
   ['make a voter an invited learner', { ...JOIN, node: nodeId(2) }],
+  [
+    'make a voter an invited learner at its own address',
+    { ...JOIN, node: nodeId(2), record: { ...RECORD, addr: '10.0.0.2:21001' } },
+  ],
 ])('no change can %s', ([, change]) => {
   expect(changeMembership(present, change).type).toBe('conflict');
 });

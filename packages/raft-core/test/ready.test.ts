@@ -99,6 +99,25 @@ describe('the driver', () => {
     expect(onDiskBefore({ ...ready, snapshot })).toEqual([]);
   });
 
+  test.each([0, 1, 2, 3])(
+    'only the %i entries that were on disk may be applied during the sync',
+    (onDisk) => {
+      const solo = new Solo();
+      solo.receive(append(solo, { from: 2, term: 2, previous: [1, 1], terms: Array(onDisk).fill(1) }));
+      const next = append(solo, {
+        from: 2,
+        term: 2,
+        previous: [1, 1 + onDisk],
+        terms: [2, 2],
+        committed: 3 + onDisk,
+      });
+      solo.act((raft) => raft.step(next));
+      const ready = solo.act((raft) => raft.ready());
+      expect(ready.committed).toHaveLength(onDisk + 2);
+      expect(onDiskBefore(ready)).toEqual(ready.committed.slice(0, onDisk));
+    },
+  );
+
   test('an idle node has nothing to do', () => {
     const solo = new Solo();
     solo.leadAndCommit();
