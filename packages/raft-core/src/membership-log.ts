@@ -23,10 +23,6 @@ export class MembershipLog {
     return this.#stored.at(-1) ?? this.#stored[0];
   }
 
-  get applied(): StoredMembership {
-    return this.#stored[0];
-  }
-
   /** The last membership at or before `index`. `index` must not be before the last applied entry. */
   at(index: LogIndex): StoredMembership {
     return this.#stored.findLast((one) => one.logId.index <= index) ?? this.#stored[0];
