@@ -70,6 +70,7 @@ async function dryRun() {
   const perTest = Object.fromEntries(results.map(({ id }) => [id, covered.perTest[id] ?? {}]));
   writeFileSync(HITS_FILE, JSON.stringify(perTest));
   // Some files run the core while they load. Stryker would start a new process for each mutant that they reach.
+  // The price: a mutant has no effect on a table of `test.each`, and may survive although vitest would kill it.
   const reached = new Set(Object.values(perTest).flatMap(Object.keys));
   const onlyWhileLoading = Object.entries(covered.static).filter(([mutant]) => !reached.has(mutant));
   return {
