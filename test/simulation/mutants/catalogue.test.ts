@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { CORE, loadMutant, MUTANTS, patched } from './catalogue.ts';
+import { CORE, loadMutant, MUTANTS } from './catalogue.ts';
 import type { Mutant } from './mutant.ts';
+import { patched } from './patch.ts';
 
 const [first] = MUTANTS;
 if (first === undefined) throw new Error('there are no mutants');
@@ -25,7 +26,7 @@ describe('the catalogue', () => {
   );
 });
 
-// mutants.test.ts runs all mutants.
+// caught.test.ts runs all mutants.
 test('a mutant does not affect the real core', async () => {
   const real = await import('@metad/raft-core/simulation');
   const { simulate } = await loadMutant(first);

@@ -10,6 +10,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     seen: 'rikbw/raft-ts: granting emits only the reply',
     noticedBy: 'early messages must promise nothing about the disk; election safety',
     file: 'state.ts',
+    scenario: 'vote-leaves-after-persist',
     edits: [
       {
         from: `state.outbox.messages.push(message);`,
@@ -26,6 +27,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     seen: 'rikbw/raft-ts: the own vote is dropped when persisting',
     noticedBy: 'early messages must promise nothing about the disk; election safety',
     file: 'candidate.ts',
+    scenario: 'own-vote-counts-after-persist',
     edits: [
       {
         from: `sendPersisted(state, { ...envelope(state, to), type: 'requestVote', lastLog: state.log.last, transfer });`,
@@ -49,6 +51,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     seen: 'liferaft: term and vote only in memory',
     noticedBy: 'a sent vote must be on disk; election safety',
     file: 'raft.ts',
+    scenario: 'vote-in-a-known-term',
     seed: 10,
     edits: [
       {
@@ -65,6 +68,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     seen: 'NATS JetStream 2.12 (Jepsen): fsync every two minutes',
     noticedBy: 'a Ready with a term or a vote must be synced; election safety',
     file: 'raft.ts',
+    scenario: 'vote-in-a-known-term',
     edits: [
       {
         from: `snapshot !== null || entries.length > 0 || this.#voteChanged()`,
@@ -80,6 +84,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     seen: 'MrWolfZ/node-raft behaviors/follower.ts',
     noticedBy: 'one vote per term',
     file: 'follower.ts',
+    scenario: 'election-with-pre-vote',
     edits: [
       {
         from: `state.electionElapsedTicks = 0;`,
@@ -95,6 +100,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     seen: 'small implementations whose becomeFollower() resets everything except the log',
     noticedBy: 'one vote per term',
     file: 'role.ts',
+    scenario: 'divided-vote',
     edits: [
       {
         from: `if (role.type === 'leader')`,
@@ -111,6 +117,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     seen: 'liferaft index.js, skiff states/base.js: indexes and terms compared separately',
     noticedBy: 'leader completeness',
     file: 'vote.ts',
+    scenario: 'log-repair-figure-7',
     edits: [{ from: `compareLogId(lastLog, log.last) >= 0`, to: `lastLog.index >= log.last.index` }],
   },
   {
@@ -122,6 +129,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     seen: 'MrWolfZ/node-raft, liferaft index.js: indexes and terms compared separately',
     noticedBy: 'leader completeness',
     file: 'vote.ts',
+    scenario: 'election-timer',
     edits: [{ from: `compareLogId(lastLog, log.last) >= 0`, to: `lastLog.term >= log.last.term` }],
   },
   {
@@ -132,6 +140,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     seen: 'not known from others, but easy to write',
     noticedBy: 'a vote may be granted only to a log that is up to date; leader completeness',
     file: 'vote.ts',
+    scenario: 'transfer-arrives-late',
     edits: [
       {
         from: `(free || state.votedFor === request.from) && isUpToDate(state, request)`,
@@ -148,6 +157,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     seen: 'hashicorp/raft before 1.7, etcd before pre-vote was the default',
     noticedBy: 'a tick must not increase the term',
     file: 'candidate.ts',
+    scenario: 'rejoining-node-raises-no-term',
     edits: [{ from: `conclude(state, preCandidate);`, to: `campaign(state, { transfer: false });` }],
   },
   {
@@ -158,6 +168,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     seen: 'pre-votes implemented as ordinary vote requests',
     noticedBy: 'a pre-vote changes nothing',
     file: 'step.ts',
+    scenario: 'rejoining-node-raises-no-term',
     edits: [
       {
         from: `// No election has started in that term yet.`,
@@ -173,6 +184,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     seen: 'etcd before CheckQuorum; zombie members after etcd 3.6 upgrades (#20967)',
     noticedBy: 'only an election that the leader requested may depose it',
     file: 'step.ts',
+    scenario: 'late-candidate',
     edits: [
       {
         from: `message.term > state.term && !message.transfer && hearsLeader(state)`,
@@ -188,6 +200,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     seen: 'rikbw/raft-ts state.ts',
     noticedBy: 'only a leader or a granted vote may postpone an election',
     file: 'vote.ts',
+    scenario: 'divided-vote',
     edits: [
       {
         from: `const granted = request.term > state.term &&`,
@@ -203,6 +216,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     seen: 'rikbw/raft-ts state.ts',
     noticedBy: 'only a leader or a granted vote may postpone an election',
     file: 'step.ts',
+    scenario: 'election-timer',
     edits: [
       {
         from: `sendPersisted(state, { ...envelope(state, from), type: 'heartbeatResponse', round: 0 });`,
@@ -218,6 +232,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     seen: 'etcd before CheckQuorum was the default',
     noticedBy: 'a leader without a quorum must step down within two election timeouts',
     file: 'leader.ts',
+    scenario: 'check-quorum',
     edits: [
       {
         from: `answersLeader(state, leader, node)) === 'won'`,

@@ -10,6 +10,7 @@ export const FLOW_MUTANTS: readonly Mutant[] = [
     seen: 'etcd/raft: a full inflight window blocked a restarted follower (MsgHeartbeatResp frees one since)',
     noticedBy: 'without faults, every member must catch up',
     file: 'replication.ts',
+    scenario: 'lost-append-found-by-nudge',
     seed: 18,
     edits: [{ from: `flow.nudge = true;`, to: `flow.nudge = false;` }],
   },
@@ -21,6 +22,7 @@ export const FLOW_MUTANTS: readonly Mutant[] = [
     seen: 'Promise.race loops in MrWolfZ/node-raft runFollower',
     noticedBy: 'without faults, every member must catch up',
     file: 'replication.ts',
+    scenario: 'connection-broken',
     edits: [{ from: `flow.paused = false;`, to: `flow.paused = true;` }],
   },
   {
@@ -31,6 +33,7 @@ export const FLOW_MUTANTS: readonly Mutant[] = [
     seen: 'etcd/raft: ReportSnapshot must be called on failure; openraft #1828',
     noticedBy: 'without faults, every member must catch up',
     file: 'raft.ts',
+    scenario: 'snapshot-failed',
     seed: 26,
     edits: [
       {
@@ -48,6 +51,7 @@ export const FLOW_MUTANTS: readonly Mutant[] = [
     seen: 'openraft #1828: a learner behind a fully purged log never caught up',
     noticedBy: 'without faults, every member must catch up',
     file: 'replication.ts',
+    scenario: 'snapshot',
     edits: [
       {
         from: `minIndex(rejected, nextIndex(lastThatMayAgree(log, matched, hint)))`,
@@ -63,6 +67,7 @@ export const FLOW_MUTANTS: readonly Mutant[] = [
     seen: 'transfers without a timeout; etcd/raft aborts them after an election timeout',
     noticedBy: 'a transfer must end within an election timeout',
     file: 'transfer.ts',
+    scenario: 'transfer-times-out',
     edits: [
       {
         from: `transfer.elapsedTicks < state.config.electionTimeoutTicks`,
@@ -78,6 +83,7 @@ export const FLOW_MUTANTS: readonly Mutant[] = [
     seen: 'counters that are increased and decreased, such as uncommittedSize in etcd/raft',
     noticedBy: 'without faults, proposals must be committed',
     file: 'leader.ts',
+    scenario: 'overload',
     edits: [{ from: `maxIndex(log.committed, previousIndex(firstIndex))`, to: `previousIndex(firstIndex)` }],
   },
   {
@@ -89,6 +95,7 @@ export const FLOW_MUTANTS: readonly Mutant[] = [
     seen: 'example implementations; the paper mentions the entry only for reads',
     noticedBy: 'a leader’s log must end with an entry of its own',
     file: 'leader.ts',
+    scenario: 'election-with-pre-vote',
     edits: [{ from: `appendEntry(state, leader, { type: 'blank' });`, to: `` }],
   },
 ];

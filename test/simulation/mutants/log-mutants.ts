@@ -11,6 +11,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: 'elimelt/node-raft FileStorage.ts; NATS JetStream 2.12 (Jepsen)',
     noticedBy: 'early messages must promise nothing about the disk; leader completeness',
     file: 'state.ts',
+    scenario: 'commit-within-verified-prefix',
     edits: [
       {
         from: `state.outbox.messages.push(message);`,
@@ -26,6 +27,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: 'etcd #14370, hiqlite #361',
     noticedBy: 'a committed entry must be on the disks of a quorum',
     file: 'commit.ts',
+    scenario: 'leader-counts-itself-after-its-sync',
     seed: 7,
     edits: [{ from: `log.persisted`, to: `log.last.index` }],
   },
@@ -37,6 +39,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: 'openraft: out-of-order log I/O completions (2026)',
     noticedBy: 'persisted <= handed out',
     file: 'log.ts',
+    scenario: 'truncated-while-being-written',
     edits: [{ from: `this.#persisted = this.#handedOut;`, to: `this.#persisted = this.#last.index;` }],
   },
   {
@@ -47,6 +50,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: 'openraft: out-of-order log I/O completions (2026); etcd/raft’s stableTo compares terms for this reason',
     noticedBy: 'handed out <= last; acknowledged entries must be on disk',
     file: 'log.ts',
+    scenario: 'truncated-while-being-written',
     edits: [{ from: `this.#handedOut = minIndex(this.#handedOut, this.#last.index);`, to: `` }],
   },
   {
@@ -57,6 +61,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: 'elimelt/node-raft: writeFile, 10 ms later',
     noticedBy: 'a Ready with entries must be synced; leader completeness',
     file: 'raft.ts',
+    scenario: 'commit-within-verified-prefix',
     edits: [
       {
         from: `snapshot !== null || entries.length > 0 || this.#voteChanged()`,
@@ -73,6 +78,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: 'early versions of many implementations; figure 8 of the paper warns of it',
     noticedBy: 'a leader must commit only by entries of its own term',
     file: 'commit.ts',
+    scenario: 'commit-figure-8',
     edits: [{ from: `reached < leader.firstIndex`, to: `reached < 1` }],
   },
   {
@@ -84,6 +90,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: 'MrWolfZ/node-raft: with no new entries the bound is Number.MAX_VALUE',
     noticedBy: 'state machine safety',
     file: 'follower.ts',
+    scenario: 'commit-within-verified-prefix',
     seed: 26,
     edits: [{ from: `minIndex(committed, verified)`, to: `minIndex(committed, log.last.index)` }],
   },
@@ -95,6 +102,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: 'etcd/raft sends min(match, committed) for this reason',
     noticedBy: 'state machine safety',
     file: 'replication.ts',
+    scenario: 'heartbeat-commits-only-what-matches',
     seed: 6,
     edits: [
       {
@@ -111,6 +119,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: 'assignments of leaderCommit without a comparison',
     noticedBy: 'the commit index must never decrease',
     file: 'log.ts',
+    scenario: 'commit-within-verified-prefix',
     edits: [{ from: `if (index <= this.#committed)`, to: `if (index === this.#committed)` }],
   },
   {
@@ -121,6 +130,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: 'the Students’ Guide to Raft: matchIndex set to nextIndex - 1 when the reply comes',
     noticedBy: 'a committed entry must be on the disks of a quorum',
     file: 'replication.ts',
+    scenario: 'window',
     edits: [
       { from: `progress.maybeMatch(matched)`, to: `progress.maybeMatch(previousIndex(progress.next))` },
     ],
@@ -133,6 +143,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: 'rikbw/raft-ts: a shadowed variable defeats it on candidates',
     noticedBy: 'log matching',
     file: 'follower.ts',
+    scenario: 'log-repair-figure-7',
     edits: [{ from: `!known && !log.holds(previous)`, to: `!known && previous.index > log.last.index` }],
   },
   {
@@ -143,6 +154,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: '“if (index < log.length) continue” in small implementations',
     noticedBy: 'log matching',
     file: 'follower.ts',
+    scenario: 'restart-with-divergent-tail',
     edits: [{ from: `!log.holds(entry)`, to: `entry.index > log.last.index` }],
   },
   {
@@ -153,6 +165,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: 'the most common error in the MIT 6.824 labs',
     noticedBy: 'acknowledged entries must stay; leader completeness',
     file: 'follower.ts',
+    scenario: 'reordered-and-duplicated',
     edits: [{ from: `!log.holds(entry)`, to: `entry.index > log.committed` }],
   },
   {
@@ -163,6 +176,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: 'openraft: stale replication acks after log reversion (2026)',
     noticedBy: 'a response must not name a future round; leader completeness',
     file: 'step.ts',
+    scenario: 'acknowledgement-of-an-earlier-term',
     seed: 18,
     edits: [
       {
@@ -179,6 +193,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: 'progress.match = reply.match without a comparison; similar to openraft #1802',
     noticedBy: 'the matched index must not decrease within a term',
     file: 'progress.ts',
+    scenario: 'reordered-and-duplicated',
     seed: 5,
     edits: [{ from: `if (matched <= this.matched)`, to: `if (matched === this.matched)` }],
   },
@@ -190,6 +205,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: 'openraft #1892: conflicting snapshot at the committed index',
     noticedBy: 'a snapshot must include all committed entries',
     file: 'follower.ts',
+    scenario: 'snapshot-arrives-late',
     seed: 15,
     edits: [{ from: `last.index > log.committed`, to: `last.index > 0` }],
   },
@@ -201,6 +217,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: 'etcd/raft restore() fast-forwards for this reason',
     noticedBy: 'acknowledged entries must stay; leader completeness',
     file: 'follower.ts',
+    scenario: 'snapshot-arrives-late',
     seed: 295,
     edits: [{ from: `if (log.holds(last))`, to: `if (log.last.index === last.index)` }],
   },

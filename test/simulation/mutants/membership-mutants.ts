@@ -10,6 +10,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     seen: 'etcd #21736: a learner promoted silently',
     noticedBy: 'a committed entry must be on the disks of a quorum of each config',
     file: 'commit.ts',
+    scenario: 'learner-becomes-voter',
     seed: 5,
     edits: [
       { from: `effectiveMembership(state).configs`, to: `[[...leader.peers.keys(), state.config.id]]` },
@@ -23,6 +24,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     seen: 'etcd 3.6: force-new-cluster kept learners (#20896)',
     noticedBy: 'a leader must be elected by a majority of each config; leader completeness',
     file: 'candidate.ts',
+    scenario: 'joint-consensus-finished-by-successor',
     seed: 5,
     edits: [
       {
@@ -43,6 +45,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     seen: 'election timers on every node, as in liferaft',
     noticedBy: 'a follower must be a voter',
     file: 'state.ts',
+    scenario: 'learner-becomes-voter',
     seed: 5,
     edits: [
       {
@@ -60,6 +63,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     seen: 'a common misunderstanding of joint consensus',
     noticedBy: 'a committed entry must be on the disks of a quorum of each config',
     file: 'quorum.ts',
+    scenario: 'joint-consensus-finished-by-successor',
     seed: 5,
     edits: [
       {
@@ -81,6 +85,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     seen: 'single-step changes of any size',
     noticedBy: 'a committed entry must be on the disks of a quorum of each config',
     file: 'commit.ts',
+    scenario: 'joint-consensus-finished-by-successor',
     edits: [
       { from: `effectiveMembership(state).configs`, to: `effectiveMembership(state).configs.slice(-1)` },
     ],
@@ -93,6 +98,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     seen: 'single-step changes of any size',
     noticedBy: 'a leader must be elected by a majority of each config; leader completeness',
     file: 'candidate.ts',
+    scenario: 'joint-consensus-finished-by-successor',
     seed: 15,
     edits: [
       {
@@ -110,6 +116,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     seen: 'etcd applies memberships when they are committed, and needs extra checks before elections',
     noticedBy: 'a leader must be elected by a majority of each config; leader completeness',
     file: 'candidate.ts',
+    scenario: 'inherited-change-not-reverted',
     seed: 8,
     edits: [
       {
@@ -126,6 +133,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     seen: 'etcd/raft prevents it with pendingConfIndex',
     noticedBy: 'only one membership change at a time',
     file: 'membership-proposal.ts',
+    scenario: 'learner-becomes-voter',
     seed: 10,
     edits: [
       {
@@ -142,6 +150,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     seen: 'raft-dev, July 2015; every implementation of §4.2 before it',
     noticedBy: 'no membership change before the first commit of the term',
     file: 'membership-proposal.ts',
+    scenario: 'change-before-first-commit',
     edits: [{ from: `if (log.committed < leader.firstIndex)`, to: `if (log.committed < logId.index)` }],
   },
   {
@@ -152,6 +161,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     seen: 'implementations that store the membership outside the log',
     noticedBy: 'the effective membership must be in the log; memberships must be appended in log order',
     file: 'follower.ts',
+    scenario: 'membership-change-lost',
     edits: [{ from: `memberships.truncateFrom(entry.index);`, to: `` }],
   },
   {
@@ -162,6 +172,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     seen: 'openraft: purged membership not reset on snapshot install (2026)',
     noticedBy: 'every node must use the last membership in its log',
     file: 'membership-log.ts',
+    scenario: 'snapshot-with-new-membership',
     seed: 15,
     edits: [
       {
@@ -178,6 +189,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     seen: 'implementations that step down on append; the paper warns of it',
     noticedBy: 'a leader may step down only without a quorum, or after its committed removal',
     file: 'leader.ts',
+    scenario: 'leader-removes-itself',
     seed: 5,
     edits: [
       {
@@ -194,6 +206,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     seen: 'in this implementation: a cluster without a leader forever',
     noticedBy: 'without faults, a leader must be elected',
     file: 'state.ts',
+    scenario: 'removal-of-the-only-other-voter',
     seed: 5,
     edits: [
       {
@@ -211,6 +224,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     seen: 'in this implementation: [1,3] instead of [1,2] while node 3 was dead; etcd’s strict-reconfig-check refuses it',
     noticedBy: 'a change of voters may start only while a majority of the new voters answers',
     file: 'membership-proposal.ts',
+    scenario: 'change-to-silent-voters',
     seed: 17,
     edits: [{ from: `voteResult([next], answers) === 'won' && !silent.some(isNew)`, to: `next.length > 0` }],
   },
@@ -222,6 +236,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     seen: 'etcd and openraft: a joint membership blocks all writes if one config has no majority',
     noticedBy: 'a leader whose new voters fail at once must continue with the old ones',
     file: 'revert-change.ts',
+    scenario: 'change-reverted',
     edits: [
       {
         from: `leader.changeHeldUpTicks < state.config.electionTimeoutTicks`,
@@ -238,6 +253,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     seen: 'a draft of this implementation',
     noticedBy: 'only one membership change at a time',
     file: 'revert-change.ts',
+    scenario: 'inherited-change-not-reverted',
     seed: 31,
     edits: [
       { from: `logId.term !== term || logId.index <= log.committed`, to: `logId.index <= log.committed` },
@@ -252,6 +268,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     seen: 'a wrong shortcut to revert a change',
     noticedBy: 'a committed entry must be on the disks of a quorum of each config',
     file: 'commit.ts',
+    scenario: 'joint-consensus',
     edits: [
       { from: `effectiveMembership(state).configs`, to: `effectiveMembership(state).configs.slice(0, 1)` },
     ],

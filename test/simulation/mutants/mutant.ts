@@ -25,6 +25,13 @@ export interface Mutant {
    * A seed that catches the bug, if the first seeds do not. Tried first. It may change when the core changes.
    */
   readonly seed?: number;
+  /**
+   * A file of raft-core's `test/scenarios` that fails with the bug, without `.txt`. Unlike a seed, it is cheap,
+   * and stays valid when the simulator changes. Without one, a seed of `npm test` must catch the bug.
+   */
+  readonly scenario?: string;
+  /** Set if random faults hardly ever expose the bug. `--mutants` then runs the scenario instead of seeds. */
+  readonly escapesSeeds?: true;
 }
 
 export interface Edit {

@@ -10,6 +10,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     seen: 'd-engine #381; etcd/raft checks committedEntryInCurrentTerm for this reason',
     noticedBy: 'linearizability: a read misses an earlier write',
     file: 'read-index.ts',
+    scenario: 'read-before-first-commit',
     edits: [
       {
         from: `confirming.length === 0 && state.log.committed >= leader.firstIndex`,
@@ -29,6 +30,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     seen: 'rikbw/raft-ts raft/index.ts; etcd #20418 with its lease',
     noticedBy: 'linearizability: a read misses an earlier write',
     file: 'read-index.ts',
+    scenario: 'read-of-deposed-leader',
     seed: 40,
     edits: [
       {
@@ -45,6 +47,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     seen: 'etcd #741; #20418 after a process pause',
     noticedBy: 'linearizability: a read misses an earlier write',
     file: 'read-index.ts',
+    scenario: 'read-of-deposed-leader',
     seed: 34,
     edits: [
       {
@@ -61,6 +64,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     seen: 'etcd before 3.0: quorum=false by default; square/p2 #905',
     noticedBy: 'linearizability: a read misses an earlier write',
     file: 'read-index.ts',
+    scenario: 'read-forwarded-by-learner',
     edits: [
       {
         from: `role.unsentReads.push(id);`,
@@ -77,6 +81,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     seen: 'openraft: an error, not a hang, on dropped responders (2026)',
     noticedBy: 'every read must be answered or dropped exactly once',
     file: 'role.ts',
+    scenario: 'read-of-deposed-leader',
     edits: [{ from: `state.outbox.droppedReads.push(id);`, to: `void id;` }],
   },
 ];

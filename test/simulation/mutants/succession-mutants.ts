@@ -10,6 +10,7 @@ export const SUCCESSION_MUTANTS: readonly Mutant[] = [
     seen: 'not known from others, but easy to write',
     noticedBy: 'one vote per term',
     file: 'succession.ts',
+    scenario: 'false-alarm',
     edits: [
       {
         from: `becomeFollower(state, { term: state.term, leader: null });`,
@@ -26,6 +27,7 @@ export const SUCCESSION_MUTANTS: readonly Mutant[] = [
     seen: 'not known from others, but easy to write',
     noticedBy: 'an election needs a pre-vote',
     file: 'candidate.ts',
+    scenario: 'false-alarm',
     edits: [
       {
         from: `resetElectionTimer(state);\n  if (lostLeader !== null) {`,
@@ -41,6 +43,7 @@ export const SUCCESSION_MUTANTS: readonly Mutant[] = [
     seen: 'etcd: a closed connection starts no election',
     noticedBy: 'a successor must lead in time',
     file: 'raft.ts',
+    scenario: 'successor-after-crash',
     edits: [{ from: `loseLeader(this.#state, peer);`, to: `` }],
   },
   {
@@ -51,6 +54,7 @@ export const SUCCESSION_MUTANTS: readonly Mutant[] = [
     seen: 'not known from others, but easy to write',
     noticedBy: 'a successor must lead in the next term',
     file: 'vote.ts',
+    scenario: 'successor-after-crash',
     edits: [{ from: `!maybeOutrank(state, request) &&`, to: `` }],
   },
   {
@@ -61,6 +65,7 @@ export const SUCCESSION_MUTANTS: readonly Mutant[] = [
     seen: 'not known from others, but easy to write',
     noticedBy: 'the highest rank must lead in the next term',
     file: 'candidate.ts',
+    scenario: 'successor-without-all-voters',
     edits: [{ from: `if (lostLeader === null) return false;`, to: `return false;` }],
   },
   {
@@ -71,6 +76,7 @@ export const SUCCESSION_MUTANTS: readonly Mutant[] = [
     seen: 'most implementations, as in the paper',
     noticedBy: 'a successor must lead in time',
     file: 'follower.ts',
+    scenario: 'successor-after-silence',
     edits: [
       {
         from: `&& !hearsLeader(state) &&`,
