@@ -1,6 +1,7 @@
 import type { SimulationResult } from '@metad/raft-core/simulation';
 import { loadMutant, MUTANTS } from './mutants/catalogue.ts';
 import type { Mutant } from './mutants/mutant.ts';
+import type { Patch } from './mutants/patch.ts';
 import { loadNodeMutant, NODE_MUTANTS } from './node/mutants/catalogue.ts';
 
 /** `core`: raft-core with a driver of the simulator. `node`: the server's own loop, calls and snapshots around it. */
@@ -22,7 +23,9 @@ export interface Run extends Omit<SimulationResult, 'coverage'> {
 /** Runs one seed. */
 export type Engine = (seed: number, trace: boolean) => Promise<Run>;
 
-export function mutantsOf(layer: Layer): readonly Pick<Mutant, 'name' | 'seed'>[] {
+export function mutantsOf(
+  layer: Layer,
+): readonly (Patch & Pick<Mutant, 'seed' | 'scenario' | 'escapesSeeds'>)[] {
   return layer === 'core' ? MUTANTS : NODE_MUTANTS;
 }
 

@@ -1,5 +1,6 @@
 import { type Layer, mutantNamed, mutantsOf } from './layers.ts';
 import type { Mutant } from './mutants/mutant.ts';
+import { failsScenario } from './mutants/scenario.ts';
 import { type Job, type JobResult, runJobs } from './seed-pool.ts';
 import { Totals } from './totals.ts';
 
@@ -22,14 +23,23 @@ export async function showMutants(run: MutantRun): Promise<boolean> {
   const mutants = run.only.length === 0 ? known : run.only.map((name) => mutantNamed(known, name));
   const width = Math.max(...mutants.map(({ name }) => name.length));
   say(`${'mutant'.padEnd(width)}  ${'caught'.padStart(13)}  first seed  by`);
-  const trials = new Map(mutants.map((mutant) => [mutant.name, new Trial(mutant, run)]));
+  let caught = 0;
+  for (const mutant of mutants.filter(({ escapesSeeds }) => escapesSeeds)) {
+    const fails = await failsScenario(mutant);
+    if (fails) caught += 1;
+    say(
+      `${mutant.name.padEnd(width)}  ${(fails ? 'scripted' : 'SURVIVES').padStart(25)}  ${mutant.scenario}.txt`,
+    );
+  }
+  const seeded = mutants.filter(({ escapesSeeds }) => !escapesSeeds);
+  const trials = new Map(seeded.map((mutant) => [mutant.name, new Trial(mutant, run)]));
   const next = () => [...trials.values()].find((trial) => trial.isWaiting)?.next() ?? null;
   await runJobs({ layer: run.layer, store: 'memory', ticks: null }, next, (result) => {
     const trial = trials.get(result.mutant ?? '');
     trial?.add(result);
     if (trial?.isOver) say(trial.row(width));
   });
-  const caught = [...trials.values()].filter((trial) => trial.isCaught).length;
+  caught += [...trials.values()].filter((trial) => trial.isCaught).length;
   say(`${caught} of ${mutants.length} mutants caught`);
   return caught === mutants.length;
 }

@@ -222,6 +222,18 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     edits: [{ from: `if (log.holds(last))`, to: `if (log.last.index === last.index)` }],
   },
   {
+    name: 'snapshot-acknowledges-suffix',
+    harms: 'safety',
+    story: 'A follower acknowledges a snapshot with its whole log. The leader counts entries that conflict.',
+    breaks: 'paper figure 2: matchIndex is the highest entry known to be replicated',
+    seen: 'etcd/raft answers a snapshot that it does not restore with its commit index',
+    noticedBy: 'acknowledged entries must equal those of the leader',
+    file: 'follower.ts',
+    scenario: 'snapshot-acknowledged-up-to-commit',
+    escapesSeeds: true,
+    edits: [{ from: `matched: log.committed }`, to: `matched: log.last.index }` }],
+  },
+  {
     name: 'set-back-disk-goes-on',
     harms: 'safety',
     story: 'A node whose disk was set back continues to vote, without the entries that it had acknowledged.',

@@ -57,6 +57,21 @@ export const READ_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
+    name: 'read-confirmed-by-new-voters',
+    harms: 'safety',
+    story:
+      'During a change of voters, the new ones alone confirm a read. The old ones may have another leader.',
+    breaks: 'paper §6: agreement needs separate majorities of the old and the new voters',
+    seen: 'etcd/raft counts read acknowledgements with its joint config',
+    noticedBy: 'linearizability: a read misses an earlier write',
+    file: 'read-index.ts',
+    scenario: 'read-needs-the-old-voters-too',
+    escapesSeeds: true,
+    edits: [
+      { from: `effectiveMembership(state).configs`, to: `effectiveMembership(state).configs.slice(-1)` },
+    ],
+  },
+  {
     name: 'follower-reads-alone',
     harms: 'safety',
     story: 'A follower answers a linearizable read with its own commit index.',
