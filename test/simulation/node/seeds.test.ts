@@ -13,7 +13,7 @@ import { simulate } from './simulation.ts';
 
 /** `npm run simulate -- --layer node --seeds 10000` runs more seeds, on all cores. */
 const SEEDS = seeds(isLong ? 1000 : 500);
-/** The other seeds run only until the rarest event has occurred, which needs about twenty. */
+/** The other seeds run only until each event has occurred. About one seed in sixty has the rarest. */
 const MIN_SEEDS = isLong ? SEEDS.length : 30;
 
 test('the production loop passes all checks, and meets every fault and path', async () => {
