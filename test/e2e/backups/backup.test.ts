@@ -265,13 +265,13 @@ describe('a cluster of three', () => {
   });
 
   test('can be backed up from any node', async () => {
-    const digests = new Set<string>();
+    const contents = new Set<string>();
     for (const id of [1, 2, 3]) {
       const to = join(three.scratch('backup'), 'metad.backup');
       const output = await metadctlOk('backup', to, ...three.endpoints(id));
-      digests.add(/digest +(\w+)/.exec(output)?.[1] ?? output);
+      contents.add(/content +(\w+)/.exec(output)?.[1] ?? output);
     }
-    expect(digests.size).toBe(1);
+    expect(contents.size).toBe(1);
   });
 
   test('that has lost its majority can be restored from one node', LONG_ONLY, async () => {
