@@ -148,7 +148,9 @@ function damageOf(
   statuses: readonly ClusterStatus[],
 ): string | null {
   if (status !== null) return status.damage ?? null;
-  return statuses.some(({ repairing }) => repairing?.includes(id)) ? 'its state is damaged' : null;
+  return statuses.some(({ repairing }) => repairing?.includes(id))
+    ? 'its state is damaged, and its /ready says why'
+    : null;
 }
 
 function invitedOf(

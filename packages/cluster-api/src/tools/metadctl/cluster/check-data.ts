@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterStatus } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { SETTINGS } from '../../../server/for-tools.ts';
-import { type ClusterView, listNodes, type Member } from '../../shared/cluster-view.ts';
+import { type ClusterView, isStatusHidden, listNodes, type Member } from '../../shared/cluster-view.ts';
 import { COMPARISON_LEVEL, having, resultOf } from '../../shared/comparisons.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
@@ -20,6 +20,7 @@ import { readCluster } from './read-cluster.ts';
 /** For how long refusals are repeated. It outlasts an election. A comparison that has begun may take much longer. */
 const REFUSED_PATIENCE_MS = 20_000;
 const RETRY_PAUSE_MS = 500;
+const MAX_FINAL_COMPARISONS = 3;
 const REPAIR_PATIENCE_MS = 30 * 60_000;
 
 interface CheckFlags {
@@ -115,9 +116,21 @@ async function imposeRows(
     const verdict = imposed.comparison.nodes[one.id]?.verdict;
     return verdict === 'outvoted' || (verdict === 'absent' && differing.includes(one));
   });
-  await waitForRepairs(replaced, session);
+  const result = await compareAfterRepairs(replaced, session);
   if (output === 'table') print('\nThe next comparison:');
-  report(await compare(session), session, { trusted: trust, replaced: idsOf(replaced) });
+  report(result, session, { trusted: trust, replaced: idsOf(replaced) });
+}
+
+/** The status of a member can be hidden, and its peers learn of its repair a moment late. Then it is missed at first. */
+async function compareAfterRepairs(replaced: readonly Member[], session: ManageSession): Promise<Checked> {
+  for (let attempt = 1; ; attempt += 1) {
+    await waitForRepairs(replaced, session);
+    const checked = await compare(session);
+    const missed = having('absent', nodesOf(checked)).filter(
+      ({ id, isConnected }) => isConnected && idsOf(replaced).includes(id),
+    );
+    if (missed.length === 0 || attempt === MAX_FINAL_COMPARISONS) return checked;
+  }
 }
 
 function idsOf(members: readonly Member[]): number[] {
@@ -144,11 +157,13 @@ async function waitForRepairs(replaced: readonly Member[], { client, signal }: M
     const { members } = await readCluster(client.cluster, { signal });
     // No comparison waits for a node as long as its peers list it here.
     const repairing = members.flatMap(({ status }) => status?.repairing ?? []);
-    return members.filter(({ id, role, isConnected, isStale, status, damage }) => {
+    return members.filter((member) => {
+      const { id, role, isConnected, isStale, status, damage } = member;
       const earlier = replaced.find((one) => one.id === id);
       if (earlier === undefined || !isConnected || role === 'quarantined') return false;
-      const hasOldState = status !== null && status.last_repair?.time === earlier.status?.last_repair?.time;
-      return (hasOldState && earlier.damage === null) || damage !== null || isStale || repairing.includes(id);
+      if (damage !== null || isStale || repairing.includes(id)) return true;
+      if (status === null) return !isStatusHidden(member);
+      return earlier.damage === null && status.last_repair?.time === earlier.status?.last_repair?.time;
     });
   };
   await waitUntil(
