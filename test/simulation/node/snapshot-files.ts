@@ -123,5 +123,6 @@ function manifestOf({ applied, membership, featureLevel, version }: State, bytes
     digest: checksum,
     bytes: bytes.length,
     checksum,
+    confirmedBy: [],
   };
 }

@@ -35,7 +35,7 @@ export interface TransportOptions {
  * Keeps the promises of `PeerTransport` on the simulated network. As with TCP, each node dials every other member, so
  * two nodes have two connections, and use the one that they have dialled.
  */
-export class VirtualTransport implements Omit<PeerTransport, 'sendDigests' | 'stop'> {
+export class VirtualTransport implements Omit<PeerTransport, 'sendDigests' | 'sendComparison' | 'stop'> {
   readonly #options: TransportOptions;
   readonly #dialled = new Map<NodeId, Connection>();
   readonly #accepted = new Map<NodeId, Connection>();

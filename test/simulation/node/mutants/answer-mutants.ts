@@ -128,7 +128,7 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
     file: 'consensus/proposals.ts',
     edits: [
       {
-        from: "const stopped = unknown('this node stopped before a quorum confirmed the entry');",
+        from: 'const stopped = unknown(message);',
         to: 'const stopped = superseded();',
       },
     ],
