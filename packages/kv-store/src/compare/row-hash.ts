@@ -63,6 +63,10 @@ function findDamage(db: Database.Database): string | null {
     header('user_version') !== STATE_FORMAT.version
   )
     return 'its header is not that of a state';
+  // SQL ignores the case of a column's name, but code that gets a row as an object does not.
+  const miscased = db.prepare('SELECT 1 FROM pragma_table_info(?) WHERE name <> lower(name)');
+  if (['state', ...comparedTables(db).keys()].some((table) => miscased.get(table) !== undefined))
+    return 'the name of a column has changed';
   // A finding names pages, rows by number, tables and columns.
   const finding = String(db.pragma('integrity_check(1)', { simple: true }));
   if (finding === 'ok') return null;

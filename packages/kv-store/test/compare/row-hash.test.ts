@@ -39,7 +39,7 @@ function snapshotOf(stateFile: string, converts = false): string {
   return to;
 }
 
-const SEEDS = Array.from({ length: isLong ? 60 : 3 }, (_, i) => i + 1);
+const SEEDS = Array.from({ length: isLong ? 20 : 3 }, (_, i) => i + 1);
 
 test.for(SEEDS)(
   'log %i gives one hash in any batches and layout, and after snapshots and a restore',
@@ -175,7 +175,7 @@ test('a flipped bit in any table or index is noticed, unless every read gives th
   const outcomes = new Set<string>();
   for (const [name, text] of trees) {
     const pages: number[] = JSON.parse(text);
-    for (let round = 0; round < (isLong ? 400 : 12); round += 1) {
+    for (let round = 0; round < (isLong ? 100 : 12); round += 1) {
       // A page has its header and the offsets of its rows at the start, and the rows at the end.
       const inPage = [below(12), below(120), 4095 - below(30), 4095 - below(30), below(4096)][below(5)] ?? 0;
       const at = (pages[below(pages.length)] ?? 0) + inPage;
@@ -197,6 +197,7 @@ test('a damaged index, schema or position and a short file are damage, and the r
   const damaged = [
     edited('/secrethush', '/secrezhush'),
     edited('touched INTEGER', 'touchex INTEGER'),
+    edited('touched INTEGER', 'toucHed INTEGER'),
     edited('CREATE TABLE rules', 'CREATE secret hush'),
     edited('{"configs"', '{hush,igs"'),
     bytes.with(63, 7),

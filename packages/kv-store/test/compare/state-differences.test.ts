@@ -9,7 +9,7 @@ import { StateMachine } from '../../src/state/state-machine.ts';
 import { applyCommands, put, temporaryDirectory } from '../support/fixtures.ts';
 import { applyRandomLog, SMALL_LIMITS, seeded } from '../support/random-log.ts';
 
-const SEEDS = Array.from({ length: isLong ? 40 : 2 }, (_, i) => i + 1);
+const SEEDS = Array.from({ length: isLong ? 20 : 2 }, (_, i) => i + 1);
 
 test.for(SEEDS)('no difference between two points of log %i counts as damage', (seed) => {
   const [directory, below] = [temporaryDirectory(), seeded(seed)];

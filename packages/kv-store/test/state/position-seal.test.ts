@@ -74,7 +74,8 @@ test('a state that is closed while a worker applies an entry opens again', async
   const state = StateMachine.open(file);
   const applying = state.applyLarge(commandEntry(4, LARGE));
   // Blocks this thread, so that it does not learn of the worker's commit.
-  while (isSealed(file)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+  for (let tries = 0; tries < 5000 && isSealed(file); tries += 1)
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
   state.close();
   await Promise.allSettled([applying]);
   const again = StateMachine.open(file);
