@@ -97,7 +97,9 @@ function copyTable(db: Database.Database, table: string, afterChunk: () => void)
     .pluck()
     .all(table);
   const order = key.join(', ');
-  const last = `SELECT ${order} FROM main.${table} ORDER BY ${key.map((name) => `${name} DESC`).join(', ')} LIMIT 1`;
+  // Without the `+`, SQLite would search by the first column of the key only, and each chunk would take longer.
+  const lastKey = key.map((name) => `+${name}`).join(', ');
+  const last = `SELECT ${lastKey} FROM main.${table} ORDER BY ${key.map((name) => `${name} DESC`).join(', ')} LIMIT 1`;
   const rows = `INSERT INTO main.${table} SELECT * FROM source.${table}`;
   const first = db.prepare(`${rows} ORDER BY ${order} LIMIT ${chunkRows}`);
   const next = db.prepare(`${rows} WHERE (${order}) > (${last}) ORDER BY ${order} LIMIT ${chunkRows}`);
