@@ -1,4 +1,4 @@
-import type { Store } from '@metad/kv-store';
+import type { StateMachine, Store } from '@metad/kv-store';
 import { COMPARISON_LEVEL, type RowHash, type RowHasher } from '@metad/kv-store/internal';
 import type { Comparison } from '@metad/metad-api/client';
 import { type LogIndex, type NodeId, nodeId } from '@metad/raft-core';
@@ -29,7 +29,9 @@ export interface ComparisonsOptions {
     Node,
     'id' | 'state' | 'status' | 'propose' | 'onApplied' | 'onState' | 'isStopped' | 'fail'
   >;
-  readonly store: Pick<Store, 'state' | 'stateFile' | 'unconfirmedCopyOf' | 'setUnconfirmedCopyOf'>;
+  readonly store: Pick<Store, 'stateFile' | 'unconfirmedCopyOf' | 'setUnconfirmedCopyOf'> & {
+    readonly state: Pick<StateMachine, 'applied' | 'membership' | 'featureLevel' | 'beforeComparison'>;
+  };
   readonly hasher: Pick<RowHasher, 'prepare' | 'begin' | 'stop'>;
   readonly peers: ComparisonPeers;
   /** 0: only on request. */

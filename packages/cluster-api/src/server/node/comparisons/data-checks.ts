@@ -1,4 +1,4 @@
-import { type SnapshotManifest, StoreError } from '@metad/kv-store';
+import { type SnapshotManifest, type SnapshotStore, type Store, StoreError } from '@metad/kv-store';
 import { RowHasher } from '@metad/kv-store/internal';
 import type { Comparison, LastRepair } from '@metad/metad-api/client';
 import type { LogIndex, NodeId } from '@metad/raft-core';
@@ -19,6 +19,11 @@ export interface DataChecksOptions
   readonly node: Node;
   readonly transport: Pick<PeerTransport, 'sendComparison' | 'linkedPeer'>;
   readonly snapshots: Pick<Snapshots, 'send' | 'isSending'>;
+  readonly store: RepairOptions['store'] &
+    ComparisonsOptions['store'] &
+    Pick<Store, 'rememberMembership'> & { readonly snapshots: Pick<SnapshotStore, 'received'> };
+  /** Default: a `RowHasher`. The simulation has no threads. */
+  readonly hasher?: ComparisonsOptions['hasher'];
 }
 
 /** This node's rows are wrong, so nobody may get a copy of them. */
@@ -43,7 +48,7 @@ export class DataChecks {
     this.comparisons = new Comparisons({
       ...options,
       peers,
-      hasher: new RowHasher(),
+      hasher: options.hasher ?? new RowHasher(),
       onOutvoted: (reason, round) => this.repair.outvoted(reason, round),
     });
     this.repair = new Repair({ ...options, peers, onRepaired: () => void this.comparisons.compare() });

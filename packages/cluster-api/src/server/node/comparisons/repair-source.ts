@@ -1,4 +1,4 @@
-import type { Store } from '@metad/kv-store';
+import type { StateMachine } from '@metad/kv-store';
 import { type NodeId, term } from '@metad/raft-core';
 import type { ComparisonFrame } from '../../peers/wire/comparison-frame.ts';
 import type { Node } from '../consensus/node.ts';
@@ -16,7 +16,7 @@ const TRUSTED_MS = 5 * 60_000;
 
 export interface RepairSourceOptions {
   readonly node: Pick<Node, 'id' | 'state'>;
-  readonly store: Pick<Store, 'state'>;
+  readonly store: { readonly state: Pick<StateMachine, 'applied' | 'membership'> };
   readonly comparisons: Pick<Comparisons, 'confirm' | 'decided'>;
   readonly peers: Pick<ComparisonPeers, 'send'>;
   readonly snapshots: Pick<Snapshots, 'send' | 'isSending'>;

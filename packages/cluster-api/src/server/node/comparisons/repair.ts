@@ -1,4 +1,10 @@
-import { type SnapshotManifest, type Store, StoreError } from '@metad/kv-store';
+import {
+  type LogStore,
+  type SnapshotManifest,
+  type StateMachine,
+  type Store,
+  StoreError,
+} from '@metad/kv-store';
 import type { LastRepair } from '@metad/metad-api/client';
 import { compareLogId, type NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
@@ -20,7 +26,13 @@ export interface RepairOptions {
     Node,
     'id' | 'state' | 'status' | 'suspend' | 'resume' | 'onState' | 'isStopped' | 'fail'
   >;
-  readonly store: Store;
+  readonly store: Pick<
+    Store,
+    'stateFile' | 'damage' | 'canRepair' | 'setStateAside' | 'adoptRepair' | 'lastRepair' | 'damagedFile'
+  > & {
+    readonly log: Pick<LogStore, 'compacted' | 'logId' | 'size'>;
+    readonly state: Pick<StateMachine, 'applied'>;
+  };
   readonly peers: Pick<ComparisonPeers, 'broadcast'>;
   /** The setting `auto_repair`. */
   readonly isAutomatic: boolean;
