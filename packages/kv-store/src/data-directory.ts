@@ -2,6 +2,7 @@ import { existsSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type { LogId } from '@metad/raft-core';
 import Database from 'better-sqlite3';
+import { decodePosition, type PositionRow, READ_POSITION } from './apply/tables/position.ts';
 import {
   type Aside,
   createPlaceholder,
@@ -20,11 +21,11 @@ import {
   syncFile,
 } from './files/durable-file.ts';
 import { isCausedByContent, namingFile, REBUILD_ADVICE, StoreError } from './files/store-error.ts';
-import { decodeLogId, type LogIdRow } from './log/entry-codec.ts';
 import { LogStore } from './log/log-store.ts';
 import { canRepair, contradiction, remember } from './remembered.ts';
 import { verifySnapshot } from './snapshots/snapshot-manifest.ts';
 import { type SnapshotStep, SnapshotStore } from './snapshots/snapshot-store.ts';
+import { checkSeal } from './state/position-seal.ts';
 import { StateMachine } from './state/state-machine.ts';
 import { COPY_PART } from './state-copy.ts';
 
@@ -153,16 +154,16 @@ function openChecked(directory: Directory, stateFile: string): StateMachine {
   }
 }
 
-/** The last applied entry of a damaged state; null if that can't be read either. */
+/** The last applied entry of a damaged state; null if the damage may have hit that too. */
 function readApplied(stateFile: string): LogId | null {
   try {
     const db = new Database(stateFile, { readonly: true, fileMustExist: true });
     try {
-      const row = db
-        .prepare<[], LogIdRow>('SELECT applied_term, applied_leader, applied_index FROM state')
-        .raw()
-        .get();
-      return row === undefined ? null : decodeLogId(row);
+      const row = db.prepare<[], PositionRow>(READ_POSITION).raw().get();
+      if (row === undefined) return null;
+      const position = decodePosition(row);
+      checkSeal(stateFile, db, position);
+      return position.applied;
     } finally {
       db.close();
     }

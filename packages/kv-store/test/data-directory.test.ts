@@ -68,11 +68,21 @@ test.for<[string, (file: string) => void, string]>([
   ['has a lower format', (file) => edit(file, 'PRAGMA user_version = 2'), 'duplicate column'],
   ['lacks a column', (file) => edit(file, 'ALTER TABLE data RENAME value TO walue'), 'value'],
   ['has an invalid position', (file) => edit(file, "UPDATE state SET membership = '{'"), 'invalid values'],
-  ['has a higher level', (file) => edit(file, 'UPDATE state SET feature_level = 70'), 'feature level 70'],
-  ['has a lower level', (file) => edit(file, 'UPDATE state SET feature_level = 4'), 'feature level 4'],
+  ['is beyond the log', (file) => edit(file, 'UPDATE state SET applied_index = 94'), 'its checksum'],
+  [
+    'has a higher level',
+    (file) => edit(file, 'DROP VIEW seal; UPDATE state SET feature_level = 70'),
+    'feature level 70',
+  ],
+  [
+    'has a lower level',
+    (file) => edit(file, 'DROP VIEW seal; UPDATE state SET feature_level = 4'),
+    'feature level 4',
+  ],
   [
     'has another membership',
-    (file) => edit(file, "UPDATE state SET membership = replace(membership, '21003', '21007')"),
+    (file) =>
+      edit(file, "DROP VIEW seal; UPDATE state SET membership = replace(membership, '21003', '21007')"),
     'its membership is not',
   ],
 ])('a state that %s is set aside, and repaired', ([, damage, reason]) => {
@@ -235,7 +245,11 @@ test.for<[string, (store: Store) => unknown, (directory: string) => void, string
   [
     'the terms differ',
     () => null,
-    (directory) => edit(join(directory, 'state.db'), 'UPDATE state SET applied_index = 20, applied_term = 2'),
+    (directory) =>
+      edit(
+        join(directory, 'state.db'),
+        'DROP VIEW seal; UPDATE state SET applied_index = 20, applied_term = 2',
+      ),
     'from different nodes or times',
   ],
   [
