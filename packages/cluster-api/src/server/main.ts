@@ -82,10 +82,12 @@ async function run({ args, config, logger }: Run): Promise<void> {
     process.once('exit', () => pidFile.remove());
     return endProcess(logger, error);
   };
-  // An exception in the code of a request fails only this request. Any other exception ends the process.
+  let daemon: Daemon | null = null;
+  // An exception in the code of a request fails only this request. Any other exception ends the process, unless a damaged
+  // state has caused it.
   const handleException = (error: unknown): void => {
-    if (!failRequest(error)) die(error);
-    logger.error({ err: error }, 'a request on the cluster port failed');
+    if (failRequest(error)) logger.error({ err: error }, 'a request on the cluster port failed');
+    else if (daemon?.survives(error) !== true) die(error);
   };
   const stopping = new AbortController();
   const dieUnlessAborted = (error: unknown): void => {
@@ -96,18 +98,21 @@ async function run({ args, config, logger }: Run): Promise<void> {
   process.on('unhandledRejection', handleException);
   try {
     pidFile.reserve();
-    const started = Daemon.start({ config, logger, onFault: die, signal: stopping.signal });
+    const onCreated = (created: Daemon) => {
+      daemon = created;
+    };
+    const started = Daemon.start({ config, logger, onFault: die, onCreated, signal: stopping.signal });
     // A signal during the start also gets an orderly stop, because the node may already be the leader.
     onFirstSignal(async (signal) => {
       logger.info({ signal }, 'stopping');
       stopping.abort();
-      await started.then((daemon) => daemon.stop()).catch(dieUnlessAborted);
+      await started.then((one) => one.stop()).catch(dieUnlessAborted);
       pidFile.remove();
       logger.info('stopped');
       setTimeout(() => exitNow(0), LINGER_MS).unref();
     });
     const reloader = new Reloader({ args, config, logger, signal: stopping.signal });
-    const reload = () => void started.then((daemon) => reloader.reload(daemon)).catch(dieUnlessAborted);
+    const reload = () => void started.then((one) => reloader.reload(one)).catch(dieUnlessAborted);
     process.on('SIGHUP', reload);
     void watchFiles(() => reloader.config.secretFiles, reload, stopping.signal);
     warnOfExpiryDaily(

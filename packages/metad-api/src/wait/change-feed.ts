@@ -104,6 +104,15 @@ export class ChangeFeed {
     if (batch.version > this.#published) this.#published = batch.version;
     this.noteVersion(batch.version);
     if (batch.changes.length === 0) return;
-    for (const listener of this.#listeners) listener(batch.changes);
+    // A damaged row can make a listener throw. Caches and long polls must learn of the changes all the same.
+    const errors: unknown[] = [];
+    for (const listener of this.#listeners) {
+      try {
+        listener(batch.changes);
+      } catch (error) {
+        errors.push(error);
+      }
+    }
+    if (errors.length > 0) throw errors[0];
   }
 }

@@ -7,9 +7,11 @@ import type { ReloadedSettings } from '../api/worker/messages.ts';
 import { cacheSizes } from '../config/cache-sizes.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { withTokenLists } from '../config/single-tokens.ts';
+import { mayComeFrom, UnusableStateError } from '../node/comparisons/errors.ts';
 import { takeSample } from '../node/consensus/sample.ts';
 import { ReserveFile } from '../node/disk/reserve-file.ts';
 import { refuseQuarantined, restoreIfAsked } from '../node/membership/data-directory.ts';
+import { IdentityError } from '../node/membership/identity.ts';
 import { withLearnerId } from '../node/membership/learner-files.ts';
 import { metricsText } from '../node/metrics/metric-registry.ts';
 import { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
@@ -37,6 +39,8 @@ export interface DaemonOptions {
   readonly logger: Logger;
   /** Called when the node cannot continue. The process must then end with this reason. */
   readonly onFault: (error: unknown) => void;
+  /** Called before the node runs, as its timers and peers can cause exceptions before `start` has resolved. */
+  readonly onCreated?: (daemon: Daemon) => void;
   /** Aborts a start that waits for free space on the disk. */
   readonly signal?: AbortSignal;
 }
@@ -58,7 +62,18 @@ export class Daemon {
   readonly #ports: NodePorts;
 
   /** Starts a node. Rejects when any part can't start; then everything is closed again. */
-  static async start(given: DaemonOptions): Promise<Daemon> {
+  static async start(options: DaemonOptions): Promise<Daemon> {
+    try {
+      return await Daemon.#open(options, null);
+    } catch (error) {
+      if (!(error instanceof UnusableStateError)) throw error;
+      options.logger.error({ err: error.cause }, 'could not use the state');
+      return await Daemon.#open(options, error.message);
+    }
+  }
+
+  /** With `damage`, the node starts with its state set aside. */
+  static async #open(given: DaemonOptions, damage: string | null): Promise<Daemon> {
     const options = {
       signal: new AbortController().signal,
       ...given,
@@ -76,9 +91,10 @@ export class Daemon {
           config,
           credentials,
           ports,
-          parts: createParts({ ...options, credentials }, ports),
+          parts: createParts({ ...options, credentials, damage }, ports),
         });
       daemon = await new ReserveFile(config.dataDir).waitFor(create, options);
+      options.onCreated?.(daemon);
       await daemon.#start();
       return daemon;
     } catch (error) {
@@ -129,7 +145,9 @@ export class Daemon {
       handle: clusterApi.handle,
       handlePeer: (...upgrade) => transport.handleUpgrade(...upgrade),
     });
-    await this.#serveHttp();
+    await this.#serveHttp().catch((error: unknown) => {
+      throw blamingState(error, store, this.#config);
+    });
     parts.self.start();
   }
 
@@ -145,6 +163,7 @@ export class Daemon {
 
   #serveHttp(): Promise<void> {
     const { node, store, transport, router, metrics, snapshots, reserve, clusterApi, clocks } = this.#parts;
+    const { dataChecks } = this.#parts;
     const config = this.#config;
     return this.#ports.http.serve({
       node,
@@ -157,17 +176,24 @@ export class Daemon {
       trace: metrics.writeTrace,
       metrics: async () => {
         const sample = takeSample({ node, store, transport, config, disk: reserve.space });
-        this.#parts.dataChecks.sample(sample);
+        dataChecks.sample(sample);
         clusterApi.sampleBudgets(sample, this.#ports.connections);
         sampleExpiries(sample, this.#credentials.tls);
-        await clusterApi.sampleExpiriesAndBackup(sample);
+        // These come from rows. If one is damaged, the metrics that say so must still be served.
+        await clusterApi.sampleExpiriesAndBackup(sample).catch((error: unknown) => node.fail(error));
         return metricsText(metrics, clusterApi.requests, sample);
       },
       clusterApi,
-      survivesCorruptRead: (file) => this.#parts.dataChecks.survivesCorruptRead(file),
+      survives: (error, file) => dataChecks.suspicion.take(error, file),
+      onFailedRequest: () => dataChecks.comparisons.noteFailedRequest(),
       onBehind: () => snapshots.readerBehind(),
       onReopened: () => snapshots.readerReopened(),
     });
+  }
+
+  /** Takes an exception that nothing has caught. Returns false if the process must end now; see `Suspicion`. */
+  survives(error: unknown): boolean {
+    return this.#parts.dataChecks.survives(error, 'other');
   }
 
   /** Applies the settings that can change while the node runs. */
@@ -234,23 +260,34 @@ export class Daemon {
 
 /** Opens the data directory. Closes it again when a part can't be created. */
 function createParts(
-  options: DaemonOptions & { readonly credentials: ClusterCredentials },
+  options: DaemonOptions & { readonly credentials: ClusterCredentials; readonly damage: string | null },
   { bound, http }: NodePorts,
 ): NodeParts {
-  const { config } = options;
+  const { config, damage } = options;
   const store = Store.open(config.dataDir, {
     cacheBytes: cacheSizes(config.limits).writerBytes,
     repairs: config.autoRepair !== false,
   });
   const advertise = config.advertiseCluster ?? localAddress({ ...config.listenCluster, port: bound.cluster });
   try {
+    // Not lasting: if a bug is the cause, the next release can go on with this state.
+    if (damage !== null) store.setStateAside(damage, { lasting: false });
     const handlers = {
       signToken: http.signToken.bind(http),
       answerPeerQuery: http.answerPeerQuery.bind(http),
     };
     return new NodeParts({ ...options, store, advertise, http: handlers });
   } catch (error) {
+    const blamed = blamingState(error, store, config);
     store.close();
-    throw error;
+    throw blamed;
   }
+}
+
+/** Wraps an error of the start if the node can start without its state, and damage in that can be the cause. */
+function blamingState(error: unknown, store: Store, { autoRepair }: NodeConfig): unknown {
+  const canSetAside = autoRepair !== false && store.canRepair && store.damage === null;
+  return canSetAside && !(error instanceof IdentityError) && mayComeFrom(store.stateFile, error)
+    ? new UnusableStateError('it could not start with its rows', { cause: error })
+    : error;
 }

@@ -259,7 +259,7 @@ export class NodeParts {
           this.quarantine.enterSoon(lostCommitMessage(node.id, error.message));
         else onFault(error);
       },
-      survives: (error, source) => this.dataChecks.repair.survives(error, source),
+      survives: (error, source) => this.dataChecks.survives(error, source),
       disk: this.diskWatch,
     });
     node.onApplied(({ stateFile }) => {
@@ -289,6 +289,7 @@ export class NodeParts {
       time: this.#replicatedState.now,
       // The HTTP thread keeps the damaged file: a request that it has admitted must not find an empty state.
       onSetAside: () => this.#reopenState(),
+      disk: this.reserve,
       onHopeless: (reason) => this.#quarantineWrongState(reason),
       metrics: this.metrics,
       logger,

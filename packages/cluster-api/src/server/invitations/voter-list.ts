@@ -37,6 +37,11 @@ export function followVoterLists(trusted: VoterList, offered: readonly SignedVot
   }, trusted);
 }
 
+/** Whether the list is as it was signed. This does not say that the signer may be trusted. */
+export function isIntact(list: SignedVoterList): boolean {
+  return isSigned(statementOf(list), list.signer, list.signature);
+}
+
 export function hasKey({ voters }: Pick<VoterList, 'voters'>, publicKey: string | undefined): boolean {
   return voters.some(({ key }) => key === publicKey);
 }

@@ -125,8 +125,11 @@ export class ClusterApi {
       onAudit: auditLog(logger),
       onError: (err, requestId) => {
         if (err instanceof StoreError && !isFull(err)) {
-          if (!dataChecks.repair.survives(err, 'other')) onFault(err);
-        } else logger.error({ err, requestId }, 'a request on the cluster port failed');
+          if (!dataChecks.survives(err, 'other')) onFault(err);
+          return;
+        }
+        logger.error({ err, requestId }, 'a request on the cluster port failed');
+        dataChecks.comparisons.noteFailedRequest();
       },
     });
     return listener;

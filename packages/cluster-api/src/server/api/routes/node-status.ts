@@ -29,7 +29,7 @@ export interface StatusParts {
   readonly identity: () => NodeIdentity;
   readonly transport: Pick<PeerTransport, 'linkedPeer'>;
   readonly snapshots: Pick<Snapshots, 'rewrites'>;
-  readonly dataChecks: Pick<DataChecks, 'status' | 'comparisons' | 'repair'>;
+  readonly dataChecks: Pick<DataChecks, 'status' | 'comparisons' | 'survives'>;
   readonly learners: Pick<InvitedLearners, 'describe' | 'links'>;
   /** The settings in effect, after reloads. */
   readonly currentConfig: () => NodeConfig;

@@ -52,6 +52,7 @@ export class ChannelReplica implements Replica {
   readonly #channel: MessagePort;
   readonly #maxEntryBytes: number;
   readonly #appliedVersion: AppliedVersion;
+  readonly #onListenerError: (error: unknown) => void;
   readonly #onStatus: () => void;
   readonly #onDrain: () => void;
   readonly #onStop: () => void;
@@ -86,6 +87,7 @@ export class ChannelReplica implements Replica {
     status: ReplicaStatus;
     appliedVersion: AppliedVersion;
     maxEntryBytes: number;
+    onListenerError: (error: unknown) => void;
     onStatus: () => void;
     onDrain: () => void;
     onStop: () => void;
@@ -97,6 +99,7 @@ export class ChannelReplica implements Replica {
     this.#maxEntryBytes = options.maxEntryBytes;
     this.#appliedVersion = options.appliedVersion;
     this.#batchVersion = this.version();
+    this.#onListenerError = options.onListenerError;
     this.#onStatus = options.onStatus;
     this.#onDrain = options.onDrain;
     this.#onStop = options.onStop;
@@ -311,7 +314,14 @@ export class ChannelReplica implements Replica {
     if (packed.stateFile !== undefined) this.#reopen(packed.stateFile);
     const batch = unpackBatch(packed);
     this.#batchVersion = batch.version;
-    for (const listener of this.#listeners) listener(batch);
+    for (const listener of this.#listeners) {
+      // A damaged row can make a listener throw. The others, and the writes in the same message, must not suffer.
+      try {
+        listener(batch);
+      } catch (error) {
+        this.#onListenerError(error);
+      }
+    }
   }
 
   #takeOutcomes({ applied, others }: PackedOutcomes): void {

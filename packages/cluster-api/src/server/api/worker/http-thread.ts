@@ -58,8 +58,9 @@ export interface ServedNode {
   readonly metrics: () => Promise<string>;
   readonly clusterApi: Pick<ClusterApi, 'runTask'>;
   readonly trace: Pick<WriteTrace, 'begin' | 'answered'>;
-  /** The HTTP thread has found the state file corrupt. Resolves to false if the process must end. */
-  readonly survivesCorruptRead: (file: string) => Promise<boolean>;
+  /** Takes an error that damage in this state file may have caused. Returns false if the process must end. */
+  readonly survives: (error: unknown, file?: string) => boolean;
+  readonly onFailedRequest: () => void;
   /** A snapshot has replaced the state file, but the HTTP thread still reads the old one. */
   readonly onBehind: () => void;
   /** The HTTP thread has opened the new state file. */
@@ -86,8 +87,8 @@ export class HttpThread {
   #watch: ThreadWatch | null = null;
   /** Settles the promise of `listening`. Null once the ports are open. */
   #pendingListen: { done: (ports: HttpPorts) => void; failed: (error: Error) => void } | null = null;
-  #onServing = (): void => undefined;
-  #isCheckingState = false;
+  /** Settles the promise of `serve`. Null once the ports answer requests. */
+  #pendingServe: { done: () => void; failed: (error: Error) => void } | null = null;
   #stopping = false;
   readonly #exited: Promise<void>;
 
@@ -125,7 +126,7 @@ export class HttpThread {
     });
   }
 
-  /** Starts to serve this node on both ports. Resolves when they answer requests. */
+  /** Starts to serve this node on both ports. Resolves when they answer requests. Rejects if the state is unusable. */
   serve(served: ServedNode): Promise<void> {
     const { node, stateFile } = served;
     this.#served = served;
@@ -152,8 +153,8 @@ export class HttpThread {
       if ((state.isRemoved && !last.isRemoved) || (state.damage !== null && last.damage === null))
         this.#outbox.postBatch(node.resetBatch());
     });
-    return new Promise((resolve) => {
-      this.#onServing = resolve;
+    return new Promise((resolve, reject) => {
+      this.#pendingServe = { done: resolve, failed: reject };
     });
   }
 
@@ -242,10 +243,7 @@ export class HttpThread {
         this.#peerQueries.receive(message);
         return;
       case 'metrics':
-        this.#service.metrics().then(
-          (text) => this.#outbox.post({ type: 'metrics', id: message.id, text }),
-          (error: unknown) => this.#fail(error),
-        );
+        void this.#sendMetrics(message.id);
         return;
       case 'reopened':
         this.#service.onReopened();
@@ -261,13 +259,17 @@ export class HttpThread {
         this.#tasks.get(message.id)?.abort();
         return;
       case 'serving':
-        this.#onServing();
+        this.#pendingServe?.done();
+        this.#pendingServe = null;
         return;
       case 'notListening':
         this.#refuseToListen(new ListenError(message.message));
         return;
-      case 'corruptRead':
-        void this.#takeCorruptRead(message.file, message.message);
+      case 'suspect':
+        this.#takeSuspect(message.file, message.message);
+        return;
+      case 'requestFailed':
+        this.#service.onFailedRequest();
         return;
       case 'fault':
         this.#fail(new StoreError('damaged', message.message));
@@ -277,11 +279,18 @@ export class HttpThread {
     }
   }
 
-  async #takeCorruptRead(file: string, message: string): Promise<void> {
-    if (this.#isCheckingState) return;
-    this.#isCheckingState = true;
-    if (!(await this.#service.survivesCorruptRead(file))) this.#fail(new StoreError('damaged', message));
-    this.#isCheckingState = false;
+  #takeSuspect(file: string, message: string): void {
+    const error = new StoreError('damaged', message, { damagedFile: file });
+    if (this.#pendingServe !== null) this.#pendingServe.failed(error);
+    else if (!this.#service.survives(error, file)) this.#fail(error);
+  }
+
+  async #sendMetrics(id: number): Promise<void> {
+    const text = await this.#service.metrics().catch((error: unknown) => {
+      if (!this.#service.survives(error)) this.#fail(error);
+      return '';
+    });
+    this.#outbox.post({ type: 'metrics', id, text });
   }
 
   async #passBarrier(id: number): Promise<void> {

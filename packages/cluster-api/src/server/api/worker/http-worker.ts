@@ -9,6 +9,7 @@ import { cacheSizes } from '../../config/cache-sizes.ts';
 import { metadSettings, type NodeConfig, staleAfterMs } from '../../config/node-config.ts';
 import type { TlsConfig } from '../../config/tls.ts';
 import { entryBytesLimit } from '../../config/wire-limits.ts';
+import { mayComeFrom } from '../../node/comparisons/errors.ts';
 import { Signer } from '../../node/signing/signer.ts';
 import { signingUnavailable } from '../../peers/wire/token-call.ts';
 import { auditLog } from '../../process/audit-log.ts';
@@ -66,6 +67,7 @@ interface Service {
   readonly accounts: BudgetAccounts;
   readonly noteMalformed: MetadApps['noteMalformed'];
   readonly receive: (message: ToHttp) => void;
+  readonly report: (error: unknown) => void;
 }
 
 /** The HTTP thread. It serves the metadata and the manage port, and reads the node's state through its own connection. */
@@ -82,14 +84,23 @@ async function run(data: WorkerData): Promise<void> {
     connections: { metadata: new Connections(metadata, accountOf), manage: new Connections(manage) },
   };
   channel.on('message', (message: ServeMessage | ToHttp) => {
-    if (message.type === 'serve') service = serveNode(data, message, { ports, logger });
+    if (message.type === 'serve') serve(message);
     else if (service !== null) service.receive(message);
-    else if (message.type === 'stop') void closeAll(ports, channel);
+    // A start that has failed halfway may have left timers. This `exit` ends only the thread.
+    else if (message.type === 'stop') void closeAll(ports, channel).then(() => process.exit());
   });
-  // An exception in the code of a request fails only this request. Any other exception ends the process.
+  const serve = (message: ServeMessage): void => {
+    try {
+      service = serveNode(data, message, { ports, logger });
+    } catch (error) {
+      post(faultOf(error, message.stateFile));
+    }
+  };
+  // An exception in the code of a request fails only this request. The consensus thread decides about any other.
   const handleException = (error: unknown): void => {
     if (failRequest(error)) logger.error({ err: error }, 'a request failed');
-    else post(faultOf(error));
+    else if (service !== null) service.report(error);
+    else post(faultOf(error, undefined));
   };
   process.on('uncaughtException', handleException);
   process.on('unhandledRejection', handleException);
@@ -100,12 +111,14 @@ async function run(data: WorkerData): Promise<void> {
   }
 }
 
-function faultOf(error: unknown): ToConsensus {
-  if (error instanceof StoreError) {
-    const { damagedFile: file, message } = error;
-    return file === undefined ? { type: 'fault', message } : { type: 'corruptRead', file, message };
-  }
-  return { type: 'fault', message: error instanceof Error ? (error.stack ?? error.message) : String(error) };
+/** `stateFile` is the file that this thread reads, if it reads one yet. */
+function faultOf(error: unknown, stateFile: string | undefined): ToConsensus {
+  const isStoreError = error instanceof StoreError;
+  const message = error instanceof Error && !isStoreError ? (error.stack ?? error.message) : reasonOf(error);
+  const file = isStoreError ? error.damagedFile : stateFile;
+  return file !== undefined && mayComeFrom(file, error)
+    ? { type: 'suspect', file, message }
+    : { type: 'fault', message };
 }
 
 async function openAll(config: NodeConfig, ports: Ports, service: () => Service | null): Promise<HttpPorts> {
@@ -172,6 +185,8 @@ function serveNode(
   { ports, logger }: ServiceOptions,
 ): Service {
   const post = (message: ToConsensus) => channel.postMessage(message);
+  let openFile = stateFile;
+  const report = (error: unknown) => post(faultOf(error, openFile));
   const state = StateDatabase.open(stateFile, {
     cacheBytes: cacheSizes(config.limits).readerBytes,
     turnMs: READ_TURN_MS,
@@ -182,6 +197,7 @@ function serveNode(
     status,
     appliedVersion: new AppliedVersion(data.appliedVersion),
     maxEntryBytes: entryBytesLimit(config),
+    onListenerError: report,
     onStatus: () => followStatus(),
     onDrain: () => {
       for (const port of Object.values(ports.open).flat()) port.drain();
@@ -200,9 +216,15 @@ function serveNode(
       if (neutronSecrets !== undefined) apps.setNeutronSecrets(neutronSecrets);
     },
   });
+  replica.subscribe((batch) => {
+    openFile = batch.stateFile ?? openFile;
+  });
   const onError = (err: unknown, requestId?: string): void => {
-    if (err instanceof StoreError && !isFull(err)) post(faultOf(err));
-    else logger.error({ err, requestId }, 'a request failed');
+    if (err instanceof StoreError && !isFull(err)) report(err);
+    else {
+      logger.error({ err, requestId }, 'a request failed');
+      post({ type: 'requestFailed' });
+    }
   };
   const signer = startSigner(replica, { config, logger, onError });
   const apps = createApps(replica, { config, ports, logger, signer, onError, isRestart });
@@ -226,7 +248,7 @@ function serveNode(
     try {
       replica.takeChanges();
     } catch (error) {
-      post(faultOf(error));
+      report(error);
     }
   };
   const withFreshChanges = (listener: RequestListener): RequestListener =>
@@ -245,6 +267,7 @@ function serveNode(
     accounts: apps.claimants,
     noteMalformed: apps.noteMalformed,
     receive: (message) => replica.receive(message),
+    report,
   };
 }
 

@@ -77,8 +77,10 @@ export type ToConsensus =
   | { readonly type: 'notListening'; readonly message: string }
   /** A bug, or an error of the database. The process must end with this message. */
   | { readonly type: 'fault'; readonly message: string }
-  /** SQLite has reported the state file as corrupt. The thread goes on. */
-  | { readonly type: 'corruptRead'; readonly file: string; readonly message: string };
+  /** An error that damage in this state file may have caused. The thread goes on, and serves if it did before. */
+  | { readonly type: 'suspect'; readonly file: string; readonly message: string }
+  /** A request has failed with an unexpected error, which the thread has logged. */
+  | { readonly type: 'requestFailed' };
 
 /** The port numbers in use. They differ from the settings where a setting has port 0. */
 export interface HttpPorts {

@@ -90,6 +90,7 @@ export class Comparisons {
       },
       isBusy: () =>
         this.#round !== null && !this.#round.isDecided && !this.#isComplete(this.#round, 'voters'),
+      intervalMs: options.intervalMs,
       now: () => runtime.now(),
     });
     this.#watchState();
@@ -151,6 +152,11 @@ export class Comparisons {
     return leader !== null && canCommit
       ? this.#waitFor({ trusted: null, needsAll: false })
       : Promise.resolve(null);
+  }
+
+  /** A request has failed with an unexpected error. A damaged row may be the cause, so compare soon. */
+  noteFailedRequest(): void {
+    this.#schedule.noteDoubt(this.#options.runtime.now());
   }
 
   receive(frame: Extract<ComparisonFrame, { type: 'request' | 'prepare' | 'report' }>, from: NodeId): void {

@@ -3,7 +3,7 @@ import { RowHasher } from '@metad/kv-store/internal';
 import type { Comparison, LastRepair } from '@metad/metad-api/client';
 import type { LogIndex, NodeId } from '@metad/raft-core';
 import type { PeerTransport } from '../../peers/transport.ts';
-import { CORRUPT, type ComparisonFrame } from '../../peers/wire/comparison-frame.ts';
+import type { ComparisonFrame } from '../../peers/wire/comparison-frame.ts';
 import type { Node } from '../consensus/node.ts';
 import { DAMAGED } from '../consensus/node-state.ts';
 import type { MetricRegistry } from '../metrics/metric-registry.ts';
@@ -12,6 +12,7 @@ import { Comparisons, type ComparisonsOptions } from './comparisons.ts';
 import { ComparisonPeers } from './peers.ts';
 import { Repair, type RepairOptions } from './repair.ts';
 import { RepairSource } from './repair-source.ts';
+import { Suspicion } from './suspicion.ts';
 
 export interface DataChecksOptions
   extends Pick<ComparisonsOptions, 'intervalMs' | 'metrics'>,
@@ -35,6 +36,7 @@ export class DamagedStateError extends Error {
 export class DataChecks {
   readonly comparisons: Comparisons;
   readonly repair: Repair;
+  readonly suspicion: Suspicion;
   readonly #options: DataChecksOptions;
   readonly #peers: ComparisonPeers;
   readonly #source: RepairSource;
@@ -53,6 +55,7 @@ export class DataChecks {
     });
     this.repair = new Repair({ ...options, peers, onRepaired: () => void this.comparisons.compare() });
     this.#source = new RepairSource({ ...options, comparisons: this.comparisons, peers, now });
+    this.suspicion = new Suspicion({ ...options, comparisons: this.comparisons });
     node.onApplied(() => store.rememberMembership());
   }
 
@@ -65,6 +68,7 @@ export class DataChecks {
   /** Resolves when no thread reads the state any more. */
   stop(): Promise<void> {
     this.repair.stop();
+    this.suspicion.stop();
     return this.comparisons.stop();
   }
 
@@ -92,16 +96,14 @@ export class DataChecks {
     return own === 'agrees' ? (round?.verdict.agreeing ?? []) : [];
   }
 
-  /**
-   * Takes the finding of another thread that the state file is corrupt. Resolves to false if neither a repair nor an
-   * operator's decision follows from it; the process must end then.
-   */
-  async survivesCorruptRead(file: string): Promise<boolean> {
-    const { node, store } = this.#options;
-    // Until the repair, that thread still has the file that was set aside.
-    if (node.state.damage !== null || file !== store.stateFile) return store.canRepair;
-    const round = store.canRepair ? await this.comparisons.confirm() : null;
-    return node.state.damage !== null || node.state.quarantine !== null || round?.own?.hash === CORRUPT;
+  /** See `NodeOptions.survives`. */
+  survives(error: unknown, source: 'apply' | 'other'): boolean {
+    return this.repair.survives(error, source) || (source === 'other' && this.suspicion.take(error));
+  }
+
+  /** See `SnapshotChecks.noteRefusal`. */
+  noteRefusal(reason: string): void {
+    this.repair.noteOwnObstacle(`this node has refused the leader's snapshot: ${reason}`);
   }
 
   /** See `SnapshotChecks.wants`. */

@@ -7,8 +7,12 @@ import { type Comparisons, DISPUTE_ADVICE } from './comparisons.ts';
 import type { ComparisonPeers } from './peers.ts';
 import type { Round } from './round.ts';
 
-/** The pause after an attempt. Each costs all nodes a comparison, and an invited learner can ask at will. */
-const PAUSE_MS = 20_000;
+/**
+ * The pause after an attempt doubles up to a limit. Each can cost all nodes a comparison, and an invited learner can ask
+ * at will.
+ */
+const FIRST_PAUSE_MS = 2000;
+const MAX_PAUSE_MS = 20_000;
 /** For how long a comparison that has confirmed this node's rows is good for a repair. */
 const CONFIRMED_MS = 20_000;
 /** The same, if an operator has said which rows are right. No further comparison may find a majority. */
@@ -25,11 +29,18 @@ export interface RepairSourceOptions {
 
 type Request = Extract<ComparisonFrame, { type: 'repair' }>;
 
+interface Attempt {
+  /** When it has ended. Infinite while it waits for its comparison. */
+  readonly at: number;
+  readonly pauseMs: number;
+  readonly round: Round | null;
+}
+
 /** The leader's side of a repair: confirms its own rows, and sends them as a snapshot. See `Repair`. */
 export class RepairSource {
   readonly #options: RepairSourceOptions;
-  /** The last attempt for each peer. `at` is infinite while it waits for its comparison. */
-  readonly #attempts = new Map<NodeId, { readonly at: number; readonly round: Round | null }>();
+  /** The last attempt for each peer. */
+  readonly #attempts = new Map<NodeId, Attempt>();
 
   constructor(options: RepairSourceOptions) {
     this.#options = options;
@@ -40,11 +51,17 @@ export class RepairSource {
     const canSend = node.state.role === 'leader' && node.state.damage === null;
     if (!canSend || store.state.applied.index < request.atLeast || snapshots.isSending(from)) return;
     const known = this.#recentlyConfirmed();
-    for (const [peer, { at }] of this.#attempts) if (now() - at > PAUSE_MS) this.#attempts.delete(peer);
+    for (const [peer, { at }] of this.#attempts)
+      if (now() - at > 3 * MAX_PAUSE_MS) this.#attempts.delete(peer);
     const last = this.#attempts.get(from);
     // A confirmation that has come since the last attempt ends the pause.
-    if (last === undefined || (known !== null && known !== last.round && last.at <= now()))
-      void this.#attempt(request, from, known);
+    const hasNews = known !== null && known !== last?.round;
+    if (last !== undefined && now() < last.at + (hasNews ? 0 : last.pauseMs)) return;
+    const pauseMs = last === undefined ? FIRST_PAUSE_MS : Math.min(2 * last.pauseMs, MAX_PAUSE_MS);
+    this.#attempts.set(from, { at: Number.POSITIVE_INFINITY, pauseMs, round: known });
+    void this.#attempt(request, from, known).then((round) =>
+      this.#attempts.set(from, { at: now(), pauseMs, round }),
+    );
   }
 
   #recentlyConfirmed(): Round | null {
@@ -56,11 +73,14 @@ export class RepairSource {
       : null;
   }
 
-  async #attempt({ atLeast, release }: Request, to: NodeId, known: Round | null): Promise<void> {
-    const { node, store, comparisons, peers, snapshots, now } = this.#options;
-    this.#attempts.set(to, { at: Number.POSITIVE_INFINITY, round: known });
-    const round = known ?? (await comparisons.confirm());
-    this.#attempts.set(to, { at: now(), round });
+  async #attempt(request: Request, to: NodeId, known: Round | null): Promise<Round | null> {
+    const round = known ?? (await this.#options.comparisons.confirm());
+    this.#answer(request, to, round);
+    return round;
+  }
+
+  #answer({ atLeast, release }: Request, to: NodeId, round: Round | null): void {
+    const { node, store, peers, snapshots } = this.#options;
     if (node.state.role !== 'leader' || node.state.damage !== null) return;
     const reason = findObstacle(round, node.id, release);
     if (round === null || reason !== null) {
@@ -78,10 +98,15 @@ export class RepairSource {
       snapshot,
       round: 0,
     } as const;
-    snapshots.send(message, { atLeast, confirmedBy: round.verdict.agreeing });
+    snapshots.send(message, {
+      atLeast,
+      confirmedBy: round.verdict.agreeing,
+      onFailure: () => peers.send(to, { type: 'repairWaits', reason: NO_SNAPSHOT }),
+    });
   }
 }
 
+const NO_SNAPSHOT = 'the leader could not send a snapshot: see its log';
 const NO_QUORUM = `too few voters can confirm the rows of the leader: ${DISPUTE_ADVICE}`;
 
 function findObstacle(round: Round | null, leader: NodeId, release: string): string | null {

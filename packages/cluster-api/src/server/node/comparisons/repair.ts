@@ -11,6 +11,7 @@ import type { Logger } from 'pino';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
 import type { Runtime, Timer } from '../../process/runtime.ts';
 import type { Node } from '../consensus/node.ts';
+import type { DiskReserve } from '../disk/disk-reserve.ts';
 import type { ComparisonPeers } from './peers.ts';
 import type { Round } from './round.ts';
 
@@ -33,6 +34,8 @@ export interface RepairOptions {
     readonly log: Pick<LogStore, 'compacted' | 'logId' | 'size'>;
     readonly state: Pick<StateMachine, 'applied'>;
   };
+  /** Makes room for the placeholder on a full disk. */
+  readonly disk?: Pick<DiskReserve, 'spendOn'>;
   readonly peers: Pick<ComparisonPeers, 'broadcast'>;
   /** The setting `auto_repair`. */
   readonly isAutomatic: boolean;
@@ -123,8 +126,12 @@ export class Repair {
 
   /** The leader says why it sends no state yet. */
   noteObstacle(reason: string, from: NodeId): void {
+    if (from === this.#options.node.state.leader) this.noteOwnObstacle(reason);
+  }
+
+  noteOwnObstacle(reason: string): void {
     const { node, logger } = this.#options;
-    if (from !== node.state.leader || node.state.damage === null || reason === this.#obstacle) return;
+    if (node.state.damage === null || reason === this.#obstacle) return;
     this.#obstacle = reason;
     logger.warn(`the repair waits, because ${reason}`);
   }
@@ -146,7 +153,7 @@ export class Repair {
       if (!this.wants(last.index) || !isCommitted || !confirmedBy?.length) return null;
       const batch = store.adoptRepair(last, time());
       if (batch !== 'full') return batch;
-      this.#obstacle = 'the disk is full';
+      this.noteOwnObstacle('the disk is full');
       return null;
     });
   }
@@ -165,9 +172,9 @@ export class Repair {
   }
 
   #setAside(reason: string, options: { readonly lasting: boolean }): void {
-    const { store, onSetAside, onHopeless } = this.#options;
+    const { store, disk = { spendOn: (action) => action() }, onSetAside, onHopeless } = this.#options;
     try {
-      store.setStateAside(reason, options);
+      disk.spendOn(() => store.setStateAside(reason, options));
       onSetAside();
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;

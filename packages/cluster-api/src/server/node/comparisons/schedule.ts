@@ -12,6 +12,7 @@ export class ComparisonSchedule {
   readonly #intervalMs: number;
   #dueAt = Number.POSITIVE_INFINITY;
   #overdueAt: number | null = null;
+  #doubtedAt = Number.NEGATIVE_INFINITY;
 
   /** With an interval of 0, a comparison is never due. */
   constructor(intervalMs: number) {
@@ -21,6 +22,13 @@ export class ComparisonSchedule {
   /** The node has rows that were not compared: it has started, or has installed a snapshot. */
   noteUnchecked(now: number): void {
     this.#dueAt = Math.min(this.#dueAt, now + Math.min(SETTLE_MS, this.#intervalMs));
+  }
+
+  /** Something hints at damage. A guest may be able to cause such hints, so most of them are ignored. */
+  noteDoubt(now: number): void {
+    if (now - this.#doubtedAt < RETRY_MS) return;
+    this.#doubtedAt = now;
+    this.noteUnchecked(now);
   }
 
   /** The cluster can compare. The first comparison is overdue some time after the first call. */

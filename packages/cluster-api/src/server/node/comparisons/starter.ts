@@ -12,6 +12,8 @@ export interface ComparisonStarterOptions {
   readonly prepare: () => Promise<void>;
   /** Whether the last comparison still needs time. A new one would end it. */
   readonly isBusy: () => boolean;
+  /** The setting `compare_interval`. A short one shortens the pause. */
+  readonly intervalMs: number;
   readonly now: () => number;
 }
 
@@ -39,14 +41,14 @@ export class ComparisonStarter {
   }
 
   #needsNew({ after, isUrgent, trusted }: ComparisonRequest): boolean {
-    const { node, isBusy, now } = this.#options;
+    const { node, isBusy, intervalMs, now } = this.#options;
     if (node.state.role !== 'leader' || node.state.damage !== null || this.#isStarting || isBusy())
       return false;
     if (trusted !== null && !isVoter(node.status().membership.membership, trusted)) return false;
     const last = this.#last;
     if (last === null) return true;
     const isUnderWay = last.index > after && (trusted === null || trusted === last.trusted);
-    return !isUnderWay && (isUrgent || now() - last.at >= PAUSE_MS);
+    return !isUnderWay && (isUrgent || now() - last.at >= Math.min(PAUSE_MS, intervalMs || PAUSE_MS));
   }
 
   async #start(trusted: NodeId | null): Promise<void> {

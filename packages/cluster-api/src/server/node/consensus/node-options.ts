@@ -35,8 +35,8 @@ export interface NodeOptions {
   /** Called after a broken invariant or a disk failure. The node has stopped, and the process must end. */
   readonly onFault: (error: unknown) => void;
   /**
-   * Takes an error that a damaged state may have caused. Returns true if it has set the state aside and called
-   * `Node.suspend`; the node then goes on. Default: every error is a fault.
+   * Takes an error that a damaged state may have caused. Returns true if the node is to go on. After an error of
+   * `apply`, it has then set the state aside and called `Node.suspend`. Default: every error is a fault.
    */
   readonly survives?: (error: unknown, source: 'apply' | 'other') => boolean;
   readonly disk: DiskAccess;

@@ -70,7 +70,7 @@ export class Node {
     this.#loop = new TurnLoop(
       runtime,
       () => this.#runTurn(),
-      (error) => this.#halt(error),
+      (error) => this.halt(error),
     );
     this.#raft = new Raft(options.raft, options.store.initialState(), options.store.log);
     this.#firstElection = new FirstElection(options.raft.id, options.raft.electionTimeoutTicks);
@@ -93,7 +93,7 @@ export class Node {
       barriers: this.#barriers,
       trace: options.metrics.writeTrace,
       resume: (finish) => this.#loop.enterAndRun(finish),
-      fail: (error) => this.#halt(error),
+      fail: (error) => this.halt(error),
     });
     this.#state = new StateTracker({
       initial: this.#raft.place(),
@@ -437,12 +437,13 @@ export class Node {
     this.#loop.enter(() => this.#barriers.tick(this.#tick));
   }
 
-  /** Stops the node and reports the fault, unless a repair of the state can end it. */
+  /** Stops the node and reports the fault, unless a damaged state may be its cause. */
   fail(error: unknown): void {
-    if (!this.isStopped && this.#options.survives?.(error, 'other') !== true) this.#halt(error);
+    if (!this.isStopped && this.#options.survives?.(error, 'other') !== true) this.halt(error);
   }
 
-  #halt(error: unknown): void {
+  /** Stops the node and reports the fault. */
+  halt(error: unknown): void {
     if (this.isStopped) return;
     this.stop();
     this.#options.onFault(error);

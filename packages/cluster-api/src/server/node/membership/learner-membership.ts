@@ -2,6 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import type { InvitedStart } from '../../config/node-config.ts';
 import { KeyPair } from '../../invitations/key-pair.ts';
+import { isIntact } from '../../invitations/voter-list.ts';
 import type { PeerEvent } from '../../peers/events.ts';
 import { VoterLinks } from '../../peers/invited/voter-links.ts';
 import type { PeerHandlers } from '../../peers/transport.ts';
@@ -82,9 +83,11 @@ export class LearnerMembership {
    * few times a second. Throws a StoreError.
    */
   tick(): void {
-    // The signature of this list needs no check, because the state has come from a voter.
+    // The signer needs no check, because the state has come from a voter. But a list that the disk has damaged must not
+    // be saved: a repair does not replace that file, and the learner might never reach the voters again.
     const { last } = this.#options.voterLists;
-    if (last !== undefined) this.#trustedVoters.follow(last);
+    if (last !== undefined && last.serial > this.#trustedVoters.voterList.serial && isIntact(last))
+      this.#trustedVoters.follow(last);
     this.#trustedVoters.save();
     this.#refusal.save();
   }
@@ -107,7 +110,12 @@ export class LearnerMembership {
   #noteAdmission(): void {
     this.#setRefusal(null);
     this.#loggedRefusal = null;
-    this.#warnOfLeaving();
+    try {
+      this.#warnOfLeaving();
+    } catch (error) {
+      // This runs in the consensus loop, which no error may leave.
+      setImmediate(() => this.#options.node.fail(error));
+    }
   }
 
   /**

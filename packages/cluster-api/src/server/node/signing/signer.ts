@@ -79,6 +79,10 @@ export class Signer implements TokenSigner {
     this.#options = options;
     this.#keys = new OwnKeys({ ...options, queue: this.#queue });
     this.#keeper = new KeyKeeper({ ...options, keys: this.#keys, keySet: () => this.#keySet() });
+    // A repair replaces the rows without a new version.
+    options.replica.subscribe(({ stateFile }) => {
+      if (stateFile !== undefined) this.#cached = null;
+    });
   }
 
   /** Looks after the keys until `stop`. */

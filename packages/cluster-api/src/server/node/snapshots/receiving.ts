@@ -30,6 +30,8 @@ export interface SnapshotChecks {
    * confirmed. Rejects with a StoreError.
    */
   take(manifest: SnapshotManifest, from: NodeId, install: () => void): Promise<void>;
+  /** This node can't take a snapshot, as when its disk is too full. A repair then waits for that. */
+  noteRefusal(reason: string): void;
 }
 
 export interface SnapshotReceivingOptions {
@@ -269,6 +271,7 @@ export class SnapshotReceiving {
     this.#options.metrics.snapshots.inc({ event: 'refused' });
     this.#options.logger.warn({ peer, reason }, `refused a snapshot from node ${peer}`);
     channel.send({ type: 'refused', id, reason });
+    if (reason !== LATER_LEADER) this.#options.checks?.noteRefusal(reason);
   }
 }
 

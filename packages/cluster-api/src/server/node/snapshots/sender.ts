@@ -39,6 +39,8 @@ export interface RepairOrder {
   readonly atLeast: LogIndex;
   /** The voters that have just confirmed this node's rows. */
   readonly confirmedBy: readonly NodeId[];
+  /** Called if this node can't take or send the snapshot. */
+  readonly onFailure: () => void;
 }
 
 /** A peer that needs a snapshot. */
@@ -190,6 +192,7 @@ export class SnapshotSender {
       logger.warn({ peer, reason }, `could not send a snapshot to node ${peer}`);
     }
     if (outcome.type === 'refused') builds.doubt();
+    if (outcome.type === 'failed') task.repair?.onFailure();
     // The core would ask again after the next heartbeat, which is too soon for most problems.
     if (outcome.type === 'failed' || outcome.type === 'refused') await this.#pause(this.#retryMs(peer));
     this.#tasks.delete(peer);

@@ -52,6 +52,7 @@ beforeEach(() => {
     status,
     appliedVersion: applied,
     maxEntryBytes: 200,
+    onListenerError: (error) => notices.push(String(error)),
     onStatus: () => notices.push('status'),
     onDrain: () => notices.push('drain'),
     onStop: () => undefined,

@@ -122,6 +122,24 @@ test('comparisons repeat within the interval, one for all nodes', async () => {
   expect(world.node(2).comparisons.isOverdue).toBe(false);
 });
 
+test('a short interval is kept', async () => {
+  const world = new World(3, { intervalMs: 4 * SECOND });
+  await world.start(1, 2, 3);
+  await vi.advanceTimersByTimeAsync(MINUTE);
+  expect(world.comparedAt.length).toBeGreaterThanOrEqual(7);
+});
+
+test('failed requests bring the next comparison forward, but only once in five minutes', async () => {
+  const world = new World(3);
+  await world.start(1, 2, 3);
+  await vi.advanceTimersByTimeAsync(MINUTE);
+  for (let second = 0; second < 4 * 60; second += 1) {
+    world.node(2).comparisons.noteFailedRequest();
+    await vi.advanceTimersByTimeAsync(SECOND);
+  }
+  expect(world.comparedAt).toHaveLength(2);
+});
+
 test('a dispute stops nobody, is tried again, and makes the comparison overdue', async () => {
   const world = new World(3);
   world.node(2).hash = 'wrong';

@@ -1,0 +1,78 @@
+import type { Store } from '@metad/kv-store';
+import type { Logger } from 'pino';
+import { reasonOf } from '../../../common/process/reason.ts';
+import type { Runtime, Timer } from '../../process/runtime.ts';
+import type { Node } from '../consensus/node.ts';
+import type { Comparisons } from './comparisons.ts';
+import { mayComeFrom } from './errors.ts';
+
+const RETRY_MS = 1000;
+/** How long the node goes on while no comparison says anything about it. The error may be the reason for that. */
+const PATIENCE_MS = 60_000;
+/** The pause between the comparisons of a dispute, which an operator must decide. */
+const DISPUTE_MS = 5 * 60_000;
+
+export interface SuspicionOptions {
+  readonly runtime: Pick<Runtime, 'now' | 'after'>;
+  readonly node: Pick<Node, 'id' | 'state' | 'isStopped' | 'halt'>;
+  readonly store: Pick<Store, 'canRepair' | 'stateFile'>;
+  readonly comparisons: Pick<Comparisons, 'confirm'>;
+  readonly logger: Logger;
+}
+
+/**
+ * Finds out whether damaged rows have caused an unexpected error. The code trusts the rows, so a flipped bit can make
+ * nearly any part throw. If the process ended at once, it would meet the same row after each start, and never live
+ * until a comparison. So it ends only when a comparison has confirmed the rows, or has not come about.
+ */
+export class Suspicion {
+  readonly #options: SuspicionOptions;
+  /** The state file that is being checked. */
+  #suspect: string | null = null;
+  #lastLogged = '';
+  #pause: Timer | null = null;
+  #isStopped = false;
+
+  constructor(options: SuspicionOptions) {
+    this.#options = options;
+  }
+
+  /** Returns false if the process must end now. `file` is the state that the failed code was reading. */
+  take(error: unknown, file: string = this.#options.store.stateFile): boolean {
+    const { node, store, logger } = this.#options;
+    const { damage, quarantine } = node.state;
+    if (!store.canRepair || !mayComeFrom(file, error) || (node.isStopped && quarantine === null))
+      return false;
+    // A timer meets the same row again and again.
+    if (reasonOf(error) !== this.#lastLogged)
+      logger.error({ err: error }, 'an unexpected error, whose cause may be a damaged state');
+    this.#lastLogged = reasonOf(error);
+    // The HTTP thread reads a state that is set aside until it has learned of the repair.
+    const isSettled = damage !== null || quarantine !== null || file !== store.stateFile;
+    if (isSettled || this.#suspect === file) return true;
+    this.#suspect = file;
+    void this.#isCleared(file).then((isCleared) => isCleared && node.halt(error));
+    return true;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#pause?.cancel();
+  }
+
+  /** Resolves to true if nothing speaks against the rows, and to false once they are gone or the node has stopped. */
+  async #isCleared(file: string): Promise<boolean> {
+    const { runtime, node, store, comparisons } = this.#options;
+    let deadline = runtime.now() + PATIENCE_MS;
+    for (;;) {
+      const verdict = (await comparisons.confirm())?.verdict.nodes.get(node.id);
+      if (this.#isStopped || store.stateFile !== file || verdict === 'outvoted') return false;
+      const pauseMs = verdict === 'disputed' ? DISPUTE_MS : RETRY_MS;
+      if (verdict === 'disputed') deadline = runtime.now() + DISPUTE_MS + PATIENCE_MS;
+      if (verdict === 'agrees' || runtime.now() >= deadline) return true;
+      await new Promise<void>((resolve) => {
+        this.#pause = runtime.after(pauseMs, resolve);
+      });
+    }
+  }
+}
