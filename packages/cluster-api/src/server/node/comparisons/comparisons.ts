@@ -1,7 +1,7 @@
 import type { StateMachine, Store } from '@metad/kv-store';
 import { COMPARISON_LEVEL, type RowHash, type RowHasher } from '@metad/kv-store/internal';
 import type { Comparison } from '@metad/metad-api/client';
-import { type LogIndex, type NodeId, nodeId } from '@metad/raft-core';
+import { type LogIndex, logIndex, type NodeId, nodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
@@ -188,8 +188,19 @@ export class Comparisons {
     this.#ticks += 1;
     const repeats = this.#ticks % REPEAT_TICKS === 0;
     if (repeats && this.#ownReport !== null) peers.broadcast({ type: 'report', ...this.#ownReport });
+    this.#reportIfMissed();
     this.#review();
+    // The snapshot must go unconfirmed, because the writes need its receiver.
+    if (peers.checkStall())
+      for (const waiter of this.#waiters) if (!waiter.needsAll) this.#answer(waiter, null);
     if (repeats || this.#waiters.size > 0) this.#ask();
+  }
+
+  /** A snapshot or a restart has taken this node past a comparison. The others must not wait for its hash. */
+  #reportIfMissed(): void {
+    const newest = logIndex(Math.max(0, ...[...this.#peerReports.values()].map(({ index }) => index)));
+    const joined = Math.max(this.#ownReport?.index ?? 0, this.#round?.start.index ?? 0);
+    if (newest > joined && newest <= this.#options.store.state.applied.index) this.#report(newest, ABSENT);
   }
 
   /** Asks the leader for the comparison that a caller or the schedule needs. */

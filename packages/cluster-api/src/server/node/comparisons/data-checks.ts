@@ -116,7 +116,10 @@ export class DataChecks {
     const { store, logger } = this.#options;
     const before = store.unconfirmedCopyOf;
     const isConfirmed = Boolean(manifest.confirmedBy?.length);
-    if (!isConfirmed && !store.setUnconfirmedCopyOf(from)) throw new StoreError('full', 'the disk is full');
+    // A crash may leave the copy of another node here. A copy of itself is a witness against nobody.
+    const meanwhile = before === null || before === from ? from : this.#options.node.id;
+    if (!isConfirmed && !store.setUnconfirmedCopyOf(meanwhile))
+      throw new StoreError('full', 'the disk is full');
     install();
     if (store.snapshots.received !== null && this.wants(manifest.meta.last.index))
       await this.repair.adopt(manifest);

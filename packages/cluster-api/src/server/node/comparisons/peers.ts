@@ -1,10 +1,12 @@
-import type { NodeId } from '@metad/raft-core';
+import { isVoter, type NodeId } from '@metad/raft-core';
 import type { PeerTransport } from '../../peers/transport.ts';
 import type { ComparisonFrame } from '../../peers/wire/comparison-frame.ts';
 import type { Node } from '../consensus/node.ts';
 
 /** A node that needs a repair says so each second. It counts as repaired when it has not for this long. */
 const REPAIRING_MS = 3000;
+/** For how long writes may wait because a snapshot waits for its comparison. */
+const MAX_STALL_MS = 2000;
 
 export interface ComparisonPeersOptions {
   readonly node: Pick<Node, 'id' | 'status'>;
@@ -17,6 +19,8 @@ export class ComparisonPeers {
   readonly #options: ComparisonPeersOptions;
   /** When each peer last asked for a repair. */
   readonly #repairing = new Map<NodeId, number>();
+  /** The commit index, since it has been holding up entries while a voter waits for a snapshot. */
+  #stall: { readonly committed: number; readonly since: number } | null = null;
 
   constructor(options: ComparisonPeersOptions) {
     this.#options = options;
@@ -52,6 +56,21 @@ export class ComparisonPeers {
   canAppend(peer: NodeId): boolean {
     const { node, transport } = this.#options;
     return transport.linkedPeer(peer) !== null && node.status().peers.get(peer)?.state !== 'snapshot';
+  }
+
+  /**
+   * Whether this leader can't commit while a voter waits for a snapshot. `canAppend` does not foresee that if the disk
+   * of another voter hangs or is full. Call it with each tick.
+   */
+  checkStall(): boolean {
+    const { node, now } = this.#options;
+    const { committed, lastLog, peers, membership } = node.status();
+    const waits = [...peers].some(
+      ([peer, { state }]) => state === 'snapshot' && isVoter(membership.membership, peer),
+    );
+    if (!waits || committed === lastLog.index) this.#stall = null;
+    else if (this.#stall?.committed !== committed) this.#stall = { committed, since: now() };
+    return this.#stall !== null && now() - this.#stall.since >= MAX_STALL_MS;
   }
 
   /** Whether it makes sense to wait for the peer's report. */
