@@ -9,7 +9,7 @@ const MUTANT_SEEDS = 1500;
 const USAGE = `npm run simulate -- [options]
 
   --layer core      raft-core, with a driver of the simulator (default)
-  --layer node      the server's own code: the consensus loop, calls, read barriers and snapshots
+  --layer node      the server's own code: the consensus loop, calls, read barriers, snapshots and repairs
   --seeds N         run N seeds on all cores (default: 1000)
   --from N          the first seed (default: 1; with --minutes: random)
   --minutes N       run seeds for N minutes

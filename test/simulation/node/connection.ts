@@ -2,6 +2,7 @@ import type { Message } from '@metad/raft-core';
 import type { PeerIdentity } from '../../../packages/cluster-api/src/server/peers/handshake/peer-identity.ts';
 import type { SnapshotChannel } from '../../../packages/cluster-api/src/server/peers/transport.ts';
 import type { Call, CallOutcome } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
+import type { ComparisonFrame } from '../../../packages/cluster-api/src/server/peers/wire/comparison-frame.ts';
 import {
   decodeFrame,
   encodeFrame,
@@ -19,6 +20,7 @@ export interface ConnectionHandlers {
   call(call: Call): Promise<CallOutcome>;
   snapshot(frame: SnapshotFrame, channel: SnapshotChannel): void;
   disk(writableBytes: number, from: PeerIdentity): void;
+  comparison(frame: ComparisonFrame, from: PeerIdentity): void;
   closed(connection: Connection): void;
 }
 
@@ -70,6 +72,15 @@ export class Connection implements SnapshotChannel {
     const offset = 'offset' in frame ? ` at ${frame.offset}` : '';
     this.#process.note(() => `→ n${this.peer.node} snapshot ${frame.type}${offset}`);
     this.write({ type: 'snapshot', frame });
+  }
+
+  sendComparison(frame: ComparisonFrame): void {
+    const hash =
+      frame.type === 'report'
+        ? ` of ${frame.index}: ${frame.hash.slice(0, 8)}, copy of ${frame.copyOf ?? 'none'}`
+        : '';
+    this.#process.note(() => `→ n${this.peer.node} comparison ${frame.type}${hash}`);
+    this.write(overWire({ type: 'comparison', frame }));
   }
 
   quiet(): Promise<void> {
@@ -150,6 +161,7 @@ export class Connection implements SnapshotChannel {
     if (frame.type === 'messages') handlers.messages(frame.messages);
     else if (frame.type === 'snapshot') handlers.snapshot(frame.frame, this);
     else if (frame.type === 'disk') handlers.disk(frame.writableBytes, this.peer);
+    else if (frame.type === 'comparison') handlers.comparison(frame.frame, this.peer);
     else if (frame.type === 'answer') this.#settle(frame.id, frame.outcome);
     else if (frame.type === 'call') void this.#answer(frame.id, handlers.call(frame.call));
   }

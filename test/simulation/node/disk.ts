@@ -1,7 +1,8 @@
-import type { LogId } from '@metad/raft-core';
+import type { LogId, NodeId } from '@metad/raft-core';
 import { type DiskWrite, MemoryDisk } from '../../../packages/raft-core/simulation/memory-disk.ts';
 import type { Random } from '../../../packages/raft-core/simulation/random.ts';
-import { EMPTY_STATE, type State } from './state.ts';
+import { EMPTY_STATE, type Flaw, type Snapshot, type State } from './state.ts';
+import type { VirtualProcess } from './virtual-process.ts';
 
 /** The faults of a disk. They outlast a process. */
 export interface DiskHealth {
@@ -12,7 +13,22 @@ export interface DiskHealth {
   failsNextSync: boolean;
 }
 
+export interface DiskOfProcess {
+  readonly process: VirtualProcess;
+  readonly disk: Disk;
+  readonly health: DiskHealth;
+}
+
 export const HEALTHY: Readonly<DiskHealth> = { space: 'free', slownessMs: 0, failsNextSync: false };
+
+/** What log.db keeps for repairs. Each change is durable at once. */
+export interface RepairRecord {
+  /** The newest state that was applied here. Only its membership and its level count. */
+  readonly remembered: State;
+  readonly lastingDamage: string | null;
+  readonly lastRepair: { readonly time: number; readonly reason: string } | null;
+  readonly unconfirmedCopyOf: NodeId | null;
+}
 
 /** A data directory, as its process sees it and as a power failure leaves it. */
 export class Disk {
@@ -23,8 +39,16 @@ export class Disk {
   state: State;
   /** The state that survives any power failure. */
   durableState: State;
-  /** The state in the newest snapshot file. */
-  snapshot: State | null = null;
+  /** The damage in the file of `state` and `durableState`. */
+  flaw: Flaw | null = null;
+  /** The newest snapshot file. */
+  snapshot: Snapshot | null = null;
+  record: RepairRecord = {
+    remembered: EMPTY_STATE,
+    lastingDamage: null,
+    lastRepair: null,
+    unconfirmedCopyOf: null,
+  };
   /** The changes that `log` has and `synced` lacks, oldest first. */
   readonly #unsynced: ((log: MemoryDisk) => void)[] = [];
   #changes = 0;
@@ -77,7 +101,9 @@ export class Disk {
     const log = this.synced.copy();
     for (const change of this.#unsynced.slice(0, changes)) change(log);
     const disk = new Disk(log, state);
+    disk.flaw = this.flaw;
     disk.snapshot = this.snapshot;
+    disk.record = this.record;
     return disk;
   }
 

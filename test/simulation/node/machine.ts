@@ -1,10 +1,15 @@
+import { StoreError } from '@metad/kv-store';
 import type { Membership, NodeId, NodeRecord } from '@metad/raft-core';
 import { describeLogId } from '../../../packages/raft-core/simulation/describe-message.ts';
 import { instanceOf, recordOf } from '../../../packages/raft-core/simulation/memberships-seen.ts';
 import type { Checks } from './checks.ts';
+import type { DamageChecks } from './damage-checks.ts';
 import { Disk, type DiskHealth, HEALTHY } from './disk.ts';
+import { VirtualHasher } from './hasher.ts';
+import { SYNC_FAILED } from './log.ts';
 import { Parts, type PartsOptions } from './parts.ts';
-import { INSTALL_FAILED, SYNC_FAILED, VirtualStore } from './store.ts';
+import { WRONG_ROW } from './state-machine.ts';
+import { INSTALL_FAILED, VirtualStore } from './store.ts';
 import type { TransportOptions } from './transport.ts';
 import { VirtualProcess } from './virtual-process.ts';
 import type { World } from './world.ts';
@@ -13,6 +18,7 @@ export interface MachineOptions {
   readonly id: NodeId;
   readonly world: World;
   readonly checks: Checks;
+  readonly damageChecks: DamageChecks;
   /** The first membership of the cluster. */
   readonly founders: Membership;
   readonly locate: TransportOptions['locate'];
@@ -22,6 +28,7 @@ export interface MachineOptions {
 export interface Running {
   readonly process: VirtualProcess;
   readonly parts: Parts;
+  readonly store: VirtualStore;
   readonly disk: Disk;
   /** The last entry that the HTTP thread has heard of. */
   published: number;
@@ -35,10 +42,17 @@ export class Machine {
   running: Running | null = null;
   readonly #options: MachineOptions;
   #disks = 1;
+  #isAutomatic: boolean;
 
   constructor(options: MachineOptions) {
     this.id = options.id;
     this.#options = options;
+    this.#isAutomatic = options.world.profile.autoRepair;
+  }
+
+  /** Whether the state has a flaw, or waits for a repair. */
+  get isDamaged(): boolean {
+    return this.disk.flaw !== null || this.disk.record.lastingDamage !== null;
   }
 
   get record(): NodeRecord {
@@ -52,7 +66,7 @@ export class Machine {
 
   start(): void {
     if (this.running !== null) return;
-    const { world, checks, founders, locate } = this.#options;
+    const { world, checks, damageChecks, founders, locate } = this.#options;
     const { id, disk, health } = this;
     const process = new VirtualProcess(world, `n${id}`, (when) =>
       this.crash({ isPowerFailure: world.random.chance(0.6), when }),
@@ -61,7 +75,10 @@ export class Machine {
       () =>
         `starts with entries up to ${describeLogId(disk.log.last)}, applied up to ${disk.state.applied.index}`,
     );
+    const watch = damageChecks.watch(id, process, disk);
     const store = new VirtualStore({
+      self: id,
+      watch,
       process,
       disk,
       health,
@@ -72,13 +89,23 @@ export class Machine {
       runtime: process,
       identity: { node: id, instance: instanceOf(id, this.#disks), cluster: 'simulated' },
       store,
+      hasher: new VirtualHasher({ process, disk, onPinned: () => watch.pinned() }),
       health,
+      isAutomatic: this.#isAutomatic,
       logger: loggerOf(process),
       locate,
       onSend: (message) => process.isAlive && checks.sent(this, message),
       onFault: (error) => process.isAlive && this.#handleFault(error),
+      // The node would take the failed assertion of a bug for damage, and repair it away.
+      onError: (error) =>
+        process.isAlive && !(error instanceof StoreError) && error !== WRONG_ROW && world.fail(error),
+      onHopeless: (reason) => {
+        watch.hopeless(reason, { isAutomatic: this.#isAutomatic, isFull: health.space === 'full' });
+        process.soon(() => this.#quarantine(reason));
+      },
     });
-    this.running = { process, parts, disk, published: disk.state.applied.index };
+    this.running = { process, parts, store, disk, published: store.state.applied.index };
+    watch.follow(parts, store);
     this.#watch(this.running);
     parts.start();
     if (disk.log.last.index === 0 && this.isIn(founders)) parts.node.bootstrap(founders);
@@ -128,6 +155,16 @@ export class Machine {
     }
     this.running?.process.note(() => `fails: ${error}`);
     this.#exitSoon({ isPowerFailure: error === SYNC_FAILED });
+  }
+
+  /** The operator then removes the reason and the quarantine, so that the next process may repair itself. */
+  #quarantine(reason: string): void {
+    this.running?.process.met('quarantine');
+    this.running?.process.note(() => `is quarantined, because ${reason}`);
+    this.running?.parts.quarantine(reason);
+    this.#isAutomatic = true;
+    this.disk.record = { ...this.disk.record, lastRepair: null };
+    this.#exitSoon({ isPowerFailure: false });
   }
 
   #exitSoon(how: { readonly isPowerFailure: boolean }): void {

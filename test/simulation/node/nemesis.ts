@@ -1,3 +1,4 @@
+import { COMPARISON_LEVEL } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
 import { TICK } from '../../../packages/raft-core/simulation/event-queue.ts';
 import type { Link } from '../../../packages/raft-core/simulation/network.ts';
@@ -12,6 +13,7 @@ export class Nemesis {
   /** How to end each fault that has not ended yet. */
   readonly #cures = new Set<() => void>();
   #isStopped = false;
+  #flaws = 0;
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
@@ -79,6 +81,9 @@ export class Nemesis {
         for (const connection of random.subset(running?.parts.transport.connections ?? [], 0.7))
           connection.reset();
         return;
+      case 'damage':
+        this.#damage(victim);
+        return;
       default:
         unreachable(fault);
     }
@@ -96,6 +101,21 @@ export class Nemesis {
     this.#cureLater(`${key} of n${id} is ${normal}`, () => {
       target[key] = normal;
     });
+  }
+
+  /** Spares a node that could not repair itself, or without which the intact voters would be no majority. */
+  #damage(victim: Machine): void {
+    const { world, checks, configs, wantedVoters } = this.#cluster;
+    const { featureLevel, membership } = victim.disk.record.remembered;
+    const canRepair =
+      featureLevel >= COMPARISON_LEVEL && membership.logId.index === checks.latest.membership.logId.index;
+    if (victim.isDamaged || !canRepair || !this.#cluster.canSpare([victim.id], [...configs, ...wantedVoters]))
+      return;
+    const kind = world.random.pick(world.profile.flaws) ?? 'silent';
+    this.#flaws += 1;
+    victim.disk.flaw = { id: this.#flaws, kind, source: null };
+    world.coverage.met(`damage: ${kind}`);
+    world.trace.note('nemesis', () => `the state of n${victim.id} has flaw ${this.#flaws}: ${kind}`);
   }
 
   #partition(): void {

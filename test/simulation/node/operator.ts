@@ -4,6 +4,7 @@ import type { Clients } from './clients.ts';
 import type { Cluster } from './cluster.ts';
 import type { NodeEvent } from './events.ts';
 import type { Machine } from './machine.ts';
+import { compare } from './repairs.ts';
 
 interface Task {
   readonly name: string;
@@ -11,7 +12,7 @@ interface Task {
   readonly whenDone: NodeEvent;
 }
 
-/** Changes the members and the leader through any node, without waiting for the last change. */
+/** Changes the members and the leader, and asks for comparisons: through any node, without waiting for the last call. */
 export class Operator {
   readonly #cluster: Cluster;
   readonly #clients: Clients;
@@ -24,6 +25,11 @@ export class Operator {
       if (!this.#isStopped) void this.#act();
       return !this.#isStopped;
     });
+    cluster.world.repeat(cluster.world.profile.compareTicks, () => {
+      const through = cluster.world.random.pick(cluster.members);
+      if (!this.#isStopped && through !== undefined) void compare(through, null);
+      return !this.#isStopped;
+    });
   }
 
   stop(): void {
@@ -31,11 +37,16 @@ export class Operator {
   }
 
   async #act(): Promise<void> {
-    const { world, checks, machines, members } = this.#cluster;
+    const { world, checks, machines, members, wantedVoters } = this.#cluster;
     const [subject, through] = [world.random.pick(machines), world.random.pick(members)];
     if (subject === undefined || through === undefined) return;
     const { name, call, whenDone } = this.#taskFor(subject);
+    if (call.type === 'changeMembership') {
+      if (call.voters.length > 0 && !this.#cluster.canSpare([], [call.voters])) return;
+      wantedVoters.add(call.voters);
+    }
     const outcome = await this.#clients.call('operator', through, name, call);
+    if (call.type === 'changeMembership' && outcome.type !== 'unknown') wantedVoters.delete(call.voters);
     if (outcome.type !== 'done') return;
     world.coverage.met(whenDone);
     if (call.type === 'changeMembership') {

@@ -4,6 +4,7 @@ import { CallRouter } from '../../../packages/cluster-api/src/server/node/calls/
 import { FeatureLevels } from '../../../packages/cluster-api/src/server/node/calls/feature-levels.ts';
 import { LeaderCalls } from '../../../packages/cluster-api/src/server/node/calls/leader-calls.ts';
 import { StateQuota } from '../../../packages/cluster-api/src/server/node/calls/state-quota.ts';
+import { DataChecks } from '../../../packages/cluster-api/src/server/node/comparisons/data-checks.ts';
 import { Node } from '../../../packages/cluster-api/src/server/node/consensus/node.ts';
 import type { NodeOptions } from '../../../packages/cluster-api/src/server/node/consensus/node-options.ts';
 import type { DiskSpace } from '../../../packages/cluster-api/src/server/node/disk/disk-reserve.ts';
@@ -19,6 +20,7 @@ import { supportedLevels } from '../../../packages/cluster-api/src/server/peers/
 import { isSnapshotRequest } from '../../../packages/cluster-api/src/server/peers/wire/snapshot-frame.ts';
 import { TICK } from '../../../packages/raft-core/simulation/event-queue.ts';
 import type { DiskHealth } from './disk.ts';
+import type { VirtualHasher } from './hasher.ts';
 import type { VirtualStore } from './store.ts';
 import { type TransportOptions, VirtualTransport } from './transport.ts';
 import type { VirtualProcess } from './virtual-process.ts';
@@ -26,8 +28,6 @@ import type { VirtualProcess } from './virtual-process.ts';
 export const MEMBERSHIP_TICKS = 40;
 export const IDENTIFY_TICKS = 5;
 const PLENTY_BYTES = 2 ** 30;
-/** The cluster's time at the start of a run. */
-const EPOCH_MS = 1_800_000_000_000;
 
 /** Takes any measurement, and does nothing. The real metrics watch the real process. */
 const METER = new Proxy({}, { get: () => () => undefined });
@@ -40,11 +40,17 @@ export interface PartsOptions {
   readonly runtime: VirtualProcess;
   readonly identity: NodeIdentity;
   readonly store: VirtualStore;
+  readonly hasher: VirtualHasher;
   readonly health: DiskHealth;
+  /** The setting `auto_repair`. */
+  readonly isAutomatic: boolean;
   readonly logger: NodeOptions['logger'];
   readonly locate: TransportOptions['locate'];
   readonly onSend: (message: Message) => void;
   readonly onFault: (error: unknown) => void;
+  /** Called with each error that the node may blame on its state. */
+  readonly onError: (error: unknown) => void;
+  readonly onHopeless: (reason: string) => void;
 }
 
 /**
@@ -56,6 +62,7 @@ export class Parts {
   readonly transport: VirtualTransport;
   readonly node: Node;
   readonly router: CallRouter;
+  readonly dataChecks: DataChecks;
   readonly #options: PartsOptions & { readonly metrics: ConsensusMetrics; readonly tickMs: number };
   readonly #diskWatch: DiskWatch;
   readonly #sender: SnapshotSender;
@@ -78,8 +85,13 @@ export class Parts {
       lastStateTicks: 0,
       maxInflightProposals: profile.maxOpenCalls,
       disk: this.#diskWatch,
+      survives: (error, source) => {
+        options.onError(error);
+        return this.dataChecks.survives(error, source);
+      },
     });
     this.node = node;
+    this.dataChecks = this.#createDataChecks();
     const shared = {
       ...this.#options,
       node,
@@ -92,12 +104,14 @@ export class Parts {
     this.#sender = new SnapshotSender({
       ...shared,
       builds: new SnapshotBuilds({ ...shared, onEnd: () => undefined }),
+      confirm: () => this.dataChecks.confirm(),
       membership: () => node.status().membership.membership,
       compacted: () => options.store.log.compacted.index,
       report: (peer, result) => node.reports.snapshot(peer, result),
     });
     this.#receiving = new SnapshotReceiving({
       ...shared,
+      checks: this.dataChecks,
       install: (message) => node.installSnapshot(message),
     });
     this.#compaction = new LogCompaction({
@@ -120,10 +134,22 @@ export class Parts {
   }
 
   start(): void {
+    this.dataChecks.start();
     this.node.start();
     this.#diskWatch.start();
     this.#compaction.start();
-    this.#options.runtime.every(TICK, () => this.#compaction.tick());
+    this.#options.runtime.every(TICK, () => {
+      if (this.node.state.damage === null) this.#compaction.tick();
+    });
+  }
+
+  quarantine(reason: string): void {
+    this.node.quarantine(reason);
+    this.router.close();
+    void this.dataChecks.stop();
+    this.#compaction.stop();
+    this.#sender.stop();
+    void this.#receiving.stop();
   }
 
   get #space(): DiskSpace {
@@ -164,6 +190,7 @@ export class Parts {
             ? this.#receiving.receive(frame, channel)
             : this.#sender.receive(frame, channel),
         disk: (writableBytes, from) => this.#diskWatch.reports.note(from.node, writableBytes),
+        comparison: (frame, from) => this.dataChecks.receive(frame, from.node),
         notMember: (without) => this.node.reports.notMember(without),
         unreachable: (peer) => this.node.reports.unreachable(peer),
         // The daemon reports it only while the node reaches a quorum. More false alarms must do no harm either.
@@ -172,6 +199,22 @@ export class Parts {
           this.node.reports.down(peer);
         },
       },
+    });
+  }
+
+  #createDataChecks(): DataChecks {
+    const { runtime } = this.#options;
+    return new DataChecks({
+      ...this.#options,
+      node: this.node,
+      transport: this.transport,
+      snapshots: {
+        send: (message, repair) => this.#sender.send(message, repair),
+        isSending: (to) => this.#sender.isSending(to),
+      },
+      intervalMs: runtime.world.profile.compareIntervalMs,
+      time: () => runtime.time(),
+      onSetAside: () => undefined,
     });
   }
 
@@ -203,7 +246,7 @@ export class Parts {
   #createLeaderCalls(): LeaderCalls {
     const { runtime, store, identity, logger } = this.#options;
     const { node, transport } = this;
-    const now = () => EPOCH_MS + runtime.now();
+    const now = () => runtime.time();
     const currentLevel = () => store.state.featureLevel;
     const levels = new FeatureLevels({
       node,

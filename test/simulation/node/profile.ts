@@ -1,5 +1,5 @@
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
-import { TAGS_LEVEL } from '@metad/kv-store/internal';
+import { COMPARISON_LEVEL, TAGS_LEVEL } from '@metad/kv-store/internal';
 import { DEFAULT_RAFT_LIMITS, type RaftConfig } from '@metad/raft-core';
 import type { SnapshotSettings } from '../../../packages/cluster-api/src/server/config/node-config.ts';
 import {
@@ -8,6 +8,7 @@ import {
 } from '../../../packages/cluster-api/src/server/node/snapshots/limits.ts';
 import { type NetworkQuality, PERFECT } from '../../../packages/raft-core/simulation/network.ts';
 import type { Random } from '../../../packages/raft-core/simulation/random.ts';
+import type { Flaw } from './state.ts';
 
 /** The kinds of faults that `Nemesis` can cause. */
 const FAULTS = [
@@ -21,6 +22,7 @@ const FAULTS = [
   'fullDisk',
   'partition',
   'reset',
+  'damage',
 ] as const;
 export type Fault = (typeof FAULTS)[number];
 
@@ -51,13 +53,18 @@ export interface NodeProfile {
   readonly maxOpenCalls: number;
   readonly compaction: SnapshotSettings;
   readonly snapshots: SnapshotLimits;
+  readonly compareIntervalMs: number;
+  readonly autoRepair: boolean;
   readonly network: NetworkQuality;
   readonly maxSyncMs: number;
   readonly troubles: Troubles;
   readonly faults: readonly Fault[];
-  /** The average times between two faults, two calls of the operator, and two bursts of a client. */
+  /** The kinds of the fault `damage`. */
+  readonly flaws: readonly Flaw['kind'][];
+  /** The average times between two faults, two changes and two comparisons by the operator, and two bursts of a client. */
   readonly faultTicks: number;
   readonly operatorTicks: number;
+  readonly compareTicks: number;
   readonly thinkingTicks: number;
   readonly clients: number;
   readonly keys: number;
@@ -79,11 +86,22 @@ export function drawProfile(random: Random): NodeProfile {
     case 0: {
       // A snapshot reaches a follower in the middle of a sync.
       const raft = { ...profile.raft, electionTimeoutTicks: 4, maxAppendBytes: 150, maxInflightMessages: 2 };
-      return { ...shortLog, raft, faults: ['slowSync'], faultTicks: 10 };
+      // With comparisons, the sync has usually ended before the snapshot is confirmed.
+      const maxFeatureLevel = random.chance(0.8) ? COMPARISON_LEVEL - 1 : MAX_FEATURE_LEVEL;
+      return { ...shortLog, raft, maxFeatureLevel, faults: ['slowSync'], faultTicks: 10 };
     }
     case 1:
       // A snapshot hides the entries of open writes.
       return { ...shortLog, faults: ['partition', 'pause'], faultTicks: 8, maxOpenCalls: 100 };
+    case 2:
+      // A damaged leader sends snapshots before a comparison has found the damage.
+      return {
+        ...shortLog,
+        faults: ['damage', 'partition', 'crash'],
+        faultTicks: 6,
+        flaws: ['silent'],
+        compareTicks: 100,
+      };
     default:
       return profile;
   }
@@ -122,6 +140,8 @@ function drawAnyProfile(random: Random): NodeProfile {
       partialMs: 5000,
       progressMs: 200,
     },
+    compareIntervalMs: oneOf(0, 3000, 6 * 3_600_000),
+    autoRepair: random.chance(0.9),
     network: {
       ...PERFECT,
       // A connection puts its frames in order. Those of two connections may overtake each other.
@@ -140,8 +160,10 @@ function drawAnyProfile(random: Random): NodeProfile {
     },
     // If all kinds occurred in each run, some would hide the effects of others.
     faults: random.subset(FAULTS, oneOf(0.25, 0.5, 0.8)),
+    flaws: ['silent', 'unappliable', 'corrupt'],
     faultTicks: 3 + random.below(15),
     operatorTicks: oneOf(5, 12, 40),
+    compareTicks: oneOf(10, 30, 100),
     thinkingTicks: oneOf(4, 8),
     clients: 2 + random.below(3),
     keys: 1 + random.below(3),

@@ -4,15 +4,18 @@ import { assert, compareLogId, type LogId } from '@metad/raft-core';
 import type { OpenSnapshot } from '../../../packages/cluster-api/src/server/node/snapshots/builds.ts';
 import type { PartialSnapshot } from '../../../packages/cluster-api/src/server/node/snapshots/receiving.ts';
 import type { Disk, DiskHealth } from './disk.ts';
-import { decodeState, encodeState, type State } from './state.ts';
+import { decodeSnapshot, encodeSnapshot, type Snapshot } from './state.ts';
 import type { VirtualProcess } from './virtual-process.ts';
 
 export const DISK_FULL = new StoreError('full', 'the disk is full');
 
 /** The snapshot files of a process: the part of kv-store's `SnapshotStore` that sending and receiving use. */
 export class SnapshotFiles {
-  received: { readonly file: string; readonly manifest: SnapshotManifest; readonly state: State } | null =
-    null;
+  received: {
+    readonly file: string;
+    readonly manifest: SnapshotManifest;
+    readonly content: Snapshot;
+  } | null = null;
   readonly #process: VirtualProcess;
   readonly #disk: Disk;
   readonly #health: DiskHealth;
@@ -25,23 +28,23 @@ export class SnapshotFiles {
   }
 
   get newest(): { readonly file: string; readonly last: LogId } | null {
-    return this.#disk.snapshot && { file: 'snapshot', last: this.#disk.snapshot.applied };
+    return this.#disk.snapshot && { file: 'snapshot', last: this.#disk.snapshot.state.applied };
   }
 
-  async build(): Promise<SnapshotManifest> {
-    const { state } = this.#disk;
+  async build(snapshot: Snapshot, signal: AbortSignal): Promise<SnapshotManifest> {
     await this.#work(100);
+    signal.throwIfAborted();
     if (this.#health.space === 'full') throw DISK_FULL;
-    this.#disk.snapshot = state;
-    return manifestOf(state, encodeState(state));
+    this.#disk.snapshot = snapshot;
+    return manifestOf(snapshot, encodeSnapshot(snapshot));
   }
 
   async openNewest(): Promise<OpenSnapshot | null> {
-    const state = this.#disk.snapshot;
-    if (state === null) return null;
-    const bytes = encodeState(state);
+    const { snapshot } = this.#disk;
+    if (snapshot === null) return null;
+    const bytes = encodeSnapshot(snapshot);
     return {
-      manifest: manifestOf(state, bytes),
+      manifest: manifestOf(snapshot, bytes),
       read: (offset, maxBytes) => this.#work(2).then(() => bytes.subarray(offset, offset + maxBytes)),
       close: () => this.#work(2),
     };
@@ -54,14 +57,14 @@ export class SnapshotFiles {
     return this.#partial;
   }
 
-  takeReceived(last: LogId): State {
-    const state = this.received?.state;
+  takeReceived(last: LogId): Snapshot {
+    const content = this.received?.content;
     assert(
-      state !== undefined && compareLogId(state.applied, last) === 0,
+      content !== undefined && compareLogId(content.state.applied, last) === 0,
       'only a complete snapshot can be installed',
     );
     this.dropReceived();
-    return state;
+    return content;
   }
 
   dropReceived(): void {
@@ -95,8 +98,8 @@ export class SnapshotFiles {
         if (partial.offset < offer.bytes) return { type: 'incomplete', offset: partial.offset } as const;
         await this.#work(300);
         assert(hash('sha256', bytes) === offer.checksum, 'a snapshot arrives as it was offered');
-        const state = decodeState(bytes);
-        this.received = { file: 'received', manifest: manifestOf(state, bytes), state };
+        const content = decodeSnapshot(bytes);
+        this.received = { file: 'received', manifest: manifestOf(content, bytes), content };
         return { type: 'complete', manifest: this.received.manifest } as const;
       },
       abandon: async () => {
@@ -111,7 +114,8 @@ export class SnapshotFiles {
   }
 }
 
-function manifestOf({ applied, membership, featureLevel, version }: State, bytes: Buffer): SnapshotManifest {
+function manifestOf({ state, confirmedBy }: Snapshot, bytes: Buffer): SnapshotManifest {
+  const { applied, membership, featureLevel, version } = state;
   const meta = { last: applied, membership: membership.membership, membershipLogId: membership.logId };
   const checksum = hash('sha256', bytes);
   return {
@@ -123,6 +127,6 @@ function manifestOf({ applied, membership, featureLevel, version }: State, bytes
     digest: checksum,
     bytes: bytes.length,
     checksum,
-    confirmedBy: [],
+    confirmedBy,
   };
 }

@@ -12,6 +12,7 @@ import {
   EMPTY_MEMBERSHIP,
   type Entry,
   type LogId,
+  type NodeId,
   type StoredMembership,
   ZERO_LOG_ID,
 } from '@metad/raft-core';
@@ -34,6 +35,18 @@ export const EMPTY_STATE: State = {
   featureLevel: FIRST_FEATURE_LEVEL,
   values: {},
 };
+
+/**
+ * Damage in a state file. It is in a row that no client reads, so the history must stay linearizable. Each kind changes
+ * the row hash. `unappliable` also makes writes fail, and `corrupt` fails the integrity check and the next start.
+ */
+export interface Flaw {
+  /** Copies of the rows have the same id. */
+  readonly id: number;
+  readonly kind: 'silent' | 'unappliable' | 'corrupt';
+  /** The node whose unconfirmed snapshot has brought the flaw. */
+  readonly source: NodeId | null;
+}
 
 /** A client's write. Its unique name is also the value that it puts. */
 export interface Write {
@@ -67,6 +80,11 @@ function commandIn({ payload }: Entry): Command | null {
   return command;
 }
 
+export function comparisonIn(entry: Entry): { readonly trusted: number | null } | null {
+  const command = commandIn(entry);
+  return command?.type === 'compareRows' ? command : null;
+}
+
 export function writeIn(entry: Entry): Write | null {
   const command = commandIn(entry);
   if (command?.type !== 'write') return null;
@@ -95,18 +113,24 @@ export function applyEntry(state: State, entry: Entry): State {
 }
 
 /** The content of a snapshot file. */
-export function encodeState(state: State): Buffer {
-  return Buffer.from(JSON.stringify(state, (key, value) => (key === 'nodes' ? [...value] : value)));
+export interface Snapshot {
+  readonly state: State;
+  readonly flaw: Flaw | null;
+  readonly confirmedBy: readonly number[];
 }
 
-export function decodeState(bytes: Buffer): State {
+export function encodeSnapshot(snapshot: Snapshot): Buffer {
+  return Buffer.from(JSON.stringify(snapshot, (key, value) => (key === 'nodes' ? [...value] : value)));
+}
+
+export function decodeSnapshot(bytes: Buffer): Snapshot {
   return JSON.parse(bytes.toString(), (key, value) => (key === 'nodes' ? new Map(value) : value));
 }
 
 export function describeEntries(entries: readonly Entry[]): string {
   const describe = (entry: Entry) => {
-    const write = writeIn(entry);
-    return write === null ? describeEntry(entry) : `${describeLogId(entry)} ${write.name}`;
+    const name = comparisonIn(entry) === null ? writeIn(entry)?.name : 'comparison';
+    return name === undefined ? describeEntry(entry) : `${describeLogId(entry)} ${name}`;
   };
   return `[${entries.map(describe).join(', ')}]`;
 }

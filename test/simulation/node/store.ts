@@ -1,35 +1,39 @@
-import {
-  type AppliedBatch,
-  type AppliedEntries,
-  type PersistedReady,
-  StoreError,
-  type WriteResult,
-} from '@metad/kv-store';
+import { type AppliedBatch, type PersistedReady, type SnapshotManifest, StoreError } from '@metad/kv-store';
+import { COMPARISON_LEVEL } from '@metad/kv-store/internal';
 import {
   assert,
+  compareLogId,
   type Entry,
   type InitialState,
   type LogId,
   type LogIndex,
   logIndex,
-  type SnapshotMeta,
+  type NodeId,
+  voters,
 } from '@metad/raft-core';
 import type { NodeStore } from '../../../packages/cluster-api/src/server/node/consensus/node-options.ts';
 import { describeLogId } from '../../../packages/raft-core/simulation/describe-message.ts';
-import { TICK } from '../../../packages/raft-core/simulation/event-queue.ts';
-import type { Disk, DiskHealth } from './disk.ts';
+import type { DiskOfProcess, RepairRecord } from './disk.ts';
+import { VirtualLog } from './log.ts';
 import { DISK_FULL, SnapshotFiles } from './snapshot-files.ts';
-import { applyEntry, describeEntries } from './state.ts';
-import type { VirtualProcess } from './virtual-process.ts';
+import { describeEntries, EMPTY_STATE, type Snapshot, type State } from './state.ts';
+import { VirtualState } from './state-machine.ts';
 
-export const SYNC_FAILED = new StoreError('io', 'the fsync has failed');
 export const INSTALL_FAILED = new StoreError('full', 'the disk is too full to install the snapshot');
-const STATE_CLOSED = new StoreError('io', 'the state is closed');
+const SET_ASIDE = new StoreError('damaged', 'this node has set its state aside');
 
-export interface StoreOptions {
-  readonly process: VirtualProcess;
-  readonly disk: Disk;
-  readonly health: DiskHealth;
+/** Hears of each step before the store takes it. */
+export interface StoreWatch {
+  writing(ready: PersistedReady): void;
+  building(snapshot: Snapshot): void;
+  noting(copyOf: NodeId | null): void;
+  replacing(snapshot: Snapshot): void;
+  settingAside(reason: string, isOutvoted: boolean): void;
+}
+
+export interface StoreOptions extends DiskOfProcess {
+  readonly self: NodeId;
+  readonly watch: StoreWatch;
   readonly onWritten: (entries: readonly Entry[]) => void;
   /** Called after the state has taken an entry, or a snapshot (null). */
   readonly onApplied: (entry: Entry | null) => void;
@@ -39,25 +43,64 @@ export interface StoreOptions {
 export class VirtualStore implements NodeStore {
   readonly log: VirtualLog;
   readonly snapshots: SnapshotFiles;
+  readonly damagedFile = null;
   state: VirtualState;
+  damage: string | null;
   readonly #options: StoreOptions;
+  #settingAside = new AbortController();
+  #files = 0;
 
   constructor(options: StoreOptions) {
+    const { process, disk, health } = options;
     this.#options = options;
     this.log = new VirtualLog(options);
-    this.state = new VirtualState(options, this.log);
-    this.snapshots = new SnapshotFiles(options.process, options.disk, options.health);
+    this.snapshots = new SnapshotFiles(process, disk, health);
+    this.damage =
+      disk.record.lastingDamage ?? (disk.flaw?.kind === 'corrupt' ? 'its state does not open' : null);
+    this.state = this.#open(this.damage === null ? null : this.#positionFromLog());
+    if (this.damage !== null) process.met('start with the state set aside');
+  }
+
+  get stateFile(): string {
+    return this.state.file;
+  }
+
+  get canRepair(): boolean {
+    const { self, disk } = this.#options;
+    const { applied, membership, featureLevel } = disk.record.remembered;
+    const last = disk.log.initialState(applied, membership).memberships.at(-1) ?? membership;
+    return featureLevel >= COMPARISON_LEVEL && [...voters(last.membership)].some((voter) => voter !== self);
+  }
+
+  get lastRepair(): RepairRecord['lastRepair'] {
+    return this.#options.disk.record.lastRepair;
+  }
+
+  get unconfirmedCopyOf(): NodeId | null {
+    return this.#options.disk.record.unconfirmedCopyOf;
+  }
+
+  setUnconfirmedCopyOf(node: NodeId | null): boolean {
+    this.#options.watch.noting(node);
+    return node === this.unconfirmedCopyOf || this.#saveDurably({ unconfirmedCopyOf: node });
+  }
+
+  rememberMembership(): void {
+    const { disk } = this.#options;
+    if (this.damage === null && disk.state.applied.index > disk.record.remembered.applied.index)
+      disk.record = { ...disk.record, remembered: disk.state };
   }
 
   initialState(): InitialState {
-    const { log, state } = this.#options.disk;
-    const initial = log.initialState(state.applied, state.applied.index === 0 ? null : state.membership);
-    const committed = logIndex(Math.max(log.hardState.committed, state.applied.index));
+    const { log } = this.#options.disk;
+    const { applied, membership } = this.state;
+    const initial = log.initialState(applied, applied.index === 0 ? null : membership);
+    const committed = logIndex(Math.max(log.hardState.committed, applied.index));
     return { ...initial, hardState: { ...log.hardState, committed } };
   }
 
   write(ready: PersistedReady): AppliedBatch | null {
-    const { process, disk, health, onWritten } = this.#options;
+    const { process, disk, health, watch, onWritten } = this.#options;
     const { snapshot, entries, hardState, mustSync } = ready;
     if (mustSync && health.space === 'full') {
       process.met('log write on a full disk');
@@ -65,18 +108,22 @@ export class VirtualStore implements NodeStore {
     }
     if (snapshot === null && (entries[0]?.index ?? Number.POSITIVE_INFINITY) <= disk.log.last.index)
       process.met('log truncated');
+    watch.writing(ready);
     disk.write({ snapshot, entries, hardState, mustSync });
     if (!mustSync) return null;
     const { term, votedFor } = disk.log.hardState;
     process.note(() => `writes ${describeEntries(entries)}, term ${term}, vote ${votedFor ?? 'none'}`);
     onWritten(entries);
-    const installed = snapshot && this.#install(snapshot);
+    if (snapshot !== null)
+      process.met(this.damage === null ? 'snapshot installed' : 'repair installed by Raft');
+    const installed = snapshot && this.#replace(snapshot.last, process.time());
     process.mayCrash('a write');
     return installed;
   }
 
   compact(upTo: LogIndex): LogId {
     const { process, disk, health } = this.#options;
+    if (this.damage !== null) return disk.log.compacted;
     if (upTo > disk.durableState.applied.index) disk.durableState = disk.state;
     const last = disk.log.logId(logIndex(Math.min(upTo, disk.durableState.applied.index)));
     if (last !== undefined && health.space !== 'full') {
@@ -86,175 +133,111 @@ export class VirtualStore implements NodeStore {
     return disk.log.compacted;
   }
 
-  takeSnapshot() {
-    return this.snapshots.build();
+  async takeSnapshot(confirmedBy: readonly number[] = []): Promise<SnapshotManifest> {
+    const { self, disk, watch } = this.#options;
+    if (this.damage !== null) throw SET_ASIDE;
+    const source = confirmedBy.length === 0 ? self : null;
+    // A copy has the wrong rows in sound pages.
+    const snapshot: Snapshot = {
+      state: disk.state,
+      flaw: disk.flaw && { ...disk.flaw, kind: 'silent', source },
+      confirmedBy,
+    };
+    watch.building(snapshot);
+    return await this.snapshots.build(snapshot, this.#settingAside.signal);
   }
 
   adoptCopy(): never {
     throw new Error('the simulation rewrites no files');
   }
 
-  #install({ last }: SnapshotMeta): AppliedBatch {
-    const { process, disk, onApplied } = this.#options;
-    disk.state = this.snapshots.takeReceived(last);
-    disk.durableState = disk.state;
+  setStateAside(reason: string, { lasting }: { readonly lasting: boolean }): AppliedBatch {
+    const { process, disk, health, watch } = this.#options;
+    watch.settingAside(reason, lasting);
+    if (lasting) this.#saveDurably({ lastingDamage: reason });
+    if (this.damage === null) {
+      this.#settingAside.abort(SET_ASIDE);
+      this.#settingAside = new AbortController();
+      this.snapshots.removeUnread();
+      if (health.space === 'full') throw DISK_FULL;
+      this.#use({ ...disk.state, values: {} });
+    }
+    this.damage = reason;
+    process.mayCrash('setting the state aside');
+    return this.#batch([]);
+  }
+
+  adoptRepair(last: LogId, now: number): AppliedBatch | 'full' {
+    const { process, health } = this.#options;
+    const logged = last.index === this.log.compacted.index ? this.log.compacted : this.log.logId(last.index);
+    assert(this.damage !== null, 'only a state that is set aside is repaired');
+    assert(
+      logged !== undefined && compareLogId(logged, last) === 0,
+      'the log has the last entry of a repair',
+    );
+    assert(last.index >= this.state.applied.index, 'a repair does not go back');
+    if (health.space === 'full') {
+      this.snapshots.dropReceived();
+      return 'full';
+    }
+    process.met('repair adopted');
+    const batch = this.#replace(last, now);
+    process.mayCrash('a repair');
+    return batch;
+  }
+
+  /** Makes the received snapshot the state. Any snapshot that replaces a placeholder is a repair. */
+  #replace(last: LogId, now: number): AppliedBatch {
+    const { process, disk, watch, onApplied } = this.#options;
+    const snapshot = this.snapshots.takeReceived(last);
+    watch.replacing(snapshot);
+    if (this.damage !== null) {
+      this.snapshots.removeUnread();
+      disk.record = { ...disk.record, lastingDamage: null, lastRepair: { time: now, reason: this.damage } };
+    }
+    disk.state = snapshot.state;
+    disk.durableState = snapshot.state;
+    disk.flaw = snapshot.flaw;
     disk.sync();
-    this.state.isClosed = true;
-    this.state = new VirtualState(this.#options, this.log);
-    process.met('snapshot installed');
-    process.note(() => `installs the snapshot ${describeLogId(last)}`);
+    this.damage = null;
+    this.#use(null);
+    this.rememberMembership();
+    process.note(
+      () =>
+        `installs the snapshot ${describeLogId(last)} with flaw ${snapshot.flaw?.id ?? 'none'}, confirmed by [${snapshot.confirmedBy}]`,
+    );
     onApplied(null);
-    const { applied, version } = disk.state;
-    return { applied, version, changes: [{ type: 'reset', version }] };
-  }
-}
-
-class VirtualLog {
-  runningSyncs = 0;
-  readonly #options: StoreOptions;
-  #hasFailed = false;
-
-  constructor(options: StoreOptions) {
-    this.#options = options;
+    return this.#batch([{ type: 'reset', version: this.state.version }]);
   }
 
-  get lastLog(): LogId {
-    return this.#options.disk.log.last;
+  #positionFromLog(): State {
+    const { log, record } = this.#options.disk;
+    const { membership, featureLevel } = record.remembered;
+    const applied = membership.logId.index > log.compacted.index ? membership.logId : log.compacted;
+    return { ...EMPTY_STATE, applied, membership, featureLevel };
   }
 
-  get compacted(): LogId {
-    return this.#options.disk.log.compacted;
+  #use(placeholder: State | null): void {
+    this.state.isClosed = true;
+    this.state = this.#open(placeholder);
   }
 
-  logId(index: LogIndex): LogId | undefined {
-    return this.#options.disk.log.logId(index);
+  #open(placeholder: State | null): VirtualState {
+    this.#files += 1;
+    return new VirtualState({ ...this.#options, log: this.log, file: `state-${this.#files}`, placeholder });
   }
 
-  entries(range: Parameters<NodeStore['log']['entries']>[0]): readonly Entry[] {
-    return this.#options.disk.log.entries(range);
+  #batch(changes: AppliedBatch['changes']): AppliedBatch {
+    const { applied, version, file } = this.state;
+    return { applied, version, changes, stateFile: file };
   }
 
-  async sync(): Promise<void> {
+  #saveDurably(changes: Partial<RepairRecord>): boolean {
     const { process, disk, health } = this.#options;
-    const { changes } = disk;
-    const { random, profile } = process.world;
-    this.runningSyncs += 1;
-    await process.sleep(random.below(profile.maxSyncMs + 1));
-    if (health.slownessMs > 0) process.met('slow sync');
-    for (let waited = 0; waited < health.slownessMs; waited += TICK) await process.sleep(TICK);
-    this.runningSyncs -= 1;
-    this.#endSync(changes);
-  }
-
-  syncNow(): void {
-    this.#options.process.met('sync finished for a snapshot');
-    this.#endSync(this.#options.disk.changes);
-  }
-
-  size() {
-    const entries = this.lastLog.index - this.compacted.index;
-    return { entries, bytes: entries, fileBytes: entries };
-  }
-
-  purge(): boolean {
-    return false;
-  }
-
-  checkpointBeyond(): void {
-    // There is no write-ahead log.
-  }
-
-  #endSync(changes: number): void {
-    const { process, disk, health } = this.#options;
-    if (health.failsNextSync && process.isAlive) {
-      health.failsNextSync = false;
-      this.#hasFailed = true;
-      process.met('failed sync');
-    }
-    if (this.#hasFailed) throw SYNC_FAILED;
-    disk.sync(changes);
-    process.note(() => `has synced up to ${describeLogId(disk.synced.last)}`);
-    process.mayCrash('a sync');
-  }
-}
-
-class VirtualState {
-  readonly bytes = 1;
-  isClosed = false;
-  readonly #options: StoreOptions;
-  readonly #log: VirtualLog;
-
-  constructor(options: StoreOptions, log: VirtualLog) {
-    this.#options = options;
-    this.#log = log;
-  }
-
-  get applied() {
-    return this.#options.disk.state.applied;
-  }
-
-  get version() {
-    return this.#options.disk.state.version;
-  }
-
-  get membership() {
-    return this.#options.disk.state.membership;
-  }
-
-  get featureLevel() {
-    return this.#options.disk.state.featureLevel;
-  }
-
-  hasRequest(): boolean {
-    return false;
-  }
-
-  /** Any entry may count as large, as during a real preview. */
-  applyUpToLarge(entries: readonly Entry[]): AppliedEntries {
-    const { process } = this.#options;
-    const { random, troubles } = process.world;
-    const large = entries.findIndex(() => random.chance(troubles.largeEntry));
-    if (random.chance(troubles.slowApply)) process.block(25);
-    if (this.#log.runningSyncs > 0) process.met('applied during a sync');
-    return this.#apply(large === -1 ? entries : entries.slice(0, large));
-  }
-
-  async applyLarge(entry: Entry): Promise<AppliedEntries> {
-    const { process } = this.#options;
-    process.note(() => `begins to apply ${describeEntries([entry])} in a thread`);
-    await process.sleep(Math.floor(process.random() ** 3 * 10 * TICK));
-    if (this.isClosed) throw STATE_CLOSED;
-    const applied = this.#apply([entry]);
-    process.met('large entry applied');
-    return applied;
-  }
-
-  async makeDurableAsync(): Promise<void> {
-    const { process, disk } = this.#options;
-    const { state } = disk;
-    await process.sleep(process.world.random.below(TICK));
-    if (this.isClosed) throw STATE_CLOSED;
-    if (state.applied.index > disk.durableState.applied.index) disk.durableState = state;
-  }
-
-  shortenLog(): void {
-    // There is no write-ahead log.
-  }
-
-  #apply(entries: readonly Entry[]): AppliedEntries {
-    const { process, disk, health, onApplied } = this.#options;
-    assert(!this.isClosed, 'a replaced state applies nothing');
-    if (entries.length > 0 && health.space === 'full') {
-      process.met('apply on a full disk');
-      throw DISK_FULL;
-    }
-    if (entries.length > 0) process.note(() => `applies ${describeEntries(entries)}`);
-    const results = entries.map((entry): WriteResult => {
-      disk.state = applyEntry(disk.state, entry);
-      onApplied(entry);
-      return { type: 'applied', version: this.version };
-    });
-    process.mayCrash('an apply');
-    return { batch: { applied: this.applied, version: this.version, changes: [] }, results };
+    if (health.space === 'full') return false;
+    disk.record = { ...disk.record, ...changes };
+    disk.sync();
+    process.mayCrash('a note in the log');
+    return true;
   }
 }

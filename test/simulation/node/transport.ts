@@ -10,6 +10,7 @@ import type {
   PeerTransport,
 } from '../../../packages/cluster-api/src/server/peers/transport.ts';
 import type { Call, CallOutcome } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
+import type { ComparisonFrame } from '../../../packages/cluster-api/src/server/peers/wire/comparison-frame.ts';
 import { Connection, type ConnectionHandlers } from './connection.ts';
 import type { VirtualProcess } from './virtual-process.ts';
 
@@ -23,8 +24,16 @@ export interface TransportOptions {
   readonly process: VirtualProcess;
   readonly self: NodeId;
   readonly handlers: Pick<
-    PeerHandlers,
-    'identity' | 'admit' | 'receive' | 'call' | 'snapshot' | 'disk' | 'notMember' | 'unreachable'
+    Required<PeerHandlers>,
+    | 'identity'
+    | 'admit'
+    | 'receive'
+    | 'call'
+    | 'snapshot'
+    | 'disk'
+    | 'comparison'
+    | 'notMember'
+    | 'unreachable'
   > & { down(peer: NodeId): void };
   /** Finds the machine at an address, and the transport of its process, if one runs. */
   readonly locate: (addr: string) => { readonly id: NodeId; readonly transport: VirtualTransport | null };
@@ -35,7 +44,7 @@ export interface TransportOptions {
  * Keeps the promises of `PeerTransport` on the simulated network. As with TCP, each node dials every other member, so
  * two nodes have two connections, and use the one that they have dialled.
  */
-export class VirtualTransport implements Omit<PeerTransport, 'sendDigests' | 'sendComparison' | 'stop'> {
+export class VirtualTransport implements Omit<PeerTransport, 'sendDigests' | 'stop'> {
   readonly #options: TransportOptions;
   readonly #dialled = new Map<NodeId, Connection>();
   readonly #accepted = new Map<NodeId, Connection>();
@@ -84,6 +93,10 @@ export class VirtualTransport implements Omit<PeerTransport, 'sendDigests' | 'se
   sendWritableBytes(writableBytes: number): void {
     for (const peer of this.#members.keys())
       this.snapshotChannel(peer)?.write({ type: 'disk', writableBytes });
+  }
+
+  sendComparison(to: NodeId, frame: ComparisonFrame): void {
+    this.snapshotChannel(to)?.sendComparison(frame);
   }
 
   call(to: NodeId, call: Call, timeoutMs: number): Promise<CallOutcome> {
@@ -178,6 +191,7 @@ export class VirtualTransport implements Omit<PeerTransport, 'sendDigests' | 'se
       },
       snapshot: handlers.snapshot,
       disk: handlers.disk,
+      comparison: handlers.comparison,
       closed: () => {
         connections.delete(peer.node);
         handlers.unreachable(peer.node);

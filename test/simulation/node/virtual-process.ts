@@ -2,6 +2,9 @@ import type { Runtime, Timer } from '../../../packages/cluster-api/src/server/pr
 import type { NodeEvent } from './events.ts';
 import type { World } from './world.ts';
 
+/** The cluster's time at the start of a run. */
+const EPOCH_MS = 1_800_000_000_000;
+
 /**
  * One process of a node: its event loop in virtual time.
  *
@@ -30,6 +33,11 @@ export class VirtualProcess implements Runtime {
 
   now(): number {
     return Math.max(this.world.queue.now, this.#blockedUntil);
+  }
+
+  /** The cluster's time. */
+  time(): number {
+    return EPOCH_MS + this.now();
   }
 
   /** Sometimes other events come first, so that they share a turn. */

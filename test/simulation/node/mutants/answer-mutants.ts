@@ -32,6 +32,7 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
           this.#openGroup ??= {`,
       },
     ],
+    seed: 6,
   },
   {
     name: 'read-before-large-entry',
@@ -43,7 +44,7 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
         to: 'barriers.confirm(id, index, store.state.applied.index + Number(this.isApplyingLarge))',
       },
     ],
-    seed: 3,
+    seed: 8,
   },
   {
     name: 'serves-before-catching-up',
@@ -55,6 +56,7 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
         to: '(this.#current.caughtUp || leader !== null) && !isRemoved',
       },
     ],
+    seed: 3,
   },
   {
     name: 'answer-before-commit',
@@ -79,7 +81,6 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
           this.#settle([large], [{ type: 'applied', version: this.#options.store.state.version + 1 }]);`,
       },
     ],
-    seed: 3,
   },
   {
     name: 'answer-before-readers-know',
@@ -97,7 +98,6 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
     story: 'A write is done when any entry is applied at its index.',
     file: 'consensus/proposals.ts',
     edits: [{ from: 'pending.logId.term === entry.term ?', to: 'true ?' }],
-    seed: 10,
   },
   {
     name: 'answer-at-joint-membership',
@@ -120,7 +120,6 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
     story: 'A write that has timed out is refused, although its entry may still be committed.',
     file: 'consensus/proposals.ts',
     edits: [{ from: 'pending.resolve(unknown(TOO_LATE));', to: 'pending.resolve(superseded());' }],
-    seed: 3,
   },
   {
     name: 'refusal-at-stop',
@@ -132,12 +131,13 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
         to: 'const stopped = superseded();',
       },
     ],
+    seed: 3,
   },
   {
     name: 'refusal-after-snapshot',
     story: 'A write whose entry has arrived inside a snapshot is refused.',
     file: 'consensus/proposals.ts',
     edits: [{ from: 'pending.resolve(unknown(SKIPPED));', to: 'pending.resolve(superseded());' }],
-    seed: 30,
+    seed: 75,
   },
 ];

@@ -3,12 +3,14 @@ import { ANSWER_MUTANTS } from './answer-mutants.ts';
 import { DRIVER_MUTANTS } from './driver-mutants.ts';
 import { FORWARDING_MUTANTS } from './forwarding-mutants.ts';
 import type { NodeMutant } from './mutant.ts';
+import { REPAIR_MUTANTS } from './repair-mutants.ts';
 
 /** The bugs of the server's loop that its simulation must detect. */
 export const NODE_MUTANTS: readonly NodeMutant[] = [
   ...DRIVER_MUTANTS,
   ...ANSWER_MUTANTS,
   ...FORWARDING_MUTANTS,
+  ...REPAIR_MUTANTS,
 ];
 
 export const NODE = new URL('../../../../packages/cluster-api/src/server/node/', import.meta.url).href;

@@ -81,14 +81,13 @@ export const DRIVER_MUTANTS: readonly NodeMutant[] = [
         to: 'if (ready.snapshot !== null) throw diskFull; this.#outgoing.send(ready.messages);',
       },
     ],
-    seed: 2,
   },
   {
     name: 'snapshot-skips-fsync',
     story: 'A snapshot arrives during an fsync, and the turn is finished without waiting for the disk.',
     file: 'consensus/driver.ts',
     edits: [{ from: 'this.#options.store.log.syncNow();', to: '' }],
-    seed: 18,
+    seed: 11,
   },
   {
     name: 'old-fsync-finishes-new-turn',
@@ -100,14 +99,14 @@ export const DRIVER_MUTANTS: readonly NodeMutant[] = [
         to: '() => resume(() => this.#finish(this.#turn ?? turn)),',
       },
     ],
-    seed: 18,
+    seed: 174,
   },
   {
     name: 'snapshot-within-turn',
     story: 'A snapshot is stepped while a Ready is out, so its file is dropped before it is installed.',
     file: 'consensus/node.ts',
     edits: [{ from: 'this.#driver.complete() && ', to: '' }],
-    seed: 18,
+    seed: 11,
   },
   {
     name: 'apply-before-fsync',
@@ -126,7 +125,6 @@ export const DRIVER_MUTANTS: readonly NodeMutant[] = [
         to: 'turn.applied = ready.committed.length;',
       },
     ],
-    seed: 15,
   },
   {
     name: 'apply-beside-large-entry',
@@ -149,13 +147,13 @@ export const DRIVER_MUTANTS: readonly NodeMutant[] = [
     story: 'A step that has found the disk full waits for ever.',
     file: 'consensus/node.ts',
     edits: [{ from: 'this.#driver.retry();', to: '' }],
-    seed: 2,
+    seed: 5,
   },
   {
     name: 'one-full-disk-stops-writes',
     story: "The leader refuses writes while any voter's disk is full, although a majority has space.",
     file: 'disk/disk-watch.ts',
     edits: [{ from: '2 * config.filter(fits).length > config.length', to: 'config.every(fits)' }],
-    seed: 3,
+    seed: 19,
   },
 ];

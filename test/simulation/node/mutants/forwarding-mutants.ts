@@ -31,7 +31,6 @@ export const FORWARDING_MUTANTS: readonly NodeMutant[] = [
     story: 'The leader forgets a ticket when a later one arrives.',
     file: 'calls/used-tickets.ts',
     edits: [{ from: 'if (earlier >= sender.oldest) break;', to: 'if (earlier >= serial) break;' }],
-    seed: 6,
   },
   {
     name: 'ticket-of-any-term',
@@ -44,6 +43,7 @@ export const FORWARDING_MUTANTS: readonly NodeMutant[] = [
           call = { ...call, ticket };`,
       },
     ],
+    seed: 4,
   },
   {
     name: 'refusal-of-one-copy',

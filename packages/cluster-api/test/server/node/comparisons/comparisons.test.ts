@@ -13,6 +13,8 @@ class World {
   readonly nodes = new Map<NodeId, FakeNode>();
   readonly comparedAt: number[] = [];
   readonly membership;
+  /** The leader's view of its log and its peers. */
+  progress = { committed: 0, lastLog: { index: 0 }, peers: new Map<number, { state: string }>() };
 
   constructor(size: number, { intervalMs = 6 * HOUR, level = 6 } = {}) {
     const ids = Array.from({ length: size }, (_, at) => nodeId(at + 1));
@@ -55,7 +57,7 @@ class FakeNode {
     const node = {
       id,
       state: { role: id === 1 ? 'leader' : 'follower', leader: 1, damage: null, caughtUp: true },
-      status: () => ({ leader: 1, membership, peers: new Map() }),
+      status: () => ({ leader: 1, membership, ...world.progress }),
       propose: (command: Uint8Array) => world.propose(command),
       onApplied: () => undefined,
       onState: (listener: (...states: object[]) => void) => {
@@ -183,4 +185,22 @@ test.for([
   await world.start(...ids);
   expect(await world.node(1).comparisons.confirm()).toBeNull();
   expect(world.comparedAt).toEqual([]);
+});
+
+test.each([
+  { when: 'no entry waits', last: 5, state: 'snapshot', commits: false, isGivenUp: false },
+  { when: 'the others commit', last: 99, state: 'snapshot', commits: true, isGivenUp: false },
+  { when: 'no voter needs a snapshot', last: 99, state: 'probe', commits: false, isGivenUp: false },
+  { when: 'the writes need the snapshot', last: 99, state: 'snapshot', commits: false, isGivenUp: true },
+])('a slow confirmation is given up if $when: $isGivenUp', async ({ last, state, commits, isGivenUp }) => {
+  const world = new World(3, { intervalMs: 0 });
+  world.progress = { committed: 5, lastLog: { index: last }, peers: new Map([[3, { state }]]) };
+  world.node(2).hashMs = 8 * SECOND;
+  await world.start(1, 2);
+  const confirmed = world.node(1).comparisons.confirm();
+  for (let second = 0; second < 10; second += 1) {
+    await vi.advanceTimersByTimeAsync(SECOND);
+    if (commits) world.progress.committed += 1;
+  }
+  expect((await confirmed)?.verdict.result).toBe(isGivenUp ? undefined : 'equal');
 });

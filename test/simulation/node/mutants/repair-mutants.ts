@@ -1,0 +1,87 @@
+import type { NodeMutant } from './mutant.ts';
+
+/** Wrong conclusions from a comparison, and wrong steps of a repair. */
+export const REPAIR_MUTANTS: readonly NodeMutant[] = [
+  {
+    name: 'copy-is-a-witness',
+    story: 'A damaged leader and its unconfirmed copy outvote the only intact voter.',
+    file: 'comparisons/verdict.ts',
+    edits: [{ from: ' && (report.copyOf === null || report.copyOf === against)', to: '' }],
+    seed: 13,
+  },
+  {
+    name: 'note-after-install',
+    story: 'An unconfirmed copy is noted after it is installed. A crash in between makes a witness of it.',
+    file: 'comparisons/data-checks.ts',
+    edits: [{ from: '!isConfirmed && !store.setUnconfirmedCopyOf(meanwhile)', to: 'false' }],
+  },
+  {
+    name: 'note-names-next-source',
+    story:
+      'A copy of one node is noted as a copy of the next before that is installed. After a crash it testifies against the wrong node.',
+    file: 'comparisons/data-checks.ts',
+    edits: [{ from: 'before === null || before === from', to: 'true' }],
+    seed: 66,
+  },
+  {
+    name: 'dispute-confirms-snapshot',
+    story: 'Any comparison confirms the rows of a snapshot, whatever its result.',
+    file: 'comparisons/data-checks.ts',
+    edits: [
+      { from: "own === 'agrees' ? (round?.verdict.agreeing ?? []) : []", to: 'round ? [node.id] : []' },
+    ],
+    seed: 13,
+  },
+  {
+    name: 'hash-after-apply',
+    story: 'Applying goes on before the thread has begun to read, so the nodes hash different versions.',
+    file: 'comparisons/comparisons.ts',
+    edits: [{ from: 'return pinned;', to: 'return Promise.resolve();' }],
+    seed: 18,
+  },
+  {
+    name: 'missed-comparison-awaited',
+    story:
+      'A node says nothing about a comparison that it has skipped. The next one waits for it, and so does a snapshot.',
+    file: 'comparisons/comparisons.ts',
+    edits: [{ from: 'this.#reportIfMissed();', to: '' }],
+    seed: 83,
+  },
+  {
+    name: 'repair-bypasses-log',
+    story: 'A repair is adopted although the log lacks its last entry, or that entry is not committed here.',
+    file: 'comparisons/data-checks.ts',
+    edits: [
+      {
+        from: '    install();\n',
+        to: `if (!this.wants(manifest.meta.last.index)) install();
+          else await this.#options.node.resume(() => {
+            const batch = store.adoptRepair(manifest.meta.last, this.#options.time());
+            return batch === 'full' ? null : batch;
+          });`,
+      },
+    ],
+    seed: 7,
+  },
+  {
+    name: 'suspended-node-serves',
+    story: 'A node whose state is set aside goes on passing read barriers.',
+    file: 'consensus/node.ts',
+    edits: [{ from: 'if (this.state.damage !== null) return unavailable(DAMAGED);', to: '' }],
+    seed: 33,
+  },
+  {
+    name: 'suspended-node-leads',
+    story: 'A node whose state is set aside keeps the leadership, or campaigns.',
+    file: 'consensus/node.ts',
+    edits: [{ from: 'this.#raft.declineLeadership(true);', to: '' }],
+    seed: 9,
+  },
+  {
+    name: 'repair-asked-once',
+    story: 'A node asks for its repair only once, so a lost request leaves it without a state.',
+    file: 'comparisons/repair.ts',
+    edits: [{ from: 'runtime.every(ASK_INTERVAL_MS, () => this.#ask())', to: 'null' }],
+    seed: 9,
+  },
+];
