@@ -1,10 +1,10 @@
 import fc from 'fast-check';
-import { test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { LostCommitError } from '../src/follower.ts';
 import { logIndex, nodeId } from '../src/ids.ts';
-import type { Message } from '../src/message.ts';
+import type { Message, SnapshotMeta } from '../src/message.ts';
 import { membershipOf } from './support/cluster.ts';
-import { commandAt, logIdAt, Solo } from './support/solo.ts';
+import { append, commandAt, logIdAt, Solo } from './support/solo.ts';
 
 /*
  * A peer that has proved itself may still be wrong or hostile. This test sends what such a peer could send. The codec of
@@ -95,3 +95,61 @@ function takeIfPossible({ raft, disk }: Solo, sent: Message): void {
     raft.tick();
   }
 }
+
+describe('a follower refuses what would break its log or its quorums:', () => {
+  function following(): Solo {
+    const solo = new Solo();
+    solo.receive(append(solo, { from: 2, term: 2, previous: [1, 1] }));
+    return solo;
+  }
+
+  const { nodes } = membershipOf([1, 2, 3].map(nodeId));
+  const withConfigs = (configs: number[][]) => ({ configs: configs.map((one) => one.map(nodeId)), nodes });
+  const snapshotOf = (solo: Solo, changed: Partial<SnapshotMeta>): Message => {
+    const snapshot = {
+      last: logIdAt(2, 5),
+      membership: withConfigs([[1, 2, 3]]),
+      membershipLogId: logIdAt(1, 1),
+    };
+    return { type: 'installSnapshot', ...solo.envelope(2), snapshot: { ...snapshot, ...changed }, round: 0 };
+  };
+
+  test('a second leader in its term', () => {
+    const solo = following();
+    const second = append(solo, { from: 3, term: 2, previous: [1, 1] });
+    expect(solo.raft.findImpossible(second)).toBe('term 2 has another leader');
+  });
+
+  test.each([
+    ['a gap', [commandAt(2, 3)], 'entry 3 follows entry 1'],
+    ['a falling term', [commandAt(2, 2), commandAt(1, 3)], 'earlier term'],
+    ['a term that has not started', [commandAt(3, 2)], 'later term'],
+  ])('entries with %s', (_, entries, reason) => {
+    const solo = following();
+    const sent = { ...append(solo, { from: 2, term: 2, previous: [1, 1] }), entries };
+    expect(solo.raft.findImpossible(sent)).toContain(reason);
+  });
+
+  test.each([
+    ['of a term that has not started', { last: logIdAt(3, 5) }, 'no entry of an earlier leader'],
+    ['with a membership from after it', { membershipLogId: logIdAt(2, 6) }, 'of a later entry'],
+  ])('a snapshot %s', (_, changed, reason) => {
+    const solo = following();
+    expect(solo.raft.findImpossible(snapshotOf(solo, changed))).toContain(reason);
+  });
+
+  test.each([
+    ['no config', []],
+    ['an empty config', [[1, 2, 3], []]],
+    ['a voter that counts twice', [[1, 2, 2]]],
+    ['a voter that is no member', [[1, 2, 9]]],
+    ['three configs', [[1], [2], [3]]],
+  ])('a membership with %s', (_, configs) => {
+    const solo = following();
+    const membership = withConfigs(configs);
+    const entries = [{ ...logIdAt(2, 2), payload: { type: 'membership', membership } as const }];
+    const inLog = { ...append(solo, { from: 2, term: 2, previous: [1, 1] }), entries };
+    for (const sent of [inLog, snapshotOf(solo, { membership })])
+      expect(solo.raft.findImpossible(sent)).toBe('a membership has no voters, or unknown ones');
+  });
+});
