@@ -57,8 +57,6 @@ export interface RepairOptions {
  */
 export class Repair {
   readonly #options: RepairOptions;
-  /** What the repair waits for, besides the transfer. */
-  #obstacle: string | null = null;
   #logBytesAtStart = 0;
   #ticker: Timer | null = null;
 
@@ -71,9 +69,9 @@ export class Repair {
 
   /** Why this node serves nothing, and what its repair waits for. Null: its state is not set aside. */
   get damage(): string | null {
-    const { damage, leader } = this.#options.node.state;
-    const obstacle = leader === null ? 'there is no leader' : this.#obstacle;
-    return damage === null || obstacle === null ? damage : `${damage}; the repair waits, because ${obstacle}`;
+    const { node, store } = this.#options;
+    const { damage, leader } = node.state;
+    return store.damage !== null && leader === null ? waiting(store.damage, 'there is no leader') : damage;
   }
 
   get last(): LastRepair | null {
@@ -129,10 +127,11 @@ export class Repair {
     if (from === this.#options.node.state.leader) this.noteOwnObstacle(reason);
   }
 
+  /** Also shows at `/ready`, as a node without its credentials refuses its status to all but the port's token. */
   noteOwnObstacle(reason: string): void {
-    const { node, logger } = this.#options;
-    if (node.state.damage === null || reason === this.#obstacle) return;
-    this.#obstacle = reason;
+    const { node, store, logger } = this.#options;
+    if (store.damage === null || node.state.damage === waiting(store.damage, reason)) return;
+    node.suspend(waiting(store.damage, reason));
     logger.warn(`the repair waits, because ${reason}`);
   }
 
@@ -203,13 +202,16 @@ export class Repair {
   #finish(): void {
     const { store, logger, onRepaired } = this.#options;
     this.stop();
-    this.#obstacle = null;
     logger.warn(
       { kept: store.damagedFile },
       'repaired the state; check the disk and the memory of this machine',
     );
     onRepaired();
   }
+}
+
+function waiting(damage: string, obstacle: string): string {
+  return `${damage}; the repair waits, because ${obstacle}`;
 }
 
 /**
