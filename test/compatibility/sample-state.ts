@@ -2,7 +2,7 @@ import { json, type Reply, send, versionOf } from '../harness/http.ts';
 import type { Node } from '../harness/node-set.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 
-const TOKEN = 'a-token-for-compatibility-tests';
+export const TOKEN = 'a-token-for-compatibility-tests';
 export const TOKEN_FLAGS = ['--manage_token', TOKEN, '--cluster_token', TOKEN];
 export const AS_ADMIN = { Authorization: `Bearer ${TOKEN}` };
 

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
+import { OFTEN_COMPARED } from '../harness/comparison.ts';
 import { DISK_FAULTS, NODE_FAULTS } from './causes/faults.ts';
 import { addBehind, PeerNetwork } from './causes/peer-network.ts';
 import { compilePreload } from './causes/preload.ts';
@@ -34,7 +35,8 @@ export function useFaultyCluster(
     const preload = compilePreload('jumping-clock');
     if ('missing' in preload) console.warn(`does not change clocks: ${preload.missing}`);
     else clocks = new WallClocks(cluster, [1, 2, 3], preload.library);
-    await addBehind(cluster, network, ...SHORT_LOG, ...FULL_RESERVE);
+    const comparing = scripts().size === 0 ? OFTEN_COMPARED : [];
+    await addBehind(cluster, network, ...SHORT_LOG, ...FULL_RESERVE, ...comparing);
     const missing = whyNoSmallDisk(cluster.scratch('probe'));
     if (missing) console.warn(`does not fill disks: ${missing}`);
     for (const id of cluster.ids) {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { FAULT_ROUNDS as rounds, SEED } from '../effort.ts';
+import { expectNoFalseAlarm } from '../harness/comparison.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';
 import { ROUND_LIMIT_MS, useFaultyCluster } from './faulty-cluster.ts';
 import { KillLoop } from './kill-loop.ts';
@@ -18,4 +19,5 @@ test(`${rounds} rounds of faults under load, seed ${seed}`, {
   expect(tally.rounds).toBe(rounds);
   expect(tally.errors).toEqual([]);
   expect(tally.compactions).toBeGreaterThan(0);
+  await expectNoFalseAlarm(started().cluster);
 });

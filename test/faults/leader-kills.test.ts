@@ -2,6 +2,7 @@ import { Random } from '@metad/raft-core/simulation';
 import { afterAll, beforeAll, test } from 'vitest';
 import { FAULT_ROUNDS, SEED } from '../effort.ts';
 import { useCluster } from '../harness/cluster.ts';
+import { expectNoFalseAlarm, OFTEN_COMPARED } from '../harness/comparison.ts';
 import { formBehind, PeerNetwork } from './causes/peer-network.ts';
 import { untilHighestLevel } from './feature-level.ts';
 import { Failovers } from './leaders/failovers.ts';
@@ -29,7 +30,7 @@ const reporters = new Reporters(cluster);
 afterAll(() => network.close());
 
 beforeAll(async () => {
-  await formBehind(cluster, network, ...PATIENT);
+  await formBehind(cluster, network, ...PATIENT, ...OFTEN_COMPARED);
   await startLearner(cluster, LEARNER, { flags: PATIENT, network });
   await allowReader(cluster.node(1));
   await untilHighestLevel(cluster);
@@ -112,3 +113,5 @@ test('no request fails when the leader is cut off', () =>
     cause: (leader, others) => network.part([leader], others),
     repair: () => network.heal(),
   }));
+
+test('these faults have raised no false alarm', () => expectNoFalseAlarm(cluster));

@@ -2,11 +2,14 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { buildRelease, RELEASES, type Release, whyNoReleases } from '../e2e/upgrades/earlier-releases.ts';
 import { FAULT_ROUNDS, isShortPass, SEED } from '../effort.ts';
 import type { Cluster } from '../harness/cluster.ts';
+import { expectNoFalseAlarm } from '../harness/comparison.ts';
+import { METAD } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';
 import type { Fault } from './causes/faults.ts';
 import type { PeerNetwork } from './causes/peer-network.ts';
 import { ROUND_LIMIT_MS, useFaultyCluster } from './faulty-cluster.ts';
+import { untilHighestLevel } from './feature-level.ts';
 import { KillLoop } from './kill-loop.ts';
 import { LEARNER } from './load/learner-guests.ts';
 
@@ -89,6 +92,14 @@ for (const { name, earlier, without } of halves) {
       expect(tally.errors).toEqual([]);
       expect((await cluster.metrics(EARLIER)).Ok.max_feature_level).toBe(RELEASES[LAST].level);
       expect((await cluster.metrics(CURRENT)).Ok.feature_level).toBe(RELEASES[LAST].level);
+      for (const id of earlier) {
+        const nodes = id === LEARNER ? options.guests.cluster : cluster;
+        await nodes.stop(id);
+        nodes.install(id, METAD);
+        await nodes.start(id);
+      }
+      await untilHighestLevel(cluster);
+      await expectNoFalseAlarm(cluster);
     });
   });
 }

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { FAULT_ROUNDS as rounds, SEED } from '../effort.ts';
 import { useCluster } from '../harness/cluster.ts';
+import { expectNoFalseAlarm, OFTEN_COMPARED } from '../harness/comparison.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';
 import type { Fault } from './causes/faults.ts';
@@ -24,6 +25,7 @@ const FLAGS = [
   ...['--snapshot_log_entries', '300', '--snapshot_keep_entries', '50'],
   // A node that needs longer to catch up answers requests with prev_version from an older version.
   ...['--catch_up_wait', '30s'],
+  ...OFTEN_COMPARED,
 ];
 const [LEARNER, INVITED] = [4, 5];
 const ROUND_LIMIT_MS = 120_000;
@@ -66,4 +68,5 @@ test(`${rounds} rounds of writes, rules, mappings and faults under ${CLIENTS} wa
   expect(loop.tally.rounds).toBe(rounds);
   expect(loop.tally.reasons.seen).toBeGreaterThan(rounds * CLIENTS);
   expect(loop.faults.errors).toEqual([]);
+  await expectNoFalseAlarm(cluster);
 });

@@ -33,6 +33,11 @@ export class Cluster extends NodeSet {
     this.#authorization = { Authorization: `Bearer ${token}` };
   }
 
+  /** The header for the token of `useToken`, if any. */
+  get authorization(): { readonly Authorization?: string } {
+    return this.#authorization;
+  }
+
   /** A client of the manage API. It tries these nodes in order until one succeeds. */
   client(
     ids: readonly number[] = this.ids,

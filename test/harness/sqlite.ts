@@ -2,7 +2,11 @@ import { createRequire } from 'node:module';
 
 /** The part of better-sqlite3 that the tests use. */
 export interface Sqlite {
-  prepare(sql: string): { run(...values: unknown[]): unknown; pluck(): { get(): unknown } };
+  prepare(sql: string): {
+    run(...values: unknown[]): unknown;
+    all(...values: unknown[]): unknown[];
+    pluck(): { get(): unknown };
+  };
   close(): void;
 }
 

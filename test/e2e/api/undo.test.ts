@@ -1,5 +1,6 @@
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
+import { expectNoFalseAlarm } from '../../harness/comparison.ts';
 import { json } from '../../harness/http.ts';
 import { LONG_ONLY } from '../../skips.ts';
 
@@ -47,5 +48,5 @@ test('a large deletion and its undo cause no election and do not block writes', 
   await writing;
   expect(acknowledged).toBeGreaterThan(10);
   expect(await leadership(1)).toEqual(before);
-  await cluster.converged();
+  await expectNoFalseAlarm(cluster);
 });

@@ -5,6 +5,7 @@ import net from 'node:net';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
+import { expectNoFalseAlarm } from '../../harness/comparison.ts';
 import { json, versionOf } from '../../harness/http.ts';
 import { metadctl, metadctlFailure, metadctlOk, metadctlProcess } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
@@ -239,6 +240,7 @@ describe('a restored node', LONG_ONLY, () => {
       await grown.ready(id);
     }
     expect(await grown.changeMembership(1, [1, 2, 3])).toHaveProperty('Ok');
+    await expectNoFalseAlarm(grown);
     await grown.kill9(1);
     expect(findLoss(before, await grown.readAll(2))).toEqual([]);
     expect(await grown.version(3)).toBe(version);

@@ -3,6 +3,7 @@ import net from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
+import { expectNoFalseAlarm } from '../../harness/comparison.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
@@ -54,6 +55,7 @@ test('the restore runbook works when an empty node is up before the restored one
   expect(await waiting.exited, waiting.log).toMatchObject({ code: 0 });
   expect(waiting.log).toMatch(/waiting for node 2 to be added.*metadctl member add 2/);
   expect(await cluster.read(2, 'kept')).toBe('yes');
+  await expectNoFalseAlarm(cluster);
 });
 
 test('a spare node among the endpoints does not stop status --wait', LONG_ONLY, async () => {

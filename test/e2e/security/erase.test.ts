@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { CLIENT_PAUSE_MS } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
+import { expectNoFalseAlarm } from '../../harness/comparison.ts';
 import { filesWith } from '../../harness/file-search.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
@@ -87,4 +88,5 @@ test('member shrink gives free pages back, and keeps the history', async () => {
   const [before = 0, after = 0] = [...output.matchAll(/([\d.]+) MiB/g)].map(([, size]) => Number(size));
   expect(before - after).toBeGreaterThan(2);
   await manage.undo(version);
+  await expectNoFalseAlarm(cluster);
 });

@@ -5,6 +5,7 @@ import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
 import { expect, onTestFinished, test } from 'vitest';
 import { isLong } from '../../effort.ts';
 import { agreedState, useCluster } from '../../harness/cluster.ts';
+import { expectNoFalseAlarm } from '../../harness/comparison.ts';
 import { json, send } from '../../harness/http.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 import { METAD, METADCTL, ScriptProcess } from '../../harness/script-process.ts';
@@ -248,6 +249,7 @@ test('the hosts of release 0.2.0 get the same responses before, during and after
     cluster.ids.map(async (id) => json(await cluster.manage(id, 'GET', '/v1/hosts'))),
   );
   expect(others).toEqual([list, list]);
+  await expectNoFalseAlarm(cluster);
   const { hosts } = list as { hosts: { differs: object }[] };
   expect(hosts.map((host) => ({ ...host, differs: Object.keys(host.differs) }))).toMatchObject([
     { name: 'db', addresses: HOSTS.db, instanceId: 'i-0123', differs: [] },

@@ -8,6 +8,7 @@ import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { isLong, isShortPass } from '../../effort.ts';
 import { untilHighestLevel } from '../../faults/feature-level.ts';
 import { agreedState, Cluster } from '../../harness/cluster.ts';
+import { expectNoFalseAlarm } from '../../harness/comparison.ts';
 import { json, send, versionOf } from '../../harness/http.ts';
 import { metadctl, metadctlFailure, metadctlOk } from '../../harness/metadctl.ts';
 import { type Description, strictAnswerOf } from '../../harness/openapi.ts';
@@ -300,6 +301,7 @@ test.for(releases)(
     expect(findLoss(stream.writes, content)).toEqual([]);
     for (const id of [2, 3]) expect(await rowsOf(id)).toEqual(await rowsOf(1));
     expect((await cluster.manage(2, 'POST', '/v1/undo', { version: 1 })).status).toBe(200);
+    await expectNoFalseAlarm(cluster);
 
     if (level === MAX_FEATURE_LEVEL) return;
     await cluster.stop(3);

@@ -24,6 +24,11 @@ export class LearnerGuests {
     this.#reporters = new Reporters(voters);
   }
 
+  /** The learner is its only node. */
+  get cluster(): Cluster {
+    return this.#own;
+  }
+
   /** It has run all the time. */
   get log(): string {
     return this.#own.process(LEARNER).log;
