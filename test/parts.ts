@@ -46,6 +46,7 @@ const LONG: Patterns = {
   operators: ['test/operators/*'],
   'fault-rounds': ['test/faults/{kill-loop,waits}'],
   'mixed-releases': ['test/faults/mixed-releases'],
+  'bit-flips': ['test/faults/bit-flips'],
   faults: ['test/faults/**/*'],
   cluster: ['test/e2e/{failures,learners,membership}/*'],
   api: ['test/{conformance,console,garbage}/**/*', 'test/e2e/{api,identity,proxies,security}/*'],

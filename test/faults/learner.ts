@@ -7,7 +7,11 @@ import type { PeerNetwork } from './causes/peer-network.ts';
 export async function startLearner(
   cluster: Cluster,
   id: number,
-  { flags = [], network }: { readonly flags?: readonly string[]; readonly network?: PeerNetwork } = {},
+  {
+    flags = [],
+    network,
+    through = 1,
+  }: { readonly flags?: readonly string[]; readonly network?: PeerNetwork; readonly through?: number } = {},
 ): Promise<void> {
   const node = await cluster.add(id, ...flags);
   const [port = node.ports.cluster] = network ? await cluster.ports(1) : [];
@@ -15,7 +19,10 @@ export async function startLearner(
   const addr = `127.0.0.1:${port}`;
   cluster.launch(id, '--standby', '--advertise_cluster', addr);
   await cluster.listening(id);
-  await waitUntil(async () => 'Ok' in (await cluster.addLearner(1, id, addr)), `node ${id} as a learner`);
+  await waitUntil(
+    async () => 'Ok' in (await cluster.addLearner(through, id, addr)),
+    `node ${id} as a learner`,
+  );
   await cluster.ready(id);
 }
 

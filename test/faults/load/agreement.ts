@@ -26,7 +26,8 @@ export async function agreedContent(cluster: Cluster): Promise<ReadonlyMap<strin
 
 async function contentOf(cluster: Cluster, id: number) {
   const content = await cluster.readAll(id);
-  const reply = await send({ port: cluster.node(id).ports.cluster, path: '/read-all?consistency=local' });
+  const port = cluster.node(id).ports.cluster;
+  const reply = await send({ port, path: '/read-all?consistency=local', headers: cluster.authorization });
   return { id, content, version: versionOf(reply), text: reply.text };
 }
 

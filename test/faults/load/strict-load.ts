@@ -121,16 +121,18 @@ export class StrictLoad {
 
   async #ask(request: Request, ...statuses: number[]): Promise<Reply> {
     const { method = 'GET', path, port, body = '' } = request;
+    const { cluster } = this.#options;
     const sentAt = performance.now();
     const failure = (result: string): Error => {
-      const { cluster } = this.#options;
       const id = cluster.ids.find((one) => Object.values(cluster.node(one).ports).includes(port));
       const ms = Math.round(performance.now() - sentAt);
       return new Error(
         `node ${id}, ${method} ${path} ${body}: expected ${statuses}, got after ${ms} ms ${result}`,
       );
     };
-    const reply = await send(request).catch((error: unknown) => Promise.reject(failure(String(error))));
+    const reply = await send({ ...request, headers: { ...cluster.authorization, ...request.headers } }).catch(
+      (error: unknown) => Promise.reject(failure(String(error))),
+    );
     const { status, text, headers } = reply;
     if (!statuses.includes(status)) throw failure(`${status} ${headers['x-metad-error'] ?? text}`);
     const isWrite = method === 'PUT' || path === '/write';
