@@ -185,7 +185,9 @@ export class HttpThread {
   /** Answers all open requests, long polls included, and closes the ports. Resolves when the thread has ended. */
   async stop(): Promise<void> {
     this.#stopping = true;
-    this.#outbox.post({ type: 'stop' });
+    // A thread that has failed to serve has no open request, but may have left timers that keep it alive.
+    if (this.#pendingServe !== null) void this.#worker.terminate();
+    else this.#outbox.post({ type: 'stop' });
     await this.#exited;
     this.#channel.close();
   }

@@ -86,8 +86,7 @@ async function run(data: WorkerData): Promise<void> {
   channel.on('message', (message: ServeMessage | ToHttp) => {
     if (message.type === 'serve') serve(message);
     else if (service !== null) service.receive(message);
-    // A start that has failed halfway may have left timers. This `exit` ends only the thread.
-    else if (message.type === 'stop') void closeAll(ports, channel).then(() => process.exit());
+    else if (message.type === 'stop') void closeAll(ports, channel);
   });
   const serve = (message: ServeMessage): void => {
     try {
