@@ -64,8 +64,8 @@ function noteOn(node: Compared, { isFromVoter }: Checked): string {
     if (hash === null) return 'SQLite reports its state as corrupt';
     return source === null || verdict === 'agrees' ? '' : `an unconfirmed copy of node ${source}`;
   }
+  if (role === 'quarantined') return 'it takes no part until it is rebuilt';
   if (damage !== null) return printable(damage);
-  if (role === 'quarantined') return '';
   if (!isVoter && !isFromVoter) return 'only a voter gets its hash: name one in --endpoints';
   return isConnected ? 'it has not reported in time' : 'not connected';
 }
@@ -89,6 +89,12 @@ export function conclude(checked: Checked): Conclusion {
     ...(absent.length > 0 ? [`not compared: ${listNodes(absent)}`] : []),
   ].join('; ');
   const isTrusted = (node: Compared) => !isInvited(node);
+  const quarantined = nodes.filter((node) => isTrusted(node) && node.role === 'quarantined');
+  if (quarantined.length > 0)
+    return {
+      text: `${text}. In quarantine: ${listNodes(quarantined)}; metadctl check health says what to do`,
+      exitCode: EXIT.failed,
+    };
   const differs = ({ verdict, damage }: Compared) =>
     verdict === 'outvoted' || (verdict === 'absent' && damage !== null);
   if (nodes.filter(isTrusted).some(differs))
@@ -97,6 +103,23 @@ export function conclude(checked: Checked): Conclusion {
       exitCode: EXIT.failed,
     };
   return { text, exitCode: result === 'incomplete' || absent.some(isTrusted) ? EXIT.unavailable : EXIT.done };
+}
+
+/** Says why the rows of a voter can't replace those of the others, or returns null. */
+export function whyNotTrusted(checked: Checked, voter: number): string | null {
+  const node = nodesOf(checked).find(({ id }) => id === voter);
+  if (node?.role === 'quarantined') return 'it is in quarantine';
+  if (node === undefined || node.verdict === 'absent')
+    return node?.damage ? `it waits for a repair: ${printable(node.damage)}` : 'it has not reported';
+  if (node.hash === null) return 'its state is corrupt';
+  return node.verdict === 'outvoted' ? 'a majority has outvoted it' : null;
+}
+
+/** Whether a member has replaced its state between two comparisons, as far as its status shows. */
+export function wasRepairedBetween(earlier: Checked, later: Checked, member: number): boolean {
+  const [before, after] = [earlier, later].map(({ view }) => view.members.find(({ id }) => id === member));
+  if (!before?.status || !after?.status) return false;
+  return before.status.last_repair?.time !== after.status.last_repair?.time;
 }
 
 function describeAgreement(result: Comparison['result'], agreeing: readonly Compared[], all: number): string {

@@ -14,7 +14,15 @@ import {
   withClient,
 } from '../framework/manage-command.ts';
 import { hideProgress, showProgress, waitUntil } from '../framework/progress.ts';
-import { type Checked, conclude, documentOf, nodesOf, tableOf } from './check-data-output.ts';
+import {
+  type Checked,
+  conclude,
+  documentOf,
+  nodesOf,
+  tableOf,
+  wasRepairedBetween,
+  whyNotTrusted,
+} from './check-data-output.ts';
 import { readCluster } from './read-cluster.ts';
 
 /** For how long refusals are repeated. It outlasts an election. A comparison that has begun may take much longer. */
@@ -88,7 +96,8 @@ async function imposeRows(
 ): Promise<void> {
   const { signal, output, print, show } = session;
   const all = nodesOf(checked);
-  const hash = hashOfTrusted(checked, trust, session);
+  refuseUntrusted(checked, trust, session);
+  const hash = checked.comparison.nodes[trust]?.hash;
   const differing = all.filter(
     (one) => one.damage !== null || (one.verdict !== 'absent' && one.hash !== hash),
   );
@@ -110,13 +119,18 @@ async function imposeRows(
   if (output === 'table') print(preview);
   if (!yes) await confirm(`${output === 'table' ? '' : `${plan} `}Trust the data of node ${trust}?`, signal);
   const imposed = await compare(session, trust);
-  hashOfTrusted(imposed, trust, session);
+  refuseUntrusted(imposed, trust, session);
   // An outvoted node answers at once, so it may lack the reports of others that differ too.
   const replaced = all.filter((one) => {
     const verdict = imposed.comparison.nodes[one.id]?.verdict;
     return verdict === 'outvoted' || (verdict === 'absent' && differing.includes(one));
   });
   const result = await compareAfterRepairs(replaced, session);
+  // All nodes then agree, but on the data that the operator has decided against.
+  if (wasRepairedBetween(checked, result, trust))
+    throw new CommandError(
+      `the data of node ${trust} were replaced meanwhile, by a majority or by another --trust; to get them back, follow "The majority was wrong" in docs/operations/incidents.md`,
+    );
   if (output === 'table') print('\nThe next comparison:');
   report(result, session, { trusted: trust, replaced: idsOf(replaced) });
 }
@@ -138,16 +152,10 @@ function idsOf(members: readonly Member[]): number[] {
 }
 
 /** Throws a CommandError if the node's rows can't be a model for the others. */
-function hashOfTrusted(checked: Checked, trust: number, { output, print }: ManageSession): string {
-  const { verdict = 'absent', hash = null } = checked.comparison.nodes[trust] ?? {};
-  if (hash !== null && verdict !== 'outvoted') return hash;
+function refuseUntrusted(checked: Checked, trust: number, { output, print }: ManageSession): void {
+  const why = whyNotTrusted(checked, trust);
+  if (why === null) return;
   if (output === 'table') print(tableOf(checked));
-  const why =
-    verdict === 'absent'
-      ? 'it has not reported'
-      : hash === null
-        ? 'its state is corrupt'
-        : 'a majority has outvoted it';
   throw new CommandError(`node ${trust} can't be trusted, because ${why}`);
 }
 

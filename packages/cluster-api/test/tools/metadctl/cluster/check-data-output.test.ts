@@ -1,6 +1,12 @@
 import type { ClusterStatus, ComparedNode, Comparison } from '@metad/metad-api/client';
 import { expect, test } from 'vitest';
-import { type Checked, conclude, tableOf } from '../../../../src/tools/metadctl/cluster/check-data-output.ts';
+import {
+  type Checked,
+  conclude,
+  tableOf,
+  wasRepairedBetween,
+  whyNotTrusted,
+} from '../../../../src/tools/metadctl/cluster/check-data-output.ts';
 import { viewOf } from '../../../../src/tools/shared/cluster-view.ts';
 import { findDataFault } from '../../../../src/tools/shared/comparisons.ts';
 
@@ -61,6 +67,33 @@ test('a node that waits for its repair fails the check, and its row says why', (
   const one = checked('equal', 'aa-aa', { 3: { damage: 'its rows differ\u001b' } });
   expect(conclude(one).exitCode).toBe(1);
   expect(tableOf(one)).toMatch(/^3 +follower +absent +- +its rows differ\\u\{1b\}$/m);
+});
+
+test('a member in quarantine fails the check, unless it is an invited learner', () => {
+  expect(conclude(checked('equal', 'aa-aa', { 3: { state: 'Shutdown' } }))).toEqual({
+    exitCode: 1,
+    text: expect.stringContaining('In quarantine: node 3;'),
+  });
+  expect(conclude(checked('equal', 'aaaa-', { 5: { state: 'Shutdown' } })).exitCode).toBe(0);
+});
+
+test.each<[Comparison['result'], string, object, string | null]>([
+  ['disputed', 'abcaa', {}, null],
+  ['disputed', 'ab!aa', {}, 'its state is corrupt'],
+  ['outvoted', 'aabaa', {}, 'a majority has outvoted it'],
+  ['disputed', 'ab-aa', {}, 'it has not reported'],
+  ['disputed', 'ab-aa', { damage: 'its rows differ' }, 'it waits for a repair: its rows differ'],
+  ['disputed', 'ab-aa', { state: 'Shutdown' }, 'it is in quarantine'],
+])('%s with the hashes %s and the status %j: why node 3 is not trusted', (result, hashes, report, why) => {
+  expect(whyNotTrusted(checked(result, hashes, { 3: report }), 3)).toBe(why);
+});
+
+test('a repair between two comparisons is noticed, and an earlier one is not', () => {
+  const repairedAt = (time: string) => checked('equal', 'aaaaa', { 2: { last_repair: { time } } });
+  expect(wasRepairedBetween(checked('disputed', 'abcaa'), repairedAt('noon'), 2)).toBe(true);
+  expect(wasRepairedBetween(repairedAt('dawn'), repairedAt('noon'), 2)).toBe(true);
+  expect(wasRepairedBetween(repairedAt('noon'), repairedAt('noon'), 2)).toBe(false);
+  expect(wasRepairedBetween(repairedAt('dawn'), repairedAt('noon'), 1)).toBe(false);
 });
 
 test('a row says that a node is corrupt, or that a learner has no hash of another one', () => {
