@@ -153,6 +153,10 @@ test('"The majority was wrong" brings back the state that a repair has replaced'
   await waitUntil(() => existsSync(join(cluster.node(3).dataDir, 'damaged-state.db')), 'the kept state');
   const [block = ''] = commandsIn(PAGE, '## The majority was wrong');
   expect(await follow(block)).toContain('/site/ntp: differs\n');
+  expect(await metadctl('verify', join(home, 'damaged-state.db'))).toEqual({
+    code: 1,
+    output: expect.stringContaining("is a node's state file, not a backup"),
+  });
   const { dataDir, addr } = await cluster.add(4);
   const flags = ['--data_dir', dataDir, '--id', '4', '--advertise_cluster', addr];
   expect(await metadctlOk('restore', join(home, 'metad.backup'), ...flags)).toContain('\n  unconfirmed: ');

@@ -56,7 +56,12 @@ export async function verify(
     const input = await findBackup(path);
     await withBackupFile(input, (file) => {
       const name = inputName(input.path);
-      const isState = otherPaths.length > 0 && isStateFile(file);
+      const isState = isStateFile(file);
+      // Success would pass it off as something that `restore` takes.
+      if (isState && otherPaths.length === 0)
+        throw new CommandError(
+          `${name} is a node's state file, not a backup; name a backup too, to compare them, or make one of it with metadctl backup --from_state`,
+        );
       const fields = isState ? checkStateFile(file, name, print, failures) : verifyFile(file, name, print);
       items.push({ location: input.path, ...fields });
       return use({ file, name, cluster: fields.cluster });

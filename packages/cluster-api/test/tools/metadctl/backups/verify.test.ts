@@ -123,7 +123,7 @@ test('at most 100 differences are listed', async () => {
 test('a state file is compared with a backup, also if it is corrupt, but is no backup itself', async () => {
   const one = backup('one', 3);
   expect(await lines(one, `${one}-state.db`)).toMatch(/is a state file.*\nall 2 backups have the same data/);
-  await expect(lines(`${one}-state.db`)).rejects.toThrow(/has no manifest/);
+  await expect(lines(`${one}-state.db`)).rejects.toThrow(/state file, not a backup/);
   const kept = `${backup('two', 3)}-state.db`;
   const bytes = readFileSync(kept);
   // The path in the table no longer matches the one in its index.
