@@ -41,6 +41,7 @@ export { WireError, WireReader } from './commands/wire-reader.ts';
 export { hashState, type RowHash } from './compare/row-hash.ts';
 export { RowHasher } from './compare/row-hasher.ts';
 export { findDifferences, type StateDifference, type StateDifferences } from './compare/state-differences.ts';
+export { DAMAGED_STATE } from './damaged-state.ts';
 export type { FileSpace } from './files/database-size.ts';
 export { createDirectory, syncDirectory } from './files/durable-file.ts';
 export { VERSION_STEP } from './restore.ts';

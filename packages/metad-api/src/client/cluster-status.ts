@@ -146,6 +146,8 @@ export interface Silence {
     | 'noLink';
   /** The error, or the id of the other node. */
   readonly detail?: string;
+  /** With `failed`: the member has said that its state is damaged, so it can't tell who may read its status. */
+  readonly damage?: 'repairing' | 'quarantined';
 }
 
 type ById<T> = Readonly<Record<string, T>>;

@@ -298,8 +298,9 @@ export class NodeParts {
 
   #quarantineWrongState(reason: string): void {
     // The state of this node is wrong, so its backups would be too.
-    this.backups.stop();
-    this.quarantine.enterSoon(quarantineMessage(this.node.id, reason));
+    this.backups.stop("this node is in quarantine, and its data can't be trusted");
+    const isInvited = this.#options.config.start.type === 'invited';
+    this.quarantine.enterSoon(quarantineMessage(this.node.id, reason, { isInvited }));
   }
 
   #createSnapshots(): Snapshots {

@@ -78,7 +78,7 @@ export function viewOf(asked: ClusterStatus, others: readonly ClusterStatus[]): 
   const invited: InvitedMember[] = [];
   for (const id of Object.keys(nodes).map(Number)) {
     const status = statusOf(id);
-    const member = { ...memberOf(id, status, { asked, leader }), damage: damageOf(id, status, statuses) };
+    const member = memberOf(id, status, { asked, leader, damage: damageOf(id, status, statuses) });
     const record = voter.invited?.[id] ?? asked.invited?.[id];
     if (record === undefined) members.push(member);
     else invited.push(invitedOf(member, record, { voter, leader }));
@@ -116,16 +116,18 @@ type StatusSources = Pick<ClusterView, 'asked' | 'leader'>;
 function memberOf(
   id: number,
   status: ClusterStatus | null,
-  { asked, leader }: StatusSources,
-): Omit<Member, 'damage'> {
+  { asked, leader, damage }: StatusSources & Pick<Member, 'damage'>,
+): Member {
   const { configs, nodes } = asked.membership_config.membership;
   const isVoter = configs.flat().includes(id);
-  const role = roleOf({ status, isVoter, isReportedLeader: leader === null && asked.current_leader === id });
   const isConnected = id === asked.id || asked.links[id] === true;
   const noAnswer = status === null ? (asked.silent?.[id] ?? guessNoAnswer(asked, isConnected)) : null;
+  const isReportedLeader = leader === null && asked.current_leader === id;
+  const role = roleOf({ status, noAnswer, isVoter, isReportedLeader });
   const hasHiddenStatus = isStatusHidden({ noAnswer, isConnected });
   // If the leader has a link with the member, it runs, and only the node that was asked is cut off from it.
   const runsElsewhere = !isConnected && noAnswer?.cause !== 'down' && leader?.links[id] === true;
+  const votesUnseen = hasHiddenStatus || (isConnected && damage !== null);
   return {
     id,
     address: nodes[id]?.addr ?? '',
@@ -136,20 +138,21 @@ function memberOf(
     noAnswer,
     lag: hasHiddenStatus ? countUnreplicated(id, leader) : lagOf(status, leader),
     isStale: status === null ? hasHiddenStatus && isUnheard(id, leader) : isStaleBy(status, leader),
+    damage,
     isWorking:
-      status === null ? hasHiddenStatus || runsElsewhere : role !== 'quarantined' && !status.sync_fault,
+      role !== 'quarantined' && (status === null ? votesUnseen || runsElsewhere : !status.sync_fault),
   };
 }
 
-/** A damaged node has no stored credentials, and may refuse to give its status. Its peers know of its repair. */
+/** A damaged node has no stored credentials, and may refuse to give its status. Its refusal says so, and its peers know of its repair. */
 function damageOf(
   id: number,
   status: ClusterStatus | null,
   statuses: readonly ClusterStatus[],
 ): string | null {
   if (status !== null) return status.damage ?? null;
-  return statuses.some(({ repairing }) => repairing?.includes(id))
-    ? 'its state is damaged, and its /ready says why'
+  return statuses.some(({ repairing, silent }) => repairing?.includes(id) || silent?.[id]?.damage)
+    ? 'its state is damaged, and its log says more'
     : null;
 }
 
@@ -206,10 +209,12 @@ function leaderAmong(statuses: readonly ClusterStatus[]): ClusterStatus | null {
 
 function roleOf({
   status,
+  noAnswer,
   isVoter,
   isReportedLeader,
-}: Pick<Member, 'status' | 'isVoter'> & { readonly isReportedLeader: boolean }): string {
+}: Pick<Member, 'status' | 'noAnswer' | 'isVoter'> & { readonly isReportedLeader: boolean }): string {
   if (status !== null) return status.state === 'Shutdown' ? 'quarantined' : status.state.toLowerCase();
+  if (noAnswer?.damage === 'quarantined') return 'quarantined';
   if (isReportedLeader) return 'leader';
   return isVoter ? 'voter' : 'learner';
 }

@@ -61,7 +61,20 @@ export function testCluster(view: ClusterView): Finding[] {
   const nonMember = findNonMemberFault(view);
   // The node's list of members is out of date, so the other tests would blame the wrong nodes.
   if (nonMember !== null) return ['leader', 'connections'].map((test) => findingOf(test, nonMember));
+  // Without a link or a status from the voters, the other tests would take a working cluster for lost.
+  if (isQuarantinedAndBlind(view))
+    return [
+      findingOf('connections', {
+        fault: `node ${view.asked.id} is in quarantine, and can't read the status of the others without a cluster token`,
+        remedy: 'name another member in --endpoints',
+      }),
+      findingOf('quarantine', checkMembers([QUARANTINED], view)),
+    ];
   return Object.entries(TESTS).map(([test, findFault]) => findingOf(test, findFault(view)));
+}
+
+function isQuarantinedAndBlind({ asked, members }: ClusterView): boolean {
+  return asked.state === 'Shutdown' && members.some(({ noAnswer }) => noAnswer?.cause === 'noToken');
 }
 
 export function findingOf(test: string, found: Fault | null): Finding {
@@ -145,8 +158,8 @@ function findToleranceFault(view: ClusterView): Fault | null {
 }
 
 /** Whether a missing status needs an explanation. A damaged member may refuse it, although its link and token are fine. */
-function isUnexplained({ damage, isConnected }: Member): boolean {
-  return damage === null || !isConnected;
+function isUnexplained({ damage, isConnected, role }: Member): boolean {
+  return damage === null || (!isConnected && role !== 'quarantined');
 }
 
 function isVoter(member: Member): boolean {

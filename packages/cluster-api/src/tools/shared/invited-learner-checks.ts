@@ -44,7 +44,7 @@ const LEARNER_CHECKS: readonly LearnerCheck[] = [
     name: 'absent',
     has: ({ isAbsent }) => isAbsent,
     remedy:
-      'start them, or run metadctl member remove ID. metadctl status shows when the leader removes them by itself',
+      'start them, or run metadctl member remove ID. Those that run say in their logs why they stay away. metadctl status shows when the leader removes them by itself',
   },
   { name: 'damaged', has: anyOf(DAMAGED), remedy: 'wait for their repair. Their logs say what it waits for' },
   {

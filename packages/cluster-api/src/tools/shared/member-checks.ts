@@ -94,6 +94,10 @@ const DOWN: MemberCheck['describe'] = (affected, { asked }) => ({
   remedy: `start ${affected.nodes}. ${ifLostRemedy(affected)}`,
 });
 
+function isSilent(member: Member): boolean {
+  return member.status === null && !isStatusHidden(member) && member.noAnswer?.damage === undefined;
+}
+
 /** The reasons why the node that was asked has no status from a member, or no link with it. */
 export const UNREACHABLE: readonly MemberCheck[] = [
   {
@@ -128,12 +132,18 @@ export const UNREACHABLE: readonly MemberCheck[] = [
     }),
   },
   {
-    // If one node demands a cluster token that the other lacks, they get no link. With a link, `noToken` only hides the
-    // status (`STATUS_HIDDEN`).
-    has: ({ noAnswer, isConnected }) =>
-      noAnswer?.cause === 'failed' || (noAnswer?.cause === 'noToken' && !isConnected),
+    // Either the member has a cluster token, or credentials hide why it has no link. With a link, `noToken` only hides
+    // the status (`STATUS_HIDDEN`).
+    has: ({ noAnswer, isConnected }) => noAnswer?.cause === 'noToken' && !isConnected,
+    describe: ({ nodes }, { asked }) => ({
+      fault: `node ${asked.id} has no link with ${nodes}, and has no cluster token to ask why`,
+      remedy: `see at /ready of ${nodes} whether it is in quarantine. If not, compare its cluster token with that of node ${asked.id}`,
+    }),
+  },
+  {
+    has: ({ noAnswer }) => noAnswer?.cause === 'failed' && noAnswer.damage === undefined,
     describe: (affected, { asked }) => ({
-      fault: `node ${asked.id} can't talk to ${affected.nodes}: ${detailsOf(affected, ({ noAnswer }) => noAnswer?.detail ?? 'it asks for a token')}`,
+      fault: `node ${asked.id} can't talk to ${affected.nodes}: ${detailsOf(affected, ({ noAnswer }) => noAnswer?.detail)}`,
       remedy: `compare the cluster token and the certificates of ${affected.nodes} with those of node ${asked.id}. Their logs say more`,
     }),
   },
@@ -147,8 +157,8 @@ export const UNREACHABLE: readonly MemberCheck[] = [
     }),
   },
   // Voters and learners have a check each, so that they are grouped apart: their remedies differ.
-  { has: (member) => member.status === null && !isStatusHidden(member) && member.isVoter, describe: DOWN },
-  { has: (member) => member.status === null && !isStatusHidden(member), describe: DOWN },
+  { has: (member) => isSilent(member) && member.isVoter, describe: DOWN },
+  { has: isSilent, describe: DOWN },
   {
     // A node in quarantine closes its links on purpose. `QUARANTINED` reports it.
     has: ({ isConnected, role }, { asked }) =>

@@ -184,6 +184,30 @@ const MEMBER_CASES: readonly [
     false,
   ],
   [
+    'says that it is damaged, before it has asked for a repair',
+    (id) => ({ silent: { [id]: { cause: 'failed', damage: 'repairing' } } }),
+    { data: '^node # serves nothing' },
+    false,
+  ],
+  [
+    'says that it is damaged, and has no link',
+    (id) => ({ silent: { [id]: { cause: 'failed', damage: 'repairing' } }, unlinked: [id] }),
+    { data: '^node # serves nothing', connections: 'no link with node #, although both ends run' },
+    true,
+  ],
+  [
+    'says only that it is damaged and in quarantine',
+    (id) => ({ silent: { [id]: { cause: 'failed', damage: 'quarantined' } }, unlinked: [id] }),
+    { quarantine: 'node #: its state is damaged.* => .*member replace' },
+    true,
+  ],
+  [
+    'has no link, and credentials hide its status',
+    (id) => gone(id, 'noToken'),
+    { connections: 'no link with node #.* => .*whether it is in quarantine' },
+    true,
+  ],
+  [
     'has just been repaired, which a peer does not know yet',
     (id) => reporting(1, { repairing: [id] }),
     {},
@@ -380,6 +404,11 @@ test.for<[string, Situation, Said]>([
     'a node is left from a restore',
     reporting(2, { strays: [{ id: 7, host: 'n7' }] }),
     { strays: /node 7 on n7 .* => stop node 7/ },
+  ],
+  [
+    'a quarantined node is asked, and credentials hide the status of the others',
+    { asked: 3, ...reporting(3, QUARANTINED), silent: byId(() => NO_TOKEN, [1, 2, 4]), unlinked: [3] },
+    { connections: /=> name another member/, quarantine: /node 3/ },
   ],
   [
     'no majority agrees',

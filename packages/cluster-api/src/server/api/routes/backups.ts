@@ -40,6 +40,7 @@ export class Backups {
   readonly #file: string;
   readonly #closing = new AbortController();
   #isBusy = false;
+  #whyStopped = 'this node is stopping';
 
   /**
    * Removes an unfinished copy of an earlier process. `spareBytes` returns the free disk space beyond the reserve that
@@ -77,7 +78,7 @@ export class Backups {
       if (abortOrStop.aborted)
         return {
           type: 'aborted',
-          message: 'the backup was aborted because this node is stopping: ask another node',
+          message: `the backup was aborted because ${this.#whyStopped}: ask another node`,
         };
       if (!(error instanceof StoreError)) throw error;
       return { type: 'failed', message: error.message };
@@ -90,8 +91,9 @@ export class Backups {
   }
 
   /** Aborts a copy in progress. A backup that a client already reads ends with its connection. */
-  stop(): void {
-    this.#closing.abort(new Error('this node is stopping'));
+  stop(why = this.#whyStopped): void {
+    this.#whyStopped = why;
+    this.#closing.abort(new Error(why));
   }
 
   /** Deletes the file while it is open. Its content can still be read until it is closed. */

@@ -16,7 +16,7 @@ import {
 import { addRoute, HEALTH, UP } from '@metad/metad-api/internal';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { Node } from '../../node/consensus/node.ts';
-import { DAMAGED } from '../../node/consensus/node-state.ts';
+import { DAMAGED, DAMAGED_IN_QUARANTINE } from '../../node/consensus/node-state.ts';
 import type { Snapshots } from '../../node/snapshots/snapshots.ts';
 import { stuckThreads } from '../../process/vitals.ts';
 import { clientNameOf } from '../../tls/server.ts';
@@ -70,7 +70,10 @@ export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
       port: 'cluster',
       tokens: () => deps.clusterToken.accepted,
       ...credentials,
-      findOutage: () => (deps.node.state.damage ? unavailable(DAMAGED) : null),
+      findOutage: () => {
+        const { damage, quarantine } = deps.node.state;
+        return damage ? unavailable(quarantine ? DAMAGED_IN_QUARANTINE : DAMAGED) : null;
+      },
       certificateOf: ({ socket }) => clientNameOf(socket),
       isOwnName: deps.isOwnName,
     }),

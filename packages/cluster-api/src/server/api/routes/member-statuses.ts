@@ -3,6 +3,7 @@ import type { Silence } from '@metad/metad-api/client';
 import { isVoter, type NodeId, type NodeRecord } from '@metad/raft-core';
 import { reasonOf } from '../../../common/process/reason.ts';
 import type { Node } from '../../node/consensus/node.ts';
+import { DAMAGED, DAMAGED_IN_QUARANTINE } from '../../node/consensus/node-state.ts';
 import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
 import { HeadersTimeoutError, readStart, sendRequest } from '../../peers/client-request.ts';
 import type { LinkSecurity } from '../../peers/handshake/cluster-credentials.ts';
@@ -24,6 +25,12 @@ const DOWN: ReadonlySet<unknown> = new Set([
   'EHOSTUNREACH',
   'ENETUNREACH',
   'ENOTFOUND',
+]);
+
+/** A damaged member has no credentials, so it gives its status only for the cluster token. These are its refusals. */
+const REFUSALS = new Map<unknown, Silence>([
+  [DAMAGED, { cause: 'failed', detail: 'its state is damaged', damage: 'repairing' }],
+  [DAMAGED_IN_QUARANTINE, { cause: 'failed', detail: 'it is in quarantine', damage: 'quarantined' }],
 ]);
 
 type StatusOutcome = { readonly status: MemberStatus } | Silence;
@@ -159,6 +166,8 @@ async function readStatus(
     const text = await readStart(answer, MAX_STATUS_BYTES);
     if (answer.statusCode === 401)
       return token === null ? { cause: 'noToken' } : { cause: 'failed', detail: TOKEN_ADVICE };
+    const refusal = REFUSALS.get(answer.headers['x-metad-error']);
+    if (refusal !== undefined) return refusal;
     const status: unknown = answer.statusCode === 200 ? JSON.parse(text)?.Ok : null;
     return isStatus(status)
       ? { status: { ...FIRST_RELEASE, ...status } }

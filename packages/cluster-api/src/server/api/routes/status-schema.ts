@@ -111,6 +111,7 @@ const SILENCE = z.object({
     'noLink',
   ]),
   detail: z.string().describe('The error, or the id of the other node').optional(),
+  damage: z.enum(['repairing', 'quarantined']).describe('The member has said that it is damaged').optional(),
 } satisfies ShapeOf<Silence>);
 
 /** The fields that the typed client knows. */

@@ -1,3 +1,4 @@
+import { dirname, join } from 'node:path';
 import {
   type LogStore,
   type SnapshotManifest,
@@ -5,6 +6,7 @@ import {
   type Store,
   StoreError,
 } from '@metad/kv-store';
+import { DAMAGED_STATE } from '@metad/kv-store/internal';
 import type { LastRepair } from '@metad/metad-api/client';
 import { compareLogId, type NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
@@ -203,7 +205,8 @@ export class Repair {
     const { store, logger, onRepaired } = this.#options;
     this.stop();
     logger.warn(
-      { kept: store.damagedFile },
+      // The file gets this name a moment later, when no thread reads it any more.
+      { kept: store.damagedFile && join(dirname(store.damagedFile), DAMAGED_STATE) },
       'repaired the state; check the disk and the memory of this machine',
     );
     onRepaired();

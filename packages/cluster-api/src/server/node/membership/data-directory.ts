@@ -28,8 +28,11 @@ export class QuarantineError extends Error {
 export const QUARANTINE_FILE = 'quarantined.txt';
 
 /** Describes a node whose data can't be trusted. Follows "this node is" or "the data directory is". */
-export function quarantineMessage(node: NodeId, reason: string): string {
-  return `quarantined, because ${reason}. Stop it and rebuild it: ${replaceAdvice(node)}`;
+export function quarantineMessage(node: NodeId, reason: string, { isInvited = false } = {}): string {
+  const advice = isInvited
+    ? `remove it with metadctl member remove ${node}, and start it with a new, empty data directory and an invitation that has a use left`
+    : replaceAdvice(node);
+  return `quarantined, because ${reason}. Stop it and rebuild it: ${advice}`;
 }
 
 /** The quarantine message for a disk that was reverted to an older state, such as a VM snapshot. `loss` describes what it has lost. */
