@@ -197,7 +197,7 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     'POST /v1/cluster/snapshot': [{}],
     'POST /v1/cluster/shrink': [{}],
     'POST /v1/cluster/compare': [
-      {},
+      { body: {} },
       { body: { trust: 9 }, status: 409 },
       { body: { trust: 0 }, status: 400 },
     ],
