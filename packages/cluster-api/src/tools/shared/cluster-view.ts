@@ -152,7 +152,7 @@ function damageOf(
 ): string | null {
   if (status !== null) return status.damage ?? null;
   return statuses.some(({ repairing, silent }) => repairing?.includes(id) || silent?.[id]?.damage)
-    ? 'its state is damaged, and its log says more'
+    ? 'its state is damaged, and its /ready says why'
     : null;
 }
 
