@@ -7,9 +7,9 @@ import { METADCTL } from '../../harness/script-process.ts';
 import { median } from '../cells.mjs';
 import { cpuSeconds } from '../processes.mjs';
 import { digits, printRatios, printTable } from '../report.mjs';
-import { COMPARED_RELEASE } from './last-release.ts';
 import { addressOf, type Fleet, type measureOperator, nameOf, startFleet } from './operator.ts';
 
+const COMPARED_RELEASE = '0.4.0';
 const SIZES = [10_000, 100_000] as const;
 const COLUMNS = ['zone', 'role', 'rack', 'owner', 'image'];
 /** What each run must print. */

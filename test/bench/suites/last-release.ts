@@ -6,7 +6,7 @@ import { whileWaiting } from '../fleet/storm.ts';
 import { end } from '../processes.mjs';
 import { digits, printRatios, printTable } from '../report.mjs';
 
-export const COMPARED_RELEASE = '0.4.0';
+const COMPARED_RELEASE = '0.5.0';
 const HOSTS = 100_000;
 const WAITING_HOSTS = 10_000;
 const READS_PER_PASS = 5;
