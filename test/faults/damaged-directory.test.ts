@@ -18,7 +18,8 @@ const REBUILD =
   /remove this node from the cluster, and once that is done add it again with a new data directory/;
 
 beforeAll(async () => {
-  for (const id of [1, 2, 3]) await cluster.add(id, ...SHORT_LOG);
+  // Otherwise a node with a damaged state would start, and repair itself.
+  for (const id of [1, 2, 3]) await cluster.add(id, ...SHORT_LOG, '--auto_repair=false');
   await cluster.form(3);
   for (let number = 0; number < 100; number += 1) await cluster.write(1, `key/${number % 10}`, `${number}`);
   await cluster.converged();
