@@ -115,7 +115,7 @@ export class DataChecks {
   async take(manifest: SnapshotManifest, from: NodeId, install: () => void): Promise<void> {
     const { store, logger } = this.#options;
     const before = store.unconfirmedCopyOf;
-    const isConfirmed = Boolean(manifest.confirmedBy?.length);
+    const isConfirmed = manifest.confirmedBy.length > 0;
     // A crash may leave the copy of another node here. A copy of itself is a witness against nobody.
     const meanwhile = before === null || before === from ? from : this.#options.node.id;
     if (!isConfirmed && !store.setUnconfirmedCopyOf(meanwhile))

@@ -21,7 +21,7 @@ const TRUSTED_MS = 5 * 60_000;
 export interface RepairSourceOptions {
   readonly node: Pick<Node, 'id' | 'state'>;
   readonly store: { readonly state: Pick<StateMachine, 'applied' | 'membership'> };
-  readonly comparisons: Pick<Comparisons, 'confirm' | 'decided'>;
+  readonly comparisons: Pick<Comparisons, 'confirm' | 'decided' | 'last'>;
   readonly peers: Pick<ComparisonPeers, 'send'>;
   readonly snapshots: Pick<Snapshots, 'send' | 'isSending'>;
   readonly now: () => number;
@@ -65,12 +65,13 @@ export class RepairSource {
   }
 
   #recentlyConfirmed(): Round | null {
-    const { comparisons, now } = this.#options;
+    const { node, comparisons, now } = this.#options;
     const round = comparisons.decided;
     if (round === null) return null;
-    return now() - round.start.startedAt < (round.start.trusted === null ? CONFIRMED_MS : TRUSTED_MS)
-      ? round
-      : null;
+    const ageMs = now() - round.start.startedAt;
+    if (round.start.trusted !== null) return ageMs < TRUSTED_MS ? round : null;
+    const isDisputedSince = comparisons.last?.nodes[node.id]?.verdict === 'disputed';
+    return ageMs < CONFIRMED_MS && !isDisputedSince ? round : null;
   }
 
   async #attempt(request: Request, to: NodeId, known: Round | null): Promise<Round | null> {

@@ -151,7 +151,7 @@ export class Repair {
         last.index === store.log.compacted.index ? store.log.compacted : store.log.logId(last.index);
       const isCommitted =
         own !== undefined && compareLogId(own, last) === 0 && last.index <= node.status().committed;
-      if (!this.wants(last.index) || !isCommitted || !confirmedBy?.length) return null;
+      if (!this.wants(last.index) || !isCommitted || confirmedBy.length === 0) return null;
       const batch = store.adoptRepair(last, time());
       if (batch !== 'full') return batch;
       this.noteOwnObstacle('the disk is full');

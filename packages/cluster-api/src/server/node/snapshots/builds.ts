@@ -78,7 +78,7 @@ export class SnapshotBuilds {
   async openConfirmed(atLeast: LogIndex, confirm: Confirm): Promise<OpenSnapshot> {
     if (this.#hasEntry(atLeast)) {
       const reader = await this.open(atLeast);
-      if (reader.manifest.confirmedBy?.length) return reader;
+      if (reader.manifest.confirmedBy.length > 0) return reader;
       await reader.close();
     }
     this.#renewing ??= this.#renew(confirm).finally(() => {
