@@ -33,8 +33,9 @@ export class NodeSet {
   readonly #ports: number[] = [];
   readonly #root = mkdtempSync(join(tmpdir(), 'metad-e2e-'));
 
+  /** Sorted, because nodes that are added at once get their ports in any order. */
   get ids(): number[] {
-    return [...this.#nodes.keys()];
+    return [...this.#nodes.keys()].sort((a, b) => a - b);
   }
 
   get runningIds(): number[] {
