@@ -131,7 +131,7 @@ function checkFormat(db: Database.Database, file: string, format: FileFormat): v
 function checkWritable(db: Database.Database, file: string, format: FileFormat): void {
   db.exec('BEGIN');
   try {
-    db.pragma(`user_version = ${format.version}`);
+    setPragmas(db, `user_version = ${format.version}`);
   } catch (error) {
     if (!(error instanceof Database.SqliteError) || error.code !== 'SQLITE_READONLY') throw error;
     accessSync(file, constants.W_OK);
