@@ -117,7 +117,7 @@ test('without a majority, the checks fail and lead to the runbook, and backups g
   expect(await run(`backup ${home}/doubtful.backup`)).toEqual({
     code: 0,
     output: expect.stringMatching(
-      /warning: no quorum has confirmed .*\nwrote .*, unconfirmed, checksum verified\n/,
+      /warning: no quorum has confirmed .*\nwrote .*, unconfirmed, file verified\n/,
     ),
   });
 });

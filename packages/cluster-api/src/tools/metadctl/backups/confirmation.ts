@@ -8,8 +8,8 @@ type Confirmation = Pick<SnapshotManifest, 'confirmedBy' | 'featureLevel'>;
 
 /** Says what was checked, for the line that reports a written backup. */
 export function describeChecks({ confirmedBy }: Confirmation): string {
-  if (confirmedBy.length === 0) return 'unconfirmed, checksum verified';
-  if (confirmedBy.length === 1) return 'from a single voter, checksum verified';
+  if (confirmedBy.length === 0) return 'unconfirmed, file verified';
+  if (confirmedBy.length === 1) return 'from a single voter, file verified';
   return `confirmed by nodes ${confirmedBy.slice(0, -1).join(', ')} and ${confirmedBy.at(-1)}, verified`;
 }
 

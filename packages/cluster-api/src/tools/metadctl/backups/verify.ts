@@ -90,7 +90,7 @@ function verifyFile(file: string, name: string, print: Print) {
   const { lines, fields } = describeContent(file, manifest);
   print(`${name} is intact: a backup of ${formatBytes(manifest.bytes)}`);
   print(lines);
-  print(`Its checksum and SQLite's checks passed. ${describeConfirmation(confirmedBy)}`);
+  print(`The file is whole, and SQLite's checks passed. ${describeConfirmation(confirmedBy)}`);
   return { type: 'backup', ...fields, cluster, confirmed_by: confirmedBy };
 }
 
