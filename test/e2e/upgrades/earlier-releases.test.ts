@@ -99,10 +99,12 @@ async function download(id: number): Promise<string> {
   return file;
 }
 
-/** Hashes the rows of a node's state. The digests that nodes compare cover only their logs. */
+/** Hashes the rows of a node's backup, apart from its place in the log: each backup begins with a comparison. */
 async function rowsOf(id: number): Promise<string[]> {
   using db = new DatabaseSync(await download(id), { readOnly: true });
-  return ['data', 'mapping', 'rules', 'registry', 'history', 'requests', 'state'].map((table) => {
+  const position =
+    '(SELECT version, membership, feature_level, time, version_floor, history_start FROM state)';
+  return ['data', 'mapping', 'rules', 'registry', 'history', 'requests', position].map((table) => {
     const rows = db.prepare(`SELECT * FROM ${table} ORDER BY 1, 2`).all();
     return `${table} ${hash('sha256', JSON.stringify(rows))}`;
   });
