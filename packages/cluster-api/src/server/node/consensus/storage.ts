@@ -104,8 +104,8 @@ export class Storage {
   }
 
   /**
-   * Applies a large entry in a thread. Nothing else may be applied meanwhile. Also rejects if the state is replaced or
-   * set aside meanwhile. Never settles if the state is set aside already: the next state brings the entry.
+   * Applies a large entry in a thread. Nothing else may be applied meanwhile. Also rejects if the state is replaced
+   * meanwhile. Never settles if the state is found damaged, or was before: the next state brings the entry.
    */
   async applyLarge(entry: Entry): Promise<readonly WriteResult[]> {
     if (this.isSuspended) return new Promise(() => undefined);
@@ -115,7 +115,7 @@ export class Storage {
     try {
       applied = await this.#disk.spendReserveLater(() => state.applyLarge(entry));
     } catch (error) {
-      if (this.#store.state === state) this.#survives(error);
+      if (this.#store.state === state && this.#survives(error)) return new Promise(() => undefined);
       throw error;
     }
     return this.#reportApplied(started, applied);
