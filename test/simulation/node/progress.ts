@@ -1,3 +1,4 @@
+import type { NodeId } from '@metad/raft-core';
 import { Violation } from '../../../packages/raft-core/simulation/invariant.ts';
 import { CUTS, drawMinority, linksLostBy } from '../../../packages/raft-core/simulation/minority.ts';
 import { type Link, PERFECT } from '../../../packages/raft-core/simulation/network.ts';
@@ -57,9 +58,24 @@ export async function expectProgressOfMajority(cluster: Cluster, clients: Client
   }
   if (hasProgressed) for (const fault of faults.values()) world.coverage.met(`lasting: ${fault}`);
   // A call of the operator that was still under way, or a copy of damage, may have made the minority indispensable.
-  else if (cluster.canSpare(minority))
+  else if (cluster.canSpare([...minority, ...learnersAhead(majority)]))
     throw new Violation('progress', `the majority is stuck (${story}): ${cluster.describe()}`);
   network.mend(cut);
+}
+
+/**
+ * The learners with a newer log than all voters among these machines. They refuse their votes, and can't campaign
+ * themselves. That only matters to a voter whose log has a promotion that a later leader has dropped: see raft-core's
+ * DESIGN.md.
+ */
+function learnersAhead(machines: readonly Machine[]): NodeId[] {
+  const statuses = machines.flatMap(({ running }) => running?.parts.node.status() ?? []);
+  const voters = statuses.filter(({ role }) => role !== 'learner');
+  return statuses
+    .filter(
+      ({ role, lastLog }) => role === 'learner' && voters.every((voter) => voter.lastLog.term < lastLog.term),
+    )
+    .map(({ id }) => id);
 }
 
 /** Ends all faults. Then every member must be repaired, write and read, and every request must have its answer. */
