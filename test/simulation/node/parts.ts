@@ -5,6 +5,7 @@ import { FeatureLevels } from '../../../packages/cluster-api/src/server/node/cal
 import { LeaderCalls } from '../../../packages/cluster-api/src/server/node/calls/leader-calls.ts';
 import { StateQuota } from '../../../packages/cluster-api/src/server/node/calls/state-quota.ts';
 import { DataChecks } from '../../../packages/cluster-api/src/server/node/comparisons/data-checks.ts';
+import { followsLog } from '../../../packages/cluster-api/src/server/node/consensus/members.ts';
 import { Node } from '../../../packages/cluster-api/src/server/node/consensus/node.ts';
 import type { NodeOptions } from '../../../packages/cluster-api/src/server/node/consensus/node-options.ts';
 import type { DiskSpace } from '../../../packages/cluster-api/src/server/node/disk/disk-reserve.ts';
@@ -239,6 +240,7 @@ export class Parts {
         isLinked: (peer) => this.transport.linkedPeer(peer) !== null,
       }),
       send: (writableBytes) => this.transport.sendWritableBytes(writableBytes),
+      followsLog: (peer) => followsLog(this.node.status(), peer),
       handOver: (to) => this.node.transferLeadership(to),
     });
   }

@@ -28,6 +28,13 @@ test('the production loop passes all checks, and meets every fault and path', as
   expect(covered.missing()).toEqual([]);
 });
 
+test.for([
+  [7402, 'a large entry finds the state damaged, and the placeholder does not fit on the disk'],
+  [9591, 'the emptiest voter needs a snapshot from a leader whose disk is full'],
+] as const)('seed %i passes: %s', async ([seed]) => {
+  expect((await simulate({ seed })).failure).toBeNull();
+});
+
 describe('a seed', () => {
   test('produces the same trace twice, and in another process', async () => {
     const { trace } = await simulate({ seed: 7, trace: true });

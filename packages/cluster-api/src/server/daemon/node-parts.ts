@@ -17,6 +17,7 @@ import { ClockCheck } from '../node/checks/clock-check.ts';
 import { DigestCheck } from '../node/checks/digest-check.ts';
 import { RememberedDisks } from '../node/checks/remembered-disks.ts';
 import { DataChecks } from '../node/comparisons/data-checks.ts';
+import { followsLog } from '../node/consensus/members.ts';
 import { Node } from '../node/consensus/node.ts';
 import { DiskReserve } from '../node/disk/disk-reserve.ts';
 import { DiskReports, DiskWatch } from '../node/disk/disk-watch.ts';
@@ -227,6 +228,7 @@ export class NodeParts {
         isLinked: (peer) => this.transport.linkedPeer(peer) !== null,
       }),
       send: (writableBytes) => this.transport.sendWritableBytes(writableBytes),
+      followsLog: (peer) => followsLog(this.node.status(), peer),
       handOver: async (to) => {
         if (this.node.state.leader === config.id) await this.node.transferLeadership(to);
       },

@@ -121,6 +121,14 @@ export function linksOf(
   return new Map(others.map((node) => [node, transport.linkedPeer(node) !== null]));
 }
 
+/** On a leader: whether the log has all entries that this peer lacks, so that it needs no snapshot. */
+export function followsLog(
+  { peers, compacted }: Pick<RaftStatus, 'peers' | 'compacted'>,
+  peer: NodeId,
+): boolean {
+  return (peers.get(peer)?.matched ?? -1) >= compacted.index;
+}
+
 /** Whether this node and the nodes that it is connected with are a quorum. */
 export function reachesQuorum(
   { id, membership }: Pick<RaftStatus, 'id' | 'membership'>,

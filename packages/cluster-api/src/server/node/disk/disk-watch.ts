@@ -12,6 +12,8 @@ export interface DiskWatchOptions {
   readonly send: (writableBytes: number) => void;
   /** Transfers the leadership to `to`, if this node is the leader. Resolves when that has ended. */
   readonly handOver: (to: NodeId) => Promise<unknown>;
+  /** Whether the log can bring this peer up to date. A full disk has no room for a snapshot. */
+  readonly followsLog: (peer: NodeId) => boolean;
   /** Called when the disk fails. */
   readonly onFault: (error: unknown) => void;
   readonly logger: Logger;
@@ -89,13 +91,15 @@ export class DiskWatch implements DiskAccess {
 
   /**
    * Transfers the leadership, but only to a much emptier disk. Between equally full disks the leadership would move in
-   * circles.
+   * circles. A transfer refuses writes while it lasts, so it must not be tried again and again in vain.
    */
   async #giveUpLead({ writableBytes, reserveBytes }: DiskSpace): Promise<void> {
-    const { reports, handOver } = this.#options;
+    const { reports, handOver, followsLog } = this.#options;
     const leastBytes = reserveBytes / 8 + 2 * writableBytes;
     const successor =
-      reports.neededVotersShortOfSpace().length === 0 ? reports.voterWithMostSpace(leastBytes) : null;
+      reports.neededVotersShortOfSpace().length === 0
+        ? reports.voterWithMostSpace(leastBytes, followsLog)
+        : null;
     if (successor === null) return;
     this.#isHandingOver = true;
     await handOver(successor);
@@ -163,11 +167,11 @@ export class DiskReports {
   }
 
   /** Returns the connected voter with the most free space, or null if none has reported more than `leastBytes`. */
-  voterWithMostSpace(leastBytes: number): NodeId | null {
+  voterWithMostSpace(leastBytes: number, isEligible: (voter: NodeId) => boolean = () => true): NodeId | null {
     const { configs } = this.#options.membership();
     const writable = (id: NodeId) => this.#writable.get(id) ?? 0;
     const candidates = (configs.at(-1) ?? []).filter(
-      (id) => writable(id) > leastBytes && this.#isConnected(id),
+      (id) => writable(id) > leastBytes && this.#isConnected(id) && isEligible(id),
     );
     return candidates.sort((a, b) => writable(b) - writable(a))[0] ?? null;
   }

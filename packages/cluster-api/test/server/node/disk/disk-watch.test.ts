@@ -16,6 +16,7 @@ let space: DiskSpace;
 let reports: DiskReports;
 let sent: number[];
 let successors: number[];
+let needsSnapshot: number | null;
 let lines: string[];
 let watch: DiskWatch;
 
@@ -34,6 +35,7 @@ beforeEach(() => {
   space = free(1000);
   sent = [];
   successors = [];
+  needsSnapshot = null;
   lines = [];
   reports = new DiskReports({
     self: one,
@@ -54,6 +56,7 @@ beforeEach(() => {
     },
     reports,
     send: (writableBytes) => sent.push(writableBytes),
+    followsLog: (peer) => peer !== needsSnapshot,
     handOver: async (to) => successors.push(to),
     onFault: (error) => {
       throw error;
@@ -131,4 +134,13 @@ test('space that deletions have freed inside the files counts, and so does data 
   expect(free(82, { log: reusable }).writableBytes).toBe(0);
   expect(free(64, { log: reusable, state: reusable }).writableBytes).toBe(0);
   expect(free(110, { state: { owedBytes: 10 * MIB } }).writableBytes).toBe(free(100).writableBytes);
+});
+
+test('a nearly full leader passes over the emptiest voter if that needs a snapshot', async () => {
+  reports.note(two, 900 * MIB);
+  reports.note(three, 500 * MIB);
+  needsSnapshot = two;
+  space = free(64);
+  await vi.advanceTimersToNextTimerAsync();
+  expect(successors).toEqual([three]);
 });
