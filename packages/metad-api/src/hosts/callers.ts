@@ -18,7 +18,10 @@ import type { Feed } from './record-cache.ts';
 
 /** The sender of a request to the metadata port. */
 export interface Caller {
-  /** The client: `ADDRESS` or `ADDRESS@NETWORK`. Null if the sender can't be identified; it then sees no data. */
+  /**
+   * The client: `ADDRESS` or `ADDRESS@NETWORK`. Behind a gateway the address is a MAC address. Null if the sender can't
+   * be identified; it then sees no data.
+   */
   readonly client: string | null;
   /**
    * How the client was identified:
@@ -26,8 +29,13 @@ export interface Caller {
    * - `forwarded`: by `X-Forwarded-For` from one of the `trusted_proxies`.
    * - `proxy`: by the headers of one of a network's `proxies`.
    * - `neutron`: by the instance id that OpenStack's metadata proxy has signed.
+   * - `gateway`: by the NIC that a gateway names.
    */
-  readonly via: 'connection' | 'forwarded' | 'proxy' | 'neutron';
+  readonly via: 'connection' | 'forwarded' | 'proxy' | 'neutron' | 'gateway';
+  /** Only behind a gateway: the IP address that the guest used. The guest chooses it, so it must decide nothing. */
+  readonly guestAddress?: string;
+  /** Only behind a gateway: the hypervisor's name for the VM. It is users' text. */
+  readonly vm?: string;
   /**
    * Set if a write can make the same request identify another client. `networks`: a write to the settings of a network
    * can do that. `instance`: so can a write that changes a host's instance id.
