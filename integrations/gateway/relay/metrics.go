@@ -1,0 +1,74 @@
+package relay
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+// metrics has no label for a port, so the number of series does not grow with the VMs.
+type metrics struct {
+	connections, failovers atomic.Int64
+
+	mutex     sync.Mutex
+	responses map[int]int64
+	refusals  map[string]int64
+}
+
+func newMetrics() *metrics {
+	m := &metrics{responses: map[int]int64{}, refusals: map[string]int64{}}
+	// An alert sees the first increase only of a series that exists.
+	for _, r := range []refusal{tooManyConnections, tooManyRequests, badMethod, badTarget, largeHead, largeBody, noNode} {
+		m.refusals[r.reason] = 0
+	}
+	return m
+}
+
+// countResponse takes an empty reason for the response of a node.
+func (m *metrics) countResponse(status int, reason string) {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	m.responses[status]++
+	if reason != "" {
+		m.refusals[reason]++
+	}
+}
+
+// WriteMetrics writes Prometheus's text format.
+func (r *Relay) WriteMetrics(w io.Writer) {
+	m := r.metrics
+	m.mutex.Lock()
+	responses, refusals := maps.Clone(m.responses), maps.Clone(m.refusals)
+	m.mutex.Unlock()
+	begin := func(name, kind, help string) string {
+		name = "metad_gateway_" + name
+		fmt.Fprintf(w, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, kind)
+		return name
+	}
+
+	name := begin("responses_total", "counter", "Responses to guests, by HTTP status.")
+	for _, status := range slices.Sorted(maps.Keys(responses)) {
+		fmt.Fprintf(w, "%s{code=\"%d\"} %d\n", name, status, responses[status])
+	}
+	name = begin("refusals_total", "counter", "Requests and connections that the gateway itself refused.")
+	for _, reason := range slices.Sorted(maps.Keys(refusals)) {
+		fmt.Fprintf(w, "%s{reason=%q} %d\n", name, reason, refusals[reason])
+	}
+	name = begin("failovers_total", "counter", "Times that a request went on to another node.")
+	fmt.Fprintf(w, "%s %d\n", name, m.failovers.Load())
+	name = begin("guest_connections", "gauge", "Open connections of guests.")
+	fmt.Fprintf(w, "%s %d\n", name, m.connections.Load())
+	name = begin("node_state", "gauge", "1 for the state that the latest probe of a node has shown.")
+	for _, n := range r.Nodes() {
+		for _, state := range healthNames {
+			value := 0
+			if state == n.State {
+				value = 1
+			}
+			fmt.Fprintf(w, "%s{node=%q,state=%q} %d\n", name, n.URL, state, value)
+		}
+	}
+}

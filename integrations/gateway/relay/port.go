@@ -1,0 +1,173 @@
+package relay
+
+import (
+	"context"
+	"hash/crc32"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+)
+
+// A port logs a problem at most this often, so that a guest can't fill the journal.
+const logInterval = time.Minute
+
+// Port serves one NIC.
+type Port struct {
+	relay *Relay
+	nic   NIC
+	// Among equally healthy nodes, the port starts at this one. So its reads don't jump between nodes that lag differently.
+	firstNode int
+	server    *http.Server
+	listeners []net.Listener
+	// Ends with Close.
+	ctx               context.Context
+	cancel            context.CancelFunc
+	accepts, requests bucket
+
+	mutex       sync.Mutex
+	connections int64
+	last        Answer
+	loggedAt    time.Time
+}
+
+// Answer describes a response to a guest. Its Time is zero before the first one.
+type Answer struct {
+	Time   time.Time
+	Status int
+	// The host that had the NIC at the last response of a node. Empty if there was none.
+	Host string
+	// Why the gateway itself answered. Empty for a response of a node.
+	Problem string
+}
+
+// Open serves all connections of the listeners as those of one NIC. The port owns the listeners.
+func (r *Relay) Open(nic NIC, listeners ...net.Listener) *Port {
+	p := &Port{relay: r, nic: nic, listeners: listeners}
+	p.firstNode = int(crc32.ChecksumIEEE([]byte(nic.String())) % uint32(len(r.nodes)))
+	p.ctx, p.cancel = context.WithCancel(context.Background())
+	p.server = &http.Server{
+		Handler:                      http.HandlerFunc(p.serve),
+		ReadTimeout:                  r.limits.requestTimeout,
+		IdleTimeout:                  r.limits.idleTimeout,
+		MaxHeaderBytes:               maxHeadBytes,
+		DisableGeneralOptionsHandler: true,
+		ErrorLog:                     slog.NewLogLogger(r.log.Handler(), slog.LevelWarn),
+	}
+	for _, listener := range listeners {
+		go p.server.Serve(guestListener{listener, p})
+	}
+	return p
+}
+
+// Close closes the listeners and all connections, and ends their requests at the nodes. It may be called again.
+func (p *Port) Close() {
+	p.cancel()
+	p.server.Close()
+	// The server knows only the listeners whose goroutine has started.
+	for _, listener := range p.listeners {
+		listener.Close()
+	}
+}
+
+// Last returns the latest response.
+func (p *Port) Last() Answer {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	return p.last
+}
+
+func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
+	if !p.requests.take(&p.relay.limits) {
+		time.Sleep(refusalPause)
+		p.refuse(w, tooManyRequests)
+		return
+	}
+	request, refused := readRequest(incoming, p.nic)
+	if refused != nil {
+		w.Header().Set("Connection", "close")
+		p.refuse(w, *refused)
+		return
+	}
+	ctx, cancel := context.WithCancel(p.ctx)
+	defer cancel()
+	// A guest that has left looks like one that has only closed its sending half, as nc does. Like a node, the gateway
+	// takes that for leaving only in a long poll or a stream.
+	if request.isHeld {
+		defer context.AfterFunc(incoming.Context(), cancel)()
+	}
+	response, err := p.forward(ctx, request)
+	if err != nil {
+		if ctx.Err() != nil {
+			panic(http.ErrAbortHandler)
+		}
+		refused := noNode
+		refused.detail = err.Error()
+		p.refuse(w, refused)
+		return
+	}
+	defer response.close()
+	p.noteResponse(response)
+	if err := response.copyTo(w); err != nil {
+		// A regular end would pass off a part of the body as the whole.
+		panic(http.ErrAbortHandler)
+	}
+}
+
+// refusal is a response of the gateway itself.
+type refusal struct {
+	status int
+	// The label in the metrics.
+	reason string
+	text   string
+	// For the operator only: a guest must not learn about the cluster.
+	detail string
+}
+
+var (
+	tooManyConnections = refusal{status: 429, reason: "connections", text: "this machine has too many open connections"}
+	tooManyRequests    = refusal{status: 429, reason: "rate", text: "this machine sends too many requests"}
+	badMethod          = refusal{status: 405, reason: "method", text: "the method must be GET, HEAD, OPTIONS, POST or PUT"}
+	badTarget          = refusal{status: 400, reason: "target", text: "the path must begin with a slash, and be percent-encoded ASCII"}
+	largeHead          = refusal{status: 431, reason: "headers", text: "the path and the headers exceed 12 KiB"}
+	largeBody          = refusal{status: 413, reason: "body", text: "the body exceeds 16 KiB"}
+	brokenBody         = refusal{status: 400, reason: "body", text: "the body is malformed, or did not arrive in time"}
+	noNode             = refusal{status: 503, reason: "no_node", text: "the metadata service is unavailable; try again"}
+)
+
+func (p *Port) refuse(w http.ResponseWriter, r refusal) {
+	p.noteRefusal(r)
+	switch r.status {
+	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
+		w.Header().Set("Retry-After", "1")
+	case http.StatusMethodNotAllowed:
+		w.Header().Set("Allow", "GET, HEAD, OPTIONS, POST, PUT")
+	}
+	http.Error(w, r.text, r.status)
+}
+
+func (p *Port) noteResponse(r *response) {
+	p.relay.metrics.countResponse(r.StatusCode, "")
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	p.last = Answer{Time: time.Now(), Status: r.StatusCode, Host: r.host()}
+}
+
+func (p *Port) noteRefusal(r refusal) {
+	p.relay.metrics.countResponse(r.status, r.reason)
+	problem, now := r.text, time.Now()
+	if r.detail != "" {
+		problem = r.detail
+	}
+	p.mutex.Lock()
+	p.last = Answer{Time: now, Status: r.status, Host: p.last.Host, Problem: problem}
+	logs := now.Sub(p.loggedAt) >= logInterval
+	if logs {
+		p.loggedAt = now
+	}
+	p.mutex.Unlock()
+	if logs {
+		p.relay.log.Warn("refused a request", "nic", p.nic.String(), "vm", p.nic.VM, "status", r.status, "reason", problem)
+	}
+}

@@ -1,0 +1,197 @@
+package relay
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+)
+
+// Failed requests bring a probe forward, but not closer to the last one than this.
+const minProbeGap = 100 * time.Millisecond
+
+// health is what a probe shows of a node. Higher is better.
+type health int
+
+const (
+	// It is unreachable or hangs, or it resets connections because it is quarantined or has not caught up.
+	down health = iota
+	// It does not know the key, perhaps because it was wiped, or its release has no gateways.
+	refusing
+	// No probe has ended yet.
+	unknown
+	stale
+	// It is current, but about to stop.
+	draining
+	current
+)
+
+var healthNames = [...]string{"down", "refusing", "unknown", "stale", "draining", "current"}
+
+type nodeState struct {
+	health  health
+	problem string
+}
+
+// NodeState is the result of a node's latest probe.
+type NodeState struct {
+	URL string `json:"url"`
+	// One of current, draining, stale, unknown, refusing and down.
+	State string `json:"state"`
+	// Why it is refusing or down.
+	Problem string `json:"problem,omitempty"`
+}
+
+// Status is what a node knows of the gateway.
+type Status struct {
+	Name     string   `json:"name"`
+	Networks []string `json:"networks"`
+	// False if the node is stale.
+	Current bool `json:"current"`
+	// The host that has the NIC. Empty if there is none.
+	Host string `json:"host"`
+}
+
+// Nodes returns the nodes in the order of the settings.
+func (r *Relay) Nodes() []NodeState {
+	states := make([]NodeState, len(r.nodes))
+	for i, n := range r.nodes {
+		state := n.state.Load()
+		states[i] = NodeState{n.url, healthNames[state.health], state.problem}
+	}
+	return states
+}
+
+// Check probes each node once, and returns the same as Nodes. It is for commands that don't call Run.
+func (r *Relay) Check(ctx context.Context) []NodeState {
+	var group sync.WaitGroup
+	for _, n := range r.nodes {
+		group.Go(func() { n.state.Store(r.probe(ctx, n)) })
+	}
+	group.Wait()
+	return r.Nodes()
+}
+
+// Ask returns the status from the first node that proves current, or else from a stale one. With a NIC, it names its host.
+// It does not need Run, and leaves no trace in the request log.
+func (r *Relay) Ask(ctx context.Context, nic *NIC) (Status, error) {
+	type result struct {
+		status Status
+		err    error
+	}
+	results := make(chan result, len(r.nodes))
+	for _, n := range r.nodes {
+		go func() {
+			status, _, err := r.askNode(ctx, n, nic)
+			if err != nil {
+				err = fmt.Errorf("%s: %w", n.url, err)
+			}
+			results <- result{status, err}
+		}()
+	}
+	var fallback *Status
+	var problems []error
+	for range r.nodes {
+		switch next := <-results; {
+		case next.err != nil:
+			problems = append(problems, next.err)
+		case next.status.Current:
+			return next.status, nil
+		default:
+			fallback = &next.status
+		}
+	}
+	if fallback == nil {
+		return Status{}, errors.Join(problems...)
+	}
+	return *fallback, nil
+}
+
+func (r *Relay) askNode(ctx context.Context, n *node, nic *NIC) (status Status, isDraining bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, r.limits.probeTimeout)
+	defer cancel()
+	got, err := n.exchange(ctx, statusRequest(nic), &r.limits, nil)
+	if err != nil {
+		return Status{}, false, err
+	}
+	defer got.close()
+	if got.StatusCode != http.StatusOK {
+		return Status{}, false, got.rejection()
+	}
+	if json.Unmarshal(got.start(), &status) != nil || status.Name == "" {
+		return Status{}, false, errNoGateways
+	}
+	status.Name, status.Host = printable(status.Name), printable(status.Host)
+	return status, got.Close, nil
+}
+
+func (r *Relay) probe(ctx context.Context, n *node) *nodeState {
+	status, isDraining, err := r.askNode(ctx, n, nil)
+	switch {
+	case errors.As(err, new(denial)) || errors.Is(err, errNoGateways):
+		return &nodeState{refusing, err.Error()}
+	case err != nil:
+		return &nodeState{down, err.Error()}
+	case !status.Current:
+		return &nodeState{health: stale}
+	case isDraining:
+		return &nodeState{health: draining}
+	}
+	return &nodeState{health: current}
+}
+
+// watch probes a node until the context ends. The time of a request can't tell a hung node from a long poll, but a probe
+// beside it can. Requests leave a node only for one that does better, as in client/probe.go.
+func (r *Relay) watch(ctx context.Context, n *node) {
+	for {
+		state := r.probe(ctx, n)
+		if ctx.Err() != nil {
+			return
+		}
+		before := n.state.Swap(state)
+		r.logChange(n, before, state)
+		// After an election, the nodes are current again within moments of each other. So a stale one gets a second probe.
+		isUnfit := state.health < stale || state.health == stale && before.health == stale
+		if best := r.ranked(0)[0].health; isUnfit && best >= stale && best > state.health {
+			n.evict()
+		}
+		if state.health == down {
+			n.closeIdle(0)
+		} else {
+			n.closeIdle(maxIdleTime)
+		}
+		gap := min(minProbeGap, r.limits.probeInterval)
+		time.Sleep(gap)
+		select {
+		case <-ctx.Done():
+		case <-n.wake:
+		case <-time.After(r.limits.probeInterval - gap):
+		}
+	}
+}
+
+// probeSoon is for a node that has failed a request although it counts as usable.
+func (n *node) probeSoon() {
+	if n.state.Load().health >= stale {
+		select {
+		case n.wake <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (r *Relay) logChange(n *node, before, now *nodeState) {
+	message := "a node is " + healthNames[now.health]
+	switch {
+	case now.health == before.health:
+	case now.health >= draining:
+		r.log.Info(message, "node", n.url)
+	case now.problem == "":
+		r.log.Warn(message, "node", n.url)
+	default:
+		r.log.Warn(message, "node", n.url, "reason", now.problem)
+	}
+}

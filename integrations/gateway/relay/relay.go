@@ -1,0 +1,149 @@
+// Package relay passes the HTTP requests of guests to the nodes of a cluster, each under the name of the guest's NIC.
+//
+// A request takes this way:
+//
+//	limits.go → port.go → request.go → failover.go → node.go → response.go
+//
+// Three rules span these files:
+//   - The listener decides who a guest is. No byte of a request reaches a node unparsed, because guests share the
+//     connections to the nodes.
+//   - A guest gets only responses in which a node confirms the guest's NIC.
+//   - Only probes decide the health of a node. A guest can make its own requests fail, but not those of others.
+package relay
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/url"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// The ALPN protocol by which the manage port of a node recognizes a gateway.
+const protocol = "metad-gateway/1"
+
+const maxNodes = 64
+
+// Config is the part of the gateway's file that the relay needs.
+type Config struct {
+	// URLs of manage ports, such as https://10.0.0.1:9611.
+	Nodes []string
+	// PEM. Without it, the machine's authorities verify the nodes.
+	CA []byte
+	// PEM, PKCS#8, Ed25519.
+	Key []byte
+	Log *slog.Logger
+}
+
+// NIC is a guest's network interface, as its hypervisor describes it.
+type NIC struct {
+	// Lower case, with colons.
+	MAC     string
+	Network string
+	// May be empty.
+	VM string
+}
+
+// String returns the name by which the nodes know the NIC.
+func (n NIC) String() string {
+	return n.MAC + "@" + n.Network
+}
+
+// Relay serves any number of ports. It is safe for concurrent use.
+type Relay struct {
+	nodes  []*node
+	log    *slog.Logger
+	limits limits
+	// Connections of guests beyond those that each port has for certain.
+	sharedConnections atomic.Int64
+	metrics           *metrics
+}
+
+// New checks the settings. It opens no connection.
+func New(config Config) (*Relay, error) {
+	if len(config.Nodes) == 0 || len(config.Nodes) > maxNodes {
+		return nil, fmt.Errorf("nodes: must list 1 to %d URLs, but has %d", maxNodes, len(config.Nodes))
+	}
+	secure, err := tlsConfig(config)
+	if err != nil {
+		return nil, err
+	}
+	r := &Relay{log: config.Log, limits: defaultLimits, metrics: newMetrics()}
+	if r.log == nil {
+		r.log = slog.New(slog.DiscardHandler)
+	}
+	seen := map[string]bool{}
+	for _, text := range config.Nodes {
+		u, err := url.Parse(text)
+		if err != nil || u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.RequestURI() != "/" {
+			return nil, fmt.Errorf("nodes: %q is not the URL of a manage port with TLS, such as https://10.0.0.1:9611", text)
+		}
+		if !seen[u.Host] {
+			seen[u.Host] = true
+			r.nodes = append(r.nodes, newNode(u, secure))
+		}
+	}
+	return r, nil
+}
+
+// Run probes the nodes until the context ends. Without it, a request does not leave a node that hangs.
+func (r *Relay) Run(ctx context.Context) {
+	var group sync.WaitGroup
+	for _, n := range r.nodes {
+		group.Go(func() {
+			r.watch(ctx, n)
+			n.closeIdle(0)
+		})
+	}
+	group.Wait()
+}
+
+func tlsConfig(config Config) (*tls.Config, error) {
+	certificate, err := selfSigned(config.Key)
+	if err != nil {
+		return nil, fmt.Errorf("key: %w", err)
+	}
+	secure := &tls.Config{
+		MinVersion: tls.VersionTLS13,
+		NextProtos: []string{protocol},
+		// With `Certificates`, Go would withhold it from a node that names its own authorities.
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return certificate, nil },
+	}
+	if len(config.CA) > 0 {
+		secure.RootCAs = x509.NewCertPool()
+		if !secure.RootCAs.AppendCertsFromPEM(config.CA) {
+			return nil, errors.New("ca: has no certificate in PEM format")
+		}
+	}
+	return secure, nil
+}
+
+// selfSigned wraps the key in a certificate. Nodes look only at its public key.
+func selfSigned(text []byte) (*tls.Certificate, error) {
+	var parsed any
+	if block, _ := pem.Decode(text); block != nil {
+		parsed, _ = x509.ParsePKCS8PrivateKey(block.Bytes)
+	}
+	key, ok := parsed.(ed25519.PrivateKey)
+	if !ok {
+		return nil, errors.New("is not an Ed25519 private key in PEM format; metadctl gateway add makes one")
+	}
+	template := &x509.Certificate{
+		Subject:     pkix.Name{CommonName: "metad-gateway"},
+		NotBefore:   time.Unix(0, 0),
+		NotAfter:    time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC),
+		KeyUsage:    x509.KeyUsageDigitalSignature,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, err
+}
