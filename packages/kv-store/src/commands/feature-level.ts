@@ -59,6 +59,9 @@ export const PEER_QUERY_LEVEL = 4;
 /** The state records the last backup. */
 export const BACKUPS_LEVEL = 5;
 
+/** A network may hold unregistered guests. */
+export const HOLD_LEVEL = 6;
+
 /** The state records the last backup in each place. */
 export const BACKUP_PLACES_LEVEL = 6;
 

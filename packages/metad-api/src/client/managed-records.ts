@@ -43,6 +43,11 @@ export interface NetworkSettings {
   readonly neutron?: boolean | undefined;
   /** Whether its hosts may report their boot, SSH host keys and password. */
   readonly reports?: boolean | undefined;
+  /**
+   * Whether an unregistered guest gets 503 on the boot paths, so that it waits. Present only if true. A write that omits
+   * it keeps it. Needs feature level 6.
+   */
+  readonly holdUnregistered?: boolean | undefined;
 }
 
 export interface ManagedNetwork extends NetworkSettings {

@@ -48,6 +48,13 @@ export const NETWORK = z.strictObject({
     .boolean()
     .default(false)
     .describe('Whether its hosts may report their boot, SSH host keys and password'),
+  // Stored and shown only if true, because programs of release 0.5.0 refuse a setting that they don't know.
+  holdUnregistered: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether an unregistered guest gets 503 on the boot paths, so that it waits. Shown only if true. A write that omits it keeps it. Needs feature level 6',
+    ),
 });
 
 export type Network = Readonly<z.output<typeof NETWORK>>;

@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
+import { HOLD_LEVEL, networkNameOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { ManagedNetwork, NetworkSettings, PageBody } from '../../client/managed-records.ts';
 import { MAX_NETWORKS, NETWORK, type Network, readNetwork, tokensDropped } from '../../hosts/networks.ts';
@@ -83,8 +83,13 @@ function* readPage(view: StateView, after: string, limit: number): Steps<Checked
   const names = view.registry().names('network', { after, limit: limit + 1 });
   const networks: Document[] = [];
   for (const name of names.slice(0, limit))
-    if (networks.push(record({ name, ...readNetwork(view, name) })) % RECORDS_PER_STEP === 0) yield;
+    if (networks.push(networkDocument(name, readNetwork(view, name))) % RECORDS_PER_STEP === 0) yield;
   return ok(record({ networks, cursor: names.length > limit ? (names[limit - 1] ?? null) : null }));
+}
+
+function networkDocument(name: string, network: Network | undefined): Document {
+  const { holdUnregistered, ...others } = network ?? {};
+  return record({ name, ...others, ...(holdUnregistered && { holdUnregistered }) });
 }
 
 function showRoute(app: PortApp, parts: ManageParts): void {
@@ -107,7 +112,7 @@ function showRoute(app: PortApp, parts: ManageParts): void {
       if (network === undefined)
         return { reason: 'notFound', message: `the network ${name.value} has no settings` };
       const headers = tagHeaders(version, form.format);
-      return documentAnswer(record({ name: name.value, ...network }), form, { version, headers });
+      return documentAnswer(networkDocument(name.value, network), form, { version, headers });
     };
     return respond(c, (await ensureReadable(c.var, parts)) ?? parts.feed.read(show));
   });
@@ -143,14 +148,14 @@ function writeRoutes(app: PortApp, parts: ManageParts): void {
     if (conditions.type === 'problem') return respond(c, conditions.problem);
     const problem =
       (await parts.freshness.passBarrier()) ??
-      parts.feed.read(findLevelProblem) ??
+      parts.feed.read(network?.holdUnregistered ? findHoldLevelProblem : findLevelProblem) ??
       (network && (await findConflict(name.value, network, parts)));
     if (problem !== null) return respond(c, problem);
     // An empty value removes the settings.
     const command = {
       type: 'setNetwork',
       name: name.value,
-      value: network ? JSON.stringify(network) : '',
+      value: network ? storedForm(network, parts.networks.get(name.value)) : '',
     } as const;
     const sessionKeyCommands = network?.session ? keyCommands(parts.sessions.policy) : [];
     return write(
@@ -171,6 +176,18 @@ function writeRoutes(app: PortApp, parts: ManageParts): void {
   }
   for (const route of [remove, previewOf(remove, { path, operationId: 'previewDeleteNetwork' })])
     addRoute(app, route, (c) => set(c, c.req.valid('header'), null, route !== remove));
+}
+
+/** Keeps `holdUnregistered` if the body omits it: a program of release 0.5.0 replaces only the settings that it knows. */
+function storedForm({ holdUnregistered, ...others }: Network, before: Network | undefined): string {
+  const holds = holdUnregistered ?? before?.holdUnregistered;
+  return JSON.stringify({ ...others, ...(holds && { holdUnregistered: true }) });
+}
+
+function findHoldLevelProblem(view: StateView): Problem | null {
+  if (view.featureLevel() >= HOLD_LEVEL) return null;
+  const message = `holding unregistered guests needs feature level ${HOLD_LEVEL}: upgrade all nodes, and see metadctl status`;
+  return { reason: 'conflict', message };
 }
 
 function nameIn(c: PortContext): Checked<string> {

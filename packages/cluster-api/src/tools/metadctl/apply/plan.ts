@@ -1,9 +1,10 @@
 import { dataPathOf, networkNameOf } from '@metad/kv-store/internal';
-import type { BatchCondition, WritePreview, WriteResult } from '@metad/metad-api/client';
+import type { BatchCondition, NetworkSettings, WritePreview, WriteResult } from '@metad/metad-api/client';
 import { type Difference, networkDifferences } from '../../shared/differences.ts';
 import { grantOf, NO_GRANT } from '../../shared/grant.ts';
 import { planRange } from '../../shared/hosts/range-changes.ts';
 import { type DesiredState, mergeGrant } from '../desired-state/desired-state.ts';
+import { changedNetwork } from '../desired-state/setting-schemas.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { type ActualState, readActualState, rootsOf } from './actual-state.ts';
@@ -217,7 +218,7 @@ function planNetworks(
   for (const name of new Set([...networks.keys(), ...prune])) {
     const [found, wanted] = [actual.networks.get(name), networks.get(name)];
     const { name: _, ...before } = found ?? { name };
-    const after = { ...before, ...wanted };
+    const after = changedNetwork<NetworkSettings>(before, wanted ?? {});
     const differences = networkDifferences(name, found ? before : null, wanted ? after : null);
     if (differences.length === 0) continue;
     if (wanted === undefined) desired.expectSafeToPrune(`/networks/${name}`, `the settings of ${name}`);

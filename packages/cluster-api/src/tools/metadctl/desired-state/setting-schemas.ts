@@ -66,6 +66,7 @@ export const NETWORK_SETTINGS = {
   session: SESSION,
   neutron: SWITCH,
   reports: SWITCH,
+  holdUnregistered: SWITCH,
 } satisfies Schemas<ManagedNetwork, 'network'>;
 
 type OptionalSettings<Shape extends Record<string, z.ZodType>> = {
@@ -73,6 +74,18 @@ type OptionalSettings<Shape extends Record<string, z.ZodType>> = {
 };
 export type HostSettings = OptionalSettings<typeof HOST_SETTINGS>;
 export type NetworkSettings = OptionalSettings<typeof NETWORK_SETTINGS>;
+
+/** Returns the settings of a network after some changes, as the body of a write. */
+export function changedNetwork<Settings extends { readonly holdUnregistered?: boolean | undefined }>(
+  before: Settings | null,
+  changes: Settings,
+): Settings {
+  const after = { ...before, ...changes };
+  // A node of release 0.5.0 refuses this field, even if it is false.
+  return after.holdUnregistered || before?.holdUnregistered
+    ? after
+    : { ...after, holdUnregistered: undefined };
+}
 
 /** All settings of a host, also those that the API leaves out because they are unset. */
 export function settingsOfHost(host: ManagedHost | null) {

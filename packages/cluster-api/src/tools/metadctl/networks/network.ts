@@ -3,6 +3,7 @@ import { readSeconds } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { networkDifferences } from '../../shared/differences.ts';
 import { printable } from '../../shared/text.ts';
+import { changedNetwork } from '../desired-state/setting-schemas.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { expectLevel } from '../framework/feature-level.ts';
@@ -23,7 +24,7 @@ const NETWORK = [
   'Name of the network; "default" is that of bare addresses',
   parseNetwork,
 ] as const;
-const HEADINGS = ['NAME', 'MAX LAG', 'SESSION', 'NEUTRON', 'REPORTS', 'PROXIES'];
+const HEADINGS = ['NAME', 'MAX LAG', 'SESSION', 'NEUTRON', 'REPORTS', 'HOLD', 'PROXIES'];
 const MAX_LAG_SECONDS = 86_400;
 
 interface SetFlags extends WriteFlags, ProxyFlags {
@@ -31,6 +32,7 @@ interface SetFlags extends WriteFlags, ProxyFlags {
   readonly session?: SessionMode | 'default';
   readonly neutron?: 'true' | 'false';
   readonly reports?: 'true' | 'false';
+  readonly hold_unregistered?: 'true' | 'false';
 }
 
 /**
@@ -65,6 +67,12 @@ function setCommand(options: ProgramOptions): Command {
         'false',
       ]),
     )
+    .addOption(
+      new Option(
+        '--hold_unregistered <switch>',
+        'Whether a guest without a host gets 503 at its boot, and so waits',
+      ).choices(['true', 'false']),
+    )
     .action((name: string, flags: SetFlags, command: Command) =>
       withClient(command, options, (session) =>
         writeRetrying(() => planSettings(name, flags, session), flags, session),
@@ -74,15 +82,16 @@ function setCommand(options: ProgramOptions): Command {
 
 async function planSettings(name: string, flags: SetFlags, session: ManageSession): Promise<SingleWrite> {
   const { settings: before, version } = await readNetwork(name, session);
-  const { max_lag: lag, session: mode, neutron, reports } = flags;
+  const { max_lag: lag, session: mode, neutron, reports, hold_unregistered: hold } = flags;
   const proxies = editProxies(before?.proxies ?? [], flags);
   const others: NetworkSettings = {
     ...(lag !== undefined && { maxLag: lag === 'none' ? null : lag }),
     ...(mode && { session: mode === 'default' ? null : mode }),
     ...(neutron && { neutron: neutron === 'true' }),
     ...(reports && { reports: reports === 'true' }),
+    ...(hold && { holdUnregistered: hold === 'true' }),
   };
-  const after = { ...before, proxies, ...others };
+  const after = changedNetwork(before, { proxies, ...others });
   const onlyIf = before === null ? 'absent' : { version };
   // `--remove-proxies` on a network without settings must not create an empty record for it.
   const wouldBeEmpty = before === null && proxies.length === 0 && Object.keys(others).length === 0;
@@ -157,7 +166,8 @@ function noSettings(name: string): CommandError {
   return new CommandError(`the network ${name} has no settings`, EXIT.notFound);
 }
 
-function cellsOf({ name, maxLag, session, neutron, reports, proxies = [] }: ManagedNetwork): string[] {
+function cellsOf(network: ManagedNetwork): string[] {
+  const { name, maxLag, session, neutron, reports, holdUnregistered, proxies = [] } = network;
   const lag = maxLag === null || maxLag === undefined ? '-' : `${maxLag} s`;
   return [
     name,
@@ -165,6 +175,7 @@ function cellsOf({ name, maxLag, session, neutron, reports, proxies = [] }: Mana
     session ?? '-',
     neutron ? 'yes' : 'no',
     reports ? 'yes' : 'no',
+    holdUnregistered ? 'yes' : 'no',
     proxies.join(' ') || '-',
   ].map(printable);
 }
