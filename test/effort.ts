@@ -19,7 +19,7 @@ export const SHORT_PASS = {
     'test/conformance/one-node.test.ts',
     'test/e2e/agent/upgrade.test.ts',
     'test/e2e/membership/replace-under-load.test.ts',
-    'test/e2e/metadctl/page.test.ts',
+    'test/e2e/metadctl/transcript.test.ts',
     'test/e2e/operation/operators-week.test.ts',
     'test/e2e/upgrades/earlier-guests.test.ts',
     'test/e2e/upgrades/earlier-releases.test.ts',

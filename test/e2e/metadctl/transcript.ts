@@ -1,41 +1,24 @@
-/** A part of docs/metadctl.md: one group of `metadctl --help`. */
+/** A part of transcript.txt: one group of `metadctl --help`. */
 export interface Chapter {
   /** The heading of the group in `metadctl --help`. */
   readonly group: string;
-  readonly about: string;
   /**
    * Shell commands, run in this order against three nodes. VERSION stands for the newest version that the output of an earlier
    * command shows. Nodes 1 to 3 are the cluster, and nodes 4 and 5 wait to be added. Write the address of node 4 as 10.0.0.4:21001.
-   * A command may fail: then the page shows its exit code.
+   * A command may fail: then the transcript shows its exit code.
    */
   readonly commands: readonly string[];
 }
 
-export const INTRODUCTION = `# metadctl
-
-\`metadctl\` is the tool for operators of a cluster and for their data. Tests make this page from its commands and
-their output.
-
-\`metadctl COMMAND --help\` shows the options of a command. Exit codes: 0 done, 1 failed, 2 invalid arguments, 3 not found, 4 conflict,
-5 unavailable, 6 the cluster differs from the files.
-
-An option can have hyphens or underscores: \`--dry-run\` is \`--dry_run\`.
-
-## Connect
-
-Commands use the manage port of this machine, \`127.0.0.1:9611\`. For another cluster, use these options, their variables, or a
-[context](#setup):`;
-
 /**
- * The examples in docs/metadctl.md. Every command of the program needs one. To document a command, add lines here, and write the
- * page anew. `-u` must come last: before the file, it would take the file as its value, and all tests would run.
+ * Every command of the program needs a line here. After a change, write transcript.txt anew, and read the
+ * difference. `-u` must come last: before the file, it would take the file as its value, and all tests would run.
  *
- *     vitest run --config test/vitest.config.ts test/e2e/metadctl/page.test.ts -u
+ *     TEST_LONG=1 vitest run --config test/vitest.config.ts test/e2e/metadctl/transcript.test.ts -u
  */
 export const CHAPTERS: readonly Chapter[] = [
   {
     group: 'Data',
-    about: 'Read and change values. A path is a value, or a branch with everything below it.',
     commands: [
       'metadctl get /nodes/web-1',
       'metadctl get /nodes -o yaml',
@@ -53,7 +36,6 @@ export const CHAPTERS: readonly Chapter[] = [
   },
   {
     group: 'History',
-    about: 'See who changed what, and undo it.',
     commands: [
       'metadctl history /nodes --limit 2',
       'metadctl undo VERSION --yes',
@@ -63,7 +45,6 @@ export const CHAPTERS: readonly Chapter[] = [
   },
   {
     group: 'Hosts',
-    about: 'Give machines their part of the data, and find out what each of them sees.',
     commands: [
       'metadctl host add web-1 10.0.0.11',
       'metadctl host edit web-1 --path role=/roles/web --forbid /roles/web/password',
@@ -86,7 +67,6 @@ export const CHAPTERS: readonly Chapter[] = [
   },
   {
     group: 'Delivery',
-    about: 'Find out [who can see a value, who has asked, and who has a change](operations/delivery.md).',
     commands: [
       'metadctl host add web-2 10.0.0.12 --path role=/roles/web',
       'metadctl readers /roles/web/password',
@@ -98,8 +78,6 @@ export const CHAPTERS: readonly Chapter[] = [
   },
   {
     group: 'Networks',
-    about:
-      'Serve whole [ranges](operations/ranges-and-layers.md), and set up the [networks](operations/networks.md) of tenants.',
     commands: [
       'metadctl range set 10.0.8.0/24 --path role=/roles/web',
       'metadctl range edit 10.0.8.0/24 --forbid /roles/web/password',
@@ -115,8 +93,6 @@ export const CHAPTERS: readonly Chapter[] = [
   },
   {
     group: 'Files',
-    about:
-      'Keep the content [in Git or a spreadsheet](operations/metadata-as-code.md), and [move in](operations/moving-in.md) from other stores.',
     commands: [
       "printf 'name,address,zone\\nweb-4,10.0.0.14,b\\n' > hosts.csv",
       'metadctl apply hosts.csv --yes',
@@ -130,7 +106,6 @@ export const CHAPTERS: readonly Chapter[] = [
   },
   {
     group: 'Cluster',
-    about: 'Check health and quorum, and change the membership.',
     commands: [
       'metadctl check data',
       'metadctl status',
@@ -152,8 +127,6 @@ export const CHAPTERS: readonly Chapter[] = [
   },
   {
     group: 'Backups',
-    about:
-      'Save everything to a file, a folder or a [bucket](operations/off-site-backups.md), and start a new cluster from it. A restore raises the version to the next multiple of 2^40.',
     commands: [
       'metadctl backup shop.backup',
       'metadctl verify shop.backup',
@@ -166,7 +139,6 @@ export const CHAPTERS: readonly Chapter[] = [
   },
   {
     group: 'Setup',
-    about: 'Manage contexts, credentials, and certificates for TLS and mTLS.',
     commands: [
       'metadctl cert ca --dir pki',
       'metadctl cert node --dir pki --id 1 --address 10.0.0.1',
@@ -184,7 +156,6 @@ export const CHAPTERS: readonly Chapter[] = [
   // This chapter is last, because the voters publish their keys at any moment, and each key makes a version.
   {
     group: 'Identity',
-    about: 'Let hosts [prove who they are](operations/identity.md). `host edit --audience` says to whom.',
     commands: [
       'metadctl identity setup --issuer https://id.example.com',
       'metadctl identity show -o value',

@@ -1,29 +1,28 @@
 import { execFile } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
-import { buildProgram } from '../../../packages/cluster-api/src/tools/metadctl/program.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
+import { listedCommands } from '../../harness/metadctl-commands.ts';
 import { serveOtherStores } from '../../harness/other-stores.ts';
 import { METADCTL } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LONG_ONLY } from '../../skips.ts';
 import { tokenFrom } from '../identity/verifier.ts';
-import { CHAPTERS, type Chapter, INTRODUCTION } from './transcript.ts';
+import { CHAPTERS, type Chapter } from './transcript.ts';
 
-// docs/metadctl.md shows the commands of the program, and what they print on three nodes.
+// Runs every command of the program on three nodes, and compares the output with transcript.txt.
 
-const PAGE = fileURLToPath(new URL('../../../docs/metadctl.md', import.meta.url));
+const TRANSCRIPT = fileURLToPath(new URL('transcript.txt', import.meta.url));
 const TOKEN = '0f8fad5bd9cb469fa16570867728950e';
 const TOKENS = ['--manage_token', TOKEN, '--cluster_token', TOKEN];
 /** Nodes that wait to be added. */
 const SPARE = [4, 5];
 
 const cluster = useCluster();
-const program = buildProgram({ print: () => undefined, interruption: () => new AbortController().signal });
 let home = '';
 const stores = await serveOtherStores();
 afterAll(() => stores.close());
@@ -106,7 +105,7 @@ async function saveToken(): Promise<void> {
 
 const SHOWN_VERSION = /(\bversion"?:?|\bundo|--before|--from|--to) (\d+)/gi;
 
-/** The addresses of the nodes, and those that the page shows instead. */
+/** The addresses of the nodes, and those that the transcript shows instead. */
 function addresses(): [real: string, shown: string][] {
   return cluster.ids.flatMap((id): [string, string][] => {
     const { manage, cluster: peers } = cluster.node(id).ports;
@@ -138,10 +137,10 @@ const STATUS_NUMBERS = /(?<=(?:leader|follower|learner) +)(\d+ +)(\d+ +)\d+/g;
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-/** The page pretends that all commands run at this time. */
+/** The transcript pretends that all commands run at this time. */
 const SHOWN_NOW = Date.parse('2027-01-31T09:30:00Z');
 
-/** Moves dates and times to the page's calendar. Each keeps its form, and its distance from now in whole days or hours. */
+/** Moves dates and times to the transcript's calendar. Each keeps its form, and its distance from now in whole days or hours. */
 function withShownTimes(output: string): string {
   return output.replace(
     /(\d{4}-\d\d-\d\d)(?:([ T])(\d\d:\d\d(?::\d\d)?))?/g,
@@ -189,76 +188,17 @@ function normalize(text: string): string {
     .replace(/\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/g, '0f8fad5b-d9cb-469f-a165-70867728950e');
 }
 
-type Command = ReturnType<typeof buildProgram>;
-
-/** The commands that do something: `host add`, but not `host`. */
-function leavesOf(command: Command, path: string): [path: string, command: Command][] {
-  if (command.commands.length === 0) return [[path, command]];
-  return visibleIn(command).flatMap((one) => leavesOf(one, `${path} ${one.name()}`.trim()));
-}
-
-function visibleIn(command: Command): Command[] {
-  return command.createHelp().visibleCommands(command);
-}
-
-/** Lists the commands of a group with their own options. */
-function referenceOf(group: string): string {
-  const members = visibleIn(program).filter((command) => command.helpGroup() === `${group}:`);
-  return members
-    .flatMap((member) => leavesOf(member, member.name()))
-    .map(([path, command]) => {
-      const usage = command.usage().replace('[options]', '').trim();
-      return [`- \`${`${path} ${usage}`.trim()}\`: ${command.description()}`, ...optionsOf(command)].join(
-        '\n',
-      );
-    })
-    .join('\n');
-}
-
-/** Options with a variable belong to the connection or to the output. They are the same for all commands. */
-function optionsOf(command: Command, areShared = false): string[] {
-  const help = command.createHelp();
-  return command.options
-    .filter(({ envVar, hidden }) => !hidden && (envVar !== undefined) === areShared)
-    .map((option) => `  - \`${option.flags}\`: ${help.optionDescription(option)}`);
-}
-
-function sharedOptions(): string {
-  const get = visibleIn(program).find((command) => command.name() === 'get');
-  return optionsOf(get ?? program, true)
-    .join('\n')
-    .replace(/^ +/gm, '');
-}
-
-function consoleBlock(text: string): string {
-  return `\`\`\`console\n${text.trimEnd()}\n\`\`\``;
-}
-
-// `TEST_LONG=1 vitest -u` updates the file.
-test('docs/metadctl.md shows what the commands do', { ...LONG_ONLY, timeout: 600_000 }, async () => {
+test('the commands print what transcript.txt shows', { ...LONG_ONLY, timeout: 600_000 }, async () => {
   await formCluster();
-  const parts = [INTRODUCTION, sharedOptions()];
-  for (const chapter of CHAPTERS.filter(({ commands }) => commands.length > 0)) {
-    const { group, about } = chapter;
-    parts.push(`## ${group}`, about, referenceOf(group), consoleBlock(await transcriptOf(chapter)));
-  }
-  await expect(`${normalize(parts.join('\n\n'))}\n`).toMatchFileSnapshot(PAGE);
+  const parts = [];
+  for (const chapter of CHAPTERS) parts.push(`## ${chapter.group}`, (await transcriptOf(chapter)).trimEnd());
+  await expect(`${normalize(parts.join('\n\n'))}\n`).toMatchFileSnapshot(TRANSCRIPT);
 });
 
-test('docs/metadctl.md lists the present commands and options', () => {
-  const page = readFileSync(PAGE, 'utf8');
-  for (const list of [sharedOptions(), ...CHAPTERS.map(({ group }) => referenceOf(group))])
-    expect(page, 'update it with TEST_LONG=1 vitest -u metadctl/page').toContain(normalize(list));
-});
-
-test('every command has a description and an example in docs/metadctl.md', () => {
-  const listed = CHAPTERS.map(({ group }) => referenceOf(group)).join('\n');
+test('every command is in the transcript', () => {
   const lines = CHAPTERS.flatMap(({ commands }) => commands);
-  const missing = leavesOf(program, '')
-    .map(([path]) => path)
-    .filter((path) => {
-      const isListed = new RegExp(`^- \`${path}[ \`]`, 'm').test(listed);
-      return !isListed || !lines.some((line) => `${line} `.includes(`metadctl ${path} `));
-    });
+  const missing = listedCommands()
+    .map(({ path }) => path)
+    .filter((path) => !lines.some((line) => `${line} `.includes(`metadctl ${path} `)));
   expect(missing).toEqual([]);
 });

@@ -1,0 +1,86 @@
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { useCluster } from '../harness/cluster.ts';
+import { json, send } from '../harness/http.ts';
+import { ROOT } from '../parts.ts';
+
+// Makes docs/routes.md from the OpenAPI documents of one node, because only a node has all routes of both ports.
+// `e2e/security/credentials.test.ts` checks that each route enforces its declared scopes. To update the page:
+//
+//     vitest run --config test/vitest.config.ts test/manual/routes.test.ts -u
+
+const INTRODUCTION = `# Routes
+
+This page is generated from \`GET /openapi.json\`, which also has all parameters, bodies and responses. [API](api.md) explains the
+conventions, and the metadata port.
+
+A [credential](operations/credentials.md) needs one of the listed scopes, or \`admin\`. A credential that is limited to paths or networks
+can send only the requests marked with \\*.`;
+
+interface Declared {
+  readonly summary: string;
+  readonly security: readonly { readonly token?: readonly string[] }[];
+  readonly 'x-limited-to-paths'?: true;
+}
+
+interface Route {
+  readonly method: string;
+  readonly path: string;
+  readonly scopes: string;
+  readonly summary: string;
+}
+
+const cluster = useCluster();
+
+async function routesOf(port: 'manage' | 'cluster'): Promise<Route[]> {
+  const reply = await send({ port: cluster.node(1).ports[port], path: '/openapi.json' });
+  const { paths } = json(reply) as { paths: Record<string, Record<string, Declared>> };
+  return Object.entries(paths).flatMap(([path, methods]) =>
+    Object.entries(methods).map(([method, declared]) => ({
+      method: method.toUpperCase(),
+      path,
+      scopes: scopesOf(declared),
+      summary: declared.summary.replace(/^Preview: .*/, 'Preview the write'),
+    })),
+  );
+}
+
+function scopesOf({ security, 'x-limited-to-paths': isLimited }: Declared): string {
+  const scopes = security.flatMap(({ token = [] }) => token);
+  const isAny = ['read', 'write', 'metrics', 'backup'].every((scope) => scopes.includes(scope));
+  return (isAny ? 'any' : scopes.join(', ') || 'none') + (isLimited ? '\\*' : '');
+}
+
+/** Whether `routes` has the same operation at another path. */
+function hasTwin(routes: readonly Route[], route: Route, path: string): boolean {
+  const { method, scopes, summary } = route;
+  return routes.some((one) => JSON.stringify(one) === JSON.stringify({ method, path, scopes, summary }));
+}
+
+/** `/v1/data` and `/v1/data/{path}` share a row. */
+function tableOf(routes: readonly Route[]): string {
+  const rows = routes.flatMap((route) => {
+    const { method, path, scopes, summary } = route;
+    if (hasTwin(routes, route, `${path}/{path}`)) return [];
+    const base = path.replace(/\/\{path\}$/, '');
+    const shown = base !== path && hasTwin(routes, route, base) ? `${base}[/{path}]` : path;
+    return `| \`${method} ${shown}\` | ${scopes} | ${summary} |`;
+  });
+  return ['| request | scope | effect |', '| --- | --- | --- |', ...rows].join('\n');
+}
+
+test('docs/routes.md lists every route with its scopes', async () => {
+  await cluster.form(1);
+  const manage = await routesOf('manage');
+  const all = await routesOf('cluster');
+  const shared = all.filter((route) => hasTwin(manage, route, `/v1/cluster${route.path}`));
+  const page = [
+    INTRODUCTION,
+    '## The manage port',
+    tableOf(manage),
+    '## The cluster port',
+    tableOf(all.filter((route) => !shared.includes(route))),
+    `These are the same as below \`/v1/cluster\` on the manage port: ${shared.map(({ path }) => `\`${path}\``).join(', ')}.`,
+  ].join('\n\n');
+  await expect(`${page}\n`).toMatchFileSnapshot(join(ROOT, 'docs/routes.md'));
+});
