@@ -31,14 +31,17 @@ export {
   INVITATIONS_LEVEL,
   KEPT_SESSIONS_LEVEL,
   LOOSE_YAML_LEVEL,
+  MACS_LEVEL,
   NEXT_GRANTS_LEVEL,
   PEER_QUERY_LEVEL,
   TAGS_LEVEL,
 } from './commands/feature-level.ts';
 export * from './commands/issuer.ts';
+export * from './commands/mac-address.ts';
 export * from './commands/registry.ts';
 export { type Tag, tagOf, withTag } from './commands/tag.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';
+export { namesMac } from './commands/write-level.ts';
 export { hashState, type RowHash } from './compare/row-hash.ts';
 export { RowHasher } from './compare/row-hasher.ts';
 export { findDifferences, type StateDifference, type StateDifferences } from './compare/state-differences.ts';

@@ -18,7 +18,14 @@ export { isStoredReport } from './hosts/report-body.ts';
 export { readReporter } from './hosts/reporter.ts';
 export { accountOfPeer } from './http/api-request.ts';
 export { type BudgetAccount, budgetAccountAt } from './http/budget.ts';
-export { addressOf, canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from './http/client-name.ts';
+export {
+  addressOf,
+  canonicalClient,
+  canonicalIpClient,
+  clientInAnySpelling,
+  EXPECTED_NETWORK,
+  NETWORK_NAME,
+} from './http/client-name.ts';
 export { readExpiry } from './http/expiry.ts';
 export { isAddressRange } from './http/ip-address.ts';
 export { NodeExchange } from './http/node-http.ts';

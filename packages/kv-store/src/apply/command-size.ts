@@ -61,7 +61,10 @@ export class CommandSize {
       (sum, grant) => sum + (grant?.mapping?.length ?? 0) + (grant?.rules?.length ?? 0),
       1,
     );
-    return ROWS_PER_HOST + rowsPerAddress * (present.length + (given?.addresses?.length ?? 1));
+    return (
+      ROWS_PER_HOST +
+      rowsPerAddress * (present.length + (given?.addresses?.length ?? 1) + (given?.macs?.length ?? 0))
+    );
   }
 }
 

@@ -69,6 +69,12 @@ export const BACKUP_PLACES_LEVEL = 6;
 export const COMPARISON_LEVEL = 6;
 
 /**
+ * A client may be a MAC address. The old commands that replace all addresses of a host, or all mappings of a network,
+ * leave such clients alone. That changes no old log, which has none.
+ */
+export const MACS_LEVEL = 6;
+
+/**
  * The highest level that this release knows. Raise it for a new feature, unless no release has this level yet. A new
  * command also needs a row in command-table.ts. Tests replace this value.
  */

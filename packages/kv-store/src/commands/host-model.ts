@@ -15,6 +15,7 @@ import {
 } from './registry.ts';
 import type { AccessRule, Leaf } from './state-content.ts';
 
+export * from './mac-address.ts';
 export { dataPathOf, type Grant, hasLayers, MAX_HOST_ADDRESSES, networkNameOf, targetsOf };
 
 /** The `mode` of a rule that allows reading. */

@@ -12,6 +12,7 @@ import {
   readText,
 } from './fields.ts';
 import { issuerFields, readIssuerFields } from './issuer-codec.ts';
+import { isMacClient } from './mac-address.ts';
 import type { Plain } from './message-pack.ts';
 import {
   type Grant,
@@ -59,6 +60,8 @@ export function registryFields(command: RegistryCommand): Plain[] {
         tenant,
         session,
         identity && [String(identity.audiences.length), ...identity.audiences, ...identity.claims.flat()],
+        // The last part is missing unless it is given, so that older nodes can read all other commands.
+        ...(command.macs === undefined ? [] : [command.macs]),
       ];
       return [
         code,
@@ -116,12 +119,16 @@ function ruleFields(rules: Grant['rules']): Plain {
 /** Decodes a RegistryCommand. Returns null for the code of another command. Throws a CommandFormatError. */
 export function readRegistryCommand(fields: readonly unknown[]): RegistryCommand | null {
   let count = 1;
-  const command = readFields(fields[0], () => fields[count++]);
+  const command = readFields(
+    fields[0],
+    () => fields[count++],
+    () => count < fields.length,
+  );
   if (command === null || count === fields.length) return command;
   throw new CommandFormatError(`the command has ${fields.length - 1} fields, not ${count - 1}`);
 }
 
-function readFields(code: unknown, next: () => unknown): RegistryCommand | null {
+function readFields(code: unknown, next: () => unknown, hasMore: () => boolean): RegistryCommand | null {
   switch (code) {
     case COMMANDS.putHost.code:
       return {
@@ -140,6 +147,7 @@ function readFields(code: unknown, next: () => unknown): RegistryCommand | null 
         tenant: readPart(next(), readText),
         session: readPart(next(), readSession),
         identity: readPart(next(), readHostIdentity),
+        ...(hasMore() && { macs: readMacs(next()) }),
       };
     case COMMANDS.deleteHost.code:
       return { type: 'deleteHost', name: readName(next()) };
@@ -222,6 +230,13 @@ function readNames(value: unknown): string[] {
   const names = readList(value).map(readName);
   if (new Set(names).size < names.length) throw new CommandFormatError('a name occurs twice');
   return names;
+}
+
+function readMacs(value: unknown): string[] {
+  const macs = readPart(value, readNames);
+  if (!macs?.every(isMacClient))
+    throw new CommandFormatError('the last part of a host is a list of MAC addresses');
+  return macs;
 }
 
 function readFlag(value: unknown): boolean {

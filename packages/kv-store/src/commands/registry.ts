@@ -1,4 +1,5 @@
 import type { IssuerCommand } from './issuer.ts';
+import { isMacClient } from './mac-address.ts';
 import type { AccessRule, Leaf, Setting } from './state-content.ts';
 import type { Version } from './version.ts';
 
@@ -77,7 +78,7 @@ export interface HostRecord {
   readonly followsSeed: boolean;
   /** The OpenStack project; empty for none. */
   readonly tenant: string;
-  /** Canonical clients: `10.0.0.5` or `10.0.0.5@red`. */
+  /** Canonical clients: IP addresses such as `10.0.0.5` or `10.0.0.5@red`, followed by MAC addresses. */
   readonly addresses: readonly string[];
   /** The networks of the addresses, and the networks in which the host expects an address. */
   readonly networks: readonly string[];
@@ -118,7 +119,10 @@ export interface PutHost {
   readonly creates: boolean;
   /** Whether addresses are taken from their owners. */
   readonly takesOver: boolean;
+  /** Replaces the IP addresses. */
   readonly addresses?: readonly string[] | undefined;
+  /** Replaces the MAC addresses. Needs `MACS_LEVEL`. */
+  readonly macs?: readonly string[] | undefined;
   readonly networks?: readonly string[] | undefined;
   readonly mapping?: Grant['mapping'] | undefined;
   readonly rules?: Grant['rules'] | undefined;
@@ -275,11 +279,16 @@ export function networkNameOf(client: string): string {
 }
 
 /**
- * The path by which `delete` and `replace` name all mappings of a network: the root for the default network, else
- * `/@NAME`.
+ * The path by which `delete` and `replace` name the mappings of all IP addresses of a network: the root for the default
+ * network, else `/@NAME`.
  */
 export function networkPath(network: string): string {
   return network === DEFAULT_NETWORK ? '/' : `/@${network}`;
+}
+
+/** The network whose `networkPath` covers a client. Null for a MAC address, which only its own path covers. */
+export function coveringNetworkOf(client: string): string | null {
+  return isMacClient(client) ? null : networkNameOf(client);
 }
 
 /** The reverse of `networkPath`; null for the path of a client or of a key. */

@@ -1,7 +1,8 @@
 import type { Operations, Precondition, WriteCommand } from './command.ts';
 import { COMMANDS, WRITE_FORMATS, type WriteLevel } from './command-table.ts';
-import { FIRST_FEATURE_LEVEL, HOSTS_LEVEL, UNDO_LEVEL } from './feature-level.ts';
-import { clientAt, hasLayers } from './registry.ts';
+import { FIRST_FEATURE_LEVEL, HOSTS_LEVEL, MACS_LEVEL, UNDO_LEVEL } from './feature-level.ts';
+import { isMacClient } from './mac-address.ts';
+import { CLIENT_MODE_SETTING, clientAt, hasLayers } from './registry.ts';
 
 // A write is encoded in the format of the lowest feature level that has it. The cluster's feature level says what all
 // members understand. So the leader can tell from the first byte whether all members can read the write.
@@ -28,10 +29,38 @@ export function levelOfOperations(operations: Operations): WriteLevel {
 /** The feature level in whose format the write is encoded. */
 export function levelOfWrite(write: WriteCommand): WriteLevel {
   const level = levelOfOperations(write.operations);
+  if (level < MACS_LEVEL && write.operations.some(namesMac)) return MACS_LEVEL;
   if (level >= HOSTS_LEVEL) return level;
   if (contentNeedsHostsLevel(write)) return HOSTS_LEVEL;
   // The first two formats differ only in `undoBytes`, which the first one lacks.
   return write.undoBytes === null ? FIRST_FEATURE_LEVEL : UNDO_LEVEL;
+}
+
+/**
+ * Whether the operation gives something to a MAC address, or has the part `macs`. A removal needs no higher level: below
+ * `MACS_LEVEL` it finds nothing, in any release.
+ */
+export function namesMac(operation: Operations[number]): boolean {
+  switch (operation.type) {
+    case 'putHost':
+      return operation.macs !== undefined;
+    case 'bindAddress':
+      return isMacClient(operation.address);
+    case 'setRules':
+      return operation.rules.some(([client]) => isMacClient(client));
+    case 'merge':
+    case 'replace':
+      return operation.tree === 'mapping' && operation.leaves.some(([path]) => isMacClient(clientAt(path)));
+    case 'setSettings':
+      return operation.settings.some(
+        ([name, value]) =>
+          value !== '' &&
+          name.startsWith(CLIENT_MODE_SETTING) &&
+          isMacClient(name.slice(CLIENT_MODE_SETTING.length)),
+      );
+    default:
+      return false;
+  }
 }
 
 /** Whether a write of older commands has content that release 0.2.0 could not read, or would give another meaning. */

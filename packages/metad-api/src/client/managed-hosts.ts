@@ -27,7 +27,7 @@ export interface HostIdentity {
 
 /**
  * The record of a machine, such as a VM. By default its data are at `/nodes/NAME`. Its mapping and rules are those of
- * its first address.
+ * its first IP address, or else of its first MAC address.
  */
 export interface ManagedHost extends Grant {
   readonly name: string;
@@ -38,14 +38,18 @@ export interface ManagedHost extends Grant {
   readonly tenant?: string;
   readonly session?: SessionMode;
   readonly identity?: HostIdentity;
-  /** `10.0.0.5` in the default network, or `10.0.0.5@red` in the network `red`. */
+  /** Its IP addresses: `10.0.0.5` in the default network, or `10.0.0.5@red` in the network `red`. */
   readonly addresses: readonly string[];
+  /** Its MAC addresses, such as `52:54:00:00:00:13@red`, under which a gateway asks for it. Absent if it has none. */
+  readonly macs?: readonly string[];
   readonly networks: readonly string[];
   readonly files: readonly BootFile[];
   /** What guests would ignore or fail on in the boot files. Lists of hosts don't have it. */
   readonly warnings?: readonly string[];
-  /** The addresses whose mapping or rules are not those of the first. */
+  /** The IP addresses whose mapping or rules are not those of the first address. */
   readonly differs: Readonly<Record<string, Grant>>;
+  /** Like `differs`, for its MAC addresses. Absent if none differs. */
+  readonly macsDiffer?: Readonly<Record<string, Grant>>;
   /**
    * By network: the mapping and rules of a released address, if they differ from the host's. The host's next address in
    * that network gets no more access than the released one had.
@@ -55,7 +59,10 @@ export interface ManagedHost extends Grant {
 
 /** A change of a host. An omitted part stays. A given part is replaced whole, for all addresses. */
 export interface HostPatch {
+  /** Replaces the IP addresses. */
   readonly addresses?: readonly string[] | undefined;
+  /** Replaces the MAC addresses. Needs feature level 6. */
+  readonly macs?: readonly string[] | undefined;
   /** The networks in which a credential with the scope `addresses` may bind an address to the host. */
   readonly networks?: readonly string[] | undefined;
   /** Default for a new host: `{ node: '/nodes/NAME' }`. */
@@ -79,6 +86,7 @@ export interface HostPatch {
 }
 
 export interface HostSettings extends HostPatch {
+  /** Empty for a host that has only MAC addresses. */
   readonly addresses: readonly string[];
 }
 
@@ -143,7 +151,7 @@ export class ManagedHosts extends ManagedRecords<ManagedHost, HostSettings, Host
     return this.calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
   }
 
-  /** Gives a host one more address, with the host's mapping, rules and boot files. */
+  /** Gives a host one more IP or MAC address, with the host's mapping, rules and boot files. */
   async bind(
     name: string,
     address: string,
@@ -223,10 +231,11 @@ export function isHost(host: unknown): host is ManagedHost {
   return (
     isGrant(host) &&
     [host.name, host.id, host.instanceId].every(isString) &&
-    [host.addresses, host.networks, host.files].every((list) => isList(list, isString)) &&
+    [host.addresses, host.macs ?? [], host.networks, host.files].every((list) => isList(list, isString)) &&
     (host.identity === undefined || isIdentity(host.identity)) &&
-    isRecord(host.differs) &&
-    Object.values(host.differs).every(isGrant)
+    [host.differs, host.macsDiffer ?? {}].every(
+      (grants) => isRecord(grants) && Object.values(grants).every(isGrant),
+    )
   );
 }
 

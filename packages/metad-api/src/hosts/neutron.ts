@@ -1,6 +1,6 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { StateView } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
+import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
 import type { Sender } from '../http/api-request.ts';
 import { addressOf } from '../http/client-name.ts';
 import { readAddress } from '../http/ip-address.ts';
@@ -21,7 +21,7 @@ export function isSigned(request: Sender, secrets: readonly string[]): boolean {
 
 /**
  * Returns the client (`ADDRESS` or `ADDRESS@NETWORK`) of the instance that a signed request names: one of its host's
- * addresses in a network with `neutron`, if possible the one in `X-Forwarded-For`. The message of a problem is for the
+ * IP addresses in a network with `neutron`, if possible the one in `X-Forwarded-For`. The message of a problem is for the
  * log, not for the guest.
  */
 export function findInstance(view: StateView, request: Pick<Sender, 'header'>): Checked<string> {
@@ -35,7 +35,8 @@ export function findInstance(view: StateView, request: Pick<Sender, 'header'>): 
   if (second !== undefined) return unknown('belongs to several hosts');
   if (host.tenant !== '' && host.tenant !== request.header('x-tenant-id'))
     return unknown('has another tenant');
-  const isServed = (client: string) => readNetwork(view, networkNameOf(client))?.neutron;
+  const isServed = (client: string) =>
+    !isMacClient(client) && readNetwork(view, networkNameOf(client))?.neutron;
   const address = readAddress(request.header('x-forwarded-for') ?? '');
   const client =
     host.addresses.find((one) => addressOf(one) === address && isServed(one)) ??

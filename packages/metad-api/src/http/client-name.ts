@@ -1,9 +1,9 @@
-import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
+import { canonicalMac, DEFAULT_NETWORK } from '@metad/kv-store/internal';
 import { canonicalAddress } from './ip-address.ts';
 
 // A client is named `ADDRESS` in the default network, and `ADDRESS@NETWORK` in any other network. A network is a named
 // address space: the same address in two networks is two clients. Mappings, rules, session tokens and budgets all use
-// this name. Ranges are named in the same way: `10.0.8.0/24@red`.
+// this name. Ranges are named in the same way: `10.0.8.0/24@red`. The address is an IP address or a MAC address.
 
 export const NETWORK_NAME = /^[a-z0-9][a-z0-9._-]{0,62}$/;
 export const EXPECTED_NETWORK =
@@ -14,11 +14,28 @@ export function inNetwork(address: string, network: string): string {
   return network === DEFAULT_NETWORK ? address : `${address}@${network}`;
 }
 
-/** Returns the stored name of `ADDRESS` or `ADDRESS@NETWORK`; null for any other text. */
+/**
+ * Returns the stored name of `ADDRESS` or `ADDRESS@NETWORK`; null for any other text. A MAC address must have colons, so
+ * the text may also be the name of a host.
+ */
 export function canonicalClient(text: string): string | null {
+  return text.includes(':') ? clientInAnySpelling(text) : canonicalIpClient(text);
+}
+
+/** Like `canonicalClient`, with every spelling of a MAC address. For places where no host's name can stand. */
+export function clientInAnySpelling(text: string): string | null {
+  return clientBy((address) => canonicalAddress(address) ?? canonicalMac(address), text);
+}
+
+/** Like `canonicalClient`, but only for IP addresses. */
+export function canonicalIpClient(text: string): string | null {
+  return clientBy(canonicalAddress, text);
+}
+
+function clientBy(canonical: (address: string) => string | null, text: string): string | null {
   const at = text.indexOf('@');
-  if (at < 0) return canonicalAddress(text);
-  const [address, network] = [canonicalAddress(text.slice(0, at)), text.slice(at + 1)];
+  if (at < 0) return canonical(text);
+  const [address, network] = [canonical(text.slice(0, at)), text.slice(at + 1)];
   return address !== null && NETWORK_NAME.test(network) ? inNetwork(address, network) : null;
 }
 

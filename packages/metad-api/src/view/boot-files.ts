@@ -1,5 +1,11 @@
 import { isUtf8 } from 'node:buffer';
-import { dataPathOf, type HostRecord, networkNameOf, type RegistryView } from '@metad/kv-store/internal';
+import {
+  dataPathOf,
+  type HostRecord,
+  isMacClient,
+  networkNameOf,
+  type RegistryView,
+} from '@metad/kv-store/internal';
 import { readMetaData, VALUE_WEIGHT, weigh } from '../boot/files/meta-data.ts';
 import { EMPTY_MAP, type YamlMap } from '../boot/files/value.ts';
 import { findInSeed } from '../boot/views/find.ts';
@@ -32,7 +38,7 @@ export function bootOf(
 /** Chooses the IPv4 and the IPv6 address that the guest is shown: the client's own, else one in its network, else any. */
 function addressesOf({ addresses }: HostRecord, client: string): Pick<HostFacts, 'ipv4' | 'ipv6'> {
   const sameNetwork = addresses.filter((one) => networkNameOf(one) === networkNameOf(client));
-  const all = [client, ...sameNetwork, ...addresses].map(addressOf);
+  const all = [client, ...sameNetwork, ...addresses].filter((one) => !isMacClient(one)).map(addressOf);
   return {
     ipv4: all.find((one) => !one.includes(':')) ?? '',
     ipv6: all.find((one) => one.includes(':')) ?? '',

@@ -1,4 +1,4 @@
-import { networkNameOf, type RegistryView } from '@metad/kv-store/internal';
+import { isMacClient, networkNameOf, type RegistryView } from '@metad/kv-store/internal';
 import ipaddr from 'ipaddr.js';
 import { addressOf, inNetwork } from '../http/client-name.ts';
 
@@ -21,7 +21,7 @@ interface RangeRows extends Pick<RegistryView, 'names'> {
 export function findRange(registry: RangeRows, client: string): StoredRange | null {
   const someStartsWith = (prefix: string): boolean =>
     registry.names('range', { prefix, limit: 1 }).length > 0;
-  if (!someStartsWith('')) return null;
+  if (isMacClient(client) || !someStartsWith('')) return null;
   const network = networkNameOf(client);
   for (const range of rangesAround(addressOf(client), someStartsWith)) {
     const name = inNetwork(range, network);

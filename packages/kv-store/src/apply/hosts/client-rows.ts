@@ -2,7 +2,7 @@ import type Database from 'better-sqlite3';
 import type { TreeCommand } from '../../commands/combine-commands.ts';
 import { hostNamedBy } from '../../commands/host-model.ts';
 import { ROOT, rangeBelow } from '../../commands/path.ts';
-import { clientAt, type Grant, networkAt, networkNameOf } from '../../commands/registry.ts';
+import { clientAt, coveringNetworkOf, type Grant, networkAt } from '../../commands/registry.ts';
 import type { Leaf } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
 import { decodeRules } from '../tables/rule-table.ts';
@@ -52,9 +52,9 @@ export class ClientRows {
     return this.#statements.all.all();
   }
 
-  /** The networks that have mappings. Reads every row. */
+  /** The networks in which an IP address has a mapping. Reads every row. */
   networks(): Set<string> {
-    return new Set(this.#statements.mapped.all().map(networkNameOf));
+    return new Set(this.#statements.mapped.all().flatMap((client) => coveringNetworkOf(client) ?? []));
   }
 
   /** Whether the mappings or the rules have more rows than this. */
@@ -64,14 +64,15 @@ export class ClientRows {
 
   /**
    * Rewrites commands on the mappings: the path of a whole network (`/` for the default network, else `/@NAME`) becomes
-   * the paths of its clients.
+   * the paths of its IP addresses. MAC addresses keep their mappings, because the programs that replace all mappings
+   * don't know them.
    */
   withinNetworks(commands: readonly TreeCommand[]): readonly TreeCommand[] {
     if (!commands.some(clearsNetwork)) return commands;
     const stored = this.#statements.mapped.all();
-    const networks = new Set<string>();
+    const networks = new Set<string | null>();
     const rewritten: TreeCommand[] = [];
-    const survives = ([path]: Leaf) => !networks.has(networkNameOf(path.split('/', 2)[1] ?? ''));
+    const survives = ([path]: Leaf) => !networks.has(coveringNetworkOf(path.split('/', 2)[1] ?? ''));
     // Goes backwards, as clearing a network also removes the keys that earlier commands have set in it.
     for (const command of commands.toReversed()) {
       const cleared = clearedBy(command);
@@ -86,7 +87,7 @@ export class ClientRows {
       for (const network of cleared.map(networkAt)) if (network !== null) networks.add(network);
     }
     const paths = stored
-      .filter((client) => networks.has(networkNameOf(client)))
+      .filter((client) => networks.has(coveringNetworkOf(client)))
       .map((client) => `/${client}`);
     return [
       { type: 'delete', tree: 'mapping', paths: paths.length === stored.length ? [ROOT] : paths },
@@ -101,10 +102,10 @@ export function clearedBy(command: TreeCommand): readonly string[] {
   if (command.type !== 'replace') return [];
   const network = networkAt(command.path);
   if (network === null) return [command.path];
-  // The replacement of a network also replaces the clients of other networks for which it has leaves.
+  // The replacement of a network also replaces the other clients for which it has leaves.
   const foreignClients = command.leaves
     .map(([path]) => clientAt(path))
-    .filter((one) => networkNameOf(one) !== network);
+    .filter((one) => coveringNetworkOf(one) !== network);
   return [command.path, ...new Set(foreignClients.map((client) => `/${client}`))];
 }
 

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import { NO_GRANT } from '../../commands/host-model.ts';
+import { inHostOrder } from '../../commands/mac-address.ts';
 import {
   type Binding,
   DEFAULT_NETWORK,
@@ -225,7 +226,7 @@ export class HostEdits {
   #adopt(name: string, client: string): boolean {
     const host = this.host(name) ?? { ...this.newLife(), networks: [DEFAULT_NETWORK] };
     if (host.isRegistered || host.addresses.length >= MAX_HOST_ADDRESSES) return false;
-    this.#setWithoutHistory(name, { ...host, addresses: [...host.addresses, client] });
+    this.#setWithoutHistory(name, { ...host, addresses: inHostOrder([...host.addresses, client]) });
     return true;
   }
 

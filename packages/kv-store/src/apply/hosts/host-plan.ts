@@ -9,6 +9,7 @@ import {
   narrowest,
   nextGrant,
 } from '../../commands/host-model.ts';
+import { byKind, inHostOrder } from '../../commands/mac-address.ts';
 import {
   CLIENT_MODE_SETTING,
   DEFAULT_NETWORK,
@@ -29,7 +30,10 @@ import { findGuardedHost, needsAdmin } from './identity-guard.ts';
 import { leftNetworks, nextGrants, sortedGrant, withParts } from './next-grants.ts';
 import { PlannedGrants } from './planned-grants.ts';
 
-type HostChange = Omit<PutHost, 'type' | 'name' | 'creates' | 'takesOver'> & { readonly takesOver?: boolean };
+/** Here `addresses` has both kinds of addresses. */
+type HostChange = Omit<PutHost, 'type' | 'name' | 'creates' | 'takesOver' | 'macs'> & {
+  readonly takesOver?: boolean;
+};
 
 /**
  * Turns the registry commands of one write (those on hosts, address ranges and networks) into edits of records, and
@@ -117,19 +121,21 @@ export class HostPlan {
   }
 
   #put(command: PutHost): HostConflict | null {
-    const { name, addresses } = command;
+    const { name } = command;
     const found = this.#hosts.host(name);
     if (found === null && !command.creates) return { cause: 'noHost', host: name, address: '' };
     const host = found ?? { ...this.#hosts.newLife(), parked: defaultGrantWithoutRules(name) };
+    const present = byKind(host.addresses);
+    const addresses = [...(command.addresses ?? present.addresses), ...(command.macs ?? present.macs)];
+    const given = [...(command.addresses ?? []), ...(command.macs ?? [])];
     // A host that moves out of a network must not be bound there again by that network's DHCP hook.
-    const networksToLeave = new Set(addresses?.length ? host.addresses.map(networkNameOf) : []);
-    if (this.#keepsNextGrants)
-      for (const network of leftNetworks(host, addresses ?? [])) networksToLeave.add(network);
-    const isNewWithoutAddress = found === null && !addresses?.length;
+    const networksToLeave = new Set(given.length > 0 ? host.addresses.map(networkNameOf) : []);
+    if (this.#keepsNextGrants) for (const network of leftNetworks(host, given)) networksToLeave.add(network);
+    const isNewWithoutAddress = found === null && given.length === 0;
     const networks =
       command.networks ??
       (isNewWithoutAddress ? [DEFAULT_NETWORK] : host.networks.filter((one) => !networksToLeave.has(one)));
-    return this.#change(name, host, { ...command, networks });
+    return this.#change(name, host, { ...command, addresses, networks });
   }
 
   #bind({
@@ -182,7 +188,7 @@ export class HostPlan {
    * 3. Carry over the session modes, set the boot files, and save the record.
    */
   #change(name: string, host: HostRecord, change: HostChange): HostConflict | null {
-    const addresses = change.addresses ?? host.addresses;
+    const addresses = inHostOrder(change.addresses ?? host.addresses);
     const networks = [
       ...new Set([...(change.networks ?? host.networks), ...addresses.map(networkNameOf)]),
     ].sort();

@@ -1,6 +1,6 @@
 import type { ContentCommand } from '../../commands/command.ts';
 import { isAtOrBelow, ROOT } from '../../commands/path.ts';
-import { clientAt, type Grant, networkAt, networkNameOf } from '../../commands/registry.ts';
+import { clientAt, coveringNetworkOf, type Grant, networkAt } from '../../commands/registry.ts';
 import { type ClientRows, clearedBy } from './client-rows.ts';
 
 interface PlannedGrant {
@@ -16,7 +16,7 @@ export class PlannedGrants {
   readonly commands: ContentCommand[] = [];
   readonly #rows: ClientRows;
   readonly #clients = new Map<string, PlannedGrant>();
-  readonly #clearedNetworks = new Set<string>();
+  readonly #clearedNetworks = new Set<string | null>();
   /** The number of `commands` that `#clients` reflects. The others are evaluated only when `get` needs their result. */
   #evaluatedCount = 0;
 
@@ -69,14 +69,18 @@ export class PlannedGrants {
       return;
     }
     this.#clearedNetworks.add(network);
-    for (const [client, { mapping }] of this.#clients) if (networkNameOf(client) === network) mapping.clear();
+    for (const [client, { mapping }] of this.#clients)
+      if (coveringNetworkOf(client) === network) mapping.clear();
   }
 
   #plannedGrantOf(client: string): PlannedGrant {
     let planned = this.#clients.get(client);
     if (planned === undefined) {
       const { mapping, rules } = this.#rows.grant(client);
-      planned = { mapping: new Map(this.#clearedNetworks.has(networkNameOf(client)) ? [] : mapping), rules };
+      planned = {
+        mapping: new Map(this.#clearedNetworks.has(coveringNetworkOf(client)) ? [] : mapping),
+        rules,
+      };
       this.#clients.set(client, planned);
     }
     return planned;

@@ -1,6 +1,6 @@
 import { networkNameOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import { canonicalClient, EXPECTED_NETWORK, inNetwork, NETWORK_NAME } from '../../http/client-name.ts';
+import { clientInAnySpelling, EXPECTED_NETWORK, inNetwork, NETWORK_NAME } from '../../http/client-name.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
 import type { PortContext } from '../../routing/context.ts';
 
@@ -29,7 +29,7 @@ export function readNetwork(c: PortContext, names: readonly string[] = []): Chec
 
 /** Returns the stored name of a client; null if the text is not an address, or names one outside the network. */
 export function clientIn(network: NamedNetwork, text: string): string | null {
-  const client = canonicalClient(text);
+  const client = clientInAnySpelling(text);
   if (client === null || network === null) return client;
   if (!text.includes('@')) return inNetwork(client, network);
   return networkNameOf(client) === network ? client : null;
@@ -47,7 +47,7 @@ function findClientOfOtherNetwork(network: NamedNetwork, names: readonly string[
   if (network === null) return null;
   const foreign = names
     .map((name) => name.trim())
-    .find((name) => clientIn(network, name) === null && canonicalClient(name) !== null);
+    .find((name) => clientIn(network, name) === null && clientInAnySpelling(name) !== null);
   if (foreign === undefined) return null;
   return badRequest(`${foreign} is not in the network ${network}, which the parameter "network" names`);
 }

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import type { HostRecord, RecordKind } from '@metad/kv-store/internal';
+import { addressMembers, type HostRecord, type RecordKind } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
 import { identityDocument } from '../../identity/host-identity.ts';
 import { type Document, record, type Scalar } from '../../render/document.ts';
@@ -39,7 +39,7 @@ function hostDocument(host: HostRecord): Document {
     instanceId,
     ...(tenant === '' ? {} : { tenant }),
     ...(identity && { identity: identityDocument(identity) }),
-    addresses,
+    ...addressMembers(addresses),
     networks,
     ...(parked === null ? {} : grantDocument(parked)),
     ...nextDocument(host, parked),

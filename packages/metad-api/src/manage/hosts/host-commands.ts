@@ -1,11 +1,22 @@
 import type { ContentCommand } from '@metad/kv-store';
-import { dataPathOf, MAX_HOST_ADDRESSES, type PutHost, SESSION_MODES } from '@metad/kv-store/internal';
+import {
+  dataPathOf,
+  isMacClient,
+  MAX_HOST_ADDRESSES,
+  type PutHost,
+  SESSION_MODES,
+} from '@metad/kv-store/internal';
 import { BOOT_FILES, HOST_NAME } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
 import { readMetaData } from '../../boot/files/meta-data.ts';
 import type { EncodedFile, HostBody, HostIdentity, ManagedHost } from '../../client/managed-hosts.ts';
 import type { Grant } from '../../client/managed-records.ts';
-import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
+import {
+  canonicalClient,
+  clientInAnySpelling,
+  EXPECTED_NETWORK,
+  NETWORK_NAME,
+} from '../../http/client-name.ts';
 import {
   advised,
   badRequest,
@@ -19,7 +30,7 @@ import {
 import { HOST_IDENTITY, IDENTITY_SHAPE, storedIdentity } from '../../identity/host-identity.ts';
 import type { NoExtras, Untyped, WideShapeOf } from '../../routing/client-types.ts';
 import { checkDocument, findOtherName } from '../../routing/invalid.ts';
-import type { JsonValue } from '../../routing/json-body.ts';
+import { isJsonObject, type JsonValue } from '../../routing/json-body.ts';
 import type { ShapeOf } from '../../routing/schemas.ts';
 import type { Steps } from '../../steps.ts';
 import { dataTree } from '../commands/data-tree.ts';
@@ -53,7 +64,10 @@ const FILE = z.union(
 HOST_IDENTITY.shape satisfies ShapeOf<HostIdentity> & NoExtras<typeof HOST_IDENTITY, HostIdentity>;
 
 const HOST_BODY = z.strictObject({
-  addresses: listOf(z.string(), 'addresses').describe('ADDRESS or ADDRESS@NETWORK'),
+  addresses: listOf(z.string(), 'addresses').describe(
+    'IP addresses, each as ADDRESS or ADDRESS@NETWORK. Only a body with "macs" may lack it',
+  ),
+  macs: listOf(z.string(), 'MAC addresses').optional().describe('MAC addresses, each as MAC or MAC@NETWORK'),
   networks: listOf(z.string().regex(NETWORK_NAME, EXPECTED_NETWORK), 'networks')
     .optional()
     .describe('Further networks in which the scope "addresses" may give the host an address'),
@@ -105,21 +119,24 @@ export const HOST_INPUT = HOST_BODY.extend({
 HOST_INPUT.shape satisfies WideShapeOf<Untyped<HostBody, 'cloudInit'>> &
   NoExtras<typeof HOST_INPUT, HostBody>;
 
+const NO_DIFFERENCES = z
+  .strictObject({}, 'the addresses of this host differ; leave this member out to make them equal')
+  .optional();
+
 /** A host that was read can be written back: the fields that only the server sets are ignored. */
 const PUT_BODY = HOST_BODY.extend({
   name: z.string().optional(),
   id: z.string().optional(),
   warnings: z.custom(Array.isArray).optional(),
   files: z.custom(Array.isArray, 'send boot files as "cloudInit"').optional(),
-  differs: z
-    .strictObject({}, 'the addresses of this host differ; leave this member out to make them equal')
-    .optional(),
+  differs: NO_DIFFERENCES,
+  macsDiffer: NO_DIFFERENCES,
 } satisfies Record<Exclude<keyof ManagedHost, keyof HostBody>, z.ZodType>);
 const PATCH_BODY = PUT_BODY.partial({ addresses: true });
 
 /** Returns the stored name of `ADDRESS` or `ADDRESS@NETWORK`. */
 export function readClient(text: string): Checked<string> {
-  const client = canonicalClient(text);
+  const client = clientInAnySpelling(text);
   if (client !== null) return ok(client);
   const cause = `${JSON.stringify(text.slice(0, 200))} is not an address`;
   return refuse(
@@ -147,14 +164,19 @@ export function* putHost(
     const expected = 'up to 253 letters, digits, ".", "_" and "-" that are not an address';
     return refuse(badRequest(`${JSON.stringify(name)} is not a host name; expected ${expected}`));
   }
-  const checked = checkDocument(document, creates ? PUT_BODY : PATCH_BODY);
+  const checked = checkDocument(
+    document,
+    creates && !(isJsonObject(document) && 'macs' in document) ? PUT_BODY : PATCH_BODY,
+  );
   if (checked.type === 'problem') return checked;
   const body = checked.value;
   const nameMismatch = findOtherName('name', body.name, name);
   if (nameMismatch !== null) return refuse(nameMismatch);
-  const addresses = body.addresses === undefined ? ok(undefined) : readAddresses(body.addresses);
+  const addresses = readAddresses('addresses', body.addresses);
   if (addresses.type === 'problem') return addresses;
-  if (size.steps.shouldYieldAfter(4 + (addresses.value?.length ?? 0))) yield;
+  const macs = readAddresses('macs', body.macs);
+  if (macs.type === 'problem') return macs;
+  if (size.steps.shouldYieldAfter(4 + (addresses.value?.length ?? 0) + (macs.value?.length ?? 0))) yield;
   const mapping =
     body.mapping === undefined ? ok(undefined) : yield* readGrantMapping(body.mapping, limits, size);
   if (mapping.type === 'problem') return mapping;
@@ -168,6 +190,7 @@ export function* putHost(
     creates,
     takesOver: body.takeOver ?? false,
     addresses: addresses.value,
+    ...(macs.value && { macs: macs.value }),
     networks: body.networks && [...new Set(body.networks)],
     mapping: mapping.value,
     rules: rules.value,
@@ -207,11 +230,24 @@ function* readNext(
   return ok(commands);
 }
 
-function readAddresses(texts: readonly string[]): Checked<string[]> {
+function readAddresses(
+  member: 'addresses' | 'macs',
+  texts: readonly string[] | undefined,
+): Checked<string[] | undefined> {
+  if (texts === undefined) return ok(undefined);
   const clients = new Set<string>();
   for (const text of texts) {
     const client = readClient(text);
+    const isMac = client.type === 'ok' && isMacClient(client.value);
+    if (member === 'macs' && !isMac)
+      return refuse(
+        badRequest(
+          `macs: ${JSON.stringify(text.slice(0, 200))} is not a MAC address; expected one such as 52:54:00:00:00:13 or 52:54:00:00:00:13@red`,
+        ),
+      );
     if (client.type === 'problem') return client;
+    if (member === 'addresses' && isMac)
+      return refuse(badRequest(`addresses: ${client.value} is a MAC address; list it in "macs"`));
     if (clients.has(client.value)) return refuse(badRequest(`the address ${client.value} occurs twice`));
     clients.add(client.value);
   }

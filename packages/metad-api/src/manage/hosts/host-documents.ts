@@ -1,8 +1,10 @@
 import type { StateView, Version } from '@metad/kv-store';
 import {
+  addressMembers,
   firstGrantOf,
   type Grant,
   type HostRecord,
+  isMacClient,
   mapsSeed,
   type PutHost,
   type SessionMode,
@@ -25,6 +27,7 @@ import { noSuchHost } from './conflicts.ts';
 // Builds the documents of hosts, and of addresses without a host, for responses. Each address has a grant: a mapping
 // with its rules. A host's document shows the grant of its first address, and under `differs` the grants that are not
 // equal to it. A host without addresses shows its parked grant, which it keeps for its next address.
+// MAC addresses have members of their own, because programs up to release 0.5.0 refuse them in the other ones.
 
 IDENTITY_SHAPE.shape satisfies ShapeOf<HostIdentity> & NoExtras<typeof IDENTITY_SHAPE, HostIdentity>;
 
@@ -37,7 +40,8 @@ export const HOST = z
     tenant: z.string().optional(),
     session: MODE.optional(),
     identity: IDENTITY_SHAPE.optional(),
-    addresses: z.array(z.string()),
+    addresses: z.array(z.string()).describe('Its IP addresses'),
+    macs: z.array(z.string()).optional().describe('Its MAC addresses, if it has any'),
     networks: z.array(z.string()),
     ...GRANT,
     next: NEXT_GRANTS.optional(),
@@ -48,7 +52,11 @@ export const HOST = z
       .describe('About its boot files. Only for a single host, and if the sender may read the files'),
     differs: z
       .record(z.string(), NAMED_GRANT)
-      .describe('The addresses whose mapping or rules are not those of the first one'),
+      .describe('The IP addresses whose mapping or rules are not those of the first address'),
+    macsDiffer: z
+      .record(z.string(), NAMED_GRANT)
+      .optional()
+      .describe('The same for MAC addresses, if any differs'),
   } satisfies WideShapeOf<ManagedHost>)
   .meta({ id: 'Host' });
 
@@ -169,6 +177,7 @@ function hostDocument(
   { instanceId, session, firstGrant, differs, files, warnings }: HostRows,
 ): Document {
   const { id, tenant, identity, addresses, networks } = host;
+  const macsDiffer = new Map([...differs].filter(([address]) => isMacClient(address)));
   return record({
     name,
     id,
@@ -176,12 +185,13 @@ function hostDocument(
     ...(tenant !== '' && { tenant }),
     ...(session && { session }),
     ...(identity && { identity: identityDocument(identity) }),
-    addresses,
+    ...addressMembers(addresses),
     networks,
     ...grantDocument(firstGrant ?? NO_GRANT),
     ...nextDocument(host, differs.size === 0 ? firstGrant : null),
     files: files.map((file) => file.name),
     ...(warnings.length > 0 && { warnings }),
-    differs,
+    differs: new Map([...differs].filter(([address]) => !macsDiffer.has(address))),
+    ...(macsDiffer.size > 0 && { macsDiffer }),
   });
 }

@@ -65,7 +65,7 @@ function needsOfHost(view: StateView, command: PutHost): Need[] {
   const changesAccess =
     creates ||
     hasNewInstanceId ||
-    [addresses, networks, mapping, rules, tenant].some((part) => part !== undefined);
+    [addresses, command.macs, networks, mapping, rules, tenant].some((part) => part !== undefined);
   return [
     changesAccess ? RULES : { scopes: ['rules', 'write'], path: bootPathOf(name) },
     ...(files !== undefined || hasNewInstanceId ? [bootNeed(name)] : []),

@@ -1,6 +1,8 @@
 import { type ContentCommand, isAtOrBelow, type StateView } from '@metad/kv-store';
 import {
+  byKind,
   CLIENT_MODE_SETTING,
+  isMacClient,
   LOOSE_YAML_LEVEL,
   type PutHost,
   type SessionMode,
@@ -48,8 +50,10 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
       warnings.push(...warningsOfLostMode(view, operation, presentAddresses));
     if (operation.type === 'releaseAddress') continue;
     if (operation.type === 'putHost' && operation.session !== undefined) modes.set(name, operation.session);
-    const addresses =
-      operation.type === 'putHost' ? (operation.addresses ?? presentAddresses) : [operation.address];
+    // Neutron's proxy never asks for a MAC address.
+    const { addresses } = byKind(
+      operation.type === 'putHost' ? (operation.addresses ?? presentAddresses) : [operation.address],
+    );
     const problem = findSessionProblem(
       view,
       addresses,
@@ -90,11 +94,16 @@ function warningsOfLostMode(
   operation: ContentCommand,
   presentAddresses: readonly string[],
 ): string[] {
-  if (operation.type !== 'releaseAddress' && (operation.type !== 'putHost' || !operation.addresses))
+  if (
+    operation.type !== 'releaseAddress' &&
+    (operation.type !== 'putHost' || !(operation.addresses ?? operation.macs))
+  )
     return [];
   const requiresToken = (address: string) => view.setting(CLIENT_MODE_SETTING + address) === 'required';
   const isRemoved = (address: string) =>
-    operation.type === 'putHost' ? !operation.addresses?.includes(address) : address === operation.address;
+    operation.type === 'putHost'
+      ? (isMacClient(address) ? operation.macs : operation.addresses)?.includes(address) === false
+      : address === operation.address;
   const lost = presentAddresses.find((address) => isRemoved(address) && requiresToken(address));
   // A mode that all addresses have becomes that of the host.
   if (lost === undefined || presentAddresses.every(requiresToken)) return [];

@@ -1,5 +1,11 @@
 import type { StateView } from '@metad/kv-store';
-import { type AccessChange, type Grant, type HostAccess, networkNameOf } from '@metad/kv-store/internal';
+import {
+  type AccessChange,
+  type Grant,
+  type HostAccess,
+  isMacClient,
+  networkNameOf,
+} from '@metad/kv-store/internal';
 import { hostShownBy, NO_GRANT } from '@metad/kv-store/internal/host-model';
 import ipaddr from 'ipaddr.js';
 import { addressOf, inNetwork } from '../../http/client-name.ts';
@@ -122,6 +128,7 @@ export class StateAfterWrite {
 
   /** Returns the range with the longest prefix that contains this address or range, other than the range itself. */
   rangeAround(view: StateView, name: string): { readonly name: string; readonly grant: Grant } | null {
+    if (isMacClient(name)) return null;
     if (!this.#changesRanges) {
       this.#hasRanges ??= view.registry().names('range', { limit: 1 }).length > 0;
       const found = this.#hasRanges ? findRange(view.registry(), name) : null;

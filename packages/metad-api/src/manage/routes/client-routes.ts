@@ -5,7 +5,7 @@ import { assert, unreachable } from '@metad/raft-core';
 import { z } from 'zod';
 import type { ExplainedBranch, ExplainedLeaf, Explanation, Refusal } from '../../client/documents.ts';
 import { explainMissingBoot } from '../../delivery/request-log/reasons.ts';
-import { canonicalClient } from '../../http/client-name.ts';
+import { clientInAnySpelling } from '../../http/client-name.ts';
 import { type Checked, NOT_FOUND, ok, STATUS_OF } from '../../http/problem.ts';
 import { findPathProblem } from '../../http/target.ts';
 import { type Document, record } from '../../render/document.ts';
@@ -42,7 +42,7 @@ const TOO_LARGE = record({ status: 413, document: null, truncated: false });
 const EXPECTED_ADDRESS = 'expected an IP address, or ADDRESS@NETWORK';
 const ADDRESS = z
   .string(EXPECTED_ADDRESS)
-  .refine((text) => canonicalClient(text.trim()) !== null, EXPECTED_ADDRESS)
+  .refine((text) => clientInAnySpelling(text.trim()) !== null, EXPECTED_ADDRESS)
   .describe('An IPv4 or IPv6 address, with @NETWORK outside the default network');
 const CLIENT_QUERY = z.object({ ip: ADDRESS, ...READ_QUERY });
 
@@ -171,7 +171,7 @@ function previewRoute(
 }
 
 function clientOf({ ip }: z.output<typeof CLIENT_QUERY>): string {
-  const client = canonicalClient(ip.trim());
+  const client = clientInAnySpelling(ip.trim());
   assert(client !== null, 'the schema has checked the address');
   return client;
 }

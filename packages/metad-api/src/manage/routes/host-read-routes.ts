@@ -8,7 +8,12 @@ import type { ManagedHost, UnnamedClient } from '../../client/managed-hosts.ts';
 import type { PageBody } from '../../client/managed-records.ts';
 import { findLack } from '../../credentials/permission.ts';
 import type { Answer } from '../../http/answer.ts';
-import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
+import {
+  canonicalClient,
+  clientInAnySpelling,
+  EXPECTED_NETWORK,
+  NETWORK_NAME,
+} from '../../http/client-name.ts';
 import { tagHeaders } from '../../http/headers.ts';
 import type { Form } from '../../http/negotiate.ts';
 import { badRequest, type Checked, ok } from '../../http/problem.ts';
@@ -64,7 +69,10 @@ const HOST_QUERY = PAGE_QUERY.extend({
   network: z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional(),
   address: z
     .string()
-    .refine((text) => canonicalClient(text) !== null, 'expected an address such as 10.0.0.5 or 10.0.0.5@red')
+    .refine(
+      (text) => clientInAnySpelling(text) !== null,
+      'expected an address such as 10.0.0.5 or 10.0.0.5@red',
+    )
     .optional(),
   id: z.string().optional(),
   instance_id: z.string().optional(),
@@ -296,7 +304,7 @@ function candidates(
 ): string[] {
   const registry = view.registry();
   if (address !== undefined) {
-    const name = registry.binding(canonicalClient(address) ?? '')?.host;
+    const name = registry.binding(clientInAnySpelling(address) ?? '')?.host;
     return name?.startsWith(page.prefix ?? '') && compareUtf8(name, page.after ?? '') > 0 ? [name] : [];
   }
   if (id !== undefined) return registry.hostsBy('id', id, page);

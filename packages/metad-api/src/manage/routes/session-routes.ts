@@ -2,7 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
 import type { SessionChange } from '../../client/dry-runs.ts';
 import { findSessionProblem, tokensDropped } from '../../hosts/networks.ts';
-import { canonicalClient } from '../../http/client-name.ts';
+import { clientInAnySpelling } from '../../http/client-name.ts';
 import { type Problem, tooLarge } from '../../http/problem.ts';
 import { record } from '../../render/document.ts';
 import { addRoute } from '../../routing/add-route.ts';
@@ -34,7 +34,7 @@ const SESSIONS = z
       .describe('Clients that this node has seen without a valid token, the latest first'),
   })
   .meta({ id: 'Sessions' });
-const CLIENT = z.string().refine((text) => canonicalClient(text.trim()) !== null);
+const CLIENT = z.string().refine((text) => clientInAnySpelling(text.trim()) !== null);
 const CHANGE = z.strictObject({
   default: MODE.optional().describe(
     'The mode of clients that have none in "clients", from their host or from their network',
@@ -146,7 +146,7 @@ function changeOf(
 ): PolicyChange {
   return {
     standard,
-    clients: Object.entries(clients).map(([name, mode]) => [canonicalClient(name.trim()) ?? name, mode]),
+    clients: Object.entries(clients).map(([name, mode]) => [clientInAnySpelling(name.trim()) ?? name, mode]),
     hasNewKey: newKey || !hasKey,
   };
 }

@@ -10,7 +10,13 @@ import {
   type WriteCommand,
   writeOf,
 } from '@metad/kv-store';
-import { type AccessChange, HOSTS_LEVEL, isRegistryCommand } from '@metad/kv-store/internal';
+import {
+  type AccessChange,
+  HOSTS_LEVEL,
+  isRegistryCommand,
+  MACS_LEVEL,
+  namesMac,
+} from '@metad/kv-store/internal';
 import type { MiddlewareHandler } from 'hono';
 import { z } from 'zod';
 import { authorOf, decodeAuthor, isAuthor } from '../../credentials/author.ts';
@@ -34,6 +40,7 @@ import { notAnAddress } from '../commands/named-network.ts';
 import type { TreeKind } from '../commands/tree-commands.ts';
 import { withoutPresentModes } from '../hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from '../hosts/host-review.ts';
+import { withoutMacs } from '../hosts/level.ts';
 import { PREVIEW_QUERY, PREVIEW_RESPONSES, previewDocument } from './preview-answer.ts';
 import { problemOf } from './write-problems.ts';
 import { readAccessChanges, reviewWrite, type WriteReview } from './write-review.ts';
@@ -134,6 +141,20 @@ export function previewOf<Route extends { readonly summary: string; readonly req
  * ends at `Replica.preview` instead of the log.
  */
 export async function propose(c: PortContext, plan: WritePlan, parts: ManageParts): Promise<Result> {
+  const { operations } = plan;
+  const lacksMacs = () => parts.feed.read((view) => view.featureLevel()) < MACS_LEVEL;
+  if (isUndo(operations) || !operations.some(namesMac) || !lacksMacs())
+    return await checkAndPropose(c, plan, parts);
+  // This node may not know yet that the level has risen.
+  const problem = await parts.freshness.passBarrier();
+  if (problem !== null) return problem;
+  const possible = lacksMacs() ? withoutMacs(operations) : ok(operations);
+  return possible.type === 'ok'
+    ? await checkAndPropose(c, { ...plan, operations: possible.value }, parts)
+    : possible.problem;
+}
+
+async function checkAndPropose(c: PortContext, plan: WritePlan, parts: ManageParts): Promise<Result> {
   const request = writeRequestOf(c);
   const { headers, identity } = request;
   if (isAdministrative(plan.operations) && !plan.isPreview) request.exchange.isAudited = true;

@@ -1,4 +1,4 @@
-import { addressOf, canonicalClient, readRange } from '@metad/metad-api/internal';
+import { addressOf, canonicalIpClient, readRange } from '@metad/metad-api/internal';
 import { InvalidArgumentError } from 'commander';
 import { unescapeFormula } from '../../shared/spreadsheet-cells.ts';
 import { parseAddress } from '../framework/argument-parsers.ts';
@@ -29,7 +29,7 @@ export function addressTexts(cell = ''): string[] {
 export function hasAddress(cell = ''): boolean {
   return (
     /[.:]/.test(cell) &&
-    addressTexts(cell).some((text) => canonicalClient(withoutPrefixLength(text)) !== null)
+    addressTexts(cell).some((text) => canonicalIpClient(withoutPrefixLength(text)) !== null)
   );
 }
 

@@ -1,6 +1,6 @@
 import { ROOT } from '@metad/kv-store';
 import { dataPathOf, MAX_HOST_ADDRESSES } from '@metad/kv-store/internal';
-import { canonicalClient } from '@metad/metad-api/internal';
+import { canonicalIpClient } from '@metad/metad-api/internal';
 import { FileError } from '../../../common/files/file-error.ts';
 import { unescapeFormula } from '../../shared/spreadsheet-cells.ts';
 import { addressTexts, cellText, keyOf, parseInterfaceAddress, withoutPrefixLength } from '../csv/cells.ts';
@@ -114,7 +114,7 @@ class RowReader {
       .flatMap((at) => addressTexts(cells[at]))
       .map((text) => this.#inNetwork(text));
     const addresses = this.#checkOrSkip(row, texts);
-    const listed = texts.flatMap((text) => canonicalClient(withoutPrefixLength(text)) ?? []);
+    const listed = texts.flatMap((text) => canonicalIpClient(withoutPrefixLength(text)) ?? []);
     this.#checkSharedAddresses(row, listed);
     if (addresses === null) {
       for (const address of listed) this.#desired.leftOut.set(address, `${this.#file}:${line}`);

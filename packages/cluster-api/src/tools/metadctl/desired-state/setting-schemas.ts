@@ -8,7 +8,19 @@ import { z } from 'zod';
 
 /** The fields that need no schema here: the cluster generates them, or other code exports and applies them. */
 export const OTHER_FIELDS = {
-  host: ['name', 'id', 'addresses', 'mapping', 'rules', 'differs', 'next', 'files', 'warnings'],
+  host: [
+    'name',
+    'id',
+    'addresses',
+    'macs',
+    'mapping',
+    'rules',
+    'differs',
+    'macsDiffer',
+    'next',
+    'files',
+    'warnings',
+  ],
   range: ['range', 'mapping', 'rules'],
   network: ['name'],
 } as const;

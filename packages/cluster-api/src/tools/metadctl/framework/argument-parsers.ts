@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { HOST_NAME } from '@metad/kv-store/internal/host-model';
-import { canonicalClient, NETWORK_NAME, readRange } from '@metad/metad-api/internal';
+import { clientInAnySpelling, NETWORK_NAME, readRange } from '@metad/metad-api/internal';
 import { InvalidArgumentError } from 'commander';
 import { printable } from '../../shared/text.ts';
 
@@ -25,12 +25,12 @@ export function parseListedHostName(text: string): string {
 }
 
 export function parseAddress(text: string): string {
-  const address = canonicalClient(text);
+  const address = clientInAnySpelling(text);
   if (address !== null) return address;
   throw new InvalidArgumentError(
     text.includes('/')
       ? 'Expected one address. For a range, use metadctl range set.'
-      : 'Expected an IP address, such as 10.0.0.13, or 10.0.0.13@red in the network red.',
+      : 'Expected an IP address, such as 10.0.0.13, or 10.0.0.13@red in the network red; or a MAC address, such as 52:54:00:00:00:13@red.',
   );
 }
 

@@ -29,7 +29,7 @@ export function addCommand(options: ProgramOptions): Command {
     .argument('<name>', 'Name of the host, such as web-3', parseHostName)
     .argument(
       '[addresses...]',
-      'Its IP addresses, each as ADDRESS or ADDRESS@NETWORK',
+      'Its IP or MAC addresses, each as ADDRESS or ADDRESS@NETWORK',
       collect(parseAddress),
     );
   return addHostOptions(add).action(

@@ -1,4 +1,4 @@
-import { defaultGrantWithoutRules, networkNameOf } from '@metad/kv-store/internal/host-model';
+import { byKind, defaultGrantWithoutRules, networkNameOf } from '@metad/kv-store/internal/host-model';
 import type { BatchOperation, BatchPatch, HostPatch, JsonValue } from '@metad/metad-api/client';
 import { type Difference, recordDifferences } from '../differences.ts';
 import {
@@ -100,8 +100,8 @@ export function planRemoval(host: Host): BatchPlan {
  */
 function hostOperations(name: string, change: HostChange): (BatchOperation | BatchPatch)[] {
   const { before, addressGrants, owners, settings, boot } = change;
-  const addresses = addressGrants.map(({ address }) => address);
-  const changesAddresses = addresses.join() !== before.addressGrants.map(({ address }) => address).join();
+  const { addresses, macs } = byKind(addressGrants.map(({ address }) => address));
+  const old = byKind(before.addressGrants.map(({ address }) => address));
   const isNew = before.record === null;
   const hostGrant = hostWideGrant(change);
   const next = [...editedReleasedGrants(change)].filter(
@@ -109,7 +109,9 @@ function hostOperations(name: string, change: HostChange): (BatchOperation | Bat
   );
   const fields = {
     ...settings,
-    ...((isNew || changesAddresses) && { addresses }),
+    ...((isNew || addresses.join() !== old.addresses.join()) && { addresses }),
+    // Only if they change, because a node up to release 0.5.0 refuses this member.
+    ...(macs.join() !== old.macs.join() && { macs }),
     // The cluster gives a new host `defaultGrantWithoutRules` (its own data, and no rules), so that grant need not be sent.
     ...(hostGrant &&
       !(isNew && isSame(hostGrant, fromStored(defaultGrantWithoutRules(name)))) &&

@@ -1,4 +1,4 @@
-import { hostNamedBy, networkNameOf } from '@metad/kv-store/internal/host-model';
+import { allAddressesOf, hostNamedBy, networkNameOf } from '@metad/kv-store/internal/host-model';
 import type { BatchCondition, ManagedHost, MetadManageClient } from '@metad/metad-api/client';
 import { type Grant, grantOf, isEmpty, isSame, NO_GRANT } from '../grant.ts';
 
@@ -14,7 +14,7 @@ export interface AddressGrant extends Grant {
 export interface Host {
   /** Null for an address that belongs to no host. */
   readonly name: string | null;
-  /** The host's addresses in their order, each with its grant. */
+  /** The host's IP addresses and then its MAC addresses, each with its grant. */
   readonly addressGrants: readonly AddressGrant[];
   /** The host as the API returns it. Null if it is missing or has no name, and below feature level 3. */
   readonly record: ManagedHost | null;
@@ -35,14 +35,19 @@ export function missingHost(name: string): Host {
 
 /** Converts a record of the API. `version` is the version at which it was read, for the condition. */
 export function hostOf(record: ManagedHost, version: number): Host {
-  const { name, addresses, differs } = record;
+  const { name } = record;
   return {
     name,
-    addressGrants: addresses.map((address) => ({ address, ...grantOf(differs[address] ?? record) })),
+    addressGrants: allAddressesOf(record).map((address) => ({ address, ...grantOfAddress(record, address) })),
     record,
     isLegacyCluster: false,
     conditions: [{ tree: 'host', path: `/${name}`, version }],
   };
+}
+
+/** The grant of one of a host's addresses. */
+export function grantOfAddress(record: ManagedHost, address: string): Grant {
+  return grantOf(record.differs[address] ?? record.macsDiffer?.[address] ?? record);
 }
 
 export function exists({ record, addressGrants }: Host): boolean {

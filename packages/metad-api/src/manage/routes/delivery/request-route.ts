@@ -10,7 +10,7 @@ import type {
 import { MAX_LATEST } from '../../../delivery/peer-queries/peer-query.ts';
 import { REQUEST_KINDS, UNIDENTIFIED } from '../../../delivery/request-log/client-record.ts';
 import { isRegistered } from '../../../delivery/request-log/request-log.ts';
-import { canonicalClient } from '../../../http/client-name.ts';
+import { clientInAnySpelling } from '../../../http/client-name.ts';
 import { badRequest, type Checked, ok, refuse } from '../../../http/problem.ts';
 import { addRoute } from '../../../routing/add-route.ts';
 import type { PortApp } from '../../../routing/context.ts';
@@ -32,7 +32,10 @@ const QUERY = z.object({
     .describe('Only the addresses of this host'),
   address: z
     .string()
-    .refine((text) => canonicalClient(text) !== null, 'expected an address such as 10.0.0.5 or 10.0.0.5@red')
+    .refine(
+      (text) => clientInAnySpelling(text) !== null,
+      'expected an address such as 10.0.0.5 or 10.0.0.5@red',
+    )
     .optional(),
   unknown: SWITCH.describe('The last request of each address that has no host, mapping, rules or range'),
   limit: LIMIT.optional(),
@@ -149,7 +152,7 @@ function* listRequests(
 function clientsOf(view: StateView, { host, address, unknown }: Query): Checked<readonly string[] | null> {
   if ([host, address, unknown === 'true' ? unknown : undefined].filter((one) => one !== undefined).length > 1)
     return refuse(badRequest('pass only one of host, address and unknown'));
-  const client = address === undefined ? null : canonicalClient(address);
+  const client = address === undefined ? null : clientInAnySpelling(address);
   // Requests that name no client are logged under the sender's address, with the prefix `UNIDENTIFIED`.
   if (client !== null) return ok([client, UNIDENTIFIED + client]);
   if (host === undefined) return ok(null);

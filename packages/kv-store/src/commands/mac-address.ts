@@ -1,0 +1,67 @@
+// A MAC address is one more kind of address. Its client is `52:54:00:00:00:13`, or `52:54:00:00:00:13@lan` outside the
+// default network, and has a mapping, rules and a host like any other client. Only a gateway can ask under such a name.
+// This module must also run in a browser.
+
+/** With colons, with hyphens, in Cisco's groups of four, or without separators. */
+const SPELLINGS =
+  /^(?:[\da-f]{2}([:-])(?:[\da-f]{2}\1){4}[\da-f]{2}|(?:[\da-f]{4}\.){2}[\da-f]{4}|[\da-f]{12})$/i;
+/** No IPv6 address matches, because that has eight groups or `::`. */
+const MAC_CLIENT = /^(?:[\da-f]{2}:){5}[\da-f]{2}(?:@|$)/;
+
+/**
+ * Returns a MAC address in its stored spelling: lower case, with colons. Accepts `52:54:00:00:00:13`,
+ * `52-54-00-00-00-13`, `5254.0000.0013` and `525400000013`, in any case. Null for any other text. The spellings without
+ * colons are valid host names too.
+ */
+export function canonicalMac(text: string): string | null {
+  if (!SPELLINGS.test(text)) return null;
+  return text
+    .toLowerCase()
+    .replace(/[:.-]/g, '')
+    .replace(/..(?!$)/g, '$&:');
+}
+
+/** Whether a canonical client, or its address, is a MAC address. */
+export function isMacClient(client: string): boolean {
+  return client[2] === ':' && MAC_CLIENT.test(client);
+}
+
+/** The canonical clients of a host by their kind, under the names that the manage API gives them. */
+export interface AddressesByKind {
+  /** The IP addresses. */
+  readonly addresses: readonly string[];
+  readonly macs: readonly string[];
+}
+
+export function byKind(clients: readonly string[]): AddressesByKind {
+  return { addresses: clients.filter((one) => !isMacClient(one)), macs: clients.filter(isMacClient) };
+}
+
+/**
+ * Puts clients into the order of `HostRecord.addresses`: the IP addresses first. A host shows the mapping and rules of
+ * its first address, and that must be one which older programs can see.
+ */
+export function inHostOrder(clients: readonly string[]): readonly string[] {
+  const { addresses, macs } = byKind(clients);
+  return [...addresses, ...macs];
+}
+
+/** All clients of a host as the manage API shows it: its IP addresses, then its MAC addresses. */
+export function allAddressesOf(host: {
+  readonly addresses: readonly string[];
+  readonly macs?: readonly string[] | undefined;
+}): readonly string[] {
+  return host.macs === undefined ? host.addresses : [...host.addresses, ...host.macs];
+}
+
+/**
+ * The members `addresses` and `macs` of a host's document. Programs up to release 0.5.0 refuse a MAC address in
+ * `addresses`. An empty `macs` is left out, so that the document can be written back to a node of such a release.
+ */
+export function addressMembers(clients: readonly string[]): {
+  readonly addresses: readonly string[];
+  readonly macs?: readonly string[];
+} {
+  const { addresses, macs } = byKind(clients);
+  return macs.length === 0 ? { addresses } : { addresses, macs };
+}
