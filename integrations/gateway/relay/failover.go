@@ -1,12 +1,10 @@
 package relay
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 )
 
@@ -15,41 +13,34 @@ import (
 func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 	var best *response
 	var problems []string
-	for i, next := range p.relay.ranked(p.firstNode) {
-		if best != nil && next.health <= best.worth() {
+	var tried nodeSet
+	for ctx.Err() == nil {
+		// A long poll may have taken minutes, so each step looks at the present health.
+		index, health := p.relay.healthiest(p.firstNode, tried)
+		if index < 0 || best != nil && health <= best.worth() {
 			break
 		}
-		if i > 0 {
+		if tried != 0 {
 			p.relay.metrics.failovers.Add(1)
 		}
-		got, err := next.node.exchange(ctx, r, &p.relay.limits, &p.requests)
-		if err == nil && !got.confirms(p.nic) {
-			err = got.rejection()
-			got.close()
-		}
+		tried |= 1 << index
+		n := p.relay.nodes[index]
+		got, err := p.ask(ctx, n, r)
 		if err != nil {
-			if ctx.Err() != nil {
-				break
-			}
-			next.node.probeSoon()
-			problems = append(problems, fmt.Sprintf("%s: %v", next.node.url, err))
+			problems = append(problems, fmt.Sprintf("%s: %v", n.url, err))
 			if !r.isRepeatable && !isWithoutEffect(err) {
 				break
 			}
 			continue
 		}
+		isFinal := got.isFinal(r)
 		if best == nil || got.worth() > best.worth() {
 			best, got = got, best
 		}
 		if got != nil {
 			got.close()
 		}
-		// A long poll has had its time, and a POST its effect.
-		if best.StatusCode != http.StatusServiceUnavailable && (r.isHeld && !best.isStream() || !r.isRepeatable) {
-			break
-		}
-		// A 503 can end a long poll too.
-		if r.isHeld && !r.isRepeatable {
+		if isFinal {
 			break
 		}
 	}
@@ -57,6 +48,32 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 		return nil, errors.New(strings.Join(problems, "; "))
 	}
 	return best, nil
+}
+
+// ask returns only a response that confirms the NIC.
+func (p *Port) ask(ctx context.Context, n *node, r *request) (*response, error) {
+	got, err := n.exchange(ctx, r, &p.relay.limits, &p.requests)
+	if err == nil && !got.confirms(p.nic) {
+		defer got.close()
+		err = got.rejection()
+	}
+	if err != nil {
+		if ctx.Err() == nil {
+			n.probeSoon()
+		}
+		return nil, err
+	}
+	return got, nil
+}
+
+// isFinal tells whether the request must not go on, even to a healthier node.
+func (r *response) isFinal(to *request) bool {
+	if r.StatusCode == http.StatusServiceUnavailable {
+		// A node that answers a POST so invites its repetition. A long poll may have been held before.
+		return to.isHeld && !to.isRepeatable
+	}
+	// A long poll has had its time, and a POST its effect.
+	return to.isHeld && !r.isStream() || !to.isRepeatable
 }
 
 // worth is the health that a node must exceed for its response to be worth the try.
@@ -76,18 +93,17 @@ func isWithoutEffect(err error) bool {
 	return errors.As(err, new(notSent)) || errors.As(err, new(denial))
 }
 
-type rankedNode struct {
-	node   *node
-	health health
-}
+// nodeSet has a bit for the index of each node.
+type nodeSet uint64
 
-// ranked returns the nodes by their health. Among equals, the order begins at `first`.
-func (r *Relay) ranked(first int) []rankedNode {
-	ranked := make([]rankedNode, len(r.nodes))
-	for i := range ranked {
-		n := r.nodes[(first+i)%len(ranked)]
-		ranked[i] = rankedNode{n, n.state.Load().health}
+// healthiest returns the index of the best node, or -1 if all are excepted. Among equals, the order begins at `first`.
+func (r *Relay) healthiest(first int, except nodeSet) (int, health) {
+	best, bestHealth := -1, down
+	for step := range r.nodes {
+		index := (first + step) % len(r.nodes)
+		if health := r.nodes[index].state.Load().health; except&(1<<index) == 0 && (best < 0 || health > bestHealth) {
+			best, bestHealth = index, health
+		}
 	}
-	slices.SortStableFunc(ranked, func(a, b rankedNode) int { return cmp.Compare(b.health, a.health) })
-	return ranked
+	return best, bestHealth
 }

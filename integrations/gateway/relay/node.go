@@ -15,6 +15,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -113,10 +114,10 @@ func (n *node) send(ctx context.Context, r *request, l *limits, payer *bucket) (
 			}
 		}
 	}
-	if payer != nil {
+	conn, err := n.dial(ctx, l.dialTimeout)
+	if payer != nil && !errors.Is(err, syscall.ECONNREFUSED) {
 		payer.charge(handshakeCost)
 	}
-	conn, err := n.dial(ctx, l.dialTimeout)
 	if err != nil {
 		return nil, notSent{explain(ctx, err)}
 	}

@@ -44,8 +44,11 @@ type Answer struct {
 
 // Open serves all connections of the listeners as those of one NIC. The port owns the listeners.
 func (r *Relay) Open(nic NIC, listeners ...net.Listener) *Port {
-	p := &Port{relay: r, nic: nic, listeners: listeners}
-	p.firstNode = int(crc32.ChecksumIEEE([]byte(nic.String())) % uint32(len(r.nodes)))
+	return r.open(nic, int(crc32.ChecksumIEEE([]byte(nic.String()))%uint32(len(r.nodes))), listeners...)
+}
+
+func (r *Relay) open(nic NIC, firstNode int, listeners ...net.Listener) *Port {
+	p := &Port{relay: r, nic: nic, firstNode: firstNode, listeners: listeners}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.server = &http.Server{
 		Handler:                      http.HandlerFunc(p.serve),

@@ -155,7 +155,7 @@ func (r *Relay) watch(ctx context.Context, n *node) {
 		r.logChange(n, before, state)
 		// After an election, the nodes are current again within moments of each other. So a stale one gets a second probe.
 		isUnfit := state.health < stale || state.health == stale && before.health == stale
-		if best := r.ranked(0)[0].health; isUnfit && best >= stale && best > state.health {
+		if _, best := r.healthiest(0, 0); isUnfit && best >= stale && best > state.health {
 			n.evict()
 		}
 		if state.health == down {

@@ -31,6 +31,7 @@ import (
 // The ALPN protocol by which the manage port of a node recognizes a gateway.
 const protocol = "metad-gateway/1"
 
+// As many as a nodeSet holds.
 const maxNodes = 64
 
 // Config is the part of the gateway's file that the relay needs.
