@@ -6,20 +6,23 @@ import { reasonOf } from '../../common/process/reason.ts';
 import { CommandError, EXIT } from './framework/command-error.ts';
 import type { ProgramOptions } from './framework/manage-command.ts';
 import { withoutControls } from './framework/output.ts';
+import { withOwnNames, withOwnVerb } from './habits.ts';
 import { buildProgram } from './program.ts';
 
 /** Runs one `metadctl` command, and returns its exit code: see {@link EXIT}. Prints expected errors, and throws others. */
-export async function runCommandLine(args: readonly string[], options: ProgramOptions): Promise<number> {
+export async function runCommandLine(typed: readonly string[], options: ProgramOptions): Promise<number> {
   let signal: AbortSignal | undefined;
   const interruption = (): AbortSignal => {
     signal ??= options.interruption();
     return signal;
   };
-  const program = buildProgram({ ...options, interruption }, args[0]);
   try {
+    const args = withOwnNames(typed);
+    const program = buildProgram({ ...options, interruption }, args[0]);
     const end = args.indexOf('--');
     const flags = end === -1 ? args : args.slice(0, end);
-    await program.parseAsync([...flags.map(withUnderscores), ...args.slice(flags.length)], { from: 'user' });
+    const words = [...withOwnVerb(program, flags).map(withUnderscores), ...args.slice(flags.length)];
+    await program.parseAsync(words, { from: 'user' });
     return EXIT.done;
   } catch (error) {
     return report(error, signal?.aborted === true);

@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import { Command, Help } from 'commander';
 import { withoutSecrets } from '../../common/process/hidden-secrets.ts';
 import { PACKAGE_VERSION } from '../../common/process/program.ts';
 import { applyCommand, exportCommand } from './apply/apply-commands.ts';
@@ -16,7 +16,7 @@ import { readersCommand } from './delivery/readers.ts';
 import { requestsCommand } from './delivery/requests.ts';
 import { rolloutCommand } from './delivery/rollout.ts';
 import { addDeprecatedCommands } from './deprecated-commands.ts';
-import type { ProgramOptions } from './framework/manage-command.ts';
+import { COMMON_OPTIONS, type ProgramOptions } from './framework/manage-command.ts';
 import { withoutControls } from './framework/output.ts';
 import { explainCommand } from './hosts/explain.ts';
 import { hostCommand } from './hosts/host-command.ts';
@@ -65,6 +65,7 @@ export function buildProgram(options: ProgramOptions, wanted = ''): Command {
     .helpOption('-h, --help', 'Show this help')
     .helpCommand(false)
     .addHelpText('after', '\nFor the options of a command, run metadctl COMMAND --help.')
+    .configureHelp({ groupItems })
     .configureOutput({
       outputError: (text, write) =>
         write(withoutControls(withoutSecrets(text)).replace(/^error: /, 'metadctl: ')),
@@ -80,6 +81,12 @@ export function buildProgram(options: ProgramOptions, wanted = ''): Command {
   inheritSettings(program);
   return program;
 }
+
+/** Puts a command's own options before those that most commands share. */
+const groupItems: Help['groupItems'] = (all, visible, headingOf) => {
+  const groups = [...new Help().groupItems(all, visible, headingOf)];
+  return new Map(groups.sort(([a], [b]) => Number(a === COMMON_OPTIONS) - Number(b === COMMON_OPTIONS)));
+};
 
 /**
  * Gives all subcommands the program's exit handling and error format. Commander's `addCommand` does not pass them on.

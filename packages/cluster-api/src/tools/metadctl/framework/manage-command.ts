@@ -81,6 +81,8 @@ interface ManageFlags extends ConnectionFlags {
 const PATIENCE_MS = 20_000;
 /** Turns retries off: a call gives up at once if the pause before its next attempt would outlast its time limit. */
 const ONE_ATTEMPT = { firstBackoffMs: 86_400_000, maxBackoffMs: 86_400_000 };
+/** The heading in the help above the options that most commands share. */
+export const COMMON_OPTIONS = 'Common options:';
 const DEFAULT_ENDPOINTS = 'http://127.0.0.1:9611';
 
 /** Makes a command that uses the manage port. Its options can also be given as METADCTL_ variables. */
@@ -112,17 +114,26 @@ export function outputOption(): Option {
 
 function option(flags: string, help: string): Option {
   const made = new Option(flags, help);
-  return made.env(`METADCTL_${made.attributeName().toUpperCase()}`);
+  return made.env(`METADCTL_${made.attributeName().toUpperCase()}`).helpGroup(COMMON_OPTIONS);
 }
 
 /** Runs `act` with a client for the command's options, and closes the client. Throws a CommandError. */
 export async function withClient<T>(
   command: Command,
+  options: ProgramOptions,
+  act: (session: ManageSession) => Promise<T>,
+): Promise<T> {
+  const { output }: ManageFlags = command.opts();
+  return await withConnection({ ...connectionFlagsOf(command), output }, options, act);
+}
+
+/** Like {@link withClient}, for a command that works out the connection by itself. */
+export async function withConnection<T>(
+  { output = 'table', ...flags }: ConnectionFlags & { readonly output?: OutputForm },
   { print: printText, interruption, isOutputClosed = () => false }: ProgramOptions,
   act: (session: ManageSession) => Promise<T>,
 ): Promise<T> {
-  const flags: ManageFlags = command.opts();
-  const options = connectionOf(withContext(flags, command));
+  const options = connectionOf(flags);
   const times = probeTimes();
   // Loading the client takes 30 ms, which only the commands that need it should pay for.
   const { MetadManageClient: Client, MetadError: ClientError } = await import('@metad/metad-api/client');
@@ -138,7 +149,6 @@ export async function withClient<T>(
   const probes = openEach(ONE_ATTEMPT);
   const guards = guardWrites(probes, signal, times);
   try {
-    const { output } = flags;
     // A table is printed as it is: its cells are already escaped, and escaping it again would break its colours.
     const print = (text: string) => printText(output === 'table' ? text : forStream(process.stdout, text));
     const show = (document: unknown, text: TextForms): void => {
@@ -165,10 +175,11 @@ export async function withClient<T>(
 }
 
 /**
- * Fills in the connection options from the saved context. Flags override METADCTL_ variables, and variables override
- * the context. But a context that `--context` names on the command line overrides the variables.
+ * Returns the connection options of a command. Flags override METADCTL_ variables, and variables override the saved
+ * context. But a context that `--context` names on the command line overrides the variables.
  */
-function withContext(flags: ManageFlags, command: Command): ConnectionFlags {
+export function connectionFlagsOf(command: Command): ConnectionFlags {
+  const flags: ManageFlags = command.opts();
   const file = new ContextFile();
   const name = flags.context || file.current;
   if (name === null) return flags;

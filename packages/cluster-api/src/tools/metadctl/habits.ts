@@ -1,0 +1,92 @@
+import type { Command } from 'commander';
+import { CommandError, EXIT } from './framework/command-error.ts';
+
+// What users of etcdctl, kubectl, consul and git type from habit. A command that means the same here is an alias. One that
+// differs, in its arguments or in what it destroys, gets a hint instead. The help shows neither, so each thing has one name.
+
+const ALIASES: Readonly<Record<string, string>> = {
+  version: '--version',
+  health: 'check health',
+  'endpoint health': 'check health',
+  'cluster health': 'check health',
+  'endpoint status': 'status',
+  'cluster status': 'status',
+  'member list': 'status',
+  'member ls': 'status',
+  members: 'status',
+  hosts: 'host',
+  networks: 'network',
+  ranges: 'range',
+  tokens: 'token',
+  contexts: 'context',
+  gateways: 'gateway',
+};
+
+const NEW_CLUSTER = 'to make a cluster, run metadctl init ADDRESS...';
+const CREDENTIALS = 'to give a person or a program access, run metadctl token create NAME --scope SCOPE';
+const SHRINK = 'to give free space back to the disk, run metadctl member shrink';
+
+const HINTS: Readonly<Record<string, string>> = {
+  bootstrap: `${NEW_CLUSTER}; if its nodes already run and wait, run metadctl found`,
+  'cluster init': NEW_CLUSTER,
+  'cluster create': NEW_CLUSTER,
+  install: 'to make this machine a node, run metadctl setup',
+  join: 'to add a machine to a cluster, run metadctl init --add ADDRESS',
+  'snapshot save': 'to save a backup, run metadctl backup FILE',
+  'snapshot restore': 'to restore a backup, run metadctl restore FILE',
+  'snapshot status': 'to check a backup, run metadctl verify FILE',
+  'snapshot inspect': 'to check a backup, run metadctl verify FILE',
+  'move-leader': 'to choose another leader, run metadctl transfer-leader ID',
+  'member update': 'to give a node another address, run metadctl member move ID=HOST:PORT',
+  defrag: SHRINK,
+  compact: SHRINK,
+  alarm: 'to look for problems, run metadctl check health',
+  del: 'to delete a path with all that is below it, run metadctl delete PATH',
+  user: CREDENTIALS,
+  role: CREDENTIALS,
+  auth: CREDENTIALS,
+  login: 'to save a connection, run metadctl context add NAME',
+  config: 'to see the saved connections, run metadctl context list',
+};
+
+/** Verbs of a group such as `host`, with those that they stand for. */
+const VERBS: ReadonlyMap<string, string> = new Map([
+  ['ls', 'list'],
+  ['rm', 'remove'],
+  ['del', 'remove'],
+  ['delete', 'remove'],
+  ['create', 'add'],
+  ['add', 'create'],
+  ['get', 'show'],
+  ['describe', 'show'],
+  ['inspect', 'show'],
+]);
+
+/** Replaces an alias at the start of a command line. Throws a CommandError with the hint for a command that has one. */
+export function withOwnNames(args: readonly string[]): readonly string[] {
+  if (args[0] === 'help') return [...withOwnNames(helpTopic(args.slice(1))), '--help'];
+  for (const length of [2, 1]) {
+    const typed = args.slice(0, length).join(' ');
+    if (Object.hasOwn(HINTS, typed))
+      throw new CommandError(`unknown command '${typed}'; ${HINTS[typed]}`, EXIT.usage);
+    const alias = Object.hasOwn(ALIASES, typed) ? ALIASES[typed] : undefined;
+    if (alias !== undefined) return [...alias.split(' '), ...args.slice(length)];
+  }
+  return args;
+}
+
+/** Replaces the verb in `host rm` and its like, unless the group has a command of that name. */
+export function withOwnVerb(program: Command, args: readonly string[]): readonly string[] {
+  const [name, verb = ''] = args;
+  const known = program.commands.find((group) => group.name() === name)?.commands.map((one) => one.name());
+  if (known === undefined || known.length === 0 || known.includes(verb)) return args;
+  if (verb === 'help') return [...helpTopic(args.toSpliced(1, 1)), '--help'];
+  const own = VERBS.get(verb);
+  return own !== undefined && known.includes(own) ? args.with(1, own) : args;
+}
+
+/** Drops all from the first option on. An option could take `--help` as its value, and the command would run. */
+function helpTopic(words: readonly string[]): readonly string[] {
+  const end = words.findIndex((word) => word.startsWith('-'));
+  return end === -1 ? words : words.slice(0, end);
+}
