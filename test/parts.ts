@@ -17,7 +17,7 @@ const FOR_EACH_CHANGE: Patterns = {
     'packages/*/test/**/*',
     'test/{go,parts,repository}',
     'test/compatibility/stored-data',
-    'test/manual/{metadctl,routes}',
+    'test/manual/*',
     'test/simulation/{*,mutants/*,node/*,node/mutants/catalogue}',
     'test/operators/previews',
     'test/e2e/api/any-node',

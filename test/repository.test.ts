@@ -21,7 +21,7 @@ const files = readFiles(ROOT);
 test('the sources, the tests and the documents are found', () => {
   expect(sourcesIn(files).length).toBeGreaterThan(30);
   expect(testsIn(files).map(({ path }) => path)).toContain('test/vitest.config.ts');
-  expect(files.map(({ path }) => path)).toContain('docs/design.md');
+  expect(files.map(({ path }) => path)).toContain('docs/README.md');
 });
 
 for (const rule of [...PACKAGE_RULES, ...LAYOUT_RULES, ...SOURCE_RULES, ...TEST_RULES, LINK_RULE]) {

@@ -213,7 +213,7 @@ groups:
           action: >-
             Read the log of the job that makes them, as with journalctl -u metad-backup. If the place is no longer used, run
             metadctl backup-place retire.
-          page: docs/operations/off-site-backups.md#watch-it
+          page: docs/operations/backup-and-restore.md#watch-it
 
       - alert: MetadClockWrong
         expr: abs(metad_clock_skew_seconds) > 1

@@ -1,4 +1,4 @@
-// Replicates a counter on three nodes in one process. docs/raft-core.md explains it.
+// Replicates a counter on three nodes in one process. README.md explains it.
 import { assert, type Membership, type Message, type NodeId, nodeId } from '@metad/raft-core';
 import { CounterNode } from './counter-node.ts';
 

@@ -22,24 +22,48 @@ export const TOP_LEVEL_RULE: Rule = {
 };
 
 export const LINK_RULE: Rule = {
-  name: 'the documents link only to files that exist',
+  name: 'the documents link only to files and headings that exist',
   breaches(files) {
     const targets = new Set(files.flatMap(({ path }) => withFolders(path)));
-    return files
-      .filter(({ path }) => path.endsWith('.md'))
-      .flatMap((file) =>
-        linksOf(file)
-          .filter((link) => !targets.has(join(dirname(file.path), link).replace(/\/$/, '')))
-          .map((link) => `${file.path}: ${link}`),
-      );
+    const documents = files.filter(({ path }) => path.endsWith('.md'));
+    const anchors = new Map(documents.map(({ path, text }) => [path, anchorsOf(text)]));
+    const leadsSomewhere = (from: string, link: string): boolean => {
+      const [name = '', anchor] = link.split('#');
+      const path = name === '' ? from : join(dirname(from), name).replace(/\/$/, '');
+      return targets.has(path) && (anchor === undefined || (anchors.get(path)?.includes(anchor) ?? true));
+    };
+    return documents.flatMap((file) =>
+      linksOf(file)
+        .filter((link) => !leadsSomewhere(file.path, link))
+        .map((link) => `${file.path}: ${link}`),
+    );
   },
-  refuses: eachAt('docs/api.md', '[design](design.md)', '[license](LICENSE#terms)', '![logo](../logo.svg)'),
+  refuses: eachAt(
+    'docs/api.md',
+    '[design](design.md)',
+    '[license](LICENSE#terms)',
+    '![logo](../logo.svg)',
+    '[usage](../README.md#usage)',
+    '[usage](#usage)\n```sh\n# usage\n```',
+  ),
 };
+
+/** The anchors that GitHub gives to a document: `top`, its headings, and those that it names itself. */
+export function anchorsOf(text: string): string[] {
+  const headings = text.replace(/^ *```.*?^ *```/gms, '').match(/(?<=^#+ ).+/gm) ?? [];
+  const anchors = headings.map((title) =>
+    title
+      .toLowerCase()
+      .replace(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  );
+  return ['top', ...anchors, ...(text.match(/(?<=<a id=")[^"]+/g) ?? [])];
+}
 
 function withFolders(path: string): string[] {
   return path === '.' ? [path] : [path, ...withFolders(dirname(path))];
 }
 
 function linksOf({ text }: File): string[] {
-  return [...text.matchAll(/\]\((?!https?:|#)([^)#\s]+)[^)]*\)/g)].map(([, link]) => link ?? '');
+  return [...text.matchAll(/\]\((?!https?:)([^)\s]+)[^)]*\)/g)].map(([, link]) => link ?? '');
 }

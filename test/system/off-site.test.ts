@@ -18,7 +18,7 @@ describe('SeaweedFS', WITH_SEAWEED, () => {
 
   // One story, on Debian servers with systemd. The commands of the pages run as they are written, but for the endpoint.
   describe('and the page on off-site backups', () => {
-    const PAGE = 'off-site-backups.md';
+    const PAGE = 'backup-and-restore.md';
     const SERVERS = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
     const [OPERATOR, GUEST] = ['10.0.0.9', '10.0.0.11'];
     let machines: Machines;
@@ -78,8 +78,8 @@ describe('SeaweedFS', WITH_SEAWEED, () => {
       ).toBe('active\nno\n'.repeat(3));
     });
 
-    test('Set it up: one voter stores a backup, and the others skip', async () => {
-      expect(await follow(PAGE, '## Set it up')).toMatch(/last backup: \d+s ago.*newest.*is intact/s);
+    test('Off-site backups: one voter stores a backup, and the others skip', async () => {
+      expect(await follow(PAGE, '## Off-site backups')).toMatch(/last backup: \d+s ago.*newest.*is intact/s);
       expect(await backups()).toHaveLength(1);
       expect((await onAll('journalctl -u metad-backup')).match(/skipped: this period/g)).toHaveLength(2);
     });

@@ -103,7 +103,9 @@ describe('the runbooks', () => {
     await follow('incidents.md', '## A full disk');
   });
 
-  test('Back up and restore', () => follow('backup-and-restore.md'));
+  test('Back up and restore', async () => {
+    for (const heading of ['## Back up', '## Restore']) await follow('backup-and-restore.md', heading);
+  });
 
   test('Upgrade', async () => {
     await operate(`

@@ -28,10 +28,10 @@ async function outputOfNode(...args: string[]): Promise<string> {
   return (await promisify(execFile)(process.execPath, args, { cwd: ROOT })).stdout;
 }
 
-test('docs/raft-core.md shows the output and the loop of its example', async () => {
-  const output = codeBlock('docs/raft-core.md', 'console').replace(/^\$.*\n/, '');
+test('the README of examples/raft-core shows its output and its loop', async () => {
+  const output = codeBlock('examples/raft-core/README.md', 'console').replace(/^\$.*\n/, '');
   expect(await outputOfNode('examples/raft-core/main.ts')).toBe(output);
-  const loop = codeBlock('docs/raft-core.md', 'ts').replace(/^ +/gm, '');
+  const loop = codeBlock('examples/raft-core/README.md', 'ts').replace(/^ +/gm, '');
   expect(read('examples/raft-core/counter-node.ts').replace(/^ +/gm, '')).toContain(loop);
 });
 

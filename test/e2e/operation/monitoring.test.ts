@@ -15,7 +15,6 @@ const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
 
 interface Alert {
   readonly alert: string;
-  readonly annotations: { readonly page: string };
 }
 
 interface Metric {
@@ -59,20 +58,6 @@ test('docs/metrics.md lists the metrics of a node', async () => {
 describe('each alert', () => {
   const { groups } = parse(read(ALERTS)) as { groups: readonly { rules: readonly Alert[] }[] };
   const alerts = groups.flatMap(({ rules }) => rules);
-
-  test('names a page that helps', () => {
-    const missing = alerts.filter(({ annotations }) => {
-      const [path = '', heading] = annotations.page.split('#');
-      const headings = [...read(path).matchAll(/^#+ (.+)$/gm)].map(([, title = '']) =>
-        title
-          .toLowerCase()
-          .replace(/[^\w -]/g, '')
-          .replaceAll(' ', '-'),
-      );
-      return heading !== undefined && !headings.includes(heading);
-    });
-    expect(missing).toEqual([]);
-  });
 
   test('has a test', () => {
     const tests = read('examples/monitoring/metad-alerts.test.yml');

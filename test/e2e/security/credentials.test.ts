@@ -1,16 +1,12 @@
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { json, type Reply, send, versionOf } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { FLAGS, OWN, tokenRequests } from './token-requests.ts';
 
-// Credentials on real nodes. The table in the documentation comes from the declarations of the routes, and each line of it is
-// tried here.
+// Credentials on real nodes. Each route is tried with each scope, and must behave as it is declared.
 
-const PAGE = fileURLToPath(new URL('../../../docs/operations/credentials.md', import.meta.url));
 const SCOPES = ['read', 'write', 'rules', 'metrics', 'backup', 'membership', 'admin'];
 
 const cluster = useCluster();
@@ -83,37 +79,6 @@ async function operationsOf(port: Port): Promise<Operation[]> {
 }
 
 beforeAll(() => cluster.form(3, ...FLAGS));
-
-function tableOf(title: string, operations: readonly Operation[]): string {
-  const rows = new Map<string, string[]>();
-  for (const { method, path, scopes, isLimited } of operations) {
-    const names = SCOPES.every((scope) => scopes.includes(scope))
-      ? 'any'
-      : scopes.map((scope) => `\`${scope}\``).join(' or ') || 'none';
-    const key = [`\`${path}\``, names, isLimited ? 'yes' : ''].join('|');
-    rows.set(key, [...(rows.get(key) ?? []), method]);
-  }
-  const cells = [...rows].map(([key, methods]) => [methods.join(', '), ...key.split('|')]);
-  const lines = [['', 'path', 'scope', 'by path'], ['-', '-', '-', '-'], ...cells];
-  const widthOf = (column: number) => Math.max(...lines.map((line) => line[column]?.length ?? 0));
-  const padded = lines.map((line) =>
-    line.map((cell, i) => cell.padEnd(widthOf(i), cell === '-' ? '-' : ' ')).join(' | '),
-  );
-  return [`### ${title}`, '', ...padded.map((line) => `| ${line} |`)].join('\n');
-}
-
-// `vitest -u` updates the file.
-test('docs/operations/credentials.md lists the scope of every route', async () => {
-  const tables = [
-    tableOf('The manage port', await operationsOf('manage')),
-    tableOf('The cluster port', await operationsOf('cluster')),
-  ].join('\n\n');
-  const page = readFileSync(PAGE, 'utf8');
-  const [start, end] = ['<!-- generated -->', '<!-- end -->'];
-  const [before, rest = ''] = page.split(start);
-  const expected = `${before}${start}\n\n${tables}\n\n${end}${rest.split(end)[1]}`;
-  await expect(expected).toMatchFileSnapshot(PAGE);
-});
 
 test.each(['manage', 'cluster'] as const)('every route of the %s port needs its scope', async (port) => {
   const tokens = new Map<string, string>();

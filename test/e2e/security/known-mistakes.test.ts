@@ -9,7 +9,7 @@ import { sendRaw } from '../../harness/raw-socket.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { EventStreamClient } from '../api/event-stream.ts';
 
-// Mistakes that led to security releases of similar programs; see docs/security-checklist.md. After each test all nodes
+// Mistakes that led to security releases of similar programs; see README.md. After each test all nodes
 // still run, agree, and have logged no error.
 
 const TOKEN = randomBytes(32).toString('hex');

@@ -11,7 +11,9 @@ Each setting can be a flag, an environment variable or a key in a file:
 | YAML file, given with \`--config\` | \`listen_manage: 127.0.0.1:9611\` |
 
 Flags override the environment, and the environment overrides the file. An unknown flag or key is an error. An unknown variable
-is a warning in the log. Write sizes as \`64MiB\` or \`2GB\`, and times as \`100ms\`, \`1.5s\` or \`1m30s\`. A path may start with \`~/\`.
+is a warning in the log. A flag can have hyphens in place of underscores, and a path may start with \`~/\`.
+
+Write sizes as \`64MiB\` or \`2GB\`, and times as \`100ms\`, \`1.5s\` or \`1m30s\`. A time without a unit is in milliseconds.
 `;
 
 /** Generates docs/configuration.md: a table of settings for each section. */

@@ -1,0 +1,230 @@
+import { maxHeaderSize } from 'node:http';
+import { SETTING_TABLE } from '../../packages/cluster-api/src/server/config/settings.ts';
+import { FEW_VALUES, shapeLimits } from '../../packages/metad-api/src/routing/json-shape.ts';
+import { constant } from './constants.ts';
+import { type Row, table } from './markdown.ts';
+
+// The tables of docs/operations/limits.md. A row has the subject, its limit, and what happens beyond it. After a change, run
+// `vitest run --config test/vitest.config.ts test/manual -u`.
+
+const SIZES = { GiB: 1024 ** 3, MiB: 1024 ** 2, KiB: 1024, bytes: 1 };
+const TIMES = { h: 3_600_000, s: 1000, ms: 1 };
+
+const digits = (value: number): string => value.toLocaleString('en-US');
+
+function inUnits(value: number, units: Readonly<Record<string, number>>): string {
+  const [unit = '', size = 1] = Object.entries(units).find(([, one]) => value % one === 0) ?? [];
+  return `${digits(value / size)} ${unit}`;
+}
+
+const count = (file: string, name: string): string => digits(constant(file, name));
+const size = (file: string, name: string): string => inUnits(constant(file, name), SIZES);
+const time = (file: string, milliseconds: string): string => inUnits(constant(file, milliseconds), TIMES);
+
+/** The default of a setting, and its flag. */
+function setting(name: string): string {
+  const preset = SETTING_TABLE.find((one) => one.name === name)?.default ?? '';
+  const [, number, unit] = /^(\d+)(\w*)$/.exec(preset) ?? [];
+  if (number === undefined) throw new Error(`the setting ${name} has no default`);
+  return `${digits(Number(number))}${unit && ` ${unit === 'm' ? 'min' : unit}`} (\`--${name}\`)`;
+}
+
+const REGISTRY = 'kv-store/commands/registry';
+const HISTORY = 'kv-store/apply/history/history-table';
+const RETRIES = 'kv-store/apply/tables/request-table';
+const YAML = 'metad-api/boot/files/yaml-file';
+const REPORT = 'metad-api/hosts/report-body';
+const POSTS = 'metad-api/metadata/guest-reports';
+const IDENTITY = 'metad-api/identity/host-identity';
+const TOKENS = 'metad-api/metadata/identity-tokens';
+const READER = 'metad-api/view/leaf-reader';
+const ROUTES = 'metad-api/manage/routes';
+const CONNECTIONS = 'cluster-api/server/config/connection-limits';
+const SHAPE = shapeLimits({});
+
+const DATA: readonly Row[] = [
+  ['the state', setting('max_state_size'), '[507](#a-full-state)'],
+  ['disk space kept free', setting('disk_reserve'), '[507](incidents.md#a-full-disk)'],
+  ['a value or a boot file', setting('max_value_size'), '413'],
+  ['length of a path', setting('max_path_size'), '414 or 400'],
+  ['depth of a path', setting('max_path_depth'), '400'],
+  ['layers of a mapping target', count('metad-api/manage/commands/mapping-tree', 'MAX_LAYERS'), '400'],
+  [
+    'keys and rules of a range',
+    `${count(`${ROUTES}/range-routes`, 'MAX_ITEMS')}, with ${count(`${ROUTES}/range-routes`, 'MAX_CHARACTERS')} characters`,
+    '400',
+  ],
+];
+
+const HOSTS: readonly Row[] = [
+  ['addresses, or networks, of a host', count(REGISTRY, 'MAX_HOST_ADDRESSES'), '400'],
+  [
+    'keys and rules that one write gives to hosts',
+    `${count(REGISTRY, 'MAX_HOST_ROWS')}, with ${size(REGISTRY, 'MAX_HOST_CHARACTERS')}`,
+    '413',
+  ],
+  [
+    'the boot file `meta-data`',
+    `${size(YAML, 'MAX_BYTES')}, ${count(YAML, 'MAX_DEPTH')} levels, ${count('metad-api/boot/files/meta-data', 'MAX_YAML_TOKENS')} YAML tokens`,
+    '400',
+  ],
+  [
+    'a `network-config` that is translated for OpenStack',
+    `${size(YAML, 'MAX_BYTES')}, ${count('metad-api/boot/network/translation', 'MAX_YAML_TOKENS')} YAML tokens, ${count('metad-api/boot/network/section', 'MAX_ITEMS')} list items`,
+    'a warning',
+  ],
+  ["a guest's boot report", `${size(REPORT, 'MAX_BOOT_BYTES')}, ${count(REPORT, 'MAX_KEYS')} keys`, '400'],
+  ['a reported password', size(REPORT, 'MAX_PASSWORD_BYTES'), '400'],
+  [
+    'reports per host and node',
+    `${count(POSTS, 'BURST_POSTS')}, then one in ${time(POSTS, 'POST_INTERVAL_MS')}`,
+    '429',
+  ],
+  [
+    'the identity of a host',
+    `${count(IDENTITY, 'MAX_AUDIENCES')} audiences, ${count(IDENTITY, 'MAX_JWT_CLAIMS')} claims`,
+    '400',
+  ],
+  [
+    'identity tokens per host and node',
+    `${count(TOKENS, 'RATE_LIMIT.burst')}, then one in ${time(TOKENS, 'RATE_LIMIT.intervalMs')}`,
+    '429',
+  ],
+  ['a request for an identity token', size(TOKENS, 'MAX_BODY_BYTES'), '400'],
+  ['signing keys of a voter', count('kv-store/commands/issuer', 'MAX_NODE_KEYS'), 'a new key waits'],
+  ['networks with settings', count('metad-api/hosts/networks', 'MAX_NETWORKS'), '400'],
+  ['proxies of a network', count('metad-api/hosts/networks', 'MAX_PROXIES'), '400'],
+  ['listeners per node', count('cluster-api/common/values/values', 'MAX_NETWORK_LISTENERS'), 'no start'],
+];
+
+const REQUESTS: readonly Row[] = [
+  ['headers', inUnits(maxHeaderSize, SIZES), '431'],
+  ['time to send the headers', setting('header_timeout'), '408'],
+  ['time to send the request', setting('request_timeout'), '408'],
+  ['a body', setting('max_body_size'), '413'],
+  ["a write, with each value's full path", 'twice `--max_body_size`', '413'],
+  ['values in one write, or in a response of the manage port', setting('max_leaves'), '413'],
+  [
+    'a JSON body; grows with `--max_leaves`',
+    `${digits(SHAPE.maxValues)} values, ${digits(SHAPE.maxItems)} per object or list`,
+    '413',
+  ],
+  ['a JSON body for `/v1/data` or `/v1/mapping`', `${digits(SHAPE.maxItems)} values`, '413'],
+  ['a JSON body that holds no data', `${digits(FEW_VALUES)} values`, '413'],
+  ['nesting of JSON', count('metad-api/routing/json-shape', 'MAX_DEPTH'), '400'],
+  ['operations, or conditions, in a batch', count(`${ROUTES}/batch-route`, 'MAX_ITEMS'), '400'],
+  ['`Idempotency-Key`', size('kv-store/commands/command', 'MAX_KEY_BYTES'), '400'],
+  ['a search text', `${count(`${ROUTES}/search-routes`, 'MAX_TEXT_CHARACTERS')} characters`, '400'],
+  [
+    'a response of the metadata port',
+    `${count(READER, 'METADATA_LIMITS.maxLeaves')} values, ${size(READER, 'METADATA_LIMITS.maxBytes')}`,
+    '413',
+  ],
+  [
+    'a response of the manage port',
+    size('metad-api/manage/read/tree-reads', 'MAX_TREE_BYTES'),
+    '413: use pages',
+  ],
+  ['entries in a page', count(`${ROUTES}/search-routes`, 'MAX_PAGE_ITEMS'), 'capped'],
+  ['changes in a preview', count('kv-store/state/previewer', 'MAX_CHANGES'), 'truncated'],
+  ['`timeout` of a long poll', setting('max_wait_timeout'), 'capped'],
+  ['`jitter` of a long poll', time('metad-api/http/query-options', 'MAX_JITTER_SECONDS * 1000'), 'capped'],
+];
+
+const LOAD: readonly Row[] = [
+  ['long polls and SSE streams', setting('max_waiters'), '[429 or 503](#clients)'],
+  ['the same, per client address', setting('max_waiters_per_address'), '429'],
+  [
+    'connections to the metadata port',
+    `\`--max_waiters\` + ${count(CONNECTIONS, 'MAX_READING_CLIENTS')}`,
+    '429 or 503',
+  ],
+  ['connections to each other port', count(CONNECTIONS, 'MAX_ADMIN_CONNECTIONS'), '429 or 503'],
+  ['writes in flight', setting('max_inflight_proposals'), '503'],
+  ['size of writes, or of bodies, in flight', setting('max_uncommitted_size'), '429 or 503'],
+  ['unsent large responses', size('metad-api/http/transfers', 'MAX_SENT_BYTES'), '429 or 503'],
+  ['previews in flight', count('cluster-api/server/node/calls/previews', 'MAX_OPEN'), '503'],
+  [
+    'queries for readers and rollouts',
+    `${count('metad-api/delivery/scan/scans', 'MAX_AT_ONCE')} at once, each for ${time('metad-api/delivery/scan/scans', 'MAX_DURATION_MS')}`,
+    '503',
+  ],
+  [
+    'identity tokens that wait to be signed',
+    count('cluster-api/server/node/signing/crypto-queue', 'MAX_WAITING'),
+    '503',
+  ],
+  [
+    'log entries that wait for a repair',
+    size('cluster-api/server/node/comparisons/repair', 'MAX_WAITING_BYTES'),
+    'quarantine',
+  ],
+];
+
+const RETENTION: readonly Row[] = [
+  [
+    'the history',
+    `${count(HISTORY, 'HISTORY_LIMITS.maxVersions')} versions, ${size(HISTORY, 'HISTORY_LIMITS.maxBytes')}`,
+    '410 for older versions',
+  ],
+  ['old values of one version in the history', size(HISTORY, 'HISTORY_LIMITS.maxVersionBytes'), 'omitted'],
+  [
+    'undo data',
+    `${count('kv-store/apply/history/kept-values', 'KEPT_LIMITS.maxVersions')} versions, ${setting('max_undo_size')}`,
+    'the oldest is dropped',
+  ],
+  [
+    'idempotency keys of all clients',
+    `${count(RETRIES, 'REQUEST_LIMITS.maxRequests')}, for ${time(RETRIES, 'REQUEST_LIMITS.maxAgeMs')}`,
+    'a retry is applied again',
+  ],
+  [
+    'registered addresses whose requests a node records',
+    count('metad-api/delivery/request-log/quota', 'REQUEST_LIMITS.maxClients.registered'),
+    'not recorded',
+  ],
+  ['places of backups', count(REGISTRY, 'MAX_BACKUP_PLACES'), 'not watched'],
+  [
+    'a compressed backup in a bucket',
+    size('cluster-api/tools/metadctl/backup-targets/bucket', 'MAX_OBJECT_BYTES'),
+    'the backup fails',
+  ],
+];
+
+const ACCESS: readonly Row[] = [
+  ['credentials', count(`${ROUTES}/credential-routes`, 'MAX_CREDENTIALS'), '409'],
+  ['paths in a scope', count(`${ROUTES}/credential-routes`, 'MAX_PATHS'), '400'],
+  ['lifetime of a session token', time('metad-api/sessions/sessions', 'MAX_TTL_SECONDS * 1000'), '400'],
+  ['clients with their own session mode', count(`${ROUTES}/session-routes`, 'MAX_CLIENTS'), '413'],
+  ['invitations', count('cluster-api/server/api/routes/invitation-tasks', 'MAX_INVITATIONS'), '409'],
+  [
+    'invited learners',
+    count('cluster-api/server/node/learners/invitations', 'MAX_INVITED_LEARNERS'),
+    'the join is refused',
+  ],
+  [
+    'removed learners that can come back',
+    count('kv-store/apply/settings/rejoin-records', 'MAX_FORMER_RECORDS'),
+    'the oldest is forgotten',
+  ],
+  [
+    'keys for which a backup is encrypted',
+    count('cluster-api/tools/metadctl/backups/age-encryption', 'MAX_RECIPIENTS'),
+    'the backup fails',
+  ],
+];
+
+const SECTIONS = {
+  Data: DATA,
+  'Hosts and networks': HOSTS,
+  'Requests and responses': REQUESTS,
+  'Load on one node': LOAD,
+  Retention: RETENTION,
+  Access: ACCESS,
+};
+
+export function limitTables(): string {
+  return Object.entries(SECTIONS)
+    .map(([title, rows]) => `## ${title}\n\n${table(['subject', 'limit', 'beyond it'], rows)}`)
+    .join('\n\n');
+}
