@@ -15,6 +15,7 @@ import { join } from 'node:path';
 import { buildAgentRelease } from './agent/release.ts';
 import { buildClient } from './client.mjs';
 import { buildDebianPackage } from './debian.mjs';
+import { buildGatewayRelease } from './gateway/release.ts';
 import { missingGo } from './go.ts';
 import { buildNpmPackage, stageProgram } from './program.mjs';
 import { buildProviderRelease } from './provider.ts';
@@ -42,11 +43,12 @@ try {
     buildTarball({ tree, work, arch, out });
     buildDebianPackage({ tree, work, arch, out });
   }
-  if (missingGo === null) buildAgentRelease({ architectures: chosen, work, out });
-  if (missingGo === null) buildProviderRelease({ architectures: chosen, work, out });
+  if (missingGo === null)
+    for (const build of [buildAgentRelease, buildGatewayRelease, buildProviderRelease])
+      build({ architectures: chosen, work, out });
   writeChecksums();
   if (missingGo !== null)
-    process.stderr.write(`warning: this release lacks metad-agent and the provider: ${missingGo}\n`);
+    process.stderr.write(`warning: this release lacks metad-agent, metad-gateway and the provider: ${missingGo}\n`);
 } finally {
   rmSync(work, { recursive: true, force: true });
 }

@@ -55,7 +55,7 @@ async function expectCluster(bin: string): Promise<void> {
 
 test('each package has a checksum', async () => {
   const [check] = commandsIn(INSTALL);
-  expect((await sh(`cd ${RELEASE}; ${check}`)).match(/: OK$/gm)).toHaveLength(missingGo === null ? 14 : 6);
+  expect((await sh(`cd ${RELEASE}; ${check}`)).match(/: OK$/gm)).toHaveLength(missingGo === null ? 18 : 6);
 });
 
 test('the archive serves on a minimal Debian', async () => {

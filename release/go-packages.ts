@@ -1,0 +1,95 @@
+import { chmodSync, cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { GO_ENV, MODULE, pathOf, programBuild } from './go.ts';
+import { goComponents } from './go-components.ts';
+import { writeLicences } from './licences.mjs';
+import { ARCHITECTURES, normalizeModes, ROOT, run, VERSION } from './workspace.mjs';
+
+/** A Go program in `integrations/cmd` that runs as a service of systemd. */
+export interface GoService {
+  /** Of the program, its unit and its packages. */
+  readonly name: string;
+  /** Has the unit, and the package's scripts in `debian/`. */
+  readonly folder: string;
+  readonly section: string;
+  /** Debian's summary, and one line more. */
+  readonly description: readonly [string, string];
+  /** Puts further files below the root of the Debian package. */
+  readonly addFiles?: (root: string) => void;
+}
+
+export interface GoRelease {
+  readonly architectures: readonly (keyof typeof ARCHITECTURES)[];
+  /** A folder for temporary files. */
+  readonly work: string;
+  readonly out: string;
+}
+
+/** Writes an archive and a Debian package for each architecture. Returns the paths of the Debian packages. */
+export function buildGoPackages(service: GoService, { architectures, work, out }: GoRelease): string[] {
+  return architectures.map((name) => {
+    // Go and Debian use the same names.
+    const arch = ARCHITECTURES[name].debian;
+    const tree = join(work, `${service.name}-${VERSION}-linux-${arch}`);
+    stageTree(service, { tree, arch });
+    buildArchive(tree, out);
+    const file = join(out, `${service.name}_${VERSION}_${arch}.deb`);
+    run('dpkg-deb', ['--root-owner-group', '-Zxz', '--build', stageDebian(service, { tree, arch }), file]);
+    return file;
+  });
+}
+
+interface Target {
+  /** The folder with the contents of the archive. */
+  readonly tree: string;
+  readonly arch: string;
+}
+
+/** Fills the tree with the program, its unit and the licences. */
+function stageTree({ name, folder }: GoService, { tree, arch }: Target): void {
+  const env = { ...GO_ENV, GOOS: 'linux', GOARCH: arch };
+  const program = `./cmd/${name}`;
+  mkdirSync(tree);
+  run(pathOf('go'), programBuild(program, join(tree, name)), { cwd: MODULE, env });
+  cpSync(join(folder, `${name}.service`), join(tree, `${name}.service`));
+  cpSync(join(ROOT, 'LICENSE'), join(tree, 'LICENSE'));
+  writeLicences(tree, goComponents(program, env), name);
+  normalizeModes(tree);
+}
+
+/** With gzip, because small guests lack xz. */
+function buildArchive(tree: string, out: string): void {
+  const name = basename(tree);
+  const owner = ['--owner=0', '--group=0', '--sort=name'];
+  run('tar', ['-C', dirname(tree), ...owner, '-czf', join(out, `${name}.tar.gz`), name]);
+}
+
+/** Returns a folder with the contents of the Debian package. */
+function stageDebian(service: GoService, { tree, arch }: Target): string {
+  const { name, folder, section, description } = service;
+  const root = `${tree}-debian`;
+  const put = (from: string, to: string): void => cpSync(from, join(root, to), { recursive: true });
+  put(join(tree, name), `usr/bin/${name}`);
+  put(join(tree, `${name}.service`), `usr/lib/systemd/system/${name}.service`);
+  put(join(tree, 'LICENSE'), `usr/share/doc/${name}/copyright`);
+  for (const file of ['THIRD-PARTY-NOTICES.txt', 'sbom.cdx.json'])
+    put(join(tree, file), `usr/share/doc/${name}/${file}`);
+  service.addFiles?.(root);
+  for (const script of ['postinst', 'prerm', 'postrm']) {
+    put(join(folder, 'debian', script), `DEBIAN/${script}`);
+    chmodSync(join(root, 'DEBIAN', script), 0o755);
+  }
+  const [size] = run('du', ['-sk', root]).split('\t');
+  const control = `Package: ${name}
+Version: ${VERSION}
+Architecture: ${arch}
+Maintainer: The metad maintainers <maintainers@metad.invalid>
+Installed-Size: ${size}
+Section: ${section}
+Priority: optional
+Description: ${description.join('\n ')}
+`;
+  writeFileSync(join(root, 'DEBIAN/control'), control);
+  normalizeModes(root);
+  return root;
+}
