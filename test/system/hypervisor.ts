@@ -1,22 +1,47 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { waitUntil } from '../harness/wait-until.ts';
+import { APT_INSTALL, CLOUD_IMAGE, debianRoot, install } from './debian.ts';
 import { commandsIn } from './document.ts';
 import type { Machines } from './machines.ts';
 import { RELEASE, ROOT, sh } from './shell.ts';
 
-export const PAGE = 'docs/operations/libvirt.md';
+export const RECIPE = 'docs/operations/hypervisor-recipe.md';
 export const HYPERVISOR = '10.0.0.21';
-/** It only answers ARP. */
+/** It only answers ARP, and DHCP after `serveDhcp`. */
 export const ROUTER = '10.0.0.254';
 /** An emulated machine takes minutes to boot. */
 export const BOOT_LIMIT_MS = 10 * 60_000;
 
-const NODES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
-const OPERATOR = '10.0.0.9';
+export const NODES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
+export const OPERATOR = '10.0.0.9';
+export const IMAGES = '/var/lib/libvirt/images';
+
+/** The `setup` of `Machines.connect` for a hypervisor with libvirt. */
+export const HYPERVISOR_PACKAGES = `
+  ${APT_INSTALL} libvirt-daemon-system libvirt-clients virtinst qemu-system-x86 qemu-utils ifupdown bridge-utils procps isc-dhcp-client
+  ${APT_INSTALL} --download-only haproxy nftables dnsmasq-base
+`;
+
+/** The only changes to a page's VM, in XML or by virt-install: no hardware support, and an image without a boot loader. */
+export function emulated(commands: string): string {
+  const [kernel, initrd] = [`${IMAGES}/vmlinuz`, `${IMAGES}/initrd.img`];
+  const options = 'root=/dev/vda rw console=ttyS0';
+  return commands
+    .replace("<domain type='kvm'>", "<domain type='qemu'>")
+    .replace(
+      '</os>',
+      `<kernel>${kernel}</kernel><initrd>${initrd}</initrd><cmdline>${options}</cmdline></os>`,
+    )
+    .replace(
+      '--import',
+      `--import --virt-type qemu --boot kernel=${kernel},initrd=${initrd},kernel_args="${options}"`,
+    );
+}
+
 const STAND_INS = readFileSync(join(ROOT, 'test/system/stand-ins.sh'), 'utf8');
 
-/** The LAN of the page on hypervisors: the nodes, a router, a hypervisor, and the machine of an operator. */
+/** The LAN of the pages on hypervisors: the nodes, a router, a hypervisor, and the machine of an operator. */
 export class Lan {
   readonly #machines: Machines;
 
@@ -46,6 +71,36 @@ END`,
     );
   }
 
+  /** Gives libvirt the image `debian.qcow2`. The hypervisor must still be switched off. */
+  async addCloudImage(): Promise<void> {
+    await install('e2fsprogs');
+    const guest = await debianRoot('trixie', CLOUD_IMAGE);
+    await sh(`
+      cd ${this.#machines.rootOf(HYPERVISOR)}${IMAGES}
+      cp ${guest}/vmlinuz ${guest}/initrd.img .
+      mkfs.ext4 -d ${guest} disk 2G
+    `);
+    // In a container, libvirt can make neither cgroups nor device files.
+    await this.#machines.run(
+      HYPERVISOR,
+      `cd ${IMAGES}; qemu-img convert -O qcow2 disk debian.qcow2; rm disk
+      printf 'cgroup_controllers = []\\nnamespaces = []\\n' >> /etc/libvirt/qemu.conf`,
+    );
+  }
+
+  /** Starts the router, with a DHCP server that gives any machine an address from 10.0.0.100 on. */
+  async serveDhcp(): Promise<void> {
+    await this.#machines.run(ROUTER, `systemctl mask libvirtd; ${APT_INSTALL} dnsmasq-base`);
+    this.#machines.start(ROUTER);
+    const dnsmasq = 'dnsmasq --keep-in-foreground --port=0 --no-ping --dhcp-range=10.0.0.100,10.0.0.199';
+    await waitUntil(() => this.onMachine(ROUTER, `systemd-run ${dnsmasq}`), 'the router', BOOT_LIMIT_MS);
+  }
+
+  /** The address that the router has given to a NIC. Rejects if there is none. */
+  async leaseOf(mac: string): Promise<string> {
+    return (await this.onMachine(ROUTER, `grep -oP '${mac} \\K\\S+' /var/lib/misc/dnsmasq.leases`)).trim();
+  }
+
   /** Starts the hypervisor and the cluster. */
   async start(): Promise<void> {
     this.#machines.start(HYPERVISOR);
@@ -62,16 +117,25 @@ END`,
     return this.#machines.run(OPERATOR, commands);
   }
 
-  /** Runs the blocks of a section of the page, and returns the output of the last. */
-  async follow(heading: string, adapt = (commands: string): string => commands): Promise<string> {
+  /** Runs the blocks of a section of a page, and returns the output of the last. */
+  async follow(
+    page: string,
+    heading: string,
+    adapt = (commands: string): string => commands,
+  ): Promise<string> {
     let output = '';
-    for (const commands of commandsIn(PAGE, heading)) output = await this.operate(adapt(commands));
+    for (const commands of commandsIn(page, heading)) output = await this.operate(adapt(commands));
     return output;
   }
 
   /** The script can use the functions of stand-ins.sh. */
   onHypervisor(script: string): Promise<string> {
-    return this.remotely(`root@${HYPERVISOR}`, 'bash', STAND_INS + script);
+    return this.onMachine(HYPERVISOR, STAND_INS + script);
+  }
+
+  /** Runs a script as root on a machine that is switched on. */
+  onMachine(address: string, script: string): Promise<string> {
+    return this.remotely(`root@${address}`, 'bash', script);
   }
 
   remotely(ssh: string, shell: string, script: string): Promise<string> {

@@ -2,24 +2,21 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFailed, test } from 'vitest';
 import { waitUntil } from '../harness/wait-until.ts';
-import { APT_INSTALL, CLOUD_IMAGE, debianRoot, install } from './debian.ts';
 import { commandsIn } from './document.ts';
-import { BOOT_LIMIT_MS, HYPERVISOR, Lan, PAGE, ROUTER } from './hypervisor.ts';
+import {
+  BOOT_LIMIT_MS,
+  emulated,
+  HYPERVISOR,
+  HYPERVISOR_PACKAGES,
+  Lan,
+  RECIPE,
+  ROUTER,
+} from './hypervisor.ts';
 import { Machines } from './machines.ts';
-import { ROOT, sh } from './shell.ts';
+import { ROOT } from './shell.ts';
 
-// The page runs on the machine of an operator. The hypervisor is a container with systemd and libvirt's daemon, on a LAN
+// The recipe's page runs on the machine of an operator. The hypervisor is a container with systemd and libvirt's daemon, on a LAN
 // without a way out.
-
-const IMAGES = '/var/lib/libvirt/images';
-
-const PACKAGES = `
-  ${APT_INSTALL} libvirt-daemon-system libvirt-clients qemu-system-x86 qemu-utils ifupdown bridge-utils procps isc-dhcp-client
-  ${APT_INSTALL} --download-only haproxy nftables dnsmasq-base
-`;
-
-/** In a container, libvirt can make neither cgroups nor device files. */
-const IN_CONTAINER = `printf 'cgroup_controllers = []\\nnamespaces = []\\n' >> /etc/libvirt/qemu.conf`;
 
 let machines: Machines;
 let lan: Lan;
@@ -28,42 +25,24 @@ const onHypervisor = (script: string): Promise<string> => lan.onHypervisor(scrip
 const inGuest = (address: string, script: string): Promise<string> =>
   lan.remotely(`-o UserKnownHostsFile=known_hosts debian@${address}`, 'sudo bash', script);
 
-/** The only changes to the page's domain: no hardware support, and an image without a boot loader. */
-function emulated(commands: string): string {
-  const kernel = `<kernel>${IMAGES}/vmlinuz</kernel><initrd>${IMAGES}/initrd.img</initrd>`;
-  return commands
-    .replace("<domain type='kvm'>", "<domain type='qemu'>")
-    .replace('</os>', `${kernel}<cmdline>root=/dev/vda rw console=ttyS0</cmdline></os>`);
-}
-
 beforeAll(async () => {
-  machines = await Machines.connect(PACKAGES);
+  machines = await Machines.connect(HYPERVISOR_PACKAGES);
   return () => machines.stop();
 });
 
 beforeAll(async () => {
   lan = new Lan(machines);
   await lan.build('br0');
-  await install('e2fsprogs');
-  const guest = await debianRoot('trixie', CLOUD_IMAGE);
-  await sh(`
-    cd ${machines.rootOf(HYPERVISOR)}${IMAGES}
-    cp ${guest}/vmlinuz ${guest}/initrd.img .
-    mkfs.ext4 -d ${guest} disk 2G
-  `);
-  await machines.run(
-    HYPERVISOR,
-    `cd ${IMAGES}; qemu-img convert -O qcow2 disk debian.qcow2; rm disk; ${IN_CONTAINER}`,
-  );
+  await lan.addCloudImage();
   await lan.start();
-  await lan.follow('## Set up the hypervisor');
+  await lan.follow(RECIPE, '## Set up the hypervisor');
 });
 
 test('a VM boots from its user-data', async () => {
   onTestFailed(async () =>
     console.log(await onHypervisor('journalctl -u metad-guests@br0 -u haproxy -u libvirtd')),
   );
-  expect(await lan.follow('## Boot a VM', emulated)).toMatch(/\nWORKERS=4$/);
+  expect(await lan.follow(RECIPE, '## Boot a VM', emulated)).toMatch(/\nWORKERS=4$/);
   const [hostname, result = ''] = (
     await inGuest(
       '10.0.0.13',
@@ -78,7 +57,7 @@ test('a VM boots from its user-data', async () => {
 });
 
 test("a second VM that takes the first one's addresses gets nothing, also without libvirt's filter", async () => {
-  await lan.follow('## Boot a VM', (commands) =>
+  await lan.follow(RECIPE, '## Boot a VM', (commands) =>
     emulated(commands)
       .replaceAll('web-3', 'web-4')
       .replaceAll(/(?<=[.:])13\b/g, '14'),
@@ -253,7 +232,7 @@ describe('on the bridge', () => {
 
   test('the command of the page puts the filters back after a flush', async () => {
     const [, repair] =
-      /`(systemctl restart libvirtd .*?)`/.exec(readFileSync(join(ROOT, PAGE), 'utf8')) ?? [];
+      /`(systemctl restart libvirtd .*?)`/.exec(readFileSync(join(ROOT, RECIPE), 'utf8')) ?? [];
     const rules = (): Promise<string> => onHypervisor('nft list table bridge metad; ebtables -t nat -L');
     await onHypervisor(`nft flush ruleset; ${repair}; virsh list`);
     expect(await rules()).toMatch(/chain forward.*I-vm-web-3-ipv4-ip.*--ip-src 10\.0\.0\.13/s);
@@ -278,12 +257,12 @@ describe('tenants whose subnets overlap', () => {
   const NAMES = "echo $(ask red-db) $(ask blue-db) $(ask red-db -H 'X-Metad-Network: blue')";
 
   test('get their own data at the same address', async () => {
-    await lan.follow('## Tenants whose subnets overlap');
+    await lan.follow(RECIPE, '## Tenants whose subnets overlap');
     expect(await withGuests(NAMES)).toBe('red-db blue-db red-db\n');
   });
 
   test('boot a VM without a router', async () => {
-    const [, domain = ''] = commandsIn(PAGE, '## Boot a VM');
+    const [, domain = ''] = commandsIn(RECIPE, '## Boot a VM');
     await operate(
       emulated(domain)
         .replace("bridge='br0'", "bridge='red'")

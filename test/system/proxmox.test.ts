@@ -2,11 +2,11 @@ import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { waitUntil } from '../harness/wait-until.ts';
 import { APT_INSTALL } from './debian.ts';
 import { commandsIn } from './document.ts';
-import { HYPERVISOR, Lan, PAGE, ROUTER } from './hypervisor.ts';
+import { HYPERVISOR, Lan, RECIPE, ROUTER } from './hypervisor.ts';
 import { Machines } from './machines.ts';
 import { ROOT, sh } from './shell.ts';
 
-// The page runs against proxmox-model.sh, in a container on a LAN without a way out. VM 113 is the host web-3, and VM 114 is
+// The recipe's page runs against proxmox-model.sh, in a container on a LAN without a way out. VM 113 is the host web-3, and VM 114 is
 // web-4. As a control, an attempt must succeed without our guard, unless a filter of Proxmox stops it as well.
 
 const PACKAGES = `
@@ -44,9 +44,9 @@ const nameOf = (vm: string, before = ''): Promise<string> =>
 const onProxmox = (commands: string): string => commands.replaceAll('br0', 'vmbr0');
 const forWeb4 = (commands: string): string =>
   commands.replaceAll('web-3', 'web-4').replaceAll(/(?<=[.:]|\b1)13\b/g, '14');
-const [SET_UP = ''] = commandsIn(PAGE, '## Set up the hypervisor');
-const [REGISTER = ''] = commandsIn(PAGE, '## Boot a VM');
-const [ADD_STORAGE = '', START_VM = ''] = commandsIn(PAGE, '## Proxmox');
+const [SET_UP = ''] = commandsIn(RECIPE, '## Set up the hypervisor');
+const [REGISTER = ''] = commandsIn(RECIPE, '## Boot a VM');
+const [ADD_STORAGE = '', START_VM = ''] = commandsIn(RECIPE, '## Proxmox');
 
 interface Platform {
   readonly backend: 'pve-firewall' | 'proxmox-firewall' | 'none';
