@@ -1,4 +1,4 @@
-import { chmodSync, cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { GO_ENV, MODULE, pathOf, programBuild } from './go.ts';
 import { goComponents } from './go-components.ts';
@@ -7,9 +7,9 @@ import { ARCHITECTURES, normalizeModes, ROOT, run, VERSION } from './workspace.m
 
 /** A Go program in `integrations/cmd` that runs as a service of systemd. */
 export interface GoService {
-  /** Of the program, its unit and its packages. */
+  /** Of the program and its packages. */
   readonly name: string;
-  /** Has the unit, and the package's scripts in `debian/`. */
+  /** Has the units, and the package's scripts in `debian/`. */
   readonly folder: string;
   readonly section: string;
   /** Debian's summary, and one line more. */
@@ -45,16 +45,20 @@ interface Target {
   readonly arch: string;
 }
 
-/** Fills the tree with the program, its unit and the licences. */
+/** Fills the tree with the program, its units and the licences. */
 function stageTree({ name, folder }: GoService, { tree, arch }: Target): void {
   const env = { ...GO_ENV, GOOS: 'linux', GOARCH: arch };
   const program = `./cmd/${name}`;
   mkdirSync(tree);
   run(pathOf('go'), programBuild(program, join(tree, name)), { cwd: MODULE, env });
-  cpSync(join(folder, `${name}.service`), join(tree, `${name}.service`));
+  for (const unit of unitsIn(folder)) cpSync(join(folder, unit), join(tree, unit));
   cpSync(join(ROOT, 'LICENSE'), join(tree, 'LICENSE'));
   writeLicences(tree, goComponents(program, env), name);
   normalizeModes(tree);
+}
+
+function unitsIn(folder: string): string[] {
+  return readdirSync(folder).filter((file) => file.endsWith('.service'));
 }
 
 /** With gzip, because small guests lack xz. */
@@ -70,7 +74,7 @@ function stageDebian(service: GoService, { tree, arch }: Target): string {
   const root = `${tree}-debian`;
   const put = (from: string, to: string): void => cpSync(from, join(root, to), { recursive: true });
   put(join(tree, name), `usr/bin/${name}`);
-  put(join(tree, `${name}.service`), `usr/lib/systemd/system/${name}.service`);
+  for (const unit of unitsIn(tree)) put(join(tree, unit), `usr/lib/systemd/system/${unit}`);
   put(join(tree, 'LICENSE'), `usr/share/doc/${name}/copyright`);
   for (const file of ['THIRD-PARTY-NOTICES.txt', 'sbom.cdx.json'])
     put(join(tree, file), `usr/share/doc/${name}/${file}`);
