@@ -68,7 +68,7 @@ func TestARequestGoesOnUnlessThatCouldHarm(t *testing.T) {
 func TestProbesKeepRequestsFromAnUnfitNode(t *testing.T) {
 	for state, probe := range map[string]http.HandlerFunc{
 		"down": reset, "refusing": unknownKey, "stale": status(false),
-		"draining": plain(200, `{"name":"hv1","current":true}`, "Connection", "close"),
+		"draining": plain(200, `{"name":"hv1","current":false}`, "Connection", "close"),
 	} {
 		t.Run(state, func(t *testing.T) {
 			a, _, r := twoNodes(t)

@@ -24,7 +24,7 @@ const (
 	// No probe has ended yet.
 	unknown
 	stale
-	// It is current, but about to stop.
+	// It is about to stop, and ends its long polls and streams itself.
 	draining
 	current
 )
@@ -135,10 +135,10 @@ func (r *Relay) probe(ctx context.Context, n *node) *nodeState {
 		return &nodeState{refusing, err.Error()}
 	case err != nil:
 		return &nodeState{down, err.Error()}
-	case !status.Current:
-		return &nodeState{health: stale}
 	case isDraining:
 		return &nodeState{health: draining}
+	case !status.Current:
+		return &nodeState{health: stale}
 	}
 	return &nodeState{health: current}
 }
@@ -154,8 +154,8 @@ func (r *Relay) watch(ctx context.Context, n *node) {
 		before := n.state.Swap(state)
 		r.logChange(n, before, state)
 		// After an election, the nodes are current again within moments of each other. So a stale one gets a second probe.
-		isUnfit := state.health < stale || state.health == stale && before.health == stale
-		if _, best := r.healthiest(0, 0); isUnfit && best >= stale && best > state.health {
+		staysStale := state.health == stale && before.health == stale
+		if _, best := r.healthiest(0, 0); state.health < stale && best >= stale || staysStale && best == current {
 			n.evict()
 		}
 		if state.health == down {
