@@ -10,6 +10,7 @@ export { translateNetwork } from './boot/network/translation.ts';
 export { bootWarningsByFile } from './boot/warnings.ts';
 export { isPlaceName, MAX_PLACE_NAME_LENGTH } from './client/backup-places.ts';
 export { settingOfCertificate } from './credentials/credential.ts';
+export { fingerprintOf, gatewayKeysIn, restoredGatewayKeys } from './credentials/gateway-keys.ts';
 export { credentialsIn } from './credentials/stored-credentials.ts';
 export { admitWrite } from './credentials/write-admission.ts';
 export { readDuration, readQuantity, readSeconds } from './duration.ts';
@@ -27,8 +28,9 @@ export {
   NETWORK_NAME,
 } from './http/client-name.ts';
 export { readExpiry } from './http/expiry.ts';
+export { EXPECTED_GATEWAY, GATEWAY_NAME, GATEWAY_PROTOCOL, gatewayKeyOf } from './http/gateway-protocol.ts';
 export { isAddressRange } from './http/ip-address.ts';
-export { NodeExchange } from './http/node-http.ts';
+export { NodeExchange, resetConnection } from './http/node-http.ts';
 export { headerOf } from './http/node-request.ts';
 export { MALFORMED_ROUTE } from './http/observer.ts';
 export { isAmong, PrefixSet } from './http/prefix-set.ts';

@@ -1,15 +1,18 @@
 import type { RequestListener } from 'node:http';
+import type { Socket } from 'node:net';
 import { type DeliveryOptions, DeliveryTracker } from './delivery/peer-queries/delivery-tracker.ts';
 import { type MalformedRequest, UNPARSED } from './delivery/request-log/recorder.ts';
 import { Scans } from './delivery/scan/scans.ts';
 import { StateReports } from './delivery/states/state-reports.ts';
 import { type CompatibleMembers, compatibleMembers, type Route } from './deprecated.ts';
 import { Callers } from './hosts/callers.ts';
+import { Gateways } from './hosts/gateways.ts';
 import { Networks } from './hosts/networks.ts';
 import { createOwners } from './hosts/owners.ts';
-import { Budget, type BudgetUse } from './http/budget.ts';
+import { Budget, type BudgetAccount, type BudgetUse } from './http/budget.ts';
 import { NodeExchange } from './http/node-http.ts';
 import { type AuditEntry, MALFORMED_ROUTE, Observer, type RequestReport } from './http/observer.ts';
+import { type Checked, STATUS_OF } from './http/problem.ts';
 import { Transfers, type TransfersInUse } from './http/transfers.ts';
 import type { TokenSigner } from './identity/token-claims.ts';
 import { IsolationWarnings } from './manage/isolation/isolation-warnings.ts';
@@ -17,6 +20,8 @@ import { createManageApp } from './manage/manage-app.ts';
 import type { MetricsPage } from './manage/routes/node-routes.ts';
 import { type BudgetAccounts, createBudgetAccounts } from './metadata/budget-accounts.ts';
 import { EventStreams } from './metadata/event-stream.ts';
+import { GatewayConnections } from './metadata/gateway-connections.ts';
+import { GatewayRequests } from './metadata/gateway-requests.ts';
 import { GuestReports } from './metadata/guest-reports.ts';
 import { IdentityTokens } from './metadata/identity-tokens.ts';
 import { MetadataApi } from './metadata/metadata-api.ts';
@@ -43,6 +48,12 @@ export interface MetadApps extends CompatibleMembers {
   readonly metadataListener: RequestListener;
   /** Like `metadataListener`, for a server whose clients are all in this network. It trusts no proxy. */
   networkListener(network: string): RequestListener;
+  /**
+   * Marks a connection as that of a gateway, before `metadataListener` gets its requests. `fingerprint` is that of the key
+   * that the TLS handshake has proved. Returns the budget account of the connection, or why the key is refused. The
+   * connection is closed when its key is revoked.
+   */
+  admitGateway(socket: Socket, fingerprint: string): Checked<BudgetAccount>;
   /** Logs and counts a request that the server of a metadata port has refused by itself. Never throws. */
   noteMalformed(request: MalformedRequest): void;
   /** Replaces the setting `neutronSecrets`, and ends the open requests that were signed with a removed one. */
@@ -138,7 +149,9 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const networks = new Networks(feed);
   const maxRecords = RECORDS_PER_PROFILE * settings.maxCachedClients;
   const owners = createOwners(feed, maxRecords);
-  const callers = new Callers({ ...dependencies, settings, feed, networks });
+  const gateways = new Gateways(feed, () => clusterTimeOf(replica));
+  const gatewayConnections = new GatewayConnections({ gateways, feed, clock });
+  const callers = new Callers({ ...dependencies, settings, feed, networks, gateways });
   const claimants = createBudgetAccounts({ feed, profiles, callers, maxRecords });
   const common = { feed, clock };
   const deliveryTracker = new DeliveryTracker({ ...dependencies, ...common, profiles, callers });
@@ -191,6 +204,16 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     recorder: deliveryTracker.recorder,
     onIgnoredWait: dependencies.onIgnoredWait,
   });
+  const { recorder } = deliveryTracker;
+  const relayed = new GatewayRequests({
+    ...parts,
+    metadata,
+    gateways,
+    callers,
+    observer,
+    recorder,
+    maxRecords,
+  });
   const manage = createManageApp({
     parts: {
       replica,
@@ -222,10 +245,17 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       { metadata: (request, writer) => metadata.handle(request, writer), manage, claimants },
       dependencies.routes,
     ),
-    metadataListener: listenerOf(metadata, claimants),
+    metadataListener: listenerOf({ metadata, relayed }, claimants),
     networkListener(network) {
       callers.addListener(network);
-      return listenerOf(metadata, claimants, network);
+      return listenerOf({ metadata, relayed }, claimants, network);
+    },
+    admitGateway(socket, gatewayKey) {
+      const account = gatewayConnections.admit(socket, gatewayKey);
+      if (account.type === 'ok') return account;
+      const refusal = { status: STATUS_OF[account.problem.reason], reason: account.problem.message };
+      noteMalformed({ peerAddress: socket.remoteAddress, gatewayKey, ...refusal }, observer, deliveryTracker);
+      return account;
     },
     noteMalformed: (request) => noteMalformed(request, observer, deliveryTracker),
     setNeutronSecrets(secrets) {
@@ -247,6 +277,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       feed.stop();
       staleness.stop();
       permits.stop();
+      gatewayConnections.stop();
       waiters.stop();
       streams.stop();
       catchUp.stop();
@@ -263,12 +294,17 @@ function followProfiles(feed: ChangeFeed, settings: MetadSettings): ClientProfil
   return profiles;
 }
 
-function listenerOf(metadata: MetadataApi, { ofRequest }: BudgetAccounts, network?: string): RequestListener {
+function listenerOf(
+  { metadata, relayed }: { readonly metadata: MetadataApi; readonly relayed: GatewayRequests },
+  { ofRequest }: BudgetAccounts,
+  network?: string,
+): RequestListener {
   return (incoming, outgoing) => {
     const exchange = new NodeExchange(incoming, outgoing, ofRequest, network);
     // The body of a POST may be a report, or ask for a token. If not, it is dropped after the answer.
     if (exchange.method !== 'POST') exchange.dropBody();
-    metadata.handle(exchange, exchange);
+    if (exchange.gatewayKey === undefined) metadata.handle(exchange, exchange);
+    else relayed.handle(exchange, exchange, exchange.gatewayKey);
   };
 }
 

@@ -68,6 +68,9 @@ export const BACKUP_PLACES_LEVEL = 6;
 /** Nodes compare their rows (the command `compareRows`), and a closed state has a checksum of its position. */
 export const COMPARISON_LEVEL = 6;
 
+/** The settings may have the keys of gateways. A node below this level would not serve them, nor keep them in a restore. */
+export const GATEWAYS_LEVEL = 6;
+
 /**
  * A client may be a MAC address. The old commands that replace all addresses of a host, or all mappings of a network,
  * leave such clients alone. That changes no old log, which has none.

@@ -83,6 +83,10 @@ export interface GuestRequest {
   readonly identified: boolean;
   /** The host that has the address now, if it already had it at the time of the request. */
   readonly host: string | null;
+  /** Only for a MAC address: the gateway through which it has last asked this node. */
+  readonly gateway?: string;
+  /** The name that the gateway has given for its VM. Any text, and not always a valid name of a host. */
+  readonly vm?: string;
   readonly method: string;
   /** Any text that the guest chose. A long one is cut, and ends with `…`. */
   readonly path: string;

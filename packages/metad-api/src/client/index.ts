@@ -82,6 +82,7 @@ export type {
   NewCredential,
   OwnCredential,
 } from './managed-credentials.ts';
+export type { ManagedGateway, ManagedGateways, NewGateway } from './managed-gateways.ts';
 export type {
   BootFile,
   HostIdentity,

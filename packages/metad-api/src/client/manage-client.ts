@@ -31,6 +31,7 @@ import {
 } from './manage-call.ts';
 import { ManagedCluster } from './managed-cluster.ts';
 import { ManagedCredentials } from './managed-credentials.ts';
+import { ManagedGateways } from './managed-gateways.ts';
 import { isUnnamedClient, ManagedHosts, type UnnamedClient } from './managed-hosts.ts';
 import { ManagedIdentity } from './managed-identity.ts';
 import {
@@ -107,6 +108,7 @@ export class MetadManageClient {
   readonly clients: ManagedList<UnnamedClient>;
   readonly ranges: ManagedRecords<ManagedRange, RangeSettings, RangeListOptions>;
   readonly networks: ManagedRecords<ManagedNetwork, NetworkSettings>;
+  readonly gateways: ManagedGateways;
   readonly identity: ManagedIdentity;
   readonly credentials: ManagedCredentials;
   readonly cluster: ManagedCluster;
@@ -132,6 +134,7 @@ export class MetadManageClient {
     this.clients = new ManagedList(this.#calls, { name: 'clients', isItem: isUnnamedClient });
     this.ranges = new ManagedRecords(this.#calls, RANGES);
     this.networks = new ManagedRecords(this.#calls, NETWORKS);
+    this.gateways = new ManagedGateways(this.#calls);
     this.identity = new ManagedIdentity(this.#calls);
     this.credentials = new ManagedCredentials(this.#calls);
     this.cluster = new ManagedCluster(this.#calls);

@@ -1,7 +1,8 @@
-import type { Version } from '@metad/kv-store';
+import type { StateView, Version } from '@metad/kv-store';
 import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
 import type { Sender } from '../http/api-request.ts';
 import { inNetwork, NETWORK_NAME } from '../http/client-name.ts';
+import { GUEST_FORWARDED_HEADER } from '../http/gateway-protocol.ts';
 import {
   type ClientIp,
   createClientIp,
@@ -11,6 +12,7 @@ import {
 } from '../http/ip-address.ts';
 import { NOT_FOUND, type Problem } from '../http/problem.ts';
 import type { MetadSettings } from '../settings.ts';
+import type { Gateways } from './gateways.ts';
 import { isProxyOf, type Networks } from './networks.ts';
 import { findInstance, INSTANCE_HEADER, isSigned } from './neutron.ts';
 import { type Owner, readOwner } from './owners.ts';
@@ -32,6 +34,8 @@ export interface Caller {
    * - `gateway`: by the NIC that a gateway names.
    */
   readonly via: 'connection' | 'forwarded' | 'proxy' | 'neutron' | 'gateway';
+  /** Only behind a gateway: its name. */
+  readonly gateway?: string;
   /** Only behind a gateway: the IP address that the guest used. The guest chooses it, so it must decide nothing. */
   readonly guestAddress?: string;
   /** Only behind a gateway: the hypervisor's name for the VM. It is users' text. */
@@ -59,14 +63,15 @@ const UNSIGNED: Problem = { reason: 'forbidden', message: 'X-Instance-ID-Signatu
 interface CallerParts {
   readonly feed: Feed;
   readonly networks: Networks;
+  readonly gateways: Gateways;
   readonly settings: MetadSettings;
   readonly onUntrustedProxy?: ((peer: string) => void) | undefined;
   readonly onUnidentified?: ((peer: string, reason: string) => void) | undefined;
 }
 
 /**
- * Identifies the client of each request to the metadata port. It knows the listeners of networks, the trusted proxies
- * and Neutron's signature. Rules, mappings, session tokens, budgets and long polls see only the resulting client name.
+ * Identifies the client of each request to the metadata port. It knows the listeners of networks, the trusted proxies,
+ * gateways and Neutron's signature. Rules, mappings, session tokens, budgets and long polls see only the resulting client name.
  * A network is a named address space: the same address in two networks is two clients.
  *
  * A request whose headers name a network or an instance is never served as another client. Nothing falls back from one
@@ -107,8 +112,14 @@ export class Callers {
     return this.#listeners.has(network);
   }
 
+  /** Whether a gateway may name NICs of this network. It reads the keys of all gateways. */
+  hasGateway(view: StateView, network: string): boolean {
+    return this.#parts.gateways.serves(view, network);
+  }
+
   /**
    * Finds the client that sent a request. This is in the path of every read. The first case that applies decides:
+   * - On the connection of a gateway, the client is the NIC that it names. No other connection can name a NIC.
    * - Neutron's `X-Instance-ID` names a host.
    * - At the listener of a network, the client is the peer.
    * - `X-Metad-Network` names a network other than the default. The peer must be one of its proxies.
@@ -117,6 +128,7 @@ export class Callers {
    * - Otherwise the client is the peer.
    */
   identify(request: Sender): Caller {
+    if (request.gatewayKey !== undefined) return this.#identifyNic(request, request.gatewayKey);
     const { networks } = this.#parts;
     // Until Neutron is set up on this node, its proxy is treated like any other proxy.
     const expectsNeutron = this.#secrets.length > 0 || networks.neutron.size > 0;
@@ -163,6 +175,7 @@ export class Callers {
    */
   isFromClientItself(request: Sender, { via }: Caller): boolean {
     const forwardedFor = request.header(FORWARDED_HEADER);
+    if (via === 'gateway') return (forwardedFor ?? request.header(GUEST_FORWARDED_HEADER)) === undefined;
     if (via === 'forwarded') return this.#forwardCheck(request.peerAddress, forwardedFor);
     return via === 'proxy' ? !forwardedFor?.includes(',') : forwardedFor === undefined;
   }
@@ -187,6 +200,14 @@ export class Callers {
     const address = readAddress(forwardedFor.slice(forwardedFor.lastIndexOf(',') + 1).trim());
     if (address === null) return unidentified('X-Forwarded-For does not end with an address');
     return { client: inNetwork(address, network), via: 'proxy', namedBy: 'networks', namedAt };
+  }
+
+  /** Sets no `namedBy`. A revoked key closes the connection: an answer would tell the guest that it has lost its host. */
+  #identifyNic(request: Sender, fingerprint: string): Caller {
+    const named = this.#parts.gateways.findNic(request, fingerprint);
+    return named.type === 'ok'
+      ? { via: 'gateway', ...named.value }
+      : { client: null, via: 'gateway', refusal: named.problem, fault: named.problem.message };
   }
 
   #identifyInstance(request: Sender): Caller {

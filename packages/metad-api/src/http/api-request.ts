@@ -11,6 +11,8 @@ export interface ApiRequest {
   readonly peerAddress: string | undefined;
   /** Set if the request arrived at the listener of one network. */
   readonly network?: string | undefined;
+  /** Set if the connection is a gateway's: the fingerprint of the key that it has proved, which may be unknown. */
+  readonly gatewayKey?: string | undefined;
   /** The connection, for what TLS knows of the client. Null for a request without one, as in tests. */
   readonly socket: Socket | null;
   /** The budget account that this request is charged to. It is computed at each access, as few requests need it. */
@@ -49,7 +51,7 @@ export type BodyEnd = 'read' | 'brokenOff';
 export type Requester = Pick<ApiRequest, 'claimant' | 'onGone'>;
 
 /** The parts of a request that say who sent it. */
-export type Sender = Pick<ApiRequest, 'peerAddress' | 'network' | 'header'>;
+export type Sender = Pick<ApiRequest, 'peerAddress' | 'network' | 'gatewayKey' | 'header'>;
 
 /** Finds the budget account that a request is charged to. */
 export type BudgetAccountOf = (request: Sender) => BudgetAccount;

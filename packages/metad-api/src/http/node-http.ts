@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { type Answer, CONNECTION_RESET, wireFormOf } from './answer.ts';
 import type { ApiRequest, BodySource, BudgetAccountOf, EventSink, ResponseWriter } from './api-request.ts';
 import type { BudgetAccount } from './budget.ts';
+import { gatewayKeyOf } from './gateway-protocol.ts';
 import { REQUEST_ID_HEADER } from './headers.ts';
 import { dropRest, headerOf, nodeBody, onSocketClose } from './node-request.ts';
 import { FREE_BYTES } from './transfers.ts';
@@ -18,6 +19,7 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
   readonly method: string;
   readonly target: string;
   readonly network: string | undefined;
+  readonly gatewayKey: string | undefined;
   readonly #incoming: IncomingMessage;
   readonly #outgoing: ServerResponse;
   readonly #accountOf: BudgetAccountOf;
@@ -31,6 +33,7 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
     this.method = incoming.method ?? 'GET';
     this.target = incoming.url ?? '/';
     this.network = network;
+    this.gatewayKey = gatewayKeyOf(incoming.socket);
     this.#incoming = incoming;
     this.#outgoing = outgoing;
     this.#accountOf = accountOf;
@@ -74,7 +77,7 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
 
   answer(answer: Answer, requestId: string): void {
     if (answer === CONNECTION_RESET) {
-      this.#incoming.socket.resetAndDestroy();
+      resetConnection(this.#incoming.socket);
       return;
     }
     const { method } = this;
@@ -95,6 +98,12 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
     this.#outgoing.writeHead(200, [...opening, REQUEST_ID_HEADER, requestId]);
     return new NodeSink(this.#outgoing);
   }
+}
+
+/** Closes a connection without an answer. Node.js can't reset a TLS connection, and throws if it is asked to. */
+export function resetConnection(socket: Socket): void {
+  if ('encrypted' in socket) socket.destroy();
+  else socket.resetAndDestroy();
 }
 
 /** Sends the pieces as fast as the client reads, at most one per turn of the event loop, and ends the response. */

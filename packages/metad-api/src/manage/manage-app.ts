@@ -22,6 +22,7 @@ import { requestRoute } from './routes/delivery/request-route.ts';
 import { rolloutRoute } from './routes/delivery/rollout-route.ts';
 import { stateRoutes } from './routes/delivery/state-routes.ts';
 import { eraseRoutes } from './routes/erase-route.ts';
+import { gatewayRoutes } from './routes/gateway-routes.ts';
 import { historyRoutes } from './routes/history-routes.ts';
 import { hostRoutes } from './routes/host-routes.ts';
 import { identityRoutes } from './routes/identity-routes.ts';
@@ -116,6 +117,7 @@ export function createManageApp(options: {
   historyRoutes(app, treeKinds, parts);
   eraseRoutes(app, parts);
   networkRoutes(app, parts);
+  gatewayRoutes(app, parts);
   sessionRoutes(app, parts);
   identityRoutes(app, parts);
   credentialRoutes(app, parts, () => tokens.length > 0);

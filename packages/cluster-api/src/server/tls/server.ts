@@ -10,10 +10,19 @@ import {
   type TlsHandshake,
   type TlsPolicy,
 } from './admitted-connections.ts';
+import {
+  GatewayHandshakes,
+  type GatewayReceiver,
+  isFromGateway,
+  remoteEndpointOf,
+} from './gateway-handshakes.ts';
 import { PresentedCertificates } from './presented-certificate.ts';
 
 /** The first byte of every TLS connection. No HTTP request begins with it. */
 const TLS_HANDSHAKE = 0x16;
+/** A TLS record begins with its type, its version and the length of its content, which is at most `MAX_RECORD_BYTES`. */
+const RECORD_HEADER_BYTES = 5;
+const MAX_RECORD_BYTES = 16_384;
 
 /** The answer to a plain request on a port with the mode `only`. */
 export const TLS_REQUIRED = badRequest('this port accepts only TLS: use https://');
@@ -45,6 +54,7 @@ export class SecureConnections {
   readonly #server: TlsServer;
   readonly #admitted = new AdmittedConnections(() => this.#tls);
   readonly #keyNames = new WeakMap<TLSSocket, readonly string[]>();
+  readonly #gateways: GatewayHandshakes | null;
   #tls: ServerTls;
   #certificates: PresentedCertificates;
 
@@ -53,11 +63,15 @@ export class SecureConnections {
     options: {
       readonly tls: ServerTls;
       readonly connections: ConnectionLimit;
+      readonly gateways?: GatewayReceiver | undefined;
       /** Time limit for the first byte of a connection, and again for its handshake. */
       readonly handshakeTimeoutMs: number;
     },
   ) {
-    const { connections, handshakeTimeoutMs } = options;
+    const { connections, gateways, handshakeTimeoutMs } = options;
+    const { certificate } = options.tls;
+    this.#gateways =
+      gateways && certificate ? new GatewayHandshakes(certificate, gateways, handshakeTimeoutMs) : null;
     this.#tls = options.tls;
     this.#certificates = new PresentedCertificates(options.tls.ca);
     this.#server = createTlsServer(options.tls, handshakeTimeoutMs, (socket, name) =>
@@ -100,8 +114,10 @@ export class SecureConnections {
     };
     http.on('connection', (socket: Socket) => {
       connections.add(socket);
-      whenFirstByteArrives(socket, handshakeTimeoutMs, (byte) => {
-        if (byte === TLS_HANDSHAKE) return startTls(socket);
+      const isEnough = this.#gateways === null ? () => true : isPlainOrWholeRecord;
+      whenStartArrives(socket, { timeoutMs: handshakeTimeoutMs, isEnough }, (start) => {
+        if (start[0] === TLS_HANDSHAKE)
+          return this.#gateways && isFromGateway(start) ? this.#gateways.start(socket) : startTls(socket);
         if (!this.#admitted.add(socket, null)) connections.refuse(socket, TLS_REQUIRED);
         serve.call(http, socket);
         return socket.resume();
@@ -118,6 +134,7 @@ export class SecureConnections {
     // A new context has new ticket keys, so no earlier session can be resumed.
     this.#server.setSecureContext(contextOptions(tls));
     Object.assign(this.#server, { requestCert: tls.ca !== null });
+    if (certificate !== null) this.#gateways?.setCertificate(certificate);
     this.#admitted.review();
   }
 
@@ -172,36 +189,42 @@ function contextOptions({ certificate, ca }: ServerTls): SecureContextOptions {
 
 const REQUEST_TIMEOUT = 'HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n';
 
+/** The first TLS record has the ClientHello. With a post-quantum key share, it needs more than one packet. */
+function isPlainOrWholeRecord(start: Buffer): boolean {
+  if (start[0] !== TLS_HANDSHAKE) return true;
+  if (start.length < RECORD_HEADER_BYTES) return false;
+  const length = start.readUInt16BE(RECORD_HEADER_BYTES - 2);
+  return length > MAX_RECORD_BYTES || start.length >= RECORD_HEADER_BYTES + length;
+}
+
 /**
- * Calls `proceed` with the first byte of a connection, without consuming it. The socket is paused then. A client that
- * sends nothing in time gets 408.
+ * Calls `proceed` with the first bytes of a connection once they are enough, without consuming them. The socket is
+ * paused then. A client that does not send them in time gets 408.
  */
-function whenFirstByteArrives(
+function whenStartArrives(
   socket: Socket,
-  timeoutMs: number,
-  proceed: (byte: number | undefined) => void,
+  { timeoutMs, isEnough }: { readonly timeoutMs: number; readonly isEnough: (start: Buffer) => boolean },
+  proceed: (start: Buffer) => void,
 ) {
   const giveUp = (): void => void socket.destroy();
-  const refuse = (): void => void socket.end(REQUEST_TIMEOUT, giveUp);
-  socket.setTimeout(timeoutMs, refuse);
-  socket.on('error', giveUp);
-  socket.on('end', giveUp);
-  socket.once('data', (chunk: Buffer) => {
-    socket.setTimeout(0, refuse);
-    socket.off('error', giveUp);
-    socket.off('end', giveUp);
+  // One limit for all bytes: an idle time-out would let a client send them one by one.
+  const timer = setTimeout(() => socket.end(REQUEST_TIMEOUT, giveUp), timeoutMs);
+  const stopTimer = (): void => clearTimeout(timer);
+  let start: Buffer | null = null;
+  const onData = (chunk: Buffer): void => {
+    start = start === null ? chunk : Buffer.concat([start, chunk]);
+    if (!isEnough(start)) return;
+    stopTimer();
+    socket.off('error', giveUp).off('end', giveUp).off('close', stopTimer).off('data', onData);
     socket.pause();
-    socket.unshift(chunk);
-    proceed(chunk[0]);
-  });
+    socket.unshift(start);
+    proceed(start);
+  };
+  socket.on('error', giveUp).on('end', giveUp).on('close', stopTimer).on('data', onData);
 }
 
 /** Returns the name in the certificate of a client, or null unless that certificate is trusted now. */
 export function clientNameOf(socket: Socket | null): string | null {
   const handshake = socket && handshakeOf(socket);
   return handshake?.presented?.isTrusted() ? handshake.clientName : null;
-}
-
-function remoteEndpointOf({ remoteAddress, remotePort }: Socket): string {
-  return `${remoteAddress} ${remotePort}`;
 }

@@ -18,6 +18,7 @@ import { rolloutCommand } from './delivery/rollout.ts';
 import { addDeprecatedCommands } from './deprecated-commands.ts';
 import { COMMON_OPTIONS, type ProgramOptions } from './framework/manage-command.ts';
 import { withoutControls } from './framework/output.ts';
+import { gatewayCommand } from './gateways/gateway.ts';
 import { explainCommand } from './hosts/explain.ts';
 import { hostCommand } from './hosts/host-command.ts';
 import { identityCommand } from './identity/identity.ts';
@@ -35,7 +36,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, (options: ProgramO
   'History:': { history: historyCommand, undo: undoCommand, diff: diffCommand, erase: eraseCommand },
   'Hosts:': { host: hostCommand, explain: explainCommand },
   'Delivery:': { readers: readersCommand, requests: requestsCommand, rollout: rolloutCommand },
-  'Networks:': { range: rangeCommand, network: networkCommand },
+  'Networks:': { range: rangeCommand, network: networkCommand, gateway: gatewayCommand },
   'Files:': { export: exportCommand, apply: applyCommand, import: importCommand },
   'Cluster:': {
     status: statusCommand,

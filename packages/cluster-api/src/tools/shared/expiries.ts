@@ -21,10 +21,18 @@ const WORDINGS: Readonly<Record<Expiry['kind'], Wording>> = {
     fault: `the invitation ${name} ${when}; after that no learner can join with it, or come back`,
     remedy: `give its group a new one from metadctl member invite, then run metadctl member revoke ${name}`,
   }),
-  credential: ({ name, when }) => ({
-    fault: `the credential ${name} ${when}`,
-    remedy: `give its user a new one from metadctl token create ${name}. If nobody needs it, run metadctl token revoke ${name}`,
-  }),
+  credential: ({ name, when }) => {
+    const gateway = /^gateway (.+)/.exec(name)?.[1];
+    if (gateway !== undefined)
+      return {
+        fault: `the key of the gateway ${gateway} ${when}; after that its VMs get no metadata`,
+        remedy: `install a new file from metadctl gateway add ${gateway}. If nobody needs it, run metadctl gateway remove ${gateway}`,
+      };
+    return {
+      fault: `the credential ${name} ${when}`,
+      remedy: `give its user a new one from metadctl token create ${name}. If nobody needs it, run metadctl token revoke ${name}`,
+    };
+  },
 };
 
 /**

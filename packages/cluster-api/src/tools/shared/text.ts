@@ -8,6 +8,11 @@ export function printable(text: string): string {
   );
 }
 
+/** Quotes a text, so that a shell takes it as one word. The text must be printable. */
+export function shellWord(text: string): string {
+  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}
+
 export function ruleText({ path, mode }: AccessRule): string {
   return `${mode === ALLOW ? 'allow' : 'forbid'} ${printable(path)}`;
 }

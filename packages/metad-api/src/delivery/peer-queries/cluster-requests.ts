@@ -1,5 +1,5 @@
 import type { SilentNode } from '../../client/delivery.ts';
-import type { Claims, RequestKind, TokenAndProxy } from '../request-log/client-record.ts';
+import type { Claims, NicPlace, RequestKind, TokenAndProxy } from '../request-log/client-record.ts';
 import type { Untracked } from '../request-log/former-records.ts';
 import { ANY_GROUP } from '../request-log/request-log.ts';
 import { MALFORMED_ANSWER, type Members, memberIds, type PagedQuery, queryPages } from './paging.ts';
@@ -46,6 +46,8 @@ export interface SeenRequest {
   readonly claims: Claims | null;
   /** Whether a long poll or a stream is open that has made a claim. */
   readonly waitsWithClaim: boolean;
+  /** Only for a NIC: where this node has last seen it. */
+  readonly place?: NicPlace | undefined;
 }
 
 /** What all nodes know of one client. */
@@ -237,6 +239,7 @@ function addPage(
         earlierVersions: details?.[3] ?? null,
         claims,
         waitsWithClaim: open > 0 && claims !== null && !record.openWithoutClaim?.includes(index),
+        place: record.place,
       });
     }
   }

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { CLAIM_STEPS, claimedVersion } from '../../client/claim.ts';
 import { itemsOf } from '../../compact-set.ts';
+import { MAX_VM_NAME_BYTES } from '../../http/gateway-protocol.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
 import {
   type Claims,
@@ -100,6 +101,8 @@ const RECORD = z.object({
     .optional(),
   /** The requests that have claims and are open, although no open one has made a claim. */
   openWithoutClaim: z.array(COUNT).max(REQUEST_LIMITS.maxPaths).optional(),
+  /** Only for a NIC: see `NicPlace`. */
+  place: z.object({ gateway: NAME, vm: z.string().max(MAX_VM_NAME_BYTES).optional() }).optional(),
 });
 export type WireRecord = z.output<typeof RECORD>;
 
@@ -246,6 +249,7 @@ class Page {
       ),
     };
     if (machine !== undefined) record.machine = machine;
+    if (source.place !== null) record.place = source.place;
     if (source.since > 0) record.since = source.since;
     if (this.#isDetailed) addClaimNotes(record, entries, now);
     if (source.forgotten !== null) {

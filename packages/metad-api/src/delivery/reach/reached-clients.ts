@@ -1,6 +1,7 @@
 import {
   type AccessChange,
   type Grant,
+  isMacClient,
   networkNameOf,
   type Preview,
   type RecordPage,
@@ -145,10 +146,12 @@ export class ReachedClients {
     if (mode === 'required' && this.#hasNewSessionKey()) return true;
     const name = networkNameOf(guest.client);
     const [old, next] = [before.admission.network(name), after.admission.network(name)];
-    if (old.maxLag !== next.maxLag || old.proxies.toSorted().join() !== next.proxies.toSorted().join())
-      return true;
+    if (old.maxLag !== next.maxLag) return true;
+    // A NIC asks only through a gateway, so proxies and Neutron don't matter for it.
+    const isNic = isMacClient(guest.client);
+    if (!isNic && old.proxies.toSorted().join() !== next.proxies.toSorted().join()) return true;
     // Only hosts have an instance id, and only they can report.
-    return guest.host !== null && (old.neutron !== next.neutron || old.reports !== next.reports);
+    return guest.host !== null && ((!isNic && old.neutron !== next.neutron) || old.reports !== next.reports);
   }
 
   /** Whether the write replaces the key of the session tokens, which makes all present tokens invalid. */

@@ -1,5 +1,5 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
+import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
 import { isSameGrant, NO_GRANT, narrowest } from '@metad/kv-store/internal/host-model';
 import { isSourcePath } from '../../view/cloud-init.ts';
 import { belowSelf, findMapped, SELF } from '../../view/mapping.ts';
@@ -46,6 +46,8 @@ export function mayRefuseByTokenOrProxy({ before, after }: BeforeAndAfter, guest
   const { client, host } = guest;
   const mode = after.admission.modeOf({ client, host: after.hostOf(client) });
   if (mode === 'required' && before.admission.modeOf(guest) !== mode) return true;
+  // A NIC asks only through a gateway.
+  if (isMacClient(client)) return false;
   const name = networkNameOf(client);
   const [old, next] = [before.admission.network(name), after.admission.network(name)];
   if (old.proxies.some((proxy) => !next.proxies.includes(proxy))) return true;
@@ -157,7 +159,8 @@ function resolveNeutronInstance({ before, after }: BeforeAndAfter, guest: Guest)
   const next = after.host(host);
   if (next?.instanceId !== old.instanceId) return 'no host has the instance id';
   if (![old.tenant, ''].includes(next.tenant) && old.tenant !== '') return 'the host has another tenant';
-  const addresses = [...next.addresses.filter((one) => one === guest.client), ...next.addresses];
+  const ips = next.addresses.filter((one) => !isMacClient(one));
+  const addresses = [...ips.filter((one) => one === guest.client), ...ips];
   const client = addresses.find((one) => after.admission.network(networkNameOf(one)).neutron) ?? addresses[0];
   return client === undefined ? 'the host has no address' : { client, host };
 }

@@ -180,6 +180,12 @@ export interface ClientCategory {
   readonly group: string;
 }
 
+/** Where a NIC is: its gateway, and the hypervisor's name for its VM. */
+export interface NicPlace {
+  readonly gateway: string;
+  readonly vm?: string | undefined;
+}
+
 /** The latest requests of one client. */
 export class ClientRecord implements GuestStatus {
   readonly client: string;
@@ -211,6 +217,8 @@ export class ClientRecord implements GuestStatus {
   refusal: Refusal | null = null;
   /** Its requests for boot files that it lacks. They are apart from `refusal`, because served guests probe for them too. */
   emptyBoot: Refusal | null = null;
+  /** As of its last request. Null for a client that is no NIC. */
+  place: NicPlace | null = null;
 
   constructor(
     client: string,

@@ -1,4 +1,4 @@
-import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
+import { DEFAULT_NETWORK, isMacClient, networkNameOf } from '@metad/kv-store/internal';
 import type { Caller } from '../../hosts/callers.ts';
 import { INSTANCE_HEADER } from '../../hosts/neutron.ts';
 import type { Feed } from '../../hosts/record-cache.ts';
@@ -54,6 +54,7 @@ export class KnownProxies {
     // So such a request is checked too, although it has a client.
     if (this.#pairs === 0 || request.network !== undefined || (client !== null && via !== 'connection'))
       return null;
+    if (via === 'gateway') return null;
     const cause = via === 'neutron' ? via : 'proxy';
     const networks = this.#networks[cause].get(request.peerAddress ?? '');
     if (networks === undefined) return null;
@@ -72,7 +73,8 @@ export class KnownProxies {
     return this.#feed.read((view) => {
       const registry = view.registry();
       const [name] = registry.hostsBy('instance', request.header(INSTANCE_HEADER) ?? '', { limit: 1 });
-      return (name === undefined ? undefined : registry.host(name))?.addresses ?? [];
+      const host = name === undefined ? undefined : registry.host(name);
+      return host?.addresses.filter((address) => !isMacClient(address)) ?? [];
     });
   }
 }

@@ -62,7 +62,7 @@ export interface AccessEntry {
 }
 
 /** A request that the HTTP server has refused before the API got it. */
-export interface MalformedRequest extends Pick<ApiRequest, 'peerAddress' | 'network'> {
+export interface MalformedRequest extends Pick<ApiRequest, 'peerAddress' | 'network' | 'gatewayKey'> {
   readonly status: number;
   /** Contains none of the bytes that the client sent. */
   readonly reason: string;
@@ -107,6 +107,7 @@ export class Recorder {
     else if (bookmark.entry instanceof PathEntry && bookmark.entry.mayRepeat) {
       bookmark.entry.repeat(version, this.#log.now(), tracked.sameSince);
       if (noteTokenAndProxy(bookmark.entry, tracked)) this.#parts.statuses.noteProxy(tracked);
+      if (tracked.caller?.via === 'gateway') notePlace(this.#log.peek(this.#nameOf(tracked)), tracked.caller);
       if (this.#parts.onAccess !== undefined)
         this.#logAccess(tracked, { kind: 'read', status, version, reason: null });
     } else {
@@ -152,13 +153,17 @@ export class Recorder {
   }
 
   /**
-   * Notes a request that could not be parsed. If it came from a proxy, its client is not known, because its headers are
-   * not.
+   * Notes a request that could not be parsed, or that a gateway may not make. If it came from a proxy or a gateway, it
+   * names no client.
    */
-  noteMalformed({ peerAddress, network, status, reason }: MalformedRequest, requestId: string): void {
+  noteMalformed(request: MalformedRequest, requestId: string): void {
+    const { peerAddress, network, gatewayKey, status } = request;
+    const reason = shortened(request.reason);
     const { callers, feed, onAccess } = this.#parts;
     const peer = callers.peer(peerAddress, network);
-    const client = network === undefined && callers.isProxy(peerAddress ?? '') ? null : peer;
+    const isRelayed =
+      gatewayKey !== undefined || (network === undefined && callers.isProxy(peerAddress ?? ''));
+    const client = isRelayed ? null : peer;
     const outcome = { kind: 'read', status, version: feed.version, reason } as const;
     const record = this.#log.recordFor(client ?? UNIDENTIFIED + (peer ?? ''));
     const entry = record && this.#log.entryFor(record, UNPARSED, UNPARSED);
@@ -228,6 +233,7 @@ export class Recorder {
     const entry = record && this.#log.entryFor(record, tracked.request.method, path);
     if (record === null || entry === null) return null;
     noteTokenAndProxy(entry, tracked);
+    if (tracked.caller?.via === 'gateway') notePlace(record, tracked.caller);
     record.endRepeat(entry);
     entry.count += 1;
     entry.time = this.#log.now();
@@ -310,6 +316,12 @@ function noteTokenAndProxy(entry: PathEntry, { request, caller }: TrackedRequest
   if (isNewProxy) entry.proxy = proxy;
   entry.hasToken = hasToken(request);
   return isNewProxy;
+}
+
+/** A VM may be renamed, or move to another hypervisor. */
+function notePlace(record: ClientRecord | undefined, { gateway, vm }: Caller): void {
+  if (record === undefined || gateway === undefined) return;
+  if (record.place?.gateway !== gateway || record.place.vm !== vm) record.place = { gateway, vm };
 }
 
 /** Whether the client now has the state of its path at the version of the answer. A 404 shows a deletion. */

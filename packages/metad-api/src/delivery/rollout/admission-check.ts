@@ -1,4 +1,4 @@
-import { networkNameOf } from '@metad/kv-store/internal';
+import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
 import { STATUS_OF } from '../../http/problem.ts';
 import { readPolicy, type SessionPolicy } from '../../sessions/policy.ts';
 import type { Steps } from '../../steps.ts';
@@ -79,11 +79,9 @@ export class AdmissionCheck {
       // need for a token.
       const servesWithoutToken =
         !needsToken || (admission === this.#before && this.#past.timeline.isSettingsOnly);
-      return [
-        ...proxies,
-        ...(neutron ? ['through Neutron'] : []),
-        ...(servesWithoutToken ? ['without a token'] : []),
-      ];
+      // A NIC asks only through a gateway.
+      const relays = isMacClient(guest.client) ? [] : [...proxies, ...(neutron ? ['through Neutron'] : [])];
+      return [...relays, ...(servesWithoutToken ? ['without a token'] : [])];
     });
     if (waysBefore?.some((way) => !waysAfter?.includes(way))) return 'stricter';
     return waysAfter?.some((way) => !waysBefore?.includes(way)) ? 'looser' : null;

@@ -93,15 +93,24 @@ export class Connections {
    * metadata ports share their limits.
    */
   add(socket: Socket, network?: string): void {
+    this.addAs(socket, this.#accountOf(socket.remoteAddress ?? '', network));
+  }
+
+  /** Like `add`, for a connection that does not count by its address. With a problem, it is refused. */
+  addAs(socket: Socket, account: BudgetAccount | Problem): void {
     // The first call of setTimeout adds two fields to a socket. When sockets get them at different moments, V8 has to handle
     // objects of many shapes, and Node.js needs 3 µs more for each request.
     socket.setTimeout(0);
-    const account = this.#accountOf(socket.remoteAddress ?? '', network);
+    if ('reason' in account) this.refuse(socket, account);
+    else this.#count(socket, account);
+    socket.on('close', () => this.release(socket));
+  }
+
+  #count(socket: Socket, account: BudgetAccount): void {
     let share = this.budget.take(account);
     if (share.type === 'problem' && this.#maybeCloseIdle()) share = this.budget.take(account);
     if (share.type === 'ok') this.#counted.set(socket, { share: share.value, openedAt: performance.now() });
     else this.refuse(socket, share.problem);
-    socket.on('close', () => this.#remove(socket));
   }
 
   /** Moves a connection to the socket that decrypts it. */
@@ -113,7 +122,7 @@ export class Connections {
     this.#counted.delete(socket);
     this.#refused.delete(socket);
     secure.setTimeout(0);
-    secure.on('close', () => this.#remove(secure));
+    secure.on('close', () => this.release(secure));
   }
 
   /** Returns the problem that answers the requests of a refused connection, else null. */
@@ -123,7 +132,7 @@ export class Connections {
 
   /** Counts the connection as a link to another node from now on. Returns false when the port has too many connections. */
   becomeLink(socket: Socket): boolean {
-    this.#remove(socket);
+    this.release(socket);
     const share = this.budget.take(PEERS);
     if (share.type === 'ok') this.#counted.set(socket, { share: share.value, openedAt: LINKED });
     return share.type === 'ok';
@@ -136,7 +145,8 @@ export class Connections {
     for (const socket of this.#refused.keys()) socket.destroy();
   }
 
-  #remove(socket: Socket): void {
+  /** Stops counting a connection, which may stay open. */
+  release(socket: Socket): void {
     this.pipelined.forget(socket);
     this.#refused.delete(socket);
     this.#releaseShare(socket);
@@ -169,7 +179,7 @@ export class Connections {
           isIdle(socket, openedAt) && this.budget.findProblem(share) !== null,
       );
     for (const [socket] of closed) {
-      this.#remove(socket);
+      this.release(socket);
       socket.destroy();
     }
     return closed.length > 0;
@@ -183,7 +193,7 @@ export class Connections {
     this.#refused.set(socket, problem);
     const [oldest] = this.#refused.keys();
     if (this.#refused.size <= this.#maxRefused || oldest === undefined) return;
-    this.#remove(oldest);
+    this.release(oldest);
     oldest.destroy();
   }
 }

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { continueOnRead } from '@metad/metad-api';
 import type { ListenAddress } from '../../../common/values/address.ts';
 import type { NodeLimits } from '../../config/node-config.ts';
+import type { GatewayReceiver } from '../../tls/gateway-handshakes.ts';
 import { SecureConnections, type ServerTls, TLS_REQUIRED } from '../../tls/server.ts';
 import type { Connections } from './connections.ts';
 import { maybeRefuseHostless, type OnMalformed, refuseMalformed, tellProblem } from './refusals.ts';
@@ -43,6 +44,8 @@ export interface PortOptions {
   readonly upgrades?: Upgrades;
   /** Absent: no TLS. */
   readonly tls?: ServerTls;
+  /** Takes the connections of gateways, if the port has a certificate. Absent: their handshakes fail. */
+  readonly gateways?: GatewayReceiver;
   /** `headerTimeoutMs` is at most `requestTimeoutMs`. */
   readonly limits: Pick<NodeLimits, 'headerTimeoutMs' | 'requestTimeoutMs'>;
 }
@@ -56,9 +59,11 @@ export async function listen(options: PortOptions): Promise<ServerPort> {
     if (!isAccepted) declined.add(request);
     return isAccepted;
   });
+  // The HTTP server's own listener, which `SecureConnections` takes away.
+  const [serve] = server.listeners('connection');
   const secure = secureConnections(server, options);
   if (secure === null) server.on('connection', (socket: Socket) => connections.add(socket, options.network));
-  const port = new ServerPort(server, { ...options, secure });
+  const port = new ServerPort(server, { ...options, secure, serve: (socket) => serve?.call(server, socket) });
   const take = requestListener(port, options, declined);
   server.on('request', (request, response) => {
     if (maybeRefuseHostless(request, response, options.onMalformed)) return;
@@ -100,11 +105,12 @@ function createPortServer(
 /** Lets the server accept TLS connections, if the port has TLS. */
 function secureConnections(
   server: Server,
-  { tls, connections, limits, network }: PortOptions,
+  { tls, connections, limits, network, gateways }: PortOptions,
 ): SecureConnections | null {
   if (tls === undefined || tls.mode === 'off') return null;
   return new SecureConnections(server, {
     tls,
+    gateways,
     connections: {
       add: (socket) => connections.add(socket, network),
       replace: (socket, secure) => connections.replace(socket, secure),

@@ -7,7 +7,7 @@ import {
 } from 'node:http';
 import type { Socket } from 'node:net';
 import { dropRest, headersOf, type Problem, STATUS_OF, unavailable } from '@metad/metad-api';
-import { headerOf } from '@metad/metad-api/internal';
+import { headerOf, resetConnection } from '@metad/metad-api/internal';
 
 // Responses that a port gives before a request reaches an app: to malformed requests, on refused connections, and while
 // the node starts.
@@ -161,7 +161,7 @@ function whenInTurn(newest: ServerResponse | undefined, refuse: (isAnswered: boo
  * data, and try another node only after a connection error.
  */
 export const resetWhileStarting: RequestListener = ({ socket }) => {
-  socket.resetAndDestroy();
+  resetConnection(socket);
 };
 
 /** Answers 503 on the other ports until the node serves. */

@@ -1,5 +1,5 @@
 import type { Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { formatAddress, type ListenAddress } from '../../../common/values/address.ts';
 import type { SecureConnections, ServerTls } from '../../tls/server.ts';
 import type { Connections } from './connections.ts';
@@ -30,6 +30,10 @@ export class ServerPort {
   readonly #host: string | null;
   readonly #connections: Connections;
   readonly #secure: SecureConnections | null;
+  /** Begins to read the requests of a connection. */
+  readonly serve: (socket: Socket) => void;
+  /** The open connections that another port has accepted for this one. */
+  readonly #adopted = new Set<Socket>();
   #number: number;
   #isAccepting = false;
   #isDraining = false;
@@ -44,6 +48,7 @@ export class ServerPort {
       readonly connections: Connections;
       /** null: this port has no TLS. */
       readonly secure: SecureConnections | null;
+      readonly serve: (socket: Socket) => void;
     },
   ) {
     this.server = server;
@@ -52,11 +57,23 @@ export class ServerPort {
     this.#number = options.address.port;
     this.#connections = options.connections;
     this.#secure = options.secure;
+    this.serve = options.serve;
   }
 
   /** The port number. With 0 in the setting, the system chooses one when the port opens. */
   get number(): number {
     return this.#number;
+  }
+
+  /** Whether the port takes new connections. */
+  get isAccepting(): boolean {
+    return this.#isAccepting;
+  }
+
+  /** Makes `close` wait for a connection that another port has accepted. Its HTTP server knows only its own. */
+  adopt(socket: Socket): void {
+    this.#adopted.add(socket);
+    socket.once('close', () => this.#adopted.delete(socket));
   }
 
   /** Whether to close each connection after its next answer. */
@@ -111,6 +128,7 @@ export class ServerPort {
       server.close(() => resolve());
       this.#beginDelayed();
     });
+    await Promise.all([...this.#adopted].map((socket) => new Promise((done) => socket.once('close', done))));
     clearInterval(idle);
     clearTimeout(grace);
     clearTimeout(unused);

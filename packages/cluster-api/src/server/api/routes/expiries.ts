@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import type { SettingsReader } from '@metad/kv-store/internal';
 import type { Expiry } from '@metad/metad-api/client';
-import { credentialsIn, settingOfCertificate } from '@metad/metad-api/internal';
+import { credentialsIn, gatewayKeysIn, settingOfCertificate } from '@metad/metad-api/internal';
 import type { Membership } from '@metad/raft-core';
 import { findCertificatesInUse } from '../../certificates/in-use.ts';
 import { quoteName } from '../../certificates/refusal-causes.ts';
@@ -159,7 +159,7 @@ function invitations(stored: SettingsReader, { nodes }: Membership, now: number)
 
 /**
  * Returns the credentials that expire. If a credential has several tokens under its name, the last token to expire
- * counts. A credential for a day or less is meant to run out, and is not listed.
+ * counts, and so it is with the keys of a gateway. A credential for a day or less is meant to run out, and is not listed.
  */
 function credentials(stored: SettingsReader): Lifetime[] {
   const last = new Map<string, Lifetime>();
@@ -169,6 +169,12 @@ function credentials(stored: SettingsReader): Lifetime[] {
     const holder = setting === settingOfCertificate(name) ? setting : name;
     if (until > (last.get(holder)?.until ?? 0))
       last.set(holder, { kind: 'credential', name, from, until, isNeeded: false });
+  }
+  for (const key of gatewayKeysIn(stored)) {
+    // A new kind would be unknown to older programs. No credential has a space in its name.
+    const [name, until] = [`gateway ${key.name}`, key.expiresAt ?? Infinity];
+    if (until > (last.get(name)?.until ?? 0))
+      last.set(name, { kind: 'credential', name, from: key.createdAt, until, isNeeded: true });
   }
   return [...last.values()].filter(({ from, until }) => until < Infinity && until - from > DAY_MS);
 }

@@ -2,7 +2,7 @@ import type { RequestListener } from 'node:http';
 import { type MessagePort, workerData } from 'node:worker_threads';
 import { isFull, StateDatabase, StoreError } from '@metad/kv-store';
 import { createMetadApps, findServingProblem, type MetadApps } from '@metad/metad-api';
-import { type BudgetAccounts, budgetAccountAt } from '@metad/metad-api/internal';
+import { type BudgetAccounts, budgetAccountAt, gatewayKeyOf } from '@metad/metad-api/internal';
 import { saveCompiledCode } from '../../../common/process/program.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { cacheSizes } from '../../config/cache-sizes.ts';
@@ -18,6 +18,7 @@ import { clientNameOf, type ServerTls } from '../../tls/server.ts';
 import { ClientMistakes } from '../ports/client-mistakes.ts';
 import { Connections } from '../ports/connections.ts';
 import { withConsole } from '../ports/console-files.ts';
+import { type HandOver, handOverGateways } from '../ports/gateway-hand-over.ts';
 import { MONITOR, onlyMonitoring } from '../ports/learner-port.ts';
 import { listen, type PortOptions } from '../ports/listener.ts';
 import { HttpMetrics } from '../ports/metrics.ts';
@@ -65,6 +66,8 @@ interface Service {
   readonly networks: ReadonlyMap<string, RequestListener>;
   readonly manage: RequestListener;
   readonly accounts: BudgetAccounts;
+  /** Returns null if the state can't be read. */
+  readonly admitGateway: HandOver['admit'];
   readonly noteMalformed: MetadApps['noteMalformed'];
   readonly receive: (message: ToHttp) => void;
   readonly report: (error: unknown) => void;
@@ -124,7 +127,7 @@ async function openAll(config: NodeConfig, ports: Ports, service: () => Service 
   const open = async (
     kind: keyof HttpPorts,
     options: Omit<PortOptions, 'limits' | 'connections'>,
-  ): Promise<number> => {
+  ): Promise<ServerPort> => {
     const shared = {
       limits: config.limits,
       connections: ports.connections[kind],
@@ -132,12 +135,17 @@ async function openAll(config: NodeConfig, ports: Ports, service: () => Service 
     };
     const port = await listen({ ...options, ...shared });
     ports.open[kind].push(port);
-    return port.number;
+    return port;
   };
   const onMalformedIn =
     (network?: string): OnMalformed =>
     (socket, refusal) =>
-      service()?.noteMalformed({ peerAddress: socket.remoteAddress, network, ...refusal });
+      service()?.noteMalformed({
+        peerAddress: socket.remoteAddress,
+        network,
+        gatewayKey: gatewayKeyOf(socket),
+        ...refusal,
+      });
   const metadata = await open('metadata', {
     onMalformed: onMalformedIn(),
     setting: 'listen',
@@ -158,11 +166,16 @@ async function openAll(config: NodeConfig, ports: Ports, service: () => Service 
   const manage = await open('manage', {
     setting: 'listen_manage',
     address: config.listenManage,
+    gateways: handOverGateways({
+      connections: ports.connections,
+      metadataPort: metadata,
+      admit: (socket, fingerprint) => service()?.admitGateway(socket, fingerprint) ?? null,
+    }),
     handler: (request, response) => (service()?.manage ?? answerStarting)(request, response),
   });
   // Now it is certain that the addresses are free. The ports refuse clients until this node can answer them.
   for (const port of ports.open.metadata) await port.accept(false);
-  return { metadata, manage };
+  return { metadata: metadata.number, manage: manage.number };
 }
 
 /**
@@ -264,6 +277,14 @@ function serveNode(
     ),
     manage: demand.noting(manageListener(apps, replica, config)),
     accounts: apps.claimants,
+    admitGateway(socket, fingerprint) {
+      try {
+        return apps.admitGateway(socket, fingerprint);
+      } catch (error) {
+        onError(error);
+        return null;
+      }
+    },
     noteMalformed: apps.noteMalformed,
     receive: (message) => replica.receive(message),
     report,

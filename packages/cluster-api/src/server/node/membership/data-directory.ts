@@ -8,7 +8,7 @@ import {
   KEPT_SESSIONS_LEVEL,
   restoredIssuerSettings,
 } from '@metad/kv-store/internal';
-import { restoredSessionSettings } from '@metad/metad-api/internal';
+import { restoredGatewayKeys, restoredSessionSettings } from '@metad/metad-api/internal';
 import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { type BackupInput, inputName, withBackupFile } from '../../../common/backup-streams/backup-input.ts';
@@ -79,6 +79,9 @@ export interface Restored {
   readonly warning: string | null;
 }
 
+const GATEWAYS_KEPT =
+  'the gateways of the backup keep their keys, even those that were revoked since; check metadctl gateway list';
+
 const SESSIONS_DROPPED =
   `session tokens are no longer required, because this backup is from before feature level ${KEPT_SESSIONS_LEVEL}; ` +
   'to keep its session modes, restore it with metadctl restore --keep_sessions';
@@ -131,8 +134,10 @@ function restoreCluster(backup: string, { dataDir, node, addr, keepsSessions }: 
       const records = before.filter(
         ([name]) => name === BACKUP_SETTING || name.startsWith(BACKUP_PLACE_SETTING),
       );
+      const gateways = restoredGatewayKeys(before);
+      if (gateways.length > 0) warning = GATEWAYS_KEPT;
       if (keepsSessions || level >= KEPT_SESSIONS_LEVEL)
-        return [...sessions, ...restoredIssuerSettings(before), ...records];
+        return [...sessions, ...restoredIssuerSettings(before), ...records, ...gateways];
       if (sessions.some(([, mode]) => mode === 'required')) warning = SESSIONS_DROPPED;
       return [];
     },

@@ -1,7 +1,8 @@
 import type { Claim, GuestRequest, GuestRequests, SilentNode } from '@metad/metad-api/client';
 import { canonicalClient } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError } from 'commander';
-import { ago, printable } from '../../shared/text.ts';
+import { hostNameFor } from '../../shared/hosts/vm-names.ts';
+import { ago, printable, shellWord } from '../../shared/text.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 import {
   type ManageSession,
@@ -39,7 +40,10 @@ export function requestsCommand(options: ProgramOptions): Command {
         const requests = flags.unknown ? byAddress(found.requests) : found.requests;
         warnOfUnreachable(unreachable, session);
         session.show(found, {
-          table: () => [formatRequests(requests), ...notesOn(found)].join('\n'),
+          table: () =>
+            [formatRequests(requests), ...notesOn(found), ...(flags.unknown ? howToAdd(requests) : [])].join(
+              '\n',
+            ),
           value: () => [...new Set(requests.map(({ address }) => address))].join('\n'),
         });
         if (truncated && session.output === 'value') session.warn('there are older requests than these');
@@ -95,11 +99,13 @@ export function warnOfUnreachable(
 
 function formatRequests(requests: readonly GuestRequest[]): string {
   if (requests.length === 0) return 'No request is known.';
+  const hasVms = requests.some(({ gateway }) => gateway !== undefined);
   const rows = requests.map((one) => [
     ago(one.time),
     String(one.node),
     one.identified ? one.address : `via ${one.address}`,
     one.host ?? '-',
+    ...(hasVms ? [formatPlace(one)] : []),
     `${one.method} ${one.path}`,
     String(one.status ?? '-'),
     String(one.version),
@@ -108,8 +114,37 @@ function formatRequests(requests: readonly GuestRequest[]): string {
       .filter((note) => note !== null)
       .join('; '),
   ]);
-  const headings = ['WHEN', 'NODE', 'ADDRESS', 'HOST', 'REQUEST', 'STATUS', 'VERSION', 'COUNT', 'NOTE'];
+  const headings = [
+    'WHEN',
+    'NODE',
+    'ADDRESS',
+    'HOST',
+    ...(hasVms ? ['VM'] : []),
+    'REQUEST',
+    'STATUS',
+    'VERSION',
+    'COUNT',
+    'NOTE',
+  ];
   return formatTable([headings, ...rows.map((row) => row.map(printable))]).replace(/ +$/gm, '');
+}
+
+function formatPlace({ gateway, vm }: GuestRequest): string {
+  return gateway === undefined ? '-' : `${vm ?? '?'} on ${gateway}`;
+}
+
+/**
+ * Returns the commands that make hosts of the unknown NICs. The NICs of one VM become one host. VMs on other hypervisors
+ * may have the same name, and must not.
+ */
+function howToAdd(requests: readonly GuestRequest[]): string[] {
+  const nics = requests.filter(({ gateway }) => gateway !== undefined);
+  const vms = Map.groupBy(nics, ({ gateway, vm, address }) => (vm ? `${gateway} ${vm}` : address));
+  const commands = [...vms.values()].map((ofVm) => {
+    const words = [hostNameFor(ofVm[0]?.vm ?? '') ?? 'NAME', ...ofVm.map(({ address }) => address)];
+    return `  metadctl host add ${words.map((word) => shellWord(printable(word))).join(' ')}`;
+  });
+  return commands.length === 0 ? [] : ['', 'To make a VM a host:', ...commands];
 }
 
 /** Formats a claim: a guest's statement that it has applied a version of its data, or has failed to. */

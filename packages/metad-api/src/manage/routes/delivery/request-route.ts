@@ -52,6 +52,8 @@ const REQUEST = z
       .boolean()
       .describe('False: the request names no client, and `address` is that of its proxy'),
     host: z.string().nullable().describe('The host that has the address, if it had it then'),
+    gateway: z.string().optional().describe('For a MAC address: the gateway through which it has last asked'),
+    vm: z.string().optional().describe("The hypervisor's name for the VM. Any text"),
     method: z.string(),
     path: z.string().describe('Any text that the guest chose, without the query'),
     kind: z.enum(REQUEST_KINDS),
@@ -173,7 +175,7 @@ function hasOwner(view: StateView, client: string): boolean {
 }
 
 function requestOf(view: StateView, request: SeenRequest): GuestRequest {
-  const { node, client, method, path, kind, status, version, open, count, reason } = request;
+  const { node, client, method, path, kind, status, version, open, count, reason, place } = request;
   const identified = !client.startsWith(UNIDENTIFIED);
   const binding = view.registry().binding(client);
   return {
@@ -182,6 +184,8 @@ function requestOf(view: StateView, request: SeenRequest): GuestRequest {
     address: identified ? client : client.slice(UNIDENTIFIED.length),
     identified,
     host: binding !== undefined && version >= binding.since ? binding.host : null,
+    ...(place && { gateway: place.gateway }),
+    ...(place?.vm && { vm: place.vm }),
     method,
     path,
     kind,

@@ -1,0 +1,43 @@
+import type { MetadApps } from '@metad/metad-api';
+import { budgetAccountAt } from '@metad/metad-api/internal';
+import type { GatewayReceiver } from '../../tls/gateway-handshakes.ts';
+import type { Connections } from './connections.ts';
+import type { ServerPort } from './server-port.ts';
+
+export interface HandOver {
+  readonly connections: Readonly<Record<'metadata' | 'manage', Connections>>;
+  readonly metadataPort: ServerPort;
+  /** Returns null until the node serves, and if the state can't be read. */
+  readonly admit: (
+    ...connection: Parameters<MetadApps['admitGateway']>
+  ) => ReturnType<MetadApps['admitGateway']> | null;
+}
+
+/**
+ * Moves the connections of gateways from the manage port to the metadata port. Gateways dial the manage port because it
+ * has a certificate. From their first TLS record on, they count towards the limits of the metadata port, so they leave
+ * the manage port to operators. They are refused, drained and closed together with the metadata port.
+ */
+export function handOverGateways({ connections, metadataPort, admit }: HandOver): GatewayReceiver {
+  const { metadata, manage } = connections;
+  return {
+    begin(socket) {
+      if (!metadataPort.isAccepting) return false;
+      manage.release(socket);
+      metadataPort.adopt(socket);
+      // Anybody can begin a handshake. One over the limit goes on as a refused connection, and its key may yet admit it.
+      metadata.addAs(socket, { name: budgetAccountAt(socket.remoteAddress ?? '').name, rank: 'stranger' });
+      return true;
+    },
+    take(socket, secure, fingerprint) {
+      const account = metadataPort.isAccepting ? admit(secure, fingerprint) : null;
+      if (account === null) {
+        secure.destroy();
+        return;
+      }
+      metadata.release(socket);
+      metadata.addAs(secure, account.type === 'ok' ? account.value : account.problem);
+      metadataPort.serve(secure);
+    },
+  };
+}

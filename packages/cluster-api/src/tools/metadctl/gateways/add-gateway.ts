@@ -1,0 +1,140 @@
+import { createPublicKey, generateKeyPairSync, randomUUID } from 'node:crypto';
+import { existsSync, linkSync, rmSync } from 'node:fs';
+import { networkNameOf } from '@metad/kv-store/internal/host-model';
+import type { ManagedGateway } from '@metad/metad-api/client';
+import { load } from 'js-yaml';
+import { z } from 'zod';
+import { writeDurably } from '../../../common/files/text-file.ts';
+import { readUserText } from '../../../common/files/user-file.ts';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+
+/** Says which NICs of a hypervisor are in a network. Without a bridge, `metad-gateway setup` fills it in. */
+export interface BridgedNetwork {
+  readonly network: string;
+  readonly bridge?: string | undefined;
+  readonly vlan?: number | undefined;
+}
+
+export interface GatewayPlan {
+  readonly name: string;
+  readonly networks: readonly BridgedNetwork[];
+  /** The manage ports, as `https://HOST:PORT`. */
+  readonly nodes: readonly string[];
+  /** The authorities of the nodes' certificates, as PEM. Null: those of the hypervisor's system. */
+  readonly ca: string | null;
+  readonly file: string;
+  readonly expires?: string | undefined;
+  /** If the file exists, registers the key in it instead of failing. This completes a call that was interrupted. */
+  readonly resumes?: boolean;
+}
+
+export interface AddedGateway extends ManagedGateway {
+  readonly file: string;
+  /** The networks that were unused, and have got the setting `holdUnregistered`. */
+  readonly createdNetworks: readonly string[];
+}
+
+type Session = Pick<ManageSession, 'client' | 'signal'>;
+
+/**
+ * Makes a key, writes the gateway's file, and registers the public key. The private key never leaves this machine. The
+ * file comes first, so no interruption leaves a registered key that nobody has. Throws a CommandError or a MetadError.
+ */
+export async function addGateway(plan: GatewayPlan, session: Session): Promise<AddedGateway> {
+  const { name, file, expires = null } = plan;
+  const isResumed = plan.resumes === true && existsSync(file);
+  const publicKey = isResumed ? readPublicKey(plan) : writeNewFile(plan);
+  const networks = [...new Set(plan.networks.map(({ network }) => network))];
+  try {
+    const { client, signal } = session;
+    const gateway = await client.gateways.add(name, { networks, publicKey, expires }, { signal });
+    const createdNetworks: string[] = [];
+    for (const network of networks)
+      if (await maybeCreateNetwork(network, session)) createdNetworks.push(network);
+    return { ...gateway, file, createdNetworks };
+  } catch (error) {
+    // The key may be registered all the same. Without the file it is useless, and the command can be repeated.
+    if (!plan.resumes) rmSync(file, { force: true });
+    if (statusOf(error) !== 404) throw error;
+    throw new CommandError('gateways need feature level 6; upgrade all nodes, and see metadctl status');
+  }
+}
+
+/** Returns the public key. */
+function writeNewFile(plan: GatewayPlan): string {
+  const { publicKey, privateKey } = generateKeyPairSync('ed25519', {
+    publicKeyEncoding: { type: 'spki', format: 'pem' },
+    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+  });
+  const { file } = plan;
+  const whole = `${file}.${randomUUID()}`;
+  try {
+    writeDurably(whole, formatFile(plan, privateKey));
+    // Unlike a rename, a link never replaces a file.
+    linkSync(whole, file);
+  } catch (error) {
+    if (!existsSync(file))
+      throw new CommandError(`cannot write ${file}: ${reasonOf(error).replace(/, \w+ '.*/s, '')}`);
+    throw new CommandError(`${file} exists; remove it, or name another file with --out`, EXIT.conflict);
+  } finally {
+    rmSync(whole, { force: true });
+  }
+  return publicKey;
+}
+
+function formatFile({ name, nodes, networks, ca }: GatewayPlan, privateKey: string): string {
+  // Quotes keep a name such as `10` or `no` a string.
+  const quote = JSON.stringify;
+  const block = (pem: string): string =>
+    `|\n${pem
+      .trim()
+      .replace(/\r/g, '')
+      .replace(/^[ \t]*/gm, '  ')}`;
+  const entries = networks.map(({ network, bridge, vlan }) => {
+    const fields = Object.entries({ network, bridge, vlan }).filter(([, value]) => value !== undefined);
+    return `  - { ${fields.map(([field, value]) => `${field}: ${quote(value)}`).join(', ')} }`;
+  });
+  const lines = [
+    '# The settings and the private key of one gateway. Keep this file secret.',
+    '# To install it on the hypervisor: metad-gateway setup FILE',
+    `name: ${quote(name)}`,
+    `nodes: [${nodes.map((node) => quote(node)).join(', ')}]`,
+    'networks:',
+    ...entries,
+    ...(ca === null ? [] : [`ca: ${block(ca)}`]),
+    `key: ${block(privateKey)}`,
+  ];
+  return `${lines.join('\n')}\n`;
+}
+
+function readPublicKey({ file, name }: GatewayPlan): string {
+  try {
+    const { key } = z.object({ name: z.literal(name), key: z.string() }).parse(load(readUserText(file)));
+    return createPublicKey(key).export({ type: 'spki', format: 'pem' }).toString();
+  } catch {
+    // The reason could quote the private key.
+    throw new CommandError(`${file} is not the file of the gateway ${name}; move it away`, EXIT.conflict);
+  }
+}
+
+/**
+ * Makes early guests of an unused network wait for their registration. A network that has settings or clients stays as
+ * it is, because its unregistered guests may rely on the 404.
+ */
+async function maybeCreateNetwork(network: string, { client, signal }: Session): Promise<boolean> {
+  if ((await client.networks.get(network, { signal })).found) return false;
+  for (const records of [client.hosts, client.ranges])
+    if ((await records.page({ network, pageSize: 1, signal })).items.length > 0) return false;
+  for await (const { address } of client.clients.list({ signal }))
+    if (networkNameOf(address) === network) return false;
+  try {
+    await client.networks.put(network, { holdUnregistered: true }, { onlyIf: 'absent', signal });
+    return true;
+  } catch (error) {
+    // Somebody else has just given it settings.
+    if (statusOf(error) === 412) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,94 @@
+import type { StateView, Version } from '@metad/kv-store';
+import { type GatewayKey, gatewayKeyAt, gatewayKeysIn, hasExpired } from '../credentials/gateway-keys.ts';
+import type { Sender } from '../http/api-request.ts';
+import { inNetwork, NETWORK_NAME } from '../http/client-name.ts';
+import { GUEST_ADDRESS_HEADER, MAX_VM_NAME_BYTES, NIC_HEADER, VM_HEADER } from '../http/gateway-protocol.ts';
+import { canonicalAddress } from '../http/ip-address.ts';
+import { badRequest, type Checked, ok, refuse } from '../http/problem.ts';
+import type { Feed } from './record-cache.ts';
+
+const UNKNOWN_KEY = refuse({
+  reason: 'unauthorized',
+  message: 'the key of this gateway is unknown or revoked; make a new file with metadctl gateway add',
+});
+
+const NIC = /^((?:[0-9a-f]{2}:){5}[0-9a-f]{2})@(.*)$/;
+const NO_NIC = refuse(badRequest('X-Metad-Gateway-Nic: expected a NIC such as 52:54:00:00:00:13@lan'));
+
+/** What a gateway says about the guest that sent a request. See `Caller`. */
+interface NamedNic {
+  readonly client: string;
+  readonly gateway: string;
+  readonly guestAddress?: string;
+  readonly vm?: string;
+}
+
+/** The gateways in the state of this node. A gateway runs on a hypervisor, and names each guest by its NIC. */
+export class Gateways {
+  readonly #feed: Feed;
+  readonly #now: () => number;
+  /** The keys that were found at `#version`. Misses are not cached, so unknown keys can't fill it. */
+  readonly #found = new Map<string, GatewayKey>();
+  #version: Version | null = null;
+
+  /** `now` returns the cluster's time. */
+  constructor(feed: Feed, now: () => number) {
+    this.#feed = feed;
+    this.#now = now;
+    feed.listen((changes) => {
+      // A repair replaces the rows without a new version.
+      if (changes.some(({ type }) => type === 'reset')) this.#found.clear();
+    });
+  }
+
+  /** Returns a valid key, or why it is refused. It may open a read transaction, so it must not run inside one. */
+  check(fingerprint: string): Checked<GatewayKey> {
+    const key = this.#find(fingerprint);
+    if (key === null) return UNKNOWN_KEY;
+    if (!hasExpired(key, this.#now())) return ok(key);
+    const message = `the key of the gateway ${key.name} has expired; make a new file with metadctl gateway add`;
+    return refuse({ reason: 'unauthorized', message });
+  }
+
+  /** Returns the NIC that a request names, if the key of its connection allows that. */
+  findNic(request: Sender, fingerprint: string): Checked<NamedNic> {
+    const key = this.check(fingerprint);
+    if (key.type === 'problem') return key;
+    const { name: gateway, networks } = key.value;
+    const [, mac, network = ''] = NIC.exec(request.header(NIC_HEADER) ?? '') ?? [];
+    if (mac === undefined || !NETWORK_NAME.test(network)) return NO_NIC;
+    if (!networks.includes(network)) {
+      const message = `the gateway ${gateway} may not ask for the network ${network}; make a new file with metadctl gateway add`;
+      return refuse({ reason: 'forbidden', message });
+    }
+    const guestAddress = canonicalAddress(request.header(GUEST_ADDRESS_HEADER) ?? '');
+    const vm = readVmName(request.header(VM_HEADER) ?? '');
+    const notes = { ...(guestAddress !== null && { guestAddress }), ...(vm !== '' && { vm }) };
+    return ok({ client: inNetwork(mac, network), gateway, ...notes });
+  }
+
+  /** Whether a gateway with a valid key may name NICs of this network. It reads all keys. */
+  serves(view: StateView, network: string): boolean {
+    const now = this.#now();
+    return gatewayKeysIn(view).some((key) => key.networks.includes(network) && !hasExpired(key, now));
+  }
+
+  #find(fingerprint: string): GatewayKey | null {
+    const { version } = this.#feed;
+    if (version !== this.#version) this.#found.clear();
+    this.#version = version;
+    const key = this.#found.get(fingerprint) ?? this.#feed.read((view) => gatewayKeyAt(view, fingerprint));
+    if (key !== null) this.#found.set(fingerprint, key);
+    return key;
+  }
+}
+
+/** Returns '' for a name that is malformed or too long. The name is only for operators, so the guest is still served. */
+function readVmName(encoded: string): string {
+  try {
+    const name = decodeURIComponent(encoded);
+    return Buffer.byteLength(name) > MAX_VM_NAME_BYTES ? '' : name;
+  } catch {
+    return '';
+  }
+}

@@ -1,0 +1,41 @@
+import type { Socket } from 'node:net';
+
+// What a gateway and a node say to each other. The other side is integrations/gateway/relay.
+
+/** The ALPN protocol with which a connection to the manage port asks for the metadata API. */
+export const GATEWAY_PROTOCOL = 'metad-gateway/1';
+
+/** The guest's NIC, as `MAC@NETWORK`. An answer repeats it, and a gateway relays no answer without it. */
+export const NIC_HEADER = 'x-metad-gateway-nic';
+/** The IP address that the guest used. */
+export const GUEST_ADDRESS_HEADER = 'x-metad-gateway-address';
+/** The name of the VM, percent-encoded. */
+export const VM_HEADER = 'x-metad-gateway-vm';
+/** Present if the guest sent `X-Forwarded-For`. */
+export const GUEST_FORWARDED_HEADER = 'x-metad-gateway-forwarded';
+/** Marks a gateway's own request. The only value is `status`. */
+export const QUERY_HEADER = 'x-metad-gateway-query';
+/** In an answer: the name of the host that has the NIC, percent-encoded. */
+export const HOST_HEADER = 'x-metad-gateway-host';
+
+export const GATEWAY_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
+export const EXPECTED_GATEWAY =
+  'expected the name of a gateway: up to 64 letters, digits, ".", "_" and "-", the first a letter or digit';
+
+/** Maximum length of a VM's name in UTF-8. */
+export const MAX_VM_NAME_BYTES = 128;
+
+/** A property, because each request of the metadata port reads it, and a WeakMap is slower. */
+const GATEWAY_KEY = Symbol('key of the gateway');
+
+type MarkedSocket = Socket & { [GATEWAY_KEY]?: string };
+
+/** From now on, no request of this connection is taken for one of its peer address, whether the key is valid or not. */
+export function markAsGateway(socket: MarkedSocket, fingerprint: string): void {
+  socket[GATEWAY_KEY] = fingerprint;
+}
+
+/** Returns the fingerprint of the key that a gateway's connection has proved. Undefined for all other connections. */
+export function gatewayKeyOf(socket: MarkedSocket): string | undefined {
+  return socket[GATEWAY_KEY];
+}

@@ -1,0 +1,220 @@
+import { createPublicKey } from 'node:crypto';
+import { createRoute } from '@hono/zod-openapi';
+import type { StateView } from '@metad/kv-store';
+import { GATEWAYS_LEVEL } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import type { GatewayListBody, ManagedGateway, NewGateway } from '../../client/managed-gateways.ts';
+import {
+  fingerprintOf,
+  type GatewayKey,
+  gatewayKeysIn,
+  hasExpired,
+  removedGatewayKey,
+  storedGatewayKey,
+} from '../../credentials/gateway-keys.ts';
+import { EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
+import { readExpiry } from '../../http/expiry.ts';
+import { EXPECTED_GATEWAY, GATEWAY_NAME } from '../../http/gateway-protocol.ts';
+import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
+import { type Document, record } from '../../render/document.ts';
+import { clusterTimeOf } from '../../replica.ts';
+import { addRoute } from '../../routing/add-route.ts';
+import type { PortApp } from '../../routing/context.ts';
+import { FEW_VALUES } from '../../routing/json-shape.ts';
+import { respond } from '../../routing/respond.ts';
+import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../routing/schemas.ts';
+import { compareUtf8 } from '../../sort.ts';
+import type { Steps } from '../../steps.ts';
+import {
+  answerDocument,
+  documentContent,
+  FORMAT_QUERY,
+  type ManageParts,
+  READ_QUERY,
+  WRITE_QUERY,
+} from '../base/common.ts';
+import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../write/write.ts';
+
+/** Both numbers are limited, because every list and every write of these routes reads all keys. */
+const MAX_KEYS = 4000;
+const MAX_NETWORKS = 256;
+
+const EXPECTED_KEY = 'expected an Ed25519 public key as PEM';
+const EXPECTED_NETWORKS = `expected a list of 1 to ${MAX_NETWORKS} networks`;
+const EXPIRES = 'expected a date such as "2027-01-31", a time such as "90d" or "12h", or null';
+
+const BODY = z.strictObject({
+  networks: z
+    .array(z.string(EXPECTED_NETWORK).regex(NETWORK_NAME, EXPECTED_NETWORK), EXPECTED_NETWORKS)
+    .min(1, EXPECTED_NETWORKS)
+    .max(MAX_NETWORKS, EXPECTED_NETWORKS)
+    .describe('The networks whose NICs it may name'),
+  publicKey: z.string(EXPECTED_KEY).max(1024, EXPECTED_KEY).describe('Ed25519, as PEM'),
+  expires: z.string(EXPIRES).max(64, EXPIRES).nullable().default(null),
+} satisfies ShapeOf<NewGateway>);
+
+const GATEWAY = z
+  .object({
+    name: z.string(),
+    networks: z.array(z.string()),
+    fingerprint: z.string().describe('The SHA-256 of the public key (SPKI), in hex'),
+    created: z.iso.datetime(),
+    expires: z.iso.datetime().nullable(),
+  } satisfies ShapeOf<ManagedGateway>)
+  .meta({ id: 'Gateway' });
+const LIST = z.object({ gateways: z.array(GATEWAY) } satisfies ShapeOf<GatewayListBody>);
+
+const GATEWAY_PATH = '/v1/gateways/:name{[^]+}';
+
+const TOO_LOW: Problem = {
+  reason: 'conflict',
+  message: `gateways need feature level ${GATEWAYS_LEVEL}: upgrade all nodes, and see metadctl status`,
+};
+
+/** `/v1/gateways`: the keys with which hypervisors may ask for the NICs of some networks. */
+export function gatewayRoutes(app: PortApp, parts: ManageParts): void {
+  listRoute(app, parts);
+  addKeyRoute(app, parts);
+  removeRoute(app, parts);
+}
+
+function listRoute(app: PortApp, { freshness, trees }: ManageParts): void {
+  const route = createRoute({
+    method: 'get',
+    path: '/v1/gateways',
+    operationId: 'listGateways',
+    tags: ['gateways'],
+    summary: 'List the keys of the gateways',
+    // The list has no secret, and shows like the settings of a network who may ask for its hosts.
+    ...needs(['read', 'rules']),
+    request: { query: queryOf(z.object(READ_QUERY)) },
+    responses: { 200: response('All keys, by name and age', documentContent(LIST)) },
+  });
+  addRoute(app, route, async (c) => {
+    const problem = await freshness.ensure(c.var.http, c.var.search, 'linearizable');
+    return problem === null ? answerDocument(c, trees, 'gateways', listKeys) : respond(c, problem);
+  });
+}
+
+function addKeyRoute(app: PortApp, parts: ManageParts): void {
+  const route = createRoute({
+    method: 'put',
+    path: GATEWAY_PATH,
+    operationId: 'addGateway',
+    tags: ['gateways'],
+    summary: 'Accept a key of a gateway. Earlier keys of the name stay valid',
+    ...needs(['admin']),
+    request: {
+      query: WRITE_QUERY,
+      // A repeated request finds its key in the state, and changes nothing.
+      headers: WRITE_HEADERS.omit({ 'idempotency-key': true }),
+      body: jsonBody(BODY),
+    },
+    'x-max-body-values': FEW_VALUES,
+    responses: { 200: response('The key', documentContent(GATEWAY)) },
+  });
+  addRoute(app, route, async (c) => {
+    const now = clusterTimeOf(parts.replica);
+    const wanted = readKey(c.var.path.slice(1), c.req.valid('json'), now);
+    if (wanted.type === 'problem') return respond(c, wanted.problem);
+    const problem = await parts.freshness.passBarrier();
+    if (problem !== null) return respond(c, problem);
+    if (parts.feed.read((view) => view.featureLevel()) < GATEWAYS_LEVEL) return respond(c, TOO_LOW);
+    const stored = parts.feed.read(gatewayKeysIn);
+    const key = keyToStore(wanted.value, stored);
+    if (key.type === 'problem') return respond(c, key.problem);
+    // Otherwise expired keys would add up when keys are changed regularly.
+    const expired = stored.filter((one) => one.name === key.value.name && hasExpired(one, now));
+    const settings = [...expired.map(removedGatewayKey), storedGatewayKey(key.value)];
+    return write(c, { operations: [{ type: 'setSettings', settings }], document: show(key.value) }, parts);
+  });
+}
+
+function removeRoute(app: PortApp, parts: ManageParts): void {
+  const route = createRoute({
+    method: 'delete',
+    path: GATEWAY_PATH,
+    operationId: 'removeGateway',
+    tags: ['gateways'],
+    summary: 'Revoke all keys of a gateway, or with keep=newest only its older ones',
+    ...needs(['admin']),
+    request: {
+      query: queryOf(
+        z.object({ keep: z.literal('newest', 'expected "newest"').optional(), ...FORMAT_QUERY }),
+      ),
+      headers: WRITE_HEADERS,
+    },
+    responses: WRITE_RESPONSES,
+  });
+  addRoute(app, route, async (c) => {
+    // Keys that were added on other nodes must be revoked, too.
+    const problem = await parts.freshness.passBarrier();
+    if (problem !== null) return respond(c, problem);
+    const name = c.var.path.slice(1);
+    const keys = parts.feed.read(sortedKeys).filter((key) => key.name === name);
+    if (keys.length === 0)
+      return respond(c, { reason: 'notFound', message: `there is no gateway ${JSON.stringify(name)}` });
+    const revoked = c.req.valid('query').keep === undefined ? keys : keys.slice(0, -1);
+    return write(
+      c,
+      { operations: [{ type: 'setSettings', settings: revoked.map(removedGatewayKey) }] },
+      parts,
+    );
+  });
+}
+
+function readKey(name: string, body: z.output<typeof BODY>, now: number): Checked<GatewayKey> {
+  if (!GATEWAY_NAME.test(name)) return refuse(badRequest(`${JSON.stringify(name)}: ${EXPECTED_GATEWAY}`));
+  const fingerprint = readFingerprint(body.publicKey);
+  if (fingerprint === null) return refuse(badRequest(`publicKey: ${EXPECTED_KEY}`));
+  const expiresAt = body.expires === null ? null : readExpiry(body.expires, now);
+  if (Number.isNaN(expiresAt))
+    return refuse(badRequest(`expires: ${EXPIRES}, not ${JSON.stringify(body.expires)}`));
+  if (expiresAt !== null && expiresAt <= now)
+    return refuse(badRequest(`expires: ${JSON.stringify(body.expires)} is in the past`));
+  return ok({ fingerprint, name, networks: [...new Set(body.networks)].sort(), createdAt: now, expiresAt });
+}
+
+function readFingerprint(pem: string): string | null {
+  // Node.js would also take a private key, which must never leave the operator's machine.
+  if (!pem.trimStart().startsWith('-----BEGIN PUBLIC KEY-----')) return null;
+  try {
+    const key = createPublicKey(pem);
+    return key.asymmetricKeyType === 'ed25519' ? fingerprintOf(key) : null;
+  } catch {
+    return null;
+  }
+}
+
+/** A stored key never changes, so an open connection keeps the name and the networks with which it was admitted. */
+function keyToStore(wanted: GatewayKey, stored: readonly GatewayKey[]): Checked<GatewayKey> {
+  const conflict = (message: string) => refuse({ reason: 'conflict', message });
+  const same = stored.find(({ fingerprint }) => fingerprint === wanted.fingerprint);
+  if (same !== undefined) {
+    const isRepeated =
+      same.name === wanted.name &&
+      same.networks.join() === wanted.networks.join() &&
+      !hasExpired(same, wanted.createdAt);
+    return isRepeated ? ok(same) : conflict(`the gateway ${same.name} has this key already; make a new key`);
+  }
+  if (stored.length >= MAX_KEYS)
+    return conflict(`gateways have ${MAX_KEYS} keys already; remove some with metadctl gateway remove`);
+  // If the cluster's time has gone back, `keep=newest` must still keep this key.
+  const earlier = stored.filter(({ name }) => name === wanted.name).map(({ createdAt }) => createdAt + 1);
+  return ok({ ...wanted, createdAt: Math.max(wanted.createdAt, ...earlier) });
+}
+
+function sortedKeys(view: StateView): GatewayKey[] {
+  return gatewayKeysIn(view).sort((a, b) => compareUtf8(a.name, b.name) || a.createdAt - b.createdAt);
+}
+
+function* listKeys(view: StateView): Steps<Checked<Document>> {
+  const keys = sortedKeys(view);
+  yield;
+  return ok(record({ gateways: keys.map(show) }));
+}
+
+function show({ name, networks, fingerprint, createdAt, expiresAt }: GatewayKey): Document {
+  const expires = expiresAt === null ? null : new Date(expiresAt).toISOString();
+  return record({ name, networks, fingerprint, created: new Date(createdAt).toISOString(), expires });
+}

@@ -1,0 +1,138 @@
+import type { Recorder } from '../delivery/request-log/recorder.ts';
+import type { Callers } from '../hosts/callers.ts';
+import type { Gateways } from '../hosts/gateways.ts';
+import { RecordCache } from '../hosts/record-cache.ts';
+import { type Answer, answerOf, CONNECTION_RESET, withFields } from '../http/answer.ts';
+import type { ApiRequest, EventSink, ResponseWriter } from '../http/api-request.ts';
+import { HOST_HEADER, NIC_HEADER, QUERY_HEADER } from '../http/gateway-protocol.ts';
+import type { Observer } from '../http/observer.ts';
+import { badRequest, type Checked, INTERNAL_ERROR, ok, refuse, STATUS_OF } from '../http/problem.ts';
+import type { Freshness } from '../read/freshness.ts';
+import type { ChangeFeed } from '../wait/change-feed.ts';
+import type { MetadataApi } from './metadata-api.ts';
+import { errorAnswer } from './reply.ts';
+
+/** The name in metrics of a gateway's probes, and of its requests that are for no guest. */
+const GATEWAY_ROUTE = 'gateway';
+
+const UNKNOWN_QUERY = badRequest('X-Metad-Gateway-Query: expected "status"');
+
+interface RequestParts {
+  readonly metadata: MetadataApi;
+  readonly gateways: Gateways;
+  readonly callers: Callers;
+  readonly freshness: Freshness;
+  readonly feed: ChangeFeed;
+  readonly observer: Observer;
+  readonly recorder: Recorder;
+  readonly maxRecords: number;
+}
+
+/**
+ * Stands between the connections of gateways and the metadata API. It answers a gateway's probes and refuses what its
+ * key does not allow. All other requests go on, and their answers get the confirmation of the NIC.
+ */
+export class GatewayRequests {
+  readonly #parts: RequestParts;
+  /** The name of the host that has a NIC. */
+  readonly #hosts: RecordCache<string | null>;
+
+  constructor(parts: RequestParts) {
+    this.#parts = parts;
+    this.#hosts = new RecordCache({
+      feed: parts.feed,
+      maxEntries: parts.maxRecords,
+      changedBy: ['owner'],
+      load: (view, client) => view.registry().binding(client)?.host ?? null,
+    });
+  }
+
+  /** Answers one request of a connection that has proved the key `fingerprint`. Never throws. */
+  handle(request: ApiRequest, writer: ResponseWriter, fingerprint: string): void {
+    const { metadata, callers } = this.#parts;
+    let client: string | null = null;
+    try {
+      if (request.header(QUERY_HEADER) === undefined) client = callers.identify(request).client;
+    } catch {
+      // `#answerGateway` reads the same rows, and reports the error.
+    }
+    if (client === null) this.#answerGateway(request, writer, fingerprint);
+    else metadata.handle(request, this.#confirming(request, writer, client));
+  }
+
+  /** Answers a request that is for no guest: a probe, or one that is refused. */
+  #answerGateway(request: ApiRequest, writer: ResponseWriter, fingerprint: string): void {
+    const { observer, freshness, recorder } = this.#parts;
+    const exchange = observer.begin('metadata', request.method);
+    let answer = CONNECTION_RESET;
+    try {
+      // A node that can't serve may not know the key either. The gateway must try another node.
+      const status = freshness.findProblem() === null ? this.#status(request, fingerprint) : ok(answer);
+      answer = status.type === 'ok' ? status.value : errorAnswer(status.problem, null);
+      if (status.type === 'problem') {
+        const refusal = { status: answer.status, reason: status.problem.message };
+        recorder.noteMalformed(
+          { peerAddress: request.peerAddress, gatewayKey: fingerprint, ...refusal },
+          exchange.requestId,
+        );
+      }
+    } catch (error) {
+      exchange.fail(error);
+      answer = errorAnswer(INTERNAL_ERROR, null);
+    }
+    exchange.end(GATEWAY_ROUTE, answer.status);
+    writer.answer(answer, exchange.requestId);
+  }
+
+  #status(request: ApiRequest, fingerprint: string): Checked<Answer> {
+    const { freshness, gateways } = this.#parts;
+    const key = gateways.check(fingerprint);
+    if (key.type === 'problem') return key;
+    const query = request.header(QUERY_HEADER);
+    const isForNic = query === undefined || request.header(NIC_HEADER) !== undefined;
+    const nic = isForNic ? gateways.findNic(request, fingerprint) : null;
+    if (nic?.type === 'problem') return nic;
+    if (query !== 'status') return refuse(UNKNOWN_QUERY);
+    const { name, networks } = key.value;
+    const current = !freshness.isStale && !freshness.isLastState && !freshness.isStopping;
+    const host = nic && { host: this.#hosts.get(nic.value.client) };
+    const body = JSON.stringify({ name, networks, current, ...host });
+    const answer = answerOf({ form: { format: 'json', pretty: false }, body, version: null });
+    return ok(nic === null ? answer : withFields(answer, this.#confirmation(request, nic.value.client)));
+  }
+
+  #confirmation(request: ApiRequest, client: string): string[] {
+    const host = this.#hosts.get(client);
+    const nic = [NIC_HEADER, request.header(NIC_HEADER) ?? ''];
+    return host === null ? nic : [...nic, HOST_HEADER, encodeURIComponent(host)];
+  }
+
+  /** Wraps a writer, so that it confirms the NIC, and sends nothing once the key no longer allows that NIC. */
+  #confirming(request: ApiRequest, writer: ResponseWriter, client: string): ResponseWriter {
+    const isAllowed = (): boolean => this.#parts.callers.identify(request).client === client;
+    return {
+      answer: (answer, requestId) => {
+        // After a fault the state may be unreadable. Without the confirmation, the gateway tries another node.
+        if (answer === CONNECTION_RESET || answer.status === STATUS_OF.internal)
+          writer.answer(answer, requestId);
+        else if (!isAllowed()) writer.answer(CONNECTION_RESET, requestId);
+        else writer.answer(withFields(answer, this.#confirmation(request, client)), requestId);
+      },
+      open: (fields, requestId) =>
+        guarded(writer.open([...fields, ...this.#confirmation(request, client)], requestId), isAllowed),
+    };
+  }
+}
+
+function guarded(sink: EventSink, isAllowed: () => boolean): EventSink {
+  return {
+    write(chunk) {
+      if (isAllowed()) return sink.write(chunk);
+      sink.destroy();
+      return false;
+    },
+    onceWritable: (listener) => sink.onceWritable(listener),
+    end: () => sink.end(),
+    destroy: () => sink.destroy(),
+  };
+}

@@ -1,0 +1,117 @@
+import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import https from 'node:https';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { nodeId } from '@metad/raft-core';
+import { issueAuthority, issueNode } from '../../../packages/cluster-api/src/common/certificates/issue.ts';
+import { signCertificate } from '../../../packages/cluster-api/src/common/certificates/sign.ts';
+
+// A gateway's side of the protocol, without the packet path.
+
+const authority = await issueAuthority({ name: 'company', days: 1 });
+/** The nodes know nothing of this signer. They must go by the key alone. */
+const stranger = await issueAuthority({ name: 'stranger', days: 1 });
+
+const pemOf = (key: KeyObject): string => key.export({ type: 'pkcs8', format: 'pem' }).toString();
+
+/** Writes a new certificate for manage ports. Returns the flags of the nodes, and the file of the authority. */
+export async function writeManageCertificate(folder: string): Promise<{ flags: string[]; ca: string }> {
+  const { certificate, key } = await issueNode(authority, { id: nodeId(1), addresses: [], days: 1 });
+  const files = { cert: join(folder, 'cert'), key: join(folder, 'key'), ca: join(folder, 'ca') };
+  await writeFile(files.ca, authority.certificate.toString());
+  await writeFile(files.key, pemOf(key), { mode: 0o600 });
+  await writeFile(files.cert, certificate.toString());
+  const flags = ['--tls_manage_cert', files.cert, '--tls_manage_key', files.key, '--tls_manage', 'both'];
+  return { flags, ca: files.ca };
+}
+
+export interface GuestRequest {
+  /** `MAC@NETWORK`. */
+  readonly nic?: string;
+  readonly path?: string;
+  readonly method?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string;
+}
+
+export interface Relayed {
+  readonly status: number | undefined;
+  readonly text: string;
+  /** The confirmation. */
+  readonly nic: string | undefined;
+  readonly host: string | undefined;
+  readonly headers: IncomingHttpHeaders;
+}
+
+export class TestGateway {
+  /** What a node sees of the gateway in a handshake. */
+  readonly certificate: string;
+  readonly #agent: https.Agent;
+
+  /** Without a key, it shows no certificate. */
+  constructor(certificate: string, key: string | null) {
+    this.certificate = certificate;
+    this.#agent = new https.Agent({
+      keepAlive: true,
+      ALPNProtocols: ['metad-gateway/1'],
+      ca: authority.certificate.toString(),
+      ...(key !== null && { cert: certificate, key }),
+    });
+  }
+
+  /** Uses the key in a file of `metadctl gateway add`. */
+  static async fromFile(file: string): Promise<TestGateway> {
+    const [, block = ''] = readFileSync(file, 'utf8').split('\nkey: |\n');
+    return await TestGateway.withKey(createPrivateKey(block.replace(/^ +/gm, '')));
+  }
+
+  static async withKey(key = generateKeyPairSync('ed25519').privateKey): Promise<TestGateway> {
+    const expired = {
+      commonName: 'gateway',
+      notBefore: new Date(0),
+      notAfter: new Date(1000),
+      extensions: [],
+    };
+    return new TestGateway((await signCertificate(key, expired, stranger)).toString(), pemOf(key));
+  }
+
+  /** Resolves when the head of the answer has arrived. */
+  async open(
+    port: number,
+    { nic, path = '/', method, headers, body }: GuestRequest,
+  ): Promise<IncomingMessage> {
+    const all = { ...(nic !== undefined && { 'X-Metad-Gateway-Nic': nic }), ...headers };
+    const request = https.request({
+      host: '127.0.0.1',
+      port,
+      path,
+      method,
+      headers: all,
+      agent: this.#agent,
+    });
+    // The end of a stream is an error of its request too.
+    request.on('error', () => undefined).end(body);
+    const [response] = await once(request, 'response');
+    return response;
+  }
+
+  async ask(port: number, request: GuestRequest): Promise<Relayed> {
+    const response = await this.open(port, request);
+    const { statusCode: status, headers } = response;
+    const [nic, host] = ['nic', 'host'].map((name) => headers[`x-metad-gateway-${name}`]?.toString());
+    return { status, text: await text(response), nic, host, headers };
+  }
+
+  probe(port: number, nic?: string): Promise<Relayed> {
+    return this.ask(port, { ...(nic && { nic }), headers: { 'X-Metad-Gateway-Query': 'status' } });
+  }
+
+  /** Closes its connections. Later requests open new ones. */
+  hangUp(): void {
+    this.#agent.destroy();
+  }
+}
