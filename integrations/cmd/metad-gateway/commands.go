@@ -1,0 +1,199 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net"
+	"os"
+	"time"
+
+	"metad/integrations/gateway"
+	"metad/integrations/gateway/config"
+	"metad/integrations/gateway/discovery"
+	"metad/integrations/gateway/relay"
+)
+
+const maxVMNameBytes = 128
+
+var errNeedsRoot = errors.New("this command needs root")
+
+func (in *invocation) options() gateway.Options {
+	// This handler quotes control characters, so the name of a VM can't forge a line.
+	log := slog.New(slog.NewTextHandler(in.stderr, nil))
+	return gateway.Options{Folders: in.folders, Version: version, Log: log, Ready: func() {
+		if err := gateway.NotifySystemd(); err != nil {
+			log.Error("can't notify systemd", "error", err)
+		}
+	}}
+}
+
+func load(path string, log *slog.Logger) (*config.Config, *relay.Relay, error) {
+	c, err := config.Load(path)
+	if errors.Is(err, fs.ErrNotExist) && path == config.DefaultPath {
+		return nil, nil, usagef("%s is missing; `metad-gateway setup FILE` installs it", path)
+	}
+	if err != nil {
+		return nil, nil, usageError{err}
+	}
+	nodes, err := gateway.NewRelay(c, log)
+	if err != nil {
+		return nil, nil, usagef("%s: %w", path, err)
+	}
+	return c, nodes, nil
+}
+
+func serve(in *invocation) error {
+	path := in.flags.String("config", config.DefaultPath, "")
+	if _, err := in.parse(""); err != nil {
+		return err
+	}
+	options := in.options()
+	c, nodes, err := load(*path, options.Log)
+	if err != nil {
+		return err
+	}
+	return gateway.Run(in.ctx, c, nodes, options)
+}
+
+func guard(in *invocation) error {
+	path := in.flags.String("config", config.DefaultPath, "")
+	if _, err := in.parse(""); err != nil {
+		return err
+	}
+	return gateway.RunGuard(in.ctx, *path, in.options())
+}
+
+func setup(in *invocation) error {
+	options := gateway.SetupOptions{Folders: in.folders}
+	in.flags.StringVar(&options.Bridge, "bridge", "", "")
+	in.flags.BoolVar(&options.DryRun, "dry-run", false, "")
+	in.flags.BoolVar(&options.Force, "force", false, "")
+	path, err := in.parse("FILE")
+	if err != nil {
+		return err
+	}
+	c, nodes, err := load(path, nil)
+	if err != nil {
+		return err
+	}
+	// Without root, a dry run would see no VM, and say that none loses its service.
+	if os.Geteuid() != 0 {
+		return errNeedsRoot
+	}
+	return gateway.Setup(in.ctx, c, nodes, options, in.stdout)
+}
+
+func uninstall(in *invocation) error {
+	if _, err := in.parse(""); err != nil {
+		return err
+	}
+	if os.Geteuid() != 0 {
+		return errNeedsRoot
+	}
+	if err := gateway.Uninstall(in.folders); err != nil {
+		return err
+	}
+	fmt.Fprintln(in.stdout, "The gateway is removed from the bridges. Requests for a metadata address now reach the LAN.")
+	return nil
+}
+
+func status(in *invocation) error {
+	format := in.flags.String("o", "text", "")
+	in.flags.StringVar(format, "output", "text", "")
+	if _, err := in.parse(""); err != nil {
+		return err
+	}
+	if *format != "text" && *format != "json" {
+		return usagef("-o: %q is neither text nor json", *format)
+	}
+	status, err := gateway.ReadStatus(in.ctx, in.folders.Run)
+	if err != nil {
+		return err
+	}
+	if *format == "text" {
+		status.Print(in.stdout, time.Now())
+		return nil
+	}
+	encoder := json.NewEncoder(in.stdout)
+	encoder.SetIndent("", "  ")
+	return encoder.Encode(status)
+}
+
+func attach(in *invocation) (err error) {
+	var a discovery.Attachment
+	in.flags.StringVar(&a.MAC, "mac", "", "")
+	in.flags.StringVar(&a.VM, "vm", "", "")
+	in.flags.StringVar(&a.Network, "network", "", "")
+	if a.Tap, err = in.parse("TAP"); err != nil {
+		return err
+	}
+	if a.MAC == "" {
+		return usagef("attach needs --mac, the MAC address of the VM's NIC")
+	}
+	if a.MAC, err = discovery.ParseMAC(a.MAC); err != nil {
+		return usagef("--mac: %w", err)
+	}
+	if len(a.VM) > maxVMNameBytes {
+		return usagef("--vm: the name is longer than %d bytes", maxVMNameBytes)
+	}
+	if a.Network != "" && !config.IsNetworkName(a.Network) {
+		return usagef("--network: %q is not the name of a network", a.Network)
+	}
+	index, err := indexOf(a.Tap)
+	if err != nil {
+		return err
+	}
+	if err := discovery.Attach(in.folders.Run, index, a); err != nil {
+		return err
+	}
+	status, err := gateway.Sync(in.ctx, in.folders.Run)
+	// A VM may start during an outage of the gateway.
+	if errors.Is(err, gateway.ErrNotRunning) {
+		fmt.Fprintf(in.stdout, "%s is attached. The gateway is not running, and will serve it when it starts.\n", a.Tap)
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("%s is attached, but %w", a.Tap, err)
+	}
+	for _, port := range status.Ports {
+		if port.Tap == a.Tap && port.State == discovery.Served {
+			fmt.Fprintf(in.stdout, "%s is served as %s.\n", a.Tap, port.Name())
+			return nil
+		} else if port.Tap == a.Tap {
+			return fmt.Errorf("%s is attached, but not served: %s", a.Tap, port.Reason)
+		}
+	}
+	return fmt.Errorf("%s has disappeared", a.Tap)
+}
+
+func detach(in *invocation) error {
+	tap, err := in.parse("TAP")
+	if err != nil {
+		return err
+	}
+	index, err := indexOf(tap)
+	if err != nil {
+		return err
+	}
+	if err := discovery.Detach(in.folders.Run, index); errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s is not attached", tap)
+	} else if err != nil {
+		return err
+	}
+	if _, err := gateway.Sync(in.ctx, in.folders.Run); err != nil && !errors.Is(err, gateway.ErrNotRunning) {
+		return fmt.Errorf("%s is detached, but %w", tap, err)
+	}
+	fmt.Fprintf(in.stdout, "%s is detached.\n", tap)
+	return nil
+}
+
+func indexOf(tap string) (int, error) {
+	device, err := net.InterfaceByName(tap)
+	if err != nil {
+		return 0, fmt.Errorf("this machine has no network device %q", tap)
+	}
+	return device.Index, nil
+}

@@ -1,0 +1,153 @@
+// metad-gateway answers the metadata address on each VM's tap. See docs/operations/libvirt.md.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"runtime"
+	"strings"
+	"syscall"
+
+	"metad/integrations/gateway/config"
+	"metad/integrations/gateway/discovery"
+)
+
+// The build sets it with -ldflags "-X main.version=…".
+var version = "dev"
+
+const (
+	exitFailure  = 1
+	exitBadUsage = 2
+)
+
+const help = `metad-gateway answers 169.254.169.254 and fe80::a9fe:a9fe for the VMs of this hypervisor.
+It asks the cluster under the name of each VM's NIC. All commands need root.
+
+Usage:
+  metad-gateway setup FILE [--bridge BRIDGE] [--dry-run] [--force]
+      Check the file of "metadctl gateway add", install it, and start the service.
+      --bridge    Bridge of the network that has none in the file (default: the machine's only bridge)
+      --dry-run   Only list the running VMs, and whether they would get metadata
+      --force     Go on although VMs would lose the metadata of the recipe
+
+  metad-gateway status [-o json]
+      List the nodes, and each port with its VM, its host and its last answer.
+
+  metad-gateway attach TAP --mac MAC [--vm NAME] [--network NETWORK]
+      Serve a tap of a hypervisor other than libvirt and Proxmox, until the tap is deleted.
+      --mac       MAC address of the VM's NIC
+      --vm        Name of the VM, shown in status and in the request log
+      --network   Network of a tap that is on none of the gateway's bridges
+
+  metad-gateway detach TAP
+      Stop serving an attached tap, and end its open requests.
+
+  metad-gateway uninstall
+      Stop and disable the services, and remove the rule from the bridges. The file stays.
+
+  metad-gateway run [--config FILE]
+      Run the gateway in the foreground (default: ` + config.DefaultPath + `).
+
+  metad-gateway guard [--config FILE]
+      Only keep the metadata addresses off the bridges, also while the gateway is stopped.
+
+  metad-gateway --version
+`
+
+// The main thread must stay in the machine's network namespace: /proc/self shows that of this thread.
+func init() {
+	runtime.LockOSThread()
+}
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	// A log without a reader must not end the gateway.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	code := make(chan int)
+	// A goroutine that is locked to its thread is slow to wake.
+	go func() { code <- run(ctx, os.Args[1:], os.Stdout, os.Stderr) }()
+	os.Exit(<-code)
+}
+
+// usageError is a mistake in the arguments or in the file. Trying again can't help.
+type usageError struct{ error }
+
+func usagef(format string, args ...any) error {
+	return usageError{fmt.Errorf(format, args...)}
+}
+
+// invocation is one call of a command.
+type invocation struct {
+	ctx            context.Context
+	args           []string
+	flags          *flag.FlagSet
+	folders        discovery.Folders
+	stdout, stderr io.Writer
+}
+
+var commands = map[string]func(*invocation) error{
+	"setup": setup, "status": status, "attach": attach, "detach": detach, "uninstall": uninstall, "run": serve, "guard": guard,
+}
+
+func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exitCode int) {
+	if len(args) == 0 {
+		fmt.Fprint(stderr, help)
+		return exitBadUsage
+	}
+	var err error
+	switch command, name := commands[args[0]], strings.TrimLeft(args[0], "-"); {
+	case command != nil:
+		flags := flag.NewFlagSet(name, flag.ContinueOnError)
+		flags.SetOutput(io.Discard)
+		err = command(&invocation{ctx, args[1:], flags, discovery.DefaultFolders, stdout, stderr})
+	case name == "version":
+		fmt.Fprintln(stdout, "metad-gateway", version)
+	case name == "help" || name == "h":
+		err = flag.ErrHelp
+	default:
+		err = usagef("unknown command %q; see metad-gateway --help", args[0])
+	}
+	switch {
+	case err == nil:
+		return 0
+	case errors.Is(err, flag.ErrHelp):
+		fmt.Fprint(stdout, help)
+		return 0
+	}
+	fmt.Fprintln(stderr, "metad-gateway:", err)
+	if errors.As(err, new(usageError)) {
+		return exitBadUsage
+	}
+	return exitFailure
+}
+
+// parse takes options before and after the operand. A command has one operand if it is named, and otherwise none.
+func (in *invocation) parse(operandName string) (operand string, err error) {
+	var operands []string
+	for rest := in.args; ; rest = in.flags.Args()[1:] {
+		if err := in.flags.Parse(rest); errors.Is(err, flag.ErrHelp) {
+			return "", err
+		} else if err != nil {
+			return "", usagef("%s: %v; see metad-gateway --help", in.flags.Name(), err)
+		}
+		if in.flags.NArg() == 0 {
+			break
+		}
+		operands = append(operands, in.flags.Arg(0))
+	}
+	switch {
+	case operandName == "" && len(operands) > 0:
+		return "", usagef("%s takes no argument, but got %q", in.flags.Name(), operands[0])
+	case operandName == "":
+		return "", nil
+	case len(operands) != 1:
+		return "", usagef("%s needs one %s; see metad-gateway --help", in.flags.Name(), operandName)
+	}
+	return operands[0], nil
+}

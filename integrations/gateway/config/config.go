@@ -1,0 +1,123 @@
+// Package config reads the file that `metadctl gateway add` writes.
+package config
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"regexp"
+
+	"go.yaml.in/yaml/v2"
+)
+
+// DefaultPath is where `setup` installs the file.
+const DefaultPath = "/etc/metad-gateway/gateway.yaml"
+
+const maxFileBytes = 1 << 20
+
+// Config is the gateway's file. The relay checks Nodes, CA and Key.
+type Config struct {
+	Name          string    `yaml:"name"`
+	Nodes         []string  `yaml:"nodes"`
+	Networks      []Network `yaml:"networks"`
+	MetricsListen string    `yaml:"metrics_listen,omitempty"`
+	CA            string    `yaml:"ca"`
+	Key           string    `yaml:"key"`
+}
+
+// Network says which bridge, or which VLAN of a bridge, is a network. Without a bridge, it has only attached taps.
+type Network struct {
+	Name   string `yaml:"network" json:"network"`
+	Bridge string `yaml:"bridge,omitempty" json:"bridge,omitempty"`
+	VLAN   int    `yaml:"vlan,omitempty" json:"vlan,omitempty"`
+}
+
+var (
+	networkName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,62}$`)
+	deviceName  = regexp.MustCompile(`^[^\x00-\x20\x7f/:]{1,15}$`)
+)
+
+// IsNetworkName applies the rule of the nodes.
+func IsNetworkName(name string) bool {
+	return networkName.MatchString(name)
+}
+
+// Load reads and checks a file. Its errors begin with the path.
+func Load(path string) (*Config, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	text, err := io.ReadAll(io.LimitReader(file, maxFileBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	c, err := Parse(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return c, nil
+}
+
+// Parse refuses unknown members: a misspelt `vlan` would give a network to the wrong guests.
+func Parse(text []byte) (*Config, error) {
+	if len(text) > maxFileBytes {
+		return nil, fmt.Errorf("the file is larger than %d bytes", maxFileBytes)
+	}
+	var c Config
+	if err := yaml.UnmarshalStrict(text, &c); err != nil {
+		return nil, err
+	}
+	return &c, c.Check()
+}
+
+// Check returns the first mistake.
+func (c *Config) Check() error {
+	if len(c.Nodes) == 0 || len(c.Networks) == 0 || c.Key == "" {
+		return errors.New("nodes, networks and key are required; `metadctl gateway add` writes such a file")
+	}
+	if c.MetricsListen != "" {
+		if _, _, err := net.SplitHostPort(c.MetricsListen); err != nil {
+			return fmt.Errorf("metrics_listen: %q is not an address such as 127.0.0.1:9612", c.MetricsListen)
+		}
+	}
+	for i, network := range c.Networks {
+		if err := network.check(c.Networks[:i]); err != nil {
+			return fmt.Errorf("networks: %w", err)
+		}
+	}
+	return nil
+}
+
+func (n Network) check(earlier []Network) error {
+	switch {
+	case !IsNetworkName(n.Name):
+		return fmt.Errorf("%q is not the name of a network", n.Name)
+	case n.Bridge != "" && !deviceName.MatchString(n.Bridge):
+		return fmt.Errorf("%q is not the name of a bridge", n.Bridge)
+	case n.VLAN < 0 || n.VLAN > 4094:
+		return fmt.Errorf("vlan %d of %s is not between 1 and 4094", n.VLAN, n.Name)
+	}
+	for _, other := range earlier {
+		if n.Bridge != "" && other.Bridge == n.Bridge && other.VLAN == n.VLAN {
+			return fmt.Errorf("%s is listed twice, for %s and for %s", n.Place(), other.Name, n.Name)
+		}
+	}
+	return nil
+}
+
+// Place is the bridge as `metadctl gateway add` spells it: br0, or br0:20.
+func (n Network) Place() string {
+	if n.VLAN == 0 {
+		return n.Bridge
+	}
+	return fmt.Sprintf("%s:%d", n.Bridge, n.VLAN)
+}
+
+// Marshal returns the text of the file.
+func (c *Config) Marshal() ([]byte, error) {
+	return yaml.Marshal(c)
+}

@@ -1,0 +1,125 @@
+package gateway
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// The commands talk HTTP with the service, over a socket that only root can open.
+const (
+	controlSocket  = "control.sock"
+	controlTimeout = 30 * time.Second
+)
+
+// ErrNotRunning means that no service listens on the control socket.
+var ErrNotRunning = errors.New("the gateway is not running; see `systemctl status metad-gateway`")
+
+// listen starts the servers for the commands and for the metrics.
+func (g *gateway) listen(ctx context.Context) (stop func(), err error) {
+	if err := os.MkdirAll(g.Folders.Run, 0o700); err != nil {
+		return nil, err
+	}
+	// This process owns the wires' table, so the socket is that of a dead one.
+	path := filepath.Join(g.Folders.Run, controlSocket)
+	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	listener, err := net.Listen("unix", path)
+	if err != nil {
+		return nil, err
+	}
+	commands := http.NewServeMux()
+	commands.HandleFunc("GET /status", func(w http.ResponseWriter, r *http.Request) { g.answerStatus(w, r, false) })
+	commands.HandleFunc("POST /sync", func(w http.ResponseWriter, r *http.Request) { g.answerStatus(w, r, true) })
+	stopCommands := serveHTTP(ctx, listener, commands)
+	if g.config.MetricsListen == "" {
+		return stopCommands, nil
+	}
+	if listener, err = (&net.ListenConfig{Control: bindFreely}).Listen(ctx, "tcp", g.config.MetricsListen); err != nil {
+		stopCommands()
+		return nil, fmt.Errorf("metrics_listen: %w", err)
+	}
+	metrics := http.NewServeMux()
+	metrics.HandleFunc("GET /metrics", g.answerMetrics)
+	stopMetrics := serveHTTP(ctx, listener, metrics)
+	return func() { stopCommands(); stopMetrics() }, nil
+}
+
+// bindFreely lets the gateway start before the machine has its addresses.
+func bindFreely(_, _ string, socket syscall.RawConn) (err error) {
+	controlErr := socket.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_FREEBIND, 1) })
+	return errors.Join(controlErr, err)
+}
+
+func serveHTTP(ctx context.Context, listener net.Listener, handler http.Handler) (stop func()) {
+	server := &http.Server{Handler: handler, ReadTimeout: controlTimeout, WriteTimeout: controlTimeout, MaxHeaderBytes: 8 << 10,
+		BaseContext: func(net.Listener) context.Context { return ctx }}
+	go server.Serve(listener)
+	return func() { server.Close(); listener.Close() }
+}
+
+func (g *gateway) answerStatus(w http.ResponseWriter, r *http.Request, syncFirst bool) {
+	var status Status
+	isRunning := g.call(r.Context(), func() {
+		if syncFirst {
+			g.isStale = true
+			g.failure.log(g.Log, g.sync())
+		}
+		status = g.status()
+	})
+	if !isRunning {
+		http.Error(w, "the gateway is stopping", http.StatusServiceUnavailable)
+		return
+	}
+	if !syncFirst {
+		addHosts(r.Context(), g.relay, status.Ports)
+	}
+	json.NewEncoder(w).Encode(status)
+}
+
+// ReadStatus asks the service, which asks the nodes for the host of each port.
+func ReadStatus(ctx context.Context, runFolder string) (Status, error) {
+	return askService(ctx, runFolder, http.MethodGet, "/status")
+}
+
+// Sync returns when the service has acted on the current devices and attachments. It does not wait for the nodes.
+func Sync(ctx context.Context, runFolder string) (Status, error) {
+	return askService(ctx, runFolder, http.MethodPost, "/sync")
+}
+
+func askService(ctx context.Context, runFolder, method, path string) (status Status, err error) {
+	client := http.Client{Timeout: controlTimeout, Transport: &http.Transport{
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(runFolder, controlSocket))
+		},
+	}}
+	request, err := http.NewRequestWithContext(ctx, method, "http://gateway"+path, nil)
+	if err != nil {
+		return status, err
+	}
+	response, err := client.Do(request)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ECONNREFUSED):
+		return status, ErrNotRunning
+	case errors.Is(err, fs.ErrPermission):
+		return status, errors.New("only root may ask the gateway")
+	case err != nil:
+		return status, fmt.Errorf("the gateway does not answer: %w", errors.Unwrap(err))
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return status, ErrNotRunning
+	}
+	return status, json.NewDecoder(response.Body).Decode(&status)
+}

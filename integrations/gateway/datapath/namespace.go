@@ -1,0 +1,163 @@
+package datapath
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"runtime"
+	"strings"
+
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+)
+
+// Limits on the kernel memory that one guest's connections can hold.
+const (
+	listenBacklog     = 128
+	socketBufferBytes = 128 << 10
+	// A connection ends if the guest acknowledges nothing for this long.
+	unacknowledgedMs = 60_000
+)
+
+// A new namespace copies IPv4 settings from the host, so those that matter are set even if they are the default.
+var namespaceSettings = []string{
+	"ipv4/ip_unprivileged_port_start=0",
+	"ipv4/conf/all/forwarding=0",
+	// There are no routes: a socket that is bound to a device takes every address for a neighbour.
+	"ipv4/conf/all/rp_filter=0", "ipv4/conf/default/rp_filter=0",
+	"ipv4/conf/all/arp_filter=0", "ipv4/conf/default/arp_filter=0",
+	"ipv4/conf/all/arp_ignore=0", "ipv4/conf/default/arp_ignore=0",
+	"ipv4/conf/all/arp_accept=0", "ipv4/conf/default/arp_accept=0",
+	// These tables are shared by all guests, and keyed by addresses that a guest chooses.
+	"ipv4/tcp_no_metrics_save=1",
+	"ipv6/conf/default/disable_ipv6=0", "ipv6/conf/default/addr_gen_mode=1",
+	"ipv6/conf/default/accept_dad=0", "ipv6/conf/default/accept_ra=0",
+}
+
+// namespace is a network namespace without a name, which holds the listeners. One thread lives in it. No thread
+// ever changes its namespace again, so the process needs CAP_SYS_ADMIN only at its start.
+type namespace struct {
+	file    *os.File
+	links   *netlink.Handle
+	hasIPv6 bool
+	calls   chan func()
+}
+
+func newNamespace() (*namespace, error) {
+	n := &namespace{calls: make(chan func())}
+	go func() {
+		// Without an unlock, the thread ends with this goroutine.
+		runtime.LockOSThread()
+		for call := range n.calls {
+			call()
+		}
+	}()
+	if err := n.inside(n.create); err != nil {
+		n.close()
+		return nil, fmt.Errorf("can't make a network namespace: %w", err)
+	}
+	return n, nil
+}
+
+func (n *namespace) inside(call func() error) error {
+	result := make(chan error)
+	n.calls <- func() { result <- call() }
+	return <-result
+}
+
+func (n *namespace) create() (err error) {
+	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
+		return err
+	}
+	if n.file, err = os.Open("/proc/thread-self/ns/net"); err != nil {
+		return err
+	}
+	_, err = os.Stat("/proc/sys/net/ipv6")
+	n.hasIPv6 = err == nil
+	for _, setting := range namespaceSettings {
+		if err := sysctl(setting); err != nil {
+			return err
+		}
+	}
+	n.links, err = netlink.NewHandle(unix.NETLINK_ROUTE)
+	return err
+}
+
+func (n *namespace) close() {
+	close(n.calls)
+	n.file.Close()
+	if n.links != nil {
+		n.links.Close()
+	}
+}
+
+// sysctl applies NAME=VALUE below /proc/sys/net, in the thread's namespace. A kernel may lack IPv6.
+func sysctl(setting string) error {
+	name, value, _ := strings.Cut(setting, "=")
+	err := os.WriteFile("/proc/sys/net/"+name, []byte(value), 0)
+	if errors.Is(err, fs.ErrNotExist) && strings.HasPrefix(name, "ipv6/") {
+		return nil
+	}
+	return err
+}
+
+// serve gives a device in the namespace the metadata addresses, and returns listeners that hear only that device.
+func (n *namespace) serve(name string) (listeners []net.Listener, err error) {
+	device, err := n.links.LinkByName(name)
+	if err != nil {
+		return nil, err
+	}
+	if err := n.links.LinkSetUp(device); err != nil {
+		return nil, err
+	}
+	add := func(family int, address net.IP, mask net.IPMask, wildcard unix.Sockaddr) error {
+		if err := n.links.AddrAdd(device, &netlink.Addr{IPNet: &net.IPNet{IP: address, Mask: mask}, Flags: unix.IFA_F_NODAD}); err != nil {
+			return err
+		}
+		return n.inside(func() error {
+			listener, err := listen(family, device.Attrs().Index, wildcard)
+			if err == nil {
+				listeners = append(listeners, listener)
+			}
+			return err
+		})
+	}
+	err = add(unix.AF_INET, metadataIPv4, net.CIDRMask(32, 32), &unix.SockaddrInet4{Port: httpPort})
+	if err == nil && n.hasIPv6 {
+		err = add(unix.AF_INET6, metadataIPv6, net.CIDRMask(64, 128), &unix.SockaddrInet6{Port: httpPort})
+	}
+	return listeners, err
+}
+
+// listen does without net.Listen, which can't set the backlog.
+func listen(family, device int, address unix.Sockaddr) (net.Listener, error) {
+	fd, err := unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
+	if err != nil {
+		return nil, err
+	}
+	file := os.NewFile(uintptr(fd), "listener")
+	defer file.Close()
+	options := [][3]int{
+		{unix.SOL_SOCKET, unix.SO_BINDTOIFINDEX, device},
+		{unix.SOL_SOCKET, unix.SO_RCVBUF, socketBufferBytes},
+		{unix.SOL_SOCKET, unix.SO_SNDBUF, socketBufferBytes},
+		{unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, unacknowledgedMs},
+	}
+	if family == unix.AF_INET6 {
+		options = append(options, [3]int{unix.IPPROTO_IPV6, unix.IPV6_V6ONLY, 1})
+	}
+	for _, option := range options {
+		if err := unix.SetsockoptInt(fd, option[0], option[1], option[2]); err != nil {
+			return nil, err
+		}
+	}
+	if err := unix.Bind(fd, address); err != nil {
+		return nil, err
+	}
+	if err := unix.Listen(fd, listenBacklog); err != nil {
+		return nil, err
+	}
+	return net.FileListener(file)
+}

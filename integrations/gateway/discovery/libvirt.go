@@ -1,0 +1,107 @@
+package discovery
+
+import (
+	"encoding/xml"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"metad/integrations/gateway/topology"
+)
+
+// libvirt reads the status files of running domains. Unlike libvirt's socket, they are there while its daemon is
+// stopped or busy, and reading them gives the gateway no power over the VMs. libvirt writes one before the VM's
+// processors start, also in a migration, and after each change of a device.
+type libvirt struct {
+	folder  string
+	domains files[domain]
+}
+
+type domain struct {
+	PID        int               `xml:"pid,attr"`
+	Name       string            `xml:"domain>name"`
+	Interfaces []domainInterface `xml:"domain>devices>interface"`
+}
+
+type domainInterface struct {
+	Type string `xml:"type,attr"`
+	// An interface of the type `network` has its real type here.
+	Actual struct {
+		Type string `xml:"type,attr"`
+	} `xml:"actual"`
+	MAC struct {
+		Address string `xml:"address,attr"`
+	} `xml:"mac"`
+	Target struct {
+		Device  string `xml:"dev,attr"`
+		Managed string `xml:"managed,attr"`
+	} `xml:"target"`
+}
+
+// claim is a domain's statement that a tap is one of its NICs.
+type claim struct {
+	vm, mac string
+	// libvirt has made the tap, and has given it the NIC's address with another first byte.
+	isManaged bool
+}
+
+func parseDomain(text []byte) (d domain, err error) {
+	if err := xml.Unmarshal(text, &d); err != nil {
+		return domain{}, err
+	}
+	return d, nil
+}
+
+func (l *libvirt) read() (byTap map[string][]claim, withoutTap []NIC) {
+	l.domains = l.domains.refresh(l.folder, ".xml", parseDomain)
+	byTap = map[string][]claim{}
+	for _, name := range slices.Sorted(maps.Keys(l.domains)) {
+		file := l.domains[name]
+		if file.err != nil && file.value.Name == "" {
+			nic := NIC{VM: strings.TrimSuffix(name, ".xml"), Source: "libvirt"}
+			nic.Refuse("can't read libvirt's status file: %v", file.err)
+			withoutTap = append(withoutTap, nic)
+		}
+		// The file of a VM that has died remains until libvirt's daemon notices, and a new VM can get its tap's name.
+		if file.value.PID <= 0 || errors.Is(unix.Kill(file.value.PID, 0), unix.ESRCH) {
+			continue
+		}
+		for _, i := range file.value.Interfaces {
+			kind := i.Type
+			if i.Actual.Type != "" {
+				kind = i.Actual.Type
+			}
+			if i.Target.Device != "" && kind != "vhostuser" {
+				byTap[i.Target.Device] = append(byTap[i.Target.Device], claim{file.value.Name, i.MAC.Address, i.Target.Managed != "no"})
+				continue
+			}
+			nic := NIC{VM: file.value.Name, Source: "libvirt"}
+			nic.MAC, _ = ParseMAC(i.MAC.Address)
+			nic.Refuse("a NIC of the type %s has no tap", kind)
+			withoutTap = append(withoutTap, nic)
+		}
+	}
+	return byTap, withoutTap
+}
+
+func identifyByLibvirt(nic *NIC, link topology.Link, claims []claim) bool {
+	if len(claims) == 0 {
+		return false
+	}
+	nic.Source = "libvirt"
+	if len(claims) > 1 {
+		nic.Refuse("both %s and %s name this tap", claims[0].vm, claims[1].vm)
+		return true
+	}
+	mac, err := ParseMAC(claims[0].mac)
+	nic.VM, nic.MAC = claims[0].vm, mac
+	if err != nil {
+		nic.Refuse("%v", err)
+	} else if claims[0].isManaged && !strings.HasSuffix(link.MAC, mac[2:]) {
+		nic.Refuse("libvirt has not made this tap for this NIC: the tap's own address is %s", link.MAC)
+	}
+	return true
+}

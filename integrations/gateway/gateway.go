@@ -1,0 +1,152 @@
+// Package gateway is the program metad-gateway: it serves each VM of a hypervisor under the name of its NIC.
+// DESIGN.md explains the parts.
+package gateway
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"metad/integrations/gateway/config"
+	"metad/integrations/gateway/datapath"
+	"metad/integrations/gateway/discovery"
+	"metad/integrations/gateway/relay"
+	"metad/integrations/gateway/topology"
+)
+
+// A hypervisor writes its files shortly after it has changed a device, and /etc/pve sends no events. So the gateway
+// reads them often after a change of a device, and then less and less often.
+const (
+	minPollInterval = 20 * time.Millisecond
+	maxPollInterval = 2 * time.Second
+)
+
+// Options are the surroundings of a gateway.
+type Options struct {
+	Folders discovery.Folders
+	Version string
+	Log     *slog.Logger
+	// Ready is called when the guard is in place, and the running VMs are served.
+	Ready func()
+}
+
+// gateway is owned by the goroutine of Run. Others reach it through calls.
+type gateway struct {
+	Options
+	config    *config.Config
+	relay     *relay.Relay
+	guard     *guard
+	discovery *discovery.Discovery
+	ports     *ports
+	topology  *topology.Topology
+	// When a device last changed.
+	changedAt time.Time
+	// The topology is behind the kernel.
+	isStale bool
+	calls   chan func()
+	failure lastFailure
+}
+
+// NewRelay checks the nodes, the CA and the key of a file.
+func NewRelay(c *config.Config, log *slog.Logger) (*relay.Relay, error) {
+	return relay.New(relay.Config{Nodes: c.Nodes, CA: []byte(c.CA), Key: []byte(c.Key), Log: log})
+}
+
+// Run serves until the context ends. It then removes everything but the guard.
+func Run(ctx context.Context, c *config.Config, nodes *relay.Relay, options Options) (err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	wires, err := datapath.NewWires()
+	if err != nil {
+		return err
+	}
+	g := &gateway{Options: options, config: c, relay: nodes, discovery: discovery.New(c.Networks, options.Folders),
+		ports: newPorts(wires, nodes, options.Log), isStale: true, calls: make(chan func())}
+	defer func() { err = errors.Join(err, g.ports.shutdown()) }()
+	if err := dropSysAdmin(); err != nil {
+		return err
+	}
+	if g.guard, err = newGuard(ctx, options.Log); err != nil {
+		return err
+	}
+	defer g.guard.Close()
+	stopServers, err := g.listen(ctx)
+	if err != nil {
+		return err
+	}
+	defer stopServers()
+	go nodes.Run(ctx)
+	if err := g.sync(); err != nil {
+		return err
+	}
+	for _, warning := range warnings(g.topology, c.Networks) {
+		g.Log.Warn(warning)
+	}
+	g.Log.Info("the gateway is ready", "name", c.Name, "ports", len(g.ports.open), "withstands_flush", g.guard.State().WithstandsFlush)
+	options.Ready()
+	g.loop(ctx)
+	return nil
+}
+
+func (g *gateway) loop(ctx context.Context) {
+	poll := time.NewTimer(minPollInterval)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case call := <-g.calls:
+			call()
+			continue
+		case <-g.guard.rulesChanged:
+			g.failure.log(g.Log, g.guard.sync(g.topology.ForeignPorts(g.config.Networks)))
+			continue
+		case <-g.guard.linksChanged:
+			g.isStale, g.changedAt = true, time.Now()
+		case <-poll.C:
+		}
+		g.failure.log(g.Log, g.sync())
+		poll.Reset(min(max(time.Since(g.changedAt)/10, minPollInterval), maxPollInterval))
+	}
+}
+
+// sync compares everything with how it should be. No step depends on which event came, or on having seen all events.
+func (g *gateway) sync() error {
+	if g.isStale {
+		t, err := topology.Read()
+		if err != nil {
+			return err
+		}
+		g.topology, g.isStale = t, false
+		g.ports.closeBroken(t)
+	}
+	guardErr := g.guard.sync(g.topology.ForeignPorts(g.config.Networks))
+	nics := g.discovery.Find(g.topology, time.Now())
+	saveErr := g.discovery.Save()
+	return errors.Join(guardErr, saveErr, g.ports.serve(nics))
+}
+
+// call runs a function in the goroutine that owns the gateway. It returns false if the context ends first.
+func (g *gateway) call(ctx context.Context, function func()) bool {
+	done := make(chan struct{})
+	select {
+	case g.calls <- func() { function(); close(done) }:
+		<-done
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// lastFailure keeps a lasting error from filling the log.
+type lastFailure struct {
+	text string
+	at   time.Time
+}
+
+func (f *lastFailure) log(log *slog.Logger, err error) {
+	if err != nil && (err.Error() != f.text || time.Since(f.at) > time.Minute) {
+		*f = lastFailure{err.Error(), time.Now()}
+		log.Error("will try again", "error", err)
+	}
+}

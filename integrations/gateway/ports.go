@@ -1,0 +1,134 @@
+package gateway
+
+import (
+	"log/slog"
+	"time"
+
+	"metad/integrations/gateway/datapath"
+	"metad/integrations/gateway/discovery"
+	"metad/integrations/gateway/relay"
+	"metad/integrations/gateway/topology"
+)
+
+const (
+	// Each attempt to open a port changes a device, which would start the next attempt at once.
+	reopenDelay = time.Second
+	// A new tap is on no bridge and in no file for a moment. That is not worth a warning.
+	warningDelay = 5 * time.Second
+)
+
+// ports is the NICs that are served, by the index of their tap.
+type ports struct {
+	wires *datapath.Wires
+	relay *relay.Relay
+	log   *slog.Logger
+	open  map[int]*port
+	// All NICs, also those that are not served.
+	nics     []discovery.NIC
+	failures map[int]openFailure
+	// When each unserved NIC was first seen so. The zero time means that it has been logged.
+	unserved map[discovery.NIC]time.Time
+}
+
+type port struct {
+	nic  discovery.NIC
+	wire *datapath.Wire
+	*relay.Port
+}
+
+type openFailure struct {
+	err error
+	at  time.Time
+}
+
+func newPorts(wires *datapath.Wires, nodes *relay.Relay, log *slog.Logger) *ports {
+	return &ports{wires: wires, relay: nodes, log: log, open: map[int]*port{}}
+}
+
+// serve opens and closes ports to match the list. Any change of a NIC gives it a new wire, and ends its requests.
+func (p *ports) serve(nics []discovery.NIC) error {
+	wanted := make(map[discovery.NIC]bool, len(nics))
+	for _, nic := range nics {
+		wanted[nic] = true
+	}
+	for _, open := range p.open {
+		if !wanted[open.nic] {
+			p.close(open)
+		}
+	}
+	failures := map[int]openFailure{}
+	for i, nic := range nics {
+		if nic.State != discovery.Served || p.open[nic.Index] != nil {
+			continue
+		}
+		failure := p.failures[nic.Index]
+		if time.Since(failure.at) >= reopenDelay {
+			failure = openFailure{p.add(nic), time.Now()}
+		}
+		if failure.err != nil {
+			failures[nic.Index] = failure
+			nics[i].Refuse("%v", failure.err)
+		}
+	}
+	p.nics, p.failures = nics, failures
+	p.warnOfUnserved()
+	return p.wires.Sweep()
+}
+
+func (p *ports) add(nic discovery.NIC) error {
+	wire, err := p.wires.Open(nic.Index, nic.Tap)
+	if err != nil {
+		return err
+	}
+	p.open[nic.Index] = &port{nic, wire, p.relay.Open(relayNIC(nic), wire.Listeners...)}
+	p.log.Info("serving", "tap", nic.Tap, "nic", nic.Name(), "vm", nic.VM)
+	return nil
+}
+
+func relayNIC(nic discovery.NIC) relay.NIC {
+	return relay.NIC{MAC: nic.MAC, Network: nic.Network, VM: nic.VM}
+}
+
+// close ends the connections while the wire can still tell the guest.
+func (p *ports) close(open *port) {
+	open.Close()
+	delete(p.open, open.nic.Index)
+	p.log.Info("no longer serving", "tap", open.nic.Tap, "nic", open.nic.Name(), "vm", open.nic.VM)
+	if err := p.wires.Close(open.wire); err != nil {
+		p.log.Error("can't remove a wire", "wire", open.wire.Name, "error", err)
+	}
+}
+
+// closeBroken closes the ports whose veth another program has deleted or changed. The topology must be new.
+func (p *ports) closeBroken(t *topology.Topology) {
+	for _, open := range p.open {
+		if link, _ := t.ByIndex(open.wire.Index); !link.Up || link.Name != open.wire.Name {
+			p.close(open)
+		}
+	}
+}
+
+func (p *ports) warnOfUnserved() {
+	unserved := map[discovery.NIC]time.Time{}
+	for _, nic := range p.nics {
+		if nic.State != discovery.Unserved {
+			continue
+		}
+		since, isKnown := p.unserved[nic]
+		if !isKnown {
+			since = time.Now()
+		} else if !since.IsZero() && time.Since(since) >= warningDelay {
+			p.log.Warn("can't serve a NIC", "tap", nic.Tap, "mac", nic.MAC, "vm", nic.VM, "reason", nic.Reason)
+			since = time.Time{}
+		}
+		unserved[nic] = since
+	}
+	p.unserved = unserved
+}
+
+func (p *ports) shutdown() error {
+	for _, open := range p.open {
+		open.Close()
+	}
+	return p.wires.Shutdown()
+}

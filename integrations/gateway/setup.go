@@ -1,0 +1,200 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"metad/integrations/gateway/config"
+	"metad/integrations/gateway/datapath"
+	"metad/integrations/gateway/discovery"
+	"metad/integrations/gateway/relay"
+	"metad/integrations/gateway/topology"
+)
+
+// SetupOptions are the options of `setup`.
+type SetupOptions struct {
+	Bridge        string
+	DryRun, Force bool
+	Folders       discovery.Folders
+}
+
+// Setup checks a file against this machine and the cluster, installs it, and starts the services.
+// It changes nothing before all checks have passed.
+func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options SetupOptions, out io.Writer) error {
+	t, err := topology.Read()
+	if err != nil {
+		return err
+	}
+	if err := chooseBridges(c, t, options.Bridge); err != nil {
+		return err
+	}
+	for _, network := range c.Networks {
+		fmt.Fprintf(out, "The network %s is on %s.\n", network.Name, network.Place())
+	}
+	if err := checkNodes(ctx, c, nodes, out); err != nil {
+		return err
+	}
+	var ports []Port
+	for _, nic := range discovery.New(c.Networks, options.Folders).Find(t, time.Now()) {
+		ports = append(ports, Port{NIC: nic})
+	}
+	if err := addHosts(ctx, nodes, ports); err != nil {
+		return fmt.Errorf("can't look up the hosts of the running VMs: %w", err)
+	}
+	losers := printPlan(out, ports)
+	for _, warning := range warnings(t, c.Networks) {
+		fmt.Fprintf(out, "Warning: %s.\n", warning)
+	}
+	if options.DryRun {
+		fmt.Fprintln(out, "This was a dry run. Nothing has changed.")
+		return nil
+	}
+	replacesRecipe := slices.ContainsFunc(losers, func(port Port) bool {
+		return slices.ContainsFunc(c.Networks, func(n config.Network) bool { return n.Name == port.Network && hasRecipe(t, n) })
+	})
+	if replacesRecipe && !options.Force {
+		return errors.New("running VMs would lose the metadata that the recipe gives them; give their hosts the NICs above, or pass --force")
+	}
+	if err := install(c); err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "Installed %s, and started the gateway. `metad-gateway status` lists its ports.\n", config.DefaultPath)
+	return nil
+}
+
+// chooseBridges fills in a missing bridge, and checks that all exist.
+func chooseBridges(c *config.Config, t *topology.Topology, option string) error {
+	var bridges []string
+	for _, link := range t.Links {
+		if link.Kind == "bridge" && !topology.IsFirewallBridge(link.Name) {
+			bridges = append(bridges, link.Name)
+		}
+	}
+	choice := "this machine has no Linux bridge"
+	if len(bridges) > 0 {
+		choice = "this machine has " + strings.Join(bridges, ", ")
+	}
+	var open []*config.Network
+	for i := range c.Networks {
+		if c.Networks[i].Bridge == "" {
+			open = append(open, &c.Networks[i])
+		}
+	}
+	switch {
+	case len(open) > 1:
+		return fmt.Errorf("%s and %s have no bridge; add `bridge:` to each network in the file (%s)", open[0].Name, open[1].Name, choice)
+	case len(open) == 1 && option != "":
+		open[0].Bridge = option
+	case len(open) == 1 && len(bridges) == 1:
+		open[0].Bridge = bridges[0]
+	case len(open) == 1:
+		return fmt.Errorf("the file names no bridge for %s; pass --bridge (%s)", open[0].Name, choice)
+	case option != "" && !slices.ContainsFunc(c.Networks, func(n config.Network) bool { return n.Bridge == option }):
+		return fmt.Errorf("--bridge %s: each network in the file has its bridge already; edit the file to change one", option)
+	}
+	for _, network := range c.Networks {
+		if !slices.Contains(bridges, network.Bridge) {
+			return fmt.Errorf("%q of the network %s is not a Linux bridge (%s)", network.Bridge, network.Name, choice)
+		}
+	}
+	return c.Check()
+}
+
+func checkNodes(ctx context.Context, c *config.Config, nodes *relay.Relay, out io.Writer) error {
+	for _, node := range nodes.Check(ctx) {
+		printRow(out, "The node "+describeNode(node)+".")
+	}
+	status, err := nodes.Ask(ctx, nil)
+	if err != nil {
+		return errors.New("no node accepts this gateway; nothing has changed")
+	}
+	for _, network := range c.Networks {
+		if !slices.Contains(status.Networks, network.Name) {
+			return fmt.Errorf("the gateway's key is not valid for the network %s, only for %q", network.Name, status.Networks)
+		}
+	}
+	return nil
+}
+
+// printPlan returns the NICs in the gateway's networks that will get no metadata.
+func printPlan(out io.Writer, ports []Port) (losers []Port) {
+	fmt.Fprintln(out)
+	printPorts(out, ports, "WITH THE GATEWAY", func(port Port) string {
+		if port.Host == "" {
+			return "no metadata: no host has this NIC"
+		}
+		return "served"
+	})
+	fmt.Fprintln(out)
+	for _, port := range ports {
+		if port.Network != "" && port.Host == "" {
+			losers = append(losers, port)
+		}
+	}
+	if len(losers) > 0 {
+		fmt.Fprintf(out, "Running NICs that get no metadata: %d. Behind a gateway, a host is known by its NIC, not by its IP address.\n", len(losers))
+	}
+	return losers
+}
+
+func install(c *config.Config) error {
+	if !hasSystemd() {
+		return errors.New("this machine does not run systemd; start `metad-gateway guard` and `metad-gateway run` by its own means")
+	}
+	text, err := c.Marshal()
+	if err != nil {
+		return err
+	}
+	if err := replaceFile(config.DefaultPath, text); err != nil {
+		return err
+	}
+	if err := systemctl("enable", guardUnit, gatewayUnit); err != nil {
+		return err
+	}
+	// This also starts the guard. One that runs already reads the file by itself.
+	return systemctl("restart", gatewayUnit)
+}
+
+// replaceFile leaves either the old or the new file after a crash, readable only by its owner.
+func replaceFile(path string, text []byte) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	file, err := os.CreateTemp(filepath.Dir(path), ".new")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(file.Name())
+	_, err = file.Write(text)
+	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
+		return err
+	}
+	return os.Rename(file.Name(), path)
+}
+
+// Uninstall stops the services, and opens the bridges to the metadata addresses again. It keeps the file with the key.
+func Uninstall(folders discovery.Folders) error {
+	for _, unit := range []string{gatewayUnit, guardUnit} {
+		if hasSystemd() && systemctl("cat", unit) == nil {
+			if err := systemctl("disable", "--now", unit); err != nil {
+				return err
+			}
+		}
+	}
+	guard, err := datapath.NewGuard()
+	if err != nil {
+		return err
+	}
+	defer guard.Close()
+	if err := guard.Remove(); err != nil {
+		return err
+	}
+	return discovery.Forget(folders.Run)
+}

@@ -1,0 +1,224 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"text/tabwriter"
+	"time"
+	"unicode"
+
+	"metad/integrations/gateway/config"
+	"metad/integrations/gateway/datapath"
+	"metad/integrations/gateway/discovery"
+	"metad/integrations/gateway/relay"
+	"metad/integrations/gateway/topology"
+)
+
+// Limits of the questions for the hosts of all ports.
+const (
+	parallelQuestions = 8
+	questionsTimeout  = 5 * time.Second
+)
+
+// Status is the output of `status -o json`.
+type Status struct {
+	Name     string              `json:"name"`
+	Version  string              `json:"version"`
+	Networks []config.Network    `json:"networks"`
+	Nodes    []relay.NodeState   `json:"nodes"`
+	Guard    datapath.GuardState `json:"guard"`
+	Ports    []Port              `json:"ports"`
+	Warnings []string            `json:"warnings"`
+}
+
+// Port is a NIC with what the cluster makes of it.
+type Port struct {
+	discovery.NIC
+	// Host is empty if no host has the NIC. If no node answers, it is the host of the last answer.
+	Host       string  `json:"host,omitempty"`
+	LastAnswer *Answer `json:"lastAnswer,omitempty"`
+}
+
+// Answer is the last response to a guest.
+type Answer struct {
+	Time   time.Time `json:"time"`
+	Status int       `json:"status"`
+	// Why the gateway answered, and no node.
+	Problem string `json:"problem,omitempty"`
+}
+
+func (g *gateway) status() Status {
+	status := Status{Name: g.config.Name, Version: g.Version, Networks: g.config.Networks, Nodes: g.relay.Nodes(),
+		Guard: g.guard.State(), Ports: []Port{}, Warnings: warnings(g.topology, g.config.Networks)}
+	for _, nic := range g.ports.nics {
+		port := Port{NIC: nic}
+		if open := g.ports.open[nic.Index]; open != nil {
+			if last := open.Last(); !last.Time.IsZero() {
+				port.Host, port.LastAnswer = last.Host, &Answer{last.Time.UTC(), last.Status, last.Problem}
+			}
+		}
+		status.Ports = append(status.Ports, port)
+	}
+	return status
+}
+
+// addHosts asks the nodes for the host of each served port. It returns one of the errors.
+func addHosts(ctx context.Context, nodes *relay.Relay, ports []Port) error {
+	ctx, cancel := context.WithTimeout(ctx, questionsTimeout)
+	defer cancel()
+	failures := make([]error, len(ports))
+	var group sync.WaitGroup
+	for first := range parallelQuestions {
+		group.Go(func() {
+			for i := first; i < len(ports); i += parallelQuestions {
+				if nic := relayNIC(ports[i].NIC); ports[i].State == discovery.Served {
+					var answer relay.Status
+					if answer, failures[i] = nodes.Ask(ctx, &nic); failures[i] == nil {
+						ports[i].Host = answer.Host
+					}
+				}
+			}
+		})
+	}
+	group.Wait()
+	return cmp.Or(failures...)
+}
+
+// warnings names what is probably a mistake in the machine's setup.
+func warnings(t *topology.Topology, networks []config.Network) []string {
+	found := []string{}
+	for _, network := range networks {
+		bridge, exists := t.ByName(network.Bridge)
+		switch {
+		case network.Bridge == "":
+			found = append(found, fmt.Sprintf("%s has no bridge, so it has only attached taps", network.Name))
+		case !exists:
+			found = append(found, fmt.Sprintf("the bridge %s of %s does not exist", network.Bridge, network.Name))
+		case bridge.Kind != "bridge":
+			found = append(found, fmt.Sprintf("%s of %s is not a Linux bridge", network.Bridge, network.Name))
+		case hasRecipe(t, network):
+			found = append(found, fmt.Sprintf("the recipe (metad-guests@%s) is active, and the gateway blocks its DHCP server: "+
+				"move the guests to another DHCP server and remove the recipe before their leases end", network.Bridge))
+		}
+	}
+	return found
+}
+
+// hasRecipe recognises examples/hypervisor by the port of its namespace.
+func hasRecipe(t *topology.Topology, network config.Network) bool {
+	port, _ := t.ByName("md-" + network.Bridge)
+	return t.PlaceOf(port).Is(network.Bridge, network.VLAN)
+}
+
+// Print writes the status for a terminal.
+func (s Status) Print(w io.Writer, now time.Time) {
+	guard := "MISSING; see `journalctl -u metad-gateway`"
+	if s.Guard.WithstandsFlush {
+		guard = "in place; withstands `nft flush ruleset`"
+	} else if s.Guard.Installed {
+		guard = "in place; put back after `nft flush ruleset`"
+	}
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	printRow(table, "gateway:", s.Name+", version "+s.Version)
+	for _, network := range s.Networks {
+		printRow(table, "network:", network.Name+" on "+cmp.Or(network.Place(), "no bridge"))
+	}
+	for _, node := range s.Nodes {
+		printRow(table, "node:", describeNode(node))
+	}
+	printRow(table, "guard:", guard)
+	for _, warning := range s.Warnings {
+		printRow(table, "warning:", warning)
+	}
+	table.Flush()
+	fmt.Fprintln(w)
+	printPorts(w, s.Ports, "LAST ANSWER", func(port Port) string {
+		last := port.LastAnswer
+		if last == nil {
+			return "none yet"
+		}
+		text := fmt.Sprintf("%d, %s ago", last.Status, max(now.Sub(last.Time), 0).Round(time.Second))
+		return strings.TrimSuffix(text+": "+last.Problem, ": ")
+	})
+}
+
+func describeNode(node relay.NodeState) string {
+	return strings.TrimSuffix(node.URL+" is "+node.State+": "+node.Problem, ": ")
+}
+
+// printPorts fills the last column of a served port by the function, and that of any other with the reason.
+func printPorts(w io.Writer, ports []Port, heading string, describe func(Port) string) {
+	if len(ports) == 0 {
+		fmt.Fprintln(w, "No VM is running.")
+		return
+	}
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	printRow(table, "TAP", "VM", "NIC", "HOST", heading)
+	for _, port := range ports {
+		name, last := port.MAC, string(port.State)+": "+port.Reason
+		if port.MAC != "" && port.Network != "" {
+			name = port.Name()
+		}
+		if port.State == discovery.Served {
+			last = describe(port)
+		}
+		printRow(table, port.Tap, port.VM, name, port.Host, last)
+	}
+	table.Flush()
+}
+
+// printRow quotes a cell with control characters: users of the hypervisor choose the names of VMs.
+func printRow(w io.Writer, cells ...string) {
+	for i, cell := range cells {
+		if strings.ContainsFunc(cell, func(r rune) bool { return !unicode.IsPrint(r) || r == unicode.ReplacementChar }) {
+			cell = strconv.Quote(cell)
+		}
+		cells[i] = cmp.Or(cell, "-")
+	}
+	fmt.Fprintln(w, strings.Join(cells, "\t"))
+}
+
+func (g *gateway) answerMetrics(w http.ResponseWriter, r *http.Request) {
+	var (
+		guard   datapath.GuardState
+		dropped uint64
+		counts  = map[discovery.State]int{}
+	)
+	isRunning := g.call(r.Context(), func() {
+		guard = g.guard.State()
+		var err error
+		dropped, err = g.ports.wires.DroppedFrames()
+		g.failure.log(g.Log, err)
+		for _, nic := range g.ports.nics {
+			counts[nic.State]++
+		}
+	})
+	if !isRunning {
+		http.Error(w, "the gateway is stopping", http.StatusServiceUnavailable)
+		return
+	}
+	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
+	describe := func(name, kind, help string) string {
+		fmt.Fprintf(w, "# HELP metad_gateway_%s %s\n# TYPE metad_gateway_%[1]s %[3]s\n", name, help, kind)
+		return "metad_gateway_" + name
+	}
+	fmt.Fprintf(w, "%s{version=%q} 1\n", describe("build_info", "gauge", "Version of the gateway."), g.Version)
+	name := describe("ports", "gauge", "NICs of running VMs, by what the gateway does with them.")
+	for _, state := range []discovery.State{discovery.Served, discovery.Unserved, discovery.Ignored} {
+		fmt.Fprintf(w, "%s{state=%q} %d\n", name, state, counts[state])
+	}
+	installed := 0
+	if guard.Installed {
+		installed = 1
+	}
+	fmt.Fprintln(w, describe("guard_installed", "gauge", "Whether the rule for the bridges is in place."), installed)
+	name = describe("dropped_frames_total", "counter", "Frames to or from a metadata address that a bridge's guard or a port's limits dropped.")
+	fmt.Fprintf(w, "%s{by=\"guard\"} %d\n%[1]s{by=\"port\"} %[3]d\n", name, guard.DroppedFrames, dropped)
+	g.relay.WriteMetrics(w)
+}

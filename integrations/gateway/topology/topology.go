@@ -1,0 +1,140 @@
+// Package topology reads the machine's network devices, and tells which bridge port is in which network.
+package topology
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"metad/integrations/gateway/config"
+)
+
+// Link is a network device. A later device can get its name, but not its index.
+type Link struct {
+	Index int
+	Name  string
+	// Kind is the driver: bridge, tuntap, veth, openvswitch …
+	Kind string
+	MAC  string
+	Up   bool
+	// Master is the index of the device's bridge, or 0.
+	Master int
+	// DefaultVLAN is the VLAN of a bridge's untagged ports. VLANAware says whether the bridge filters by VLAN.
+	DefaultVLAN int
+	VLANAware   bool
+	// VLANs are those that a port of a VLAN-aware bridge may carry. PVID is that of its untagged frames, or 0.
+	VLANs []VLANRange
+	PVID  int
+}
+
+// VLANRange includes both ends.
+type VLANRange struct{ First, Last int }
+
+// Topology is all devices at one moment.
+type Topology struct {
+	// Links is sorted by index.
+	Links  []Link
+	byName map[string]int
+}
+
+// New takes ownership of the slice.
+func New(links []Link) *Topology {
+	slices.SortFunc(links, func(a, b Link) int { return cmp.Compare(a.Index, b.Index) })
+	t := &Topology{Links: links, byName: make(map[string]int, len(links))}
+	for _, link := range links {
+		t.byName[link.Name] = link.Index
+	}
+	return t
+}
+
+func (t *Topology) ByName(name string) (Link, bool) {
+	return t.ByIndex(t.byName[name])
+}
+
+func (t *Topology) ByIndex(index int) (Link, bool) {
+	at, found := slices.BinarySearchFunc(t.Links, index, func(link Link, index int) int { return cmp.Compare(link.Index, index) })
+	if !found {
+		return Link{}, false
+	}
+	return t.Links[at], true
+}
+
+var firewallBridge = regexp.MustCompile(`^fwbr(\d+)i(\d+)$`)
+
+// IsFirewallBridge recognises the bridge that pve-firewall puts between a VM and the real one.
+func IsFirewallBridge(name string) bool {
+	return firewallBridge.MatchString(name)
+}
+
+// Place is where a device's untagged frames go.
+type Place struct {
+	// Bridge is the zero Link if the device is on none.
+	Bridge Link
+	// VLAN is 0 unless the bridge is VLAN-aware. There, 0 means that it drops untagged frames.
+	VLAN int
+}
+
+// PlaceOf looks through the bridge of pve-firewall.
+func (t *Topology) PlaceOf(link Link) Place {
+	bridge, _ := t.ByIndex(link.Master)
+	if ids := firewallBridge.FindStringSubmatch(bridge.Name); ids != nil {
+		link, _ = t.ByName("fwpr" + ids[1] + "p" + ids[2])
+		bridge, _ = t.ByIndex(link.Master)
+	}
+	if !bridge.VLANAware {
+		return Place{Bridge: bridge}
+	}
+	return Place{bridge, link.PVID}
+}
+
+// Is says whether this place is a bridge and VLAN tag as users name them. The tag 0 means none.
+func (p Place) Is(bridge string, tag int) bool {
+	switch {
+	case p.Bridge.Kind != "bridge":
+		return false
+	case p.Bridge.VLANAware:
+		return p.Bridge.Name == bridge && p.VLAN != 0 && p.VLAN == cmp.Or(tag, p.Bridge.DefaultVLAN)
+	case tag != 0:
+		// Unless a bridge is VLAN-aware, Proxmox makes another for each tag.
+		return p.Bridge.Name == fmt.Sprintf("%sv%d", bridge, tag)
+	}
+	return p.Bridge.Name == bridge
+}
+
+// Network returns the name of the network at this place, or "".
+func (p Place) Network(networks []config.Network) string {
+	for _, network := range networks {
+		if p.Is(network.Bridge, network.VLAN) {
+			return network.Name
+		}
+	}
+	return ""
+}
+
+func (p Place) String() string {
+	if p.VLAN == p.Bridge.DefaultVLAN {
+		return p.Bridge.Name
+	}
+	return config.Network{Bridge: p.Bridge.Name, VLAN: p.VLAN}.Place()
+}
+
+// ForeignPorts returns the indexes of the bridge ports that carry none of the networks, in ascending order.
+func (t *Topology) ForeignPorts(networks []config.Network) []int {
+	var foreign []int
+	for _, link := range t.Links {
+		bridge, _ := t.ByIndex(link.Master)
+		carries := func(network config.Network) bool {
+			if !bridge.VLANAware {
+				return Place{Bridge: bridge}.Is(network.Bridge, network.VLAN)
+			}
+			vlan := cmp.Or(network.VLAN, bridge.DefaultVLAN)
+			return bridge.Name == network.Bridge &&
+				slices.ContainsFunc(link.VLANs, func(r VLANRange) bool { return r.First <= vlan && vlan <= r.Last })
+		}
+		if bridge.Kind == "bridge" && !slices.ContainsFunc(networks, carries) {
+			foreign = append(foreign, link.Index)
+		}
+	}
+	return foreign
+}
