@@ -90,7 +90,7 @@ func (r *response) worth() health {
 
 // isWithoutEffect tells whether the node has certainly not acted on the request.
 func isWithoutEffect(err error) bool {
-	return errors.As(err, new(notSent)) || errors.As(err, new(denial))
+	return errors.As(err, new(notTaken)) || errors.As(err, new(denial))
 }
 
 // nodeSet has a bit for the index of each node.

@@ -35,6 +35,7 @@ func TestARequestGoesOnUnlessThatCouldHarm(t *testing.T) {
 		"down":                 {nil, "b", "b", "b"},
 		"wiped":                {unknownKey, "b", "b", "b"},
 		"outside of the scope": {plain(403, "no"), "b", "b", "b"},
+		"full":                 {plain(503, "too many connections"), "b", "b", "b"},
 		"quarantined":          {reset, "b", unavailable, unavailable},
 		"crashes in the body":  {breaksOff, "b", unavailable, unavailable},
 		"does not confirm":     {plain(200, "the hypervisor's data"), "b", unavailable, unavailable},

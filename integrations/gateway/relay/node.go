@@ -34,10 +34,10 @@ var (
 	errSilent     = errors.New("does not answer")
 )
 
-// notSent is a failure before the first byte of a request.
-type notSent struct{ error }
+// notTaken is a failure before a node has looked at a request.
+type notTaken struct{ error }
 
-func (e notSent) Unwrap() error { return e.error }
+func (e notTaken) Unwrap() error { return e.error }
 
 // node has the connections to one node. It does not use http.Transport, which repeats requests by its own rules, and
 // passes each one through two more goroutines.
@@ -119,7 +119,7 @@ func (n *node) send(ctx context.Context, r *request, l *limits, payer *bucket) (
 		payer.charge(handshakeCost)
 	}
 	if err != nil {
-		return nil, notSent{explain(ctx, err)}
+		return nil, notTaken{explain(ctx, err)}
 	}
 	return n.sendOver(ctx, conn, r, l)
 }

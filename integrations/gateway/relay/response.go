@@ -87,6 +87,10 @@ func (r *response) rejection() error {
 	if r.StatusCode == http.StatusUnauthorized || r.StatusCode == http.StatusForbidden {
 		return denial{fmt.Errorf("refuses the gateway: %s", printable(string(r.start())))}
 	}
+	if r.StatusCode == http.StatusServiceUnavailable {
+		// It has no room for the connection, and has not looked at the request.
+		return notTaken{fmt.Errorf("is full: %s", printable(string(r.start())))}
+	}
 	if r.StatusCode >= http.StatusBadRequest {
 		return fmt.Errorf("answered %d: %s", r.StatusCode, printable(string(r.start())))
 	}
