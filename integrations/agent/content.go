@@ -17,7 +17,7 @@ import (
 const self = "/self"
 
 // The documents of cloud-init. The answer for a path above one does not contain it.
-var documentPaths = regexp.MustCompile(`^/(latest|\d{4}-\d\d-\d\d|openstack|nocloud)(/|$)`)
+var documentPaths = regexp.MustCompile(`^/(latest|\d{4}-\d\d-\d\d|openstack|nocloud|1\.0/(meta|user)-data)(/|$)`)
 
 // watchedPaths returns the paths that contain the keys of the resource: each document, and one path for all other keys.
 func watchedPaths(r config.Resource) []string {

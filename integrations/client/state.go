@@ -40,11 +40,17 @@ const (
 // The node ends an open request in this way when the address gets another owner. Such an answer shows no state.
 var errHandover = errors.New("the address has changed hands")
 
+// Every node would tell this guest to wait for its registration, so the client asks no other.
+var errUnregistered = errors.New("this machine is not registered yet")
+
 // Tree is a branch of the metadata. Each member is a string or a Tree.
 type Tree = map[string]any
 
 // state accepts only an answer with a version. The 404 of a proxy does not mean that the path is missing.
 func (r response) state() (State, error) {
+	if r.header.Get("X-Metad-Unregistered") != "" {
+		return State{}, errUnregistered
+	}
 	if r.status != http.StatusOK && r.status != http.StatusNotFound {
 		return State{}, r.refusal()
 	}

@@ -50,6 +50,11 @@ func (w *Watch) Read(ctx context.Context, claim Claim) (State, error) {
 		state, err := w.readFrom(ctx, nodes[node], claim)
 		if err != nil {
 			problems = append(problems, fmt.Errorf("%s: %w", nodes[node], err))
+			if errors.Is(err, errUnregistered) {
+				// A stale node may still know a host that was removed.
+				best, w.node = nil, node
+				break
+			}
 			continue
 		}
 		if best == nil || !state.Stale || state.Version > best.Version {

@@ -116,6 +116,18 @@ func TestLeavesANode(t *testing.T) {
 	}
 }
 
+func TestAnUnregisteredGuestStaysWithItsNode(t *testing.T) {
+	first, second := fakenode.Start(t, answering(503, "", "X-Metad-Unregistered", "true")), fakenode.Start(t, at(6, "b"))
+	w := watchOf(t, first, second)
+	expectError(t, w, "not registered")
+	expectError(t, w, "not registered")
+	first.Set(at(5, "a"))
+	expectNext(t, w, State{Version: 5, Value: "a"})
+	if asked := second.Requests(); len(asked) > 0 {
+		t.Fatalf("the second node got %v", asked)
+	}
+}
+
 func TestTakesTheNewestStaleState(t *testing.T) {
 	w := watchOf(t, fakenode.Start(t, stale(at(3, "a"))), fakenode.Start(t, stale(at(5, "c"))), fakenode.Start(t, stale(at(4, "b"))))
 	expectNext(t, w, State{Version: 5, Value: "c", Stale: true})

@@ -89,6 +89,23 @@ test.for(['aws', 'openstack'])('Ignition fetches its configuration on the platfo
   expect(JSON.parse(config).passwd.users).toMatchObject([{ name: 'ann' }]);
 });
 
+test.for(['aws', 'openstack'])('Ignition waits for its registration on the platform %s', async (platform) => {
+  const ignition = await unpack('ignition');
+  const config = await terminals.run(`
+    cd; mount -t tmpfs tmpfs /run
+    test ! -d /dev/disk || mount -t tmpfs tmpfs /dev/disk
+    metadctl network set default --hold-unregistered true >&2
+    metadctl host remove win >&2
+    env -i $(find ${ignition} -type f -name ignition) -platform ${platform} -stage fetch -log-to-stdout -root . > log &
+    until grep -q 'Service Unavailable' log; do kill -0 $!; sleep 0.1; done
+    metadctl requests --unknown | grep 'holds unregistered guests' >&2
+    metadctl host add win 169.254.169.254 --instance-id i-1 --cloud-init win >&2
+    wait $!
+    cat /run/ignition.json
+  `);
+  expect(JSON.parse(config).passwd.users).toMatchObject([{ name: 'ann' }]);
+});
+
 const ATTRIBUTES = {
   HOSTNAME: 'win',
   INSTANCE_ID: 'i-1',

@@ -32,7 +32,7 @@ export { EXPECTED_GATEWAY, GATEWAY_NAME, GATEWAY_PROTOCOL, gatewayKeyOf } from '
 export { isAddressRange } from './http/ip-address.ts';
 export { NodeExchange, resetConnection } from './http/node-http.ts';
 export { headerOf } from './http/node-request.ts';
-export { MALFORMED_ROUTE } from './http/observer.ts';
+export { MALFORMED_ROUTE, UNREGISTERED_ROUTE } from './http/observer.ts';
 export { isAmong, PrefixSet } from './http/prefix-set.ts';
 export { INTERNAL_ERROR } from './http/problem.ts';
 export { readBody } from './http/read-body.ts';

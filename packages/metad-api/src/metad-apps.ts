@@ -27,6 +27,7 @@ import { IdentityTokens } from './metadata/identity-tokens.ts';
 import { MetadataApi } from './metadata/metadata-api.ts';
 import { RecheckedAnswers } from './metadata/rechecked-answers.ts';
 import { StreamOpener } from './metadata/stream-opener.ts';
+import { UnregisteredGuests } from './metadata/unregistered-guests.ts';
 import { Answers, type CacheUse } from './read/answers.ts';
 import { Freshness } from './read/freshness.ts';
 import { Staleness } from './read/staleness.ts';
@@ -195,6 +196,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const metadata = new MetadataApi({
     ...parts,
     reports,
+    unregistered: new UnregisteredGuests({ networks, owners }),
     tokens: new IdentityTokens({ ...parts, callers, clock, signer: dependencies.signer }),
     feedCatchUp,
     waiters,

@@ -19,6 +19,12 @@ beforeAll(async () => {
     [NEIGHBOR]: { name: '/neighbor' },
   });
   await cluster.manage(1, 'PUT', '/v1/sessions', { default: 'reported' });
+  // The cluster reaches the feature level a moment after its start.
+  await waitUntil(
+    async () =>
+      (await cluster.manage(1, 'PUT', '/v1/networks/default', { holdUnregistered: true })).status === 200,
+    'the settings of the network',
+  );
   await cluster.converged();
 });
 
@@ -55,6 +61,22 @@ describe.each(EXAMPLES)('behind $file', (example) => {
   async function expectGuestServed(): Promise<void> {
     expect(await guestReads(proxy.port)).toEqual(SERVED);
   }
+
+  test('an unregistered guest gets its 503 from one node, which counts no error', async () => {
+    const counts = () =>
+      Promise.all(
+        [
+          'metad_unregistered_requests_total',
+          'metad_http_requests_total{app="metadata",route="unregistered"',
+        ].map(total),
+      );
+    const [before = 0] = await counts();
+    expect(await ask('127.0.1.9', { path: '/openstack' })).toMatchObject({
+      status: 503,
+      headers: { 'x-metad-unregistered': 'true', 'retry-after': '1', 'x-metad-version': expect.any(String) },
+    });
+    expect(await counts()).toEqual([before + 1, 0]);
+  });
 
   /** Sends the text on connections of the neighbor, and keeps them open. */
   async function occupy(count: number, text: string): Promise<void> {

@@ -42,11 +42,11 @@ const CHECKS: Readonly<Record<string, Check>> = {
  * would ignore or fail on. Each warning starts with the name of its file, and quotes no value. Warnings are never
  * stored: they are made anew from the files.
  */
-export function* bootWarnings(files: Files): Steps<string[]> {
-  return [...(yield* bootWarningsByFile(files)).values()].flat();
+export function* bootWarnings(files: Files, host = ''): Steps<string[]> {
+  return [...(yield* bootWarningsByFile(files, host)).values()].flat();
 }
 
-export function* bootWarningsByFile(files: Files): Steps<Map<string, string[]>> {
+export function* bootWarningsByFile(files: Files, host = ''): Steps<Map<string, string[]>> {
   const warnings = new Map<string, string[]>();
   for (const [name, check] of Object.entries(CHECKS)) {
     const bytes = files(name);
@@ -60,7 +60,20 @@ export function* bootWarningsByFile(files: Files): Steps<Map<string, string[]>> 
     );
     yield;
   }
+  const name = findHostnameFault(files('meta-data'), host);
+  if (name !== null) warnings.set('meta-data', [...(warnings.get('meta-data') ?? []), `meta-data: ${name}`]);
   return warnings;
+}
+
+/** Checks the name that the guest gets: that in `meta-data`, or else the name of its host. */
+function findHostnameFault(metaData: Buffer | undefined, host: string): string | null {
+  const read = readMetaData(metaData ?? Buffer.alloc(0));
+  if (read.type === 'problem') return null;
+  const { fields } = read.value;
+  const given = textOf(fields.get('local-hostname')) ?? textOf(fields.get('hostname'));
+  if (!/^.{65}|[^.]{64}/s.test(given ?? host)) return null;
+  const subject = given === undefined ? 'the name of the host is' : 'the host name in this file is';
+  return `${subject} too long for a guest: Linux takes 64 characters, and DNS 63 between dots; set a shorter local-hostname`;
 }
 
 function* checkUserData(bytes: Buffer): Iterable<string> {

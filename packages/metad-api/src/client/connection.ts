@@ -146,6 +146,9 @@ export class Connection {
 
   /** Switches to another node after a failed attempt, and respects `Retry-After`. */
   moveOn(attempt: Attempt): void {
+    // Every node would tell this guest to wait for its registration.
+    if (attempt.result.type === 'answer' && attempt.result.headers['x-metad-unregistered'] !== undefined)
+      return;
     const nowMs = performance.now();
     const waitMs = retryAfterMs(attempt);
     this.#ring.moveOn(attempt.node, { nowMs, notBeforeMs: waitMs === 0 ? 0 : nowMs + waitMs });

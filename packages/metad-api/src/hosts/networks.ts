@@ -105,9 +105,10 @@ export function tokensDropped(network: string, holder: string, advice = ''): Pro
  */
 export class Networks {
   readonly #feed: Feed;
-  /** The records as of the published changes. `#neutron` and `#proxies` are indexes of them. */
+  /** The records as of the published changes. `#neutron`, `#holding` and `#proxies` are indexes of them. */
   readonly #records = new Map<string, Network>();
   readonly #neutron = new Set<string>();
+  readonly #holding = new Set<string>();
   readonly #proxies = new PrefixSet();
   /** Used instead of `#records` while the state has changes that the feed has not published yet. */
   readonly #whileAhead: RecordCache<Network | undefined>;
@@ -147,6 +148,11 @@ export class Networks {
     return this.#neutron;
   }
 
+  /** False if no network has `holdUnregistered`, so that most reads need no further check. */
+  get mayHold(): boolean {
+    return this.#holding.size > 0 || this.#feed.version !== this.#feed.publishedVersion;
+  }
+
   /** Whether any network lists this peer as a proxy. */
   hasProxy(peerAddress: string): boolean {
     return this.#proxies.covers(peerAddress);
@@ -172,5 +178,7 @@ export class Networks {
     else this.#records.set(name, network);
     if (network?.neutron) this.#neutron.add(name);
     else this.#neutron.delete(name);
+    if (network?.holdUnregistered) this.#holding.add(name);
+    else this.#holding.delete(name);
   }
 }

@@ -19,6 +19,9 @@ export const LAST_STATE_HEADER = 'X-Metad-Last-State';
  */
 export const STALE_HEADER = 'X-Metad-Stale';
 
+/** `true` on the 503 for a guest that must wait for its registration. Every node would answer the same. */
+export const UNREGISTERED_HEADER = 'X-Metad-Unregistered';
+
 /** Returns the CORS headers that let pages of `origin` read an answer. Names and values alternate. */
 export type CrossOrigin = (origin: string | undefined) => readonly string[];
 
@@ -30,6 +33,7 @@ const EXPOSED = [
   LAST_STATE_HEADER,
   REQUEST_ID_HEADER,
   STALE_HEADER,
+  UNREGISTERED_HEADER,
   VERSION_HEADER,
 ].join(', ');
 

@@ -21,6 +21,8 @@ export interface RequestReport {
 export const STREAM_ROUTE = 'stream';
 /** The route of requests that the HTTP server has refused. Their duration is unknown. */
 export const MALFORMED_ROUTE = 'malformed';
+/** The route of the requests of guests that must wait for their registration. They are no errors of the node. */
+export const UNREGISTERED_ROUTE = 'unregistered';
 const WAIT = '?wait=true';
 
 /** The route of requests that wait for a change of what `route` shows. */

@@ -56,6 +56,7 @@ import { OpenWait } from './open-wait.ts';
 import type { RecheckedAnswers } from './rechecked-answers.ts';
 import { errorAnswer, Reply, type ReplyContext } from './reply.ts';
 import type { StreamOpener } from './stream-opener.ts';
+import { type UnregisteredGuests, waitAnswer } from './unregistered-guests.ts';
 
 /**
  * Duration of a long poll with `prev_version=0`, which asks for the present state. It is not zero, so that a client
@@ -75,6 +76,7 @@ interface MetadataParts {
   readonly waits: Budget;
   readonly streams: StreamOpener;
   readonly callers: Callers;
+  readonly unregistered: UnregisteredGuests;
   readonly reports: GuestReports;
   readonly tokens: IdentityTokens;
   readonly sessions: Sessions;
@@ -190,6 +192,9 @@ export class MetadataApi implements WaitListener<HeldRead> {
     // An unknown instance (`NOT_FOUND`) may keep a long poll or a stream open until it is registered.
     if (caller.refusal && !(caller.refusal === NOT_FOUND && isLongPollOrStream(request, query)))
       return this.#problem(this.#freshness.findProblem() ?? caller.refusal, form);
+    const mustWait =
+      reply.path !== null && this.#parts.unregistered.mustWait(request, caller.client, reply.path);
+    if (mustWait && !isLongPollOrStream(request, query)) return this.#answerUnregistered(reply, form);
     const part = target.type === 'ok' ? reportPartAt(request.method, target.value.path) : null;
     const reported = part && this.#answerReport(reply, caller, part, form);
     if (reported) return reported;
@@ -213,6 +218,13 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return problem === null
       ? this.#answers.answer({ client, path, form, reply }, request)
       : this.#problem(problem, form);
+  }
+
+  #answerUnregistered(reply: Reply, form: Form): Answer {
+    const problem = this.#freshness.findProblem();
+    if (problem !== null) return this.#problem(problem, form);
+    reply.countAsUnregistered();
+    return waitAnswer(reply.request, { version: this.#parts.feed.version, isStale: this.#freshness.isStale });
   }
 
   #wantsEc2Versions(request: ApiRequest): boolean {

@@ -7,7 +7,7 @@ import { type Answer, withFields } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
 import { CACHE_HEADERS, ERROR_HEADER, STALE_HEADER } from '../http/headers.ts';
 import type { Form } from '../http/negotiate.ts';
-import { type Exchange, isHeldRoute, STREAM_ROUTE, waitRoute } from '../http/observer.ts';
+import { type Exchange, isHeldRoute, STREAM_ROUTE, UNREGISTERED_ROUTE, waitRoute } from '../http/observer.ts';
 import {
   INTERNAL_ERROR,
   NOT_FOUND,
@@ -137,6 +137,11 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
   /** Counts the request as one for an identity token. Refusals of these are audited. */
   countAsIdentityRequest(): void {
     this.#route = IDENTITY_PATH;
+  }
+
+  /** Counts the request as one of a guest that must wait for its registration. */
+  countAsUnregistered(): void {
+    this.#route = UNREGISTERED_ROUTE;
   }
 
   /** From now on, the request ends when its address gets another owner. */

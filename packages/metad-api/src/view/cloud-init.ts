@@ -15,7 +15,8 @@ const SEED = `${SELF}/cloud-init`;
 /** A branch without this path is no seed: without instance ids, cloud-init could not tell one instance from another. */
 export const INSTANCE_ID = `${SEED}/meta-data/instance-id`;
 
-const SOURCES = /^\/(?:latest|\d{4}-\d\d-\d\d|openstack|nocloud)(?:\/|$)/;
+/** NixOS asks for EC2's version `1.0`. Other paths below `/1.0` are ordinary data, as in earlier releases. */
+const SOURCES = /^\/(?:latest|\d{4}-\d\d-\d\d|openstack|nocloud|1\.0\/(?:meta|user)-data)(?:\/|$)/;
 
 /** Whether a data source of cloud-init may ask for this path. */
 export function isSourcePath(path: string): boolean {

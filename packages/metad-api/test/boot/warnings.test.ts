@@ -26,6 +26,10 @@ test.for<[string, string | Buffer, string]>([
   ['meta-data', 'public-keys: ~/.ssh/id_rsa.pub', 'line 1: public-keys.0.: expected a public key'],
   ['meta-data', 'public_keys: []', 'write public-keys'],
   ['meta-data', 'local-hostname: web 1', 'local-hostname: expected'],
+  ['meta-data', `local-hostname: ${'a'.repeat(64)}`, 'host name in this file is too long'],
+  ['meta-data', `hostname: ${'a.'.repeat(32)}a`, 'host name in this file is too long'],
+  ['user-data', '#systemd-userdata\n{"a": 1,\n}', 'not valid JSON in line 3'],
+  ['user-data', '#systemd-userdata\r\n{}', 'needs LF'],
   ['meta-data', 'meta: text', 'meta: OpenStack leaves it out'],
   ['meta-data', 'network: {name: red}', 'EC2 source fails'],
   ['meta-data', 'a: {"..": 1}', 'a...: EC2 leaves it out'],
@@ -45,6 +49,9 @@ test.for([
   '## template: jinja\n#cloud-config\nfqdn: {{ ds.meta_data.role }}\n',
   'Content-Type: multipart/mixed\nMIME-Version: 1.0\n',
   '#ps1_sysnative\r\n',
+  '#systemd-userdata\n{"systemd.credentials": []}',
+  '### https://nixos.org/channels/nixos-unstable nixos\n{ pkgs, ... }: { }\n',
+  '# Bottlerocket\n[settings.kubernetes]\ncluster-name = "a"\n',
   '{"ignition": {"version": "3.3.0"}}',
   'version: v1alpha1\nmachine: {}\n',
 ])('user-data %j gets no warning', (content) => {
@@ -55,6 +62,21 @@ test.for(CLOUD_CONFIGS)('cloud-config %j is accepted or refused as by PyYAML', (
   expect(warningsOf({ 'user-data': `#cloud-config\n${text}\n` })).toEqual(
     fault === null ? [] : [expect.stringContaining(fault)],
   );
+});
+
+test('a name that is too long for a guest gets a warning, unless meta-data has a shorter one', async () => {
+  const port = ManagePort.open();
+  const warningOf = async (length: number, cloudInit: object) =>
+    (await port.must(`PUT /v1/hosts/${'a'.repeat(length)}`, { addresses: [], cloudInit })).headers.get(
+      'x-metad-warning',
+    );
+  expect(await warningOf(70, { 'user-data': '#!/bin/sh' })).toContain('the name of the host is too long');
+  expect(await port.get(`/v1/hosts/${'a'.repeat(70)}`)).toMatchObject({
+    warnings: [expect.stringContaining('too long')],
+  });
+  expect(await warningOf(63, { 'user-data': '#!/bin/sh' })).toBeNull();
+  expect(await warningOf(71, { 'meta-data': 'local-hostname: a' })).toBeNull();
+  expect(await warningOf(72, {})).toBeNull();
 });
 
 test('with its own network_data.json, a host is warned only of mistakes', () => {

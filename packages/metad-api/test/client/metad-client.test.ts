@@ -56,6 +56,17 @@ describe('get', () => {
     expect(behind.received.at(-1)?.headers['x-metad-version']).toBe('9');
   });
 
+  test('stays with a node that tells it to wait for its registration', async () => {
+    const other = await StubNode.start((_, response) => show(response, 1, 'other'));
+    const node: StubNode = await StubNode.start((_, response) => {
+      const headers = { 'x-metad-unregistered': 'true', 'x-metad-version': '1', 'retry-after': '1' };
+      if (node.received.length < 3) refuse(response, 503, headers);
+      else show(response, 2, 'mine');
+    });
+    expect(await clientOf([node.url, other.url]).get('/nocloud/user-data')).toMatchObject({ value: 'mine' });
+    expect(other.received).toEqual([]);
+  });
+
   test.each([
     ['refuses connections', null],
     ['answers 503', 503],

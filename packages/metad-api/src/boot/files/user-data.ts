@@ -33,8 +33,12 @@ export function isTalosConfig(bytes: Buffer): boolean {
 }
 
 const CLOUD_INIT = /^\s*(?:#!|#include|#cloud-config|#cloud-boothook|#part-handler|## template: *jinja)/i;
-/** The starts of the formats of cloudbase-init, Ignition and tiny-cloud. */
-const OTHER_AGENTS = /^\s*(?:#ps1|rem cmd|<powershell>|<script>|-----BEGIN CERT|\{|#alpine-config)/i;
+/** The starts of the formats of cloudbase-init, Ignition, tiny-cloud and NixOS. */
+const OTHER_AGENTS =
+  /^\s*(?:#ps1|rem cmd|<powershell>|<script>|-----BEGIN CERT|\{|#alpine-config|###\s*https?:|SSH_HOST_)/i;
+/** Bottlerocket takes TOML, with all keys below `settings`. */
+const BOTTLEROCKET = /^\[{0,2}settings[.\]]/m;
+const SYSTEMD = '#systemd-userdata';
 
 /**
  * Returns why guest agents would ignore the file or fail on it, or null. The text completes a sentence that starts with
@@ -49,13 +53,16 @@ export function findUserDataFault(bytes: Buffer): string | null {
   if (/^(?:efbbbf|fffe|feff)/.test(content.toString('hex', 0, 3)))
     return 'starts with a byte order mark, so cloud-init ignores it; save it as UTF-8 without BOM';
   if (/^\s*\{.*"ignition"/s.test(head)) return findIgnitionFault(content);
+  if (head.startsWith(SYSTEMD)) return findSystemdFault(content);
   if (OTHER_AGENTS.test(head)) return null;
   if (!isUtf8(content)) return 'is not UTF-8 text, so cloud-init ignores it';
   // The base64 of `#cloud-config`, of `#!/` and of the start of a gzip file.
   if (/^(?:I2Nsb3VkLWNvbmZpZ|IyEv|H4sI)/.test(head))
     return 'is base64, which NoCloud and OpenStack do not decode; store the decoded file';
   if (!CLOUD_INIT.test(head))
-    return 'has no first line such as #cloud-config or #!/bin/sh, so cloud-init ignores it';
+    return BOTTLEROCKET.test(head)
+      ? null
+      : 'has no first line such as #cloud-config or #!/bin/sh, so cloud-init ignores it';
   if (/^#![^\n]*\r\n/.test(head))
     return 'is a script with CRLF line ends, which Linux does not run; save it with LF';
   return /^\s*#cloud-config\s/i.test(head) ? findConfigFault(content) : null;
@@ -65,6 +72,14 @@ function findIgnitionFault(content: Buffer): string | null {
   if (content.length > MAX_CHECKED_JSON_BYTES) return null;
   const line = findJsonFaultLine(content.toString());
   return line === null ? null : `is not valid JSON in line ${line}, so Ignition stops the boot`;
+}
+
+function findSystemdFault(content: Buffer): string | null {
+  if (content.length > MAX_CHECKED_JSON_BYTES) return null;
+  const json = content.toString().slice(SYSTEMD.length);
+  if (!json.startsWith('\n')) return `needs LF right after ${SYSTEMD}, or systemd ignores it`;
+  const line = findJsonFaultLine(json);
+  return line === null ? null : `is not valid JSON in line ${line}, so systemd imports no credentials`;
 }
 
 function findConfigFault(content: Buffer): string | null {

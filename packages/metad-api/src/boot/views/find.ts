@@ -2,7 +2,7 @@ import { segmentsOf } from '@metad/kv-store';
 import { ec2Files } from './ec2.ts';
 import { noCloudFiles } from './nocloud.ts';
 import { openStackFiles } from './openstack.ts';
-import type { Entry, Folder, Seed } from './seed.ts';
+import { type Entry, type Folder, instanceFactsOf, type Seed } from './seed.ts';
 
 /**
  * Returns the file or the directory listing that a guest gets at a path of the EC2, OpenStack or NoCloud data source,
@@ -13,7 +13,18 @@ export function findInSeed(seed: Seed, path: string): string | Buffer | null {
   let found: Entry | undefined = filesOf(seed, source, names[0]);
   for (const name of names) found = isFolder(found) ? childOf(found, name) : undefined;
   if (isFolder(found)) return listOf(found);
-  return (typeof found === 'function' ? found() : found) ?? null;
+  return (typeof found === 'function' ? found() : found) ?? findUnlisted(seed, source, names.join('/'));
+}
+
+/**
+ * Returns the default of a file that NixOS fetches without a listing. These defaults are not listed: cloud-init would
+ * request each of them, and during an upgrade it may ask a node that lacks them.
+ */
+function findUnlisted(seed: Seed, source: string, path: string): string | null {
+  if (source === 'nocloud' || source === 'openstack') return null;
+  // EC2 gives this text to every instance that boots from a volume.
+  if (path === 'meta-data/ami-manifest-path') return '(unknown)';
+  return source === '1.0' && path === 'meta-data/hostname' ? (instanceFactsOf(seed).hostname ?? null) : null;
 }
 
 function filesOf(seed: Seed, source: string, next: string | undefined): Folder {

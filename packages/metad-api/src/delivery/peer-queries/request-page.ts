@@ -11,6 +11,7 @@ import {
   REQUEST_KINDS,
 } from '../request-log/client-record.ts';
 import { REQUEST_LIMITS } from '../request-log/quota.ts';
+import { HELD_GUEST } from '../request-log/reasons.ts';
 import { MAX_TEXT_CHARACTERS } from '../request-log/recorder.ts';
 import type { RequestLog } from '../request-log/request-log.ts';
 import { parseWithSchema } from './parse-json.ts';
@@ -21,7 +22,7 @@ import { COUNT, MACHINE, MAX_LATEST, NAME, type RequestQuery } from './peer-quer
 // A *record* has the latest request of one address for each path. The query's `kind` selects the records:
 // - `clients`: those of the addresses that the query names.
 // - `unregistered`: those of all addresses without a host, a mapping or rules. A range may serve such an address.
-// - `latest`: the newest requests of all addresses. With `ofNobody`, only of unregistered addresses outside all ranges.
+// - `latest`: the newest requests of all addresses. With `ofNobody`, only of unregistered addresses that no range serves.
 //
 // A request has several versions. For example, a guest reads `/self` at the versions 10, 20 and 25, and the answer
 // changes only at version 15. At version 30 it gets a 401, which shows no data. Then the page has:
@@ -190,6 +191,12 @@ function* fill(page: Page, query: RequestQuery, log: RequestLog): Steps<number |
   return null;
 }
 
+/** A range serves its addresses, but not the guest that was last told to wait for its boot files. */
+function awaitsRegistration(record: ClientRecord): boolean {
+  const { type } = record.category;
+  return type === 'nobody' || (type === 'range' && record.entries()[0]?.reason === HELD_GUEST);
+}
+
 /** Adds the newest requests of all clients. Returns null unless there are more than were added. */
 function* fillLatest(
   page: Page,
@@ -207,7 +214,7 @@ function* fillLatest(
   for (const { client } of log.records()) {
     if (meter.shouldYieldAfter(1)) yield;
     const record = log.find(client);
-    if (record === null || (ofNobody && record.category.type !== 'nobody')) continue;
+    if (record === null || (ofNobody && !awaitsRegistration(record))) continue;
     for (const entry of record.entries().slice(0, ofNobody ? 1 : undefined))
       if (entry.time > cutoffTime) found.push({ record, entry, time: entry.time });
     if (found.length > 2 * MAX_LATEST) trim();

@@ -17,6 +17,9 @@ import type { Denial } from './client-record.ts';
 /** The reason for the 404 that ends an open request whose address has passed to another machine. */
 export const HANDOVER = 'the address or the name of the sender changed during the request';
 
+/** The reason for the 503 of `holdUnregistered`. The guest is told this one. */
+export const HELD_GUEST = 'no host has this address yet, and its network holds unregistered guests';
+
 const NO_BOOT_FILES = 'this host has no boot files';
 const RANGE_WITHOUT_BOOT = 'no host has this address, and a range serves no boot files';
 
@@ -25,7 +28,7 @@ const RANGE_WITHOUT_BOOT = 'no host has this address, and a range serves no boot
  * mostly get 404 from a host with boot files too.
  */
 const BOOT_FILE =
-  /^\/(?:(?:nocloud|openstack)(?:\/|$)|(?:latest|\d{4}-\d\d-\d\d)\/(?:meta-data|meta-data\/instance-id|user-data)$)/;
+  /^\/(?:(?:nocloud|openstack)(?:\/|$)|(?:latest|1\.0|\d{4}-\d\d-\d\d)\/(?:meta-data|meta-data\/instance-id|user-data)$)/;
 
 export function isBootFile(path: string): boolean {
   return BOOT_FILE.test(path);

@@ -18,7 +18,7 @@ function* review(hosts: readonly PutHost[]): Steps<string[]> {
   const warnings: string[] = [];
   for (const { name, files } of hosts) {
     const content = new Map(files?.map(([file, base64]) => [file, Buffer.from(base64, 'base64')]));
-    const found = yield* bootWarnings((file) => content.get(file));
+    const found = yield* bootWarnings((file) => content.get(file), name);
     warnings.push(...found.map((text) => (hosts.length === 1 ? text : `${JSON.stringify(name)}: ${text}`)));
     if (warnings.length >= MAX_WARNINGS) break;
   }

@@ -208,7 +208,7 @@ function* readHost(
   const registry = view.registry();
   const files = registry.files(name);
   const warnings =
-    mayReadFiles && files.length > 0 ? yield* bootWarnings((file) => registry.file(name, file)) : [];
+    mayReadFiles && files.length > 0 ? yield* bootWarnings((file) => registry.file(name, file), name) : [];
   const host = yield* new HostReader(view).host(name, { files, warnings });
   if (host.type === 'problem') return host;
   return { type: 'made', answer: hostAnswer(host.value, form, version) };

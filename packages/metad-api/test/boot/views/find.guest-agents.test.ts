@@ -68,6 +68,13 @@ test.for(
       '/latest/meta-data/instance-type': 'standard',
     },
     'Talos with NoCloud': { '/nocloud/network-config': 'version: 1\n', '/nocloud/user-data': TALOS },
+    NixOS: below('/1.0/', {
+      'meta-data/instance-id': 'i-1',
+      'meta-data/ami-manifest-path': '(unknown)',
+      'user-data': TALOS,
+      'meta-data/hostname': 'web',
+      'meta-data/public-keys/0/openssh-key': KEYS[0] ?? '',
+    }),
     CirrOS: below('/2009-04-04/meta-data/', {
       ...MACHINE,
       ...ZONE,
@@ -87,6 +94,16 @@ test.for(
 )('%s', async ([, answers]) => {
   const read = await guestWith({ 'meta-data': JSON.stringify({ 'public-keys': KEYS }), 'user-data': TALOS });
   for (const [path, answer] of Object.entries(answers)) expect(await read(path), path).toBe(answer);
+});
+
+test('ami-manifest-path is not listed unless meta-data has it', async () => {
+  const [plain, own] = [
+    await guestWith({ 'user-data': '' }),
+    await guestWith({ 'meta-data': 'ami-manifest-path: a' }),
+  ];
+  expect(await plain('/latest/meta-data/ami-manifest-path')).toBe('(unknown)');
+  expect(await plain('/latest/meta-data/')).not.toContain('ami-manifest-path');
+  expect(await own('/1.0/meta-data/ami-manifest-path')).toBe('a');
 });
 
 test('without a network, cloud-init finds nothing that would turn DHCP off', async () => {

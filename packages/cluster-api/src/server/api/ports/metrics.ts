@@ -7,7 +7,7 @@ import {
   type RequestReport,
   type TransfersInUse,
 } from '@metad/metad-api';
-import { MALFORMED_ROUTE } from '@metad/metad-api/internal';
+import { MALFORMED_ROUTE, UNREGISTERED_ROUTE } from '@metad/metad-api/internal';
 import { Counter, Histogram } from 'prom-client';
 import type { TlsConfig } from '../../config/tls.ts';
 import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';
@@ -85,6 +85,10 @@ export class HttpMetrics extends RequestMetrics {
     'metad_wait_ignored_total',
     'Metadata reads that were answered at once, because their parameter wait is neither true nor false.',
   );
+  readonly #unregistered = this.counter(
+    'metad_unregistered_requests_total',
+    'Boot requests that got 503, because the guest has no host and its network has holdUnregistered.',
+  );
   readonly #lag = this.gauge(
     'metad_http_thread_eventloop_lag_seconds',
     'Event loop delay of the HTTP thread: 99th percentile since the last scrape.',
@@ -94,6 +98,12 @@ export class HttpMetrics extends RequestMetrics {
   constructor() {
     super('metad_http');
     this.#delay.enable();
+  }
+
+  /** A guest that waits for its registration must not fire an alert on the error rate of `metad_http_requests_total`. */
+  override observe(report: RequestReport): void {
+    if (report.route === UNREGISTERED_ROUTE) this.#unregistered.inc();
+    else super.observe(report);
   }
 
   text(

@@ -25,7 +25,9 @@ export function checkBootFiles({ hosts, locations }: DesiredState, { parts }: Pl
       locations.locateFile({ folder: `${CLOUD_INIT}/${host}`, name }, text);
     const read = readMetaData(files.get('meta-data') ?? Buffer.alloc(0));
     if (read.type === 'problem') refusals.push(locate('meta-data', read.problem.message));
-    for (const [name, texts] of finish(bootWarningsByFile((file) => files.get(file)))) {
+    for (const [name, texts] of finish(
+      bootWarningsByFile((file) => files.get(file), files.size > 0 ? host : ''),
+    )) {
       warnings.push(...texts.map((text) => locate(name, text)));
       nodeWordings.push(...texts.flatMap((text) => [text, `${JSON.stringify(host)}: ${text}`]));
     }

@@ -9,6 +9,7 @@ import type {
 } from '../../../delivery/peer-queries/cluster-requests.ts';
 import { MAX_LATEST } from '../../../delivery/peer-queries/peer-query.ts';
 import { REQUEST_KINDS, UNIDENTIFIED } from '../../../delivery/request-log/client-record.ts';
+import { HELD_GUEST } from '../../../delivery/request-log/reasons.ts';
 import { isRegistered } from '../../../delivery/request-log/request-log.ts';
 import { clientInAnySpelling } from '../../../http/client-name.ts';
 import { badRequest, type Checked, ok, refuse } from '../../../http/problem.ts';
@@ -37,7 +38,9 @@ const QUERY = z.object({
       'expected an address such as 10.0.0.5 or 10.0.0.5@red',
     )
     .optional(),
-  unknown: SWITCH.describe('The last request of each address that has no host, mapping, rules or range'),
+  unknown: SWITCH.describe(
+    'The last request of each address that has no host, mapping, rules or range, or that waits for its registration',
+  ),
   limit: LIMIT.optional(),
   ...READ_QUERY,
 });
@@ -143,7 +146,7 @@ function* listRequests(
     if (meter.shouldYieldAfter(LOOKUP_COST)) yield;
     // `ofNobody` asks for addresses without a host, a mapping, rules or a range. A member that lags may list an address
     // that has got one of these since.
-    if (ofNobody && feed.read((view) => hasOwner(view, request.client))) continue;
+    if (ofNobody && feed.read((view) => hasOwner(view, request))) continue;
     if (requests.length === limit) return { requests, hasMore: true };
     requests.push(feed.read((view) => requestOf(view, request)));
   }
@@ -169,9 +172,10 @@ function newestFirst(a: SeenRequest, b: SeenRequest): number {
   return b.time - a.time || a.node - b.node || Number(a.client > b.client) - Number(a.client < b.client);
 }
 
-function hasOwner(view: StateView, client: string): boolean {
+/** A range does not count for a guest that was told to wait for its registration. */
+function hasOwner(view: StateView, { client, reason }: SeenRequest): boolean {
   if (client.startsWith(UNIDENTIFIED)) return false;
-  return isRegistered(view, client) || findRange(view.registry(), client) !== null;
+  return isRegistered(view, client) || (reason !== HELD_GUEST && findRange(view.registry(), client) !== null);
 }
 
 function requestOf(view: StateView, request: SeenRequest): GuestRequest {

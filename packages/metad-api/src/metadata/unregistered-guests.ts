@@ -1,0 +1,64 @@
+import type { Version } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
+import { HELD_GUEST } from '../delivery/request-log/reasons.ts';
+import type { Networks } from '../hosts/networks.ts';
+import type { Owners } from '../hosts/owners.ts';
+import type { Answer } from '../http/answer.ts';
+import type { ApiRequest } from '../http/api-request.ts';
+import { UNREGISTERED_HEADER } from '../http/headers.ts';
+import { unavailable } from '../http/problem.ts';
+import { EC2_TTL_HEADER, TOKEN_PATH } from '../sessions/sessions.ts';
+import { isSourcePath } from '../view/cloud-init.ts';
+import { errorAnswer } from './reply.ts';
+
+/**
+ * HAProxy and nginx decide on a retry by the status alone. So a proxy may ask for 425 in this header, and give its guest
+ * the 503.
+ */
+const STATUS_HEADER = 'x-metad-unregistered-status';
+const TOO_EARLY = 425;
+
+/**
+ * Makes a guest wait that boots before its registration, if its network has `holdUnregistered`. Ignition and Talos take
+ * a 404 for "no configuration" and never ask again, but they retry a 503.
+ *
+ * - A guest in a range is held too, because a range serves no boot files.
+ * - A host without boot files is not held. It may never get any, and its guest would never finish booting.
+ * - EC2's request for a token is held, because the registration would invalidate the token, and Ignition gets no other.
+ */
+export class UnregisteredGuests {
+  readonly #networks: Networks;
+  readonly #owners: Owners;
+
+  constructor({ networks, owners }: { readonly networks: Networks; readonly owners: Owners }) {
+    this.#networks = networks;
+    this.#owners = owners;
+  }
+
+  /**
+   * Whether the guest must wait. Call it before the read: a 404 that is checked afterwards may be older than the
+   * registration. This is in the path of every read.
+   */
+  mustWait(request: ApiRequest, client: string | null, path: string): boolean {
+    if (!this.#networks.mayHold || client === null || !isBootRequest(request, path)) return false;
+    const holds = this.#networks.get(networkNameOf(client))?.holdUnregistered === true;
+    return holds && this.#owners.get(client) === null;
+  }
+}
+
+function isBootRequest(request: ApiRequest, path: string): boolean {
+  const { method } = request;
+  if (method === 'GET' || method === 'HEAD') return isSourcePath(path);
+  // Our own clients ask for a token with another header. In a range, they need it for ordinary data.
+  return (
+    method === 'PUT' && path === TOKEN_PATH && request.header(EC2_TTL_HEADER.toLowerCase()) !== undefined
+  );
+}
+
+/** The answer to a guest that must wait. A stale node leaves out the mark, because another node may know the host. */
+export function waitAnswer(request: ApiRequest, node: { version: Version; isStale: boolean }): Answer {
+  const problem = unavailable(HELD_GUEST);
+  if (node.isStale) return errorAnswer(problem, node.version);
+  const answer = errorAnswer({ ...problem, headers: { [UNREGISTERED_HEADER]: 'true' } }, node.version);
+  return request.header(STATUS_HEADER) === String(TOO_EARLY) ? { ...answer, status: TOO_EARLY } : answer;
+}
