@@ -142,7 +142,7 @@ test.for(['off', 'required'])(
   'systemd-imds imports its credentials with the session mode %s',
   async (mode) => {
     const root = await unpackSystemdImds();
-    const page = readFileSync(join(ROOT, 'docs/operations/guest-agents.md'), 'utf8');
+    const page = readFileSync(join(ROOT, 'docs/operations/guest-systems.md'), 'utf8');
     const options = page.match(/^systemd\.imds\..*/gm)?.join(' ');
     const userData = '#systemd-userdata\n{"systemd.credentials": [{"name": "login.motd", "text": "Hello"}]}';
     // It asks through each interface but the loopback, so it needs a machine of its own.

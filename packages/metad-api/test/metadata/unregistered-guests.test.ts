@@ -66,13 +66,13 @@ test('a guest in a range is held and listed as unknown, and still reads its data
   await node.write('PUT', '/v1/networks/default', { session: 'required' });
   await node.write('PUT', '/v1/data/zone', { secret: 'a' });
   await node.write('PUT', '/v1/ranges/10.0.0.0/24', { mapping: { zone: '/zone' } });
-  const unknown = async () => (await (await node.manage('GET', '/v1/requests?unknown=true')).json()).requests;
+  const unknown = async () => (await node.manage('GET', '/v1/requests?unknown=true')).json();
   expect(await ask(node, '/self/zone/secret', await node.withToken(GUEST))).toBe(200);
-  expect(await unknown()).toEqual([]);
+  expect(await unknown()).toMatchObject({ requests: [] });
   node.clock.advance(1000);
   for (const client of [ADDRESS, '10.9.0.1']) expect(await ask(node, '/openstack', { client })).toBe('held');
   const held = { status: 503, reason: expect.stringContaining('holds unregistered guests') };
-  expect(await unknown()).toMatchObject([held, held]);
+  expect(await unknown()).toMatchObject({ requests: [held, held] });
 });
 
 test('a held request has a route of its own, and a proxy may ask for another status', async () => {

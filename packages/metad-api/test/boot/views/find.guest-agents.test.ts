@@ -75,6 +75,12 @@ test.for(
       'meta-data/hostname': 'web',
       'meta-data/public-keys/0/openssh-key': KEYS[0] ?? '',
     }),
+    FreeBSD: below('/openstack/latest/', {
+      'meta_data.json': OPENSTACK,
+      'network_data.json': '{"links":[],"networks":[],"services":[]}',
+      user_data: TALOS,
+    }),
+    Bottlerocket: { '/2021-07-15/user-data': TALOS },
     CirrOS: below('/2009-04-04/meta-data/', {
       ...MACHINE,
       ...ZONE,
