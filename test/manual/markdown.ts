@@ -26,3 +26,22 @@ export function withGenerated(path: string, text: string): string {
   if (start < 0 || end < start) throw new Error(`${path} lacks ${START} and ${END}`);
   return `${page.slice(0, start)}${START}\n\n${text}\n\n${page.slice(end)}`;
 }
+
+export interface Step {
+  readonly command: string;
+  /** Null if the page shows none. */
+  readonly output: string | null;
+}
+
+/** The commands from a heading to the next one of any level. An `sh` block is one step, and a `console` block has one for each `$`. */
+export function stepsIn(path: string, heading: string): Step[] {
+  const [, rest] = read(path).split(`\n${heading}\n`);
+  if (rest === undefined) throw new Error(`${path} has no heading "${heading}"`);
+  const blocks = (rest.split(/^##+ /m)[0] ?? '').matchAll(/^( *)```(sh|console)\n(.*?)^\1```$/gms);
+  return [...blocks].flatMap(([, indent, language, indented = '']): Step[] => {
+    const block = indented.replaceAll(new RegExp(`^${indent}`, 'gm'), '');
+    if (language === 'sh') return [{ command: block, output: null }];
+    const commands = block.matchAll(/^\$ (.*)\n((?:(?!\$ ).*\n)*)/gm);
+    return [...commands].map(([, command = '', output = '']) => ({ command, output }));
+  });
+}

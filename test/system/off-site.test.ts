@@ -78,8 +78,10 @@ describe('SeaweedFS', WITH_SEAWEED, () => {
       ).toBe('active\nno\n'.repeat(3));
     });
 
-    test('Off-site backups: one voter stores a backup, and the others skip', async () => {
-      expect(await follow(PAGE, '## Off-site backups')).toMatch(/last backup: \d+s ago.*newest.*is intact/s);
+    test('Back up every day: one voter stores a backup, and the others skip', async () => {
+      expect(await follow('../guide/keep-it-running.md', '## Back up every day')).toMatch(
+        /last backup: \d+s ago.*newest.*is intact/s,
+      );
       expect(await backups()).toHaveLength(1);
       expect((await onAll('journalctl -u metad-backup')).match(/skipped: this period/g)).toHaveLength(2);
     });

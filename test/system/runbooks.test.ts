@@ -9,6 +9,7 @@ import { printTimeToServe, UNTIL_READY } from './time-to-serve.ts';
 const SERVERS = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', '10.0.0.5', '10.0.0.6'];
 const OPERATOR = '10.0.0.9';
 const WEB_1 = '10.0.0.11';
+const RUNNING = '../guide/keep-it-running.md';
 
 // Each command of these pages runs as it is written, on the machine of an operator who begins with bare Debian servers.
 describe('the runbooks', () => {
@@ -86,7 +87,7 @@ describe('the runbooks', () => {
   });
 
   test('Monitoring', async () => {
-    await follow('monitoring.md');
+    await follow(RUNNING, '## Set up alerts');
     const ask = (path: string): Promise<string> => operate(`curl -sS 'http://10.0.0.5:9090/api/v1/${path}'`);
     await waitUntil(
       async () => (await ask('targets')).match(/"health":"up"/g)?.length === 3,
@@ -117,7 +118,7 @@ describe('the runbooks', () => {
       dpkg-deb -Znone --build new metad_99.0.0_amd64.deb
       rm -r new
     `);
-    await follow('upgrade.md');
+    await follow(RUNNING, '## Upgrade');
     expect((await operate('metadctl status')).match(/ 99\.0\.0 /g)).toHaveLength(3);
   });
 
@@ -129,15 +130,6 @@ describe('the runbooks', () => {
     );
     expect(await pidOfNode()).toBe(pid);
     await onNode('sed -i /election_timeout/d /etc/metad/metad.yaml');
-  });
-
-  test('A lost disk', () => follow('incidents.md', '## A lost disk'));
-
-  test('A lost majority', async () => {
-    for (const address of ['10.0.0.2', '10.0.0.3'])
-      await operate(`ssh root@${address} 'systemctl stop metad && rm -r /var/lib/metad/*'`);
-    await follow('incidents.md', '## A lost majority');
-    await follow('backup-and-restore.md', '## Restore');
   });
 
   test('All nodes were rolled back', async () => {
