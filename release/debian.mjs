@@ -1,11 +1,14 @@
 import { chmodSync, cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { COMPLETION_FILES } from '../packages/cluster-api/src/tools/metadctl/setup/completion.ts';
+import { manPages } from './man-pages.ts';
 import { ARCHITECTURES, normalizeModes, run, VERSION } from './workspace.mjs';
 
 const FILES = join(import.meta.dirname, 'debian');
 
-/** Makes a package with its own Node.js, a user and a systemd unit. */
-export function buildDebianPackage({ tree, work, arch, out }) {
+/** Makes a package with its own Node.js, a user, a systemd unit, completions and man pages. */
+export function buildDebianPackage({ tree, work, arch, out, compression = ['-Zxz', '-z3'] }) {
   const root = join(work, `debian-${arch}`);
   cpSync(tree.dir, join(root, 'usr/lib/metad'), { recursive: true });
   mkdirSync(join(root, 'usr/bin'));
@@ -21,13 +24,23 @@ export function buildDebianPackage({ tree, work, arch, out }) {
   put('metad.yaml', 'usr/share/metad/metad.yaml');
   mkdirSync(join(root, 'etc/metad'), { recursive: true });
   cpSync(join(tree.dir, 'LICENSE'), join(root, 'usr/share/doc/metad/copyright'), { recursive: true });
+  write('usr/share/bash-completion/completions/metadctl', COMPLETION_FILES.bash);
+  write('usr/share/zsh/vendor-completions/_metadctl', COMPLETION_FILES.zsh);
+  write('usr/share/fish/vendor_completions.d/metadctl.fish', COMPLETION_FILES.fish);
+  for (const [name, text] of manPages(VERSION))
+    write(`usr/share/man/man${name.at(-1)}/${name}.gz`, gzipSync(text, { level: 9 }));
   for (const script of ['postinst', 'prerm', 'postrm']) {
     put(script, `DEBIAN/${script}`);
     chmodSync(join(root, 'DEBIAN', script), 0o755);
   }
   writeFileSync(join(root, 'DEBIAN/control'), control(arch, root));
   normalizeModes(root);
-  run('dpkg-deb', ['--root-owner-group', '-Zxz', '-z3', '--build', root, out]);
+  run('dpkg-deb', ['--root-owner-group', ...compression, '--build', root, out]);
+
+  function write(to, content) {
+    mkdirSync(dirname(join(root, to)), { recursive: true });
+    writeFileSync(join(root, to), content);
+  }
 
   function put(from, to) {
     cpSync(join(FILES, from), join(root, to), { recursive: true });

@@ -48,7 +48,9 @@ try {
       build({ architectures: chosen, work, out });
   writeChecksums();
   if (missingGo !== null)
-    process.stderr.write(`warning: this release lacks metad-agent, metad-gateway and the provider: ${missingGo}\n`);
+    process.stderr.write(
+      `warning: this release lacks metad-agent, metad-gateway and the provider: ${missingGo}\n`,
+    );
 } finally {
   rmSync(work, { recursive: true, force: true });
 }

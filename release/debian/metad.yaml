@@ -1,4 +1,5 @@
-# Settings of this node. `metad --help` lists all of them. To start a cluster, set these first:
+# Settings of this node. `metad --help` lists all of them. `metadctl setup` replaces this file, unless you have changed
+# a setting in it. To start a cluster by hand, set these first:
 #
 # id: 1
 # initial_cluster: 1=10.0.0.1:21001,2=10.0.0.2:21001,3=10.0.0.3:21001

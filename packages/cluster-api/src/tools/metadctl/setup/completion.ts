@@ -23,7 +23,7 @@ export function completeCommand({ print }: ProgramOptions): Command {
 }
 
 const NOTES = `
-To use it in every new shell:
+The Debian package installs these scripts. Otherwise, to use one in every new shell:
 
   bash   echo 'source <(metadctl completion bash)' >> ~/.bashrc
   zsh    echo 'source <(metadctl completion zsh)' >> ~/.zshrc
@@ -77,3 +77,10 @@ complete -c metadctl -f -a '(__metadctl_complete)'
 `;
 
 const SCRIPTS = { bash: BASH, zsh: ZSH, fish: FISH };
+
+/** The scripts as files that each shell loads at the first Tab. zsh runs its file as the body of the function. */
+export const COMPLETION_FILES = {
+  bash: BASH.trimStart(),
+  zsh: `#compdef metadctl${ZSH}_metadctl "$@"\n`,
+  fish: FISH.trimStart(),
+};
