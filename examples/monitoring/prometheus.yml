@@ -9,6 +9,10 @@ scrape_configs:
     authorization: { credentials_file: /etc/prometheus/metad-token }
     static_configs:
       - targets: ["10.0.0.1:9611", "10.0.0.2:9611", "10.0.0.3:9611"]
-      # Invited learners belong in the same job, with this label. Their metrics need no token.
-      # - targets: ["10.0.1.1:9611"]
-      #   labels: { invited: "true" }
+
+  # Invited learners serve their metrics without TLS, and are not trusted with the token. Give each the setting
+  # `listen_manage: ADDRESS:9611`, and list it here. The label `job` must be that of their cluster.
+  - job_name: invited-learners
+    static_configs:
+      - targets: [] # such as ["10.0.0.6:9611"]
+        labels: { job: metad, invited: "true" }
