@@ -3,6 +3,7 @@ import { withoutSecrets } from '../../common/process/hidden-secrets.ts';
 import { PACKAGE_VERSION } from '../../common/process/program.ts';
 import { applyCommand, exportCommand } from './apply/apply-commands.ts';
 import { BACKUP_COMMANDS } from './backups/backup-commands.ts';
+import { initCommand, setupCommand } from './bootstrap/commands.ts';
 import { eraseCommand } from './cluster/erase.ts';
 import { foundCommand } from './cluster/found.ts';
 import { checkCommand } from './cluster/health.ts';
@@ -47,6 +48,8 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, (options: ProgramO
   },
   'Backups:': BACKUP_COMMANDS,
   'Setup:': {
+    init: initCommand,
+    setup: setupCommand,
     context: contextCommand,
     token: tokenCommand,
     completion: completionCommand,

@@ -1,8 +1,16 @@
+import { dirname } from 'node:path';
 import type { ClusterStatus } from '@metad/metad-api/client';
 import type { Command } from 'commander';
+import { reasonOf } from '../../../common/process/reason.ts';
 import { CommandError } from '../framework/command-error.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import {
+  connectionFlagsOf,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
+import { readRecord, writeRecord } from '../setup/cluster-record.ts';
 
 /** How long the members may take to agree on the new cluster. */
 const FOUNDING_PATIENCE_MS = 10_000;
@@ -15,8 +23,9 @@ export function foundCommand(options: ProgramOptions): Command {
   return manageCommand('found', 'Let nodes with empty data directories start a new cluster.')
     .option('--without <ids>', 'Start without these members, such as 3,4. They can be added later')
     .action(({ without }: { without?: string }, command: Command) =>
-      withClient(command, options, async ({ client, signal, print }) => {
+      withClient(command, options, async ({ client, signal, print, warn }) => {
         await client.cluster.found({ without, signal });
+        tellInit(connectionFlagsOf(command).token_file, warn);
         const { cluster, membership_config } = await waitUntil(
           () => client.cluster.status({ signal }),
           (status) =>
@@ -35,6 +44,17 @@ export function foundCommand(options: ProgramOptions): Command {
         print(`created the cluster ${cluster} with ${nodes} ${members.join(', ')}`);
       }),
     );
+}
+
+/** If `metadctl init` has made the token, notes the founding beside it. Otherwise `init` could found the cluster again. */
+function tellInit(tokenFile: string | undefined, warn: (text: string) => void): void {
+  if (tokenFile === undefined) return;
+  try {
+    const record = readRecord(dirname(tokenFile));
+    if (record !== null) writeRecord(dirname(tokenFile), { ...record, founded_on: record.founded_on ?? [] });
+  } catch (error) {
+    warn(reasonOf(error));
+  }
 }
 
 function membersOf({ membership_config }: Pick<ClusterStatus, 'membership_config'>): string[] {

@@ -62,6 +62,14 @@ export class ContextFile {
     return this.#change((document) => document.setIn(['contexts', name], document.createNode(context)));
   }
 
+  /** Saves a context and makes it the current one, in one write. */
+  setAndUse(name: string, context: Context): Promise<void> {
+    return this.#change((document) => {
+      document.setIn(['contexts', name], document.createNode(context));
+      document.set('current', name);
+    });
+  }
+
   use(name: string | null): Promise<void> {
     return this.#change((document) => document.set('current', name));
   }

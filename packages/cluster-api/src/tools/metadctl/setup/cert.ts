@@ -7,8 +7,8 @@ import { flagParser } from '../framework/flag-parser.ts';
 import type { ProgramOptions } from '../framework/manage-command.ts';
 import type { AuthorityFlags, ClientFlags, NodeFlags } from './make-cert.ts';
 
-const AUTHORITY_DAYS = 3650;
-const DEFAULT_DAYS = 365;
+export const AUTHORITY_DAYS = 3650;
+export const DEFAULT_DAYS = 365;
 const MAX_DAYS = 36_500;
 
 /** `cert`: makes certificates. The code of a subcommand is loaded when it runs. */
@@ -75,7 +75,7 @@ function addresses(raw: string, earlier: readonly string[] = []): readonly strin
   return [...earlier, ...raw.split(',').map((item) => hostAddress(item.trim()))];
 }
 
-function hostAddress(text: string): string {
+export function hostAddress(text: string): string {
   // A zone (fe80::1%eth0) has a meaning on one machine only.
   if (isIPv6(text) && !text.includes('%'))
     return reachable(new URL(`http://[${text}]`).hostname.slice(1, -1));

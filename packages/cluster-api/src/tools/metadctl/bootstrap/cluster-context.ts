@@ -1,0 +1,74 @@
+import { existsSync, realpathSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { type Context, ContextFile } from '../framework/context-file.ts';
+import type { RecordedNode } from '../setup/cluster-record.ts';
+import type { KeyDirectory } from './key-directory.ts';
+import { endpointOf } from './node-settings.ts';
+
+const DEFAULT_NAME = 'prod';
+
+/** The directory with the token of a context, by default of the current one. */
+export function directoryOfContext(name: string | undefined): string | undefined {
+  const { contexts, current } = new ContextFile();
+  const token = contexts.get(name ?? (process.env.METADCTL_CONTEXT || current) ?? '')?.token_file;
+  return token && dirname(token);
+}
+
+/** The context that uses the token of a key directory. It may not exist yet. */
+export class ClusterContext {
+  readonly name: string;
+  readonly #keys: KeyDirectory;
+
+  /** Throws a CommandError if the name belongs to another cluster. */
+  constructor(keys: KeyDirectory, wanted: string | undefined) {
+    this.#keys = keys;
+    const { contexts } = new ContextFile();
+    this.name = wanted ?? [...contexts].find(([, one]) => this.#isOwn(one))?.[0] ?? DEFAULT_NAME;
+    const existing = contexts.get(this.name);
+    if (existing === undefined || this.#isOwn(existing)) return;
+    const same = existing.token_file && `For its cluster, use the keys in ${dirname(existing.token_file)}. `;
+    throw new CommandError(
+      `the context ${this.name} exists, and does not use the keys in ${keys.path}. ${same ?? ''}` +
+        'For another cluster, choose a name with --context',
+      EXIT.conflict,
+    );
+  }
+
+  /** Empty if the context does not exist. */
+  get endpoints(): string[] {
+    return endpointsOf(new ContextFile().contexts.get(this.name));
+  }
+
+  /** Throws a CommandError if a context says that one of these machines has another cluster, even one that lost its disks. */
+  refuseKnownMachines(nodes: readonly RecordedNode[]): void {
+    for (const [name, context] of new ContextFile().contexts) {
+      const known = nodes.find((node) => endpointsOf(context).includes(endpointOf(node)));
+      if (known === undefined || this.#isOwn(context)) continue;
+      throw new CommandError(
+        `${known.address} is a node of the context ${name}, which does not use the keys in ${this.#keys.path}. ` +
+          `If that cluster is gone for good, run metadctl context remove ${name}`,
+        EXIT.conflict,
+      );
+    }
+  }
+
+  /** Adds the nodes to the endpoints. A new context becomes the current one. */
+  async include(nodes: readonly RecordedNode[]): Promise<void> {
+    const file = new ContextFile();
+    const existing = file.contexts.get(this.name);
+    const endpoints = [...new Set([...endpointsOf(existing), ...nodes.map(endpointOf)])].join();
+    const { authorityFile: ca, tokenFile: token_file } = this.#keys;
+    if (existing === undefined) await file.setAndUse(this.name, { endpoints, ca, token_file });
+    else if (existing.endpoints !== endpoints) await file.set(this.name, { ...existing, endpoints });
+  }
+
+  #isOwn({ token_file }: Context): boolean {
+    const real = (file: string): string => (existsSync(file) ? realpathSync(file) : file);
+    return token_file !== undefined && real(token_file) === real(this.#keys.tokenFile);
+  }
+}
+
+function endpointsOf(context: Context | undefined): string[] {
+  return context?.endpoints.split(',').map((text) => text.trim().replace(/\/$/, '')) ?? [];
+}

@@ -1,0 +1,89 @@
+import { Command, InvalidArgumentError } from 'commander';
+import { isLoopback } from '../../../common/values/address.ts';
+import { path } from '../../../common/values/values.ts';
+import { parseNetwork } from '../framework/argument-parsers.ts';
+import { flagParser } from '../framework/flag-parser.ts';
+import type { ProgramOptions } from '../framework/manage-command.ts';
+import { hostAddress } from '../setup/cert.ts';
+import type { InitFlags } from './init.ts';
+import type { SetupFlags } from './setup.ts';
+
+// Declares `init` and `setup`. Their code is loaded when they run.
+
+const MAX_NODES = 9;
+
+export function initCommand(options: ProgramOptions): Command {
+  return new Command('init')
+    .description('Make a cluster: its keys, a file for each node, and a context.')
+    .argument('<addresses...>', `IP addresses or host names of the voters, at most ${MAX_NODES}`, addAddress)
+    .option('--ssh <user>', 'Also set up each machine, as root or as a user with sudo', userName)
+    .option('--package <file>', 'With --ssh: install this Debian package where metad is missing')
+    .option('--add', 'Add these machines to the cluster of the current context, as voters')
+    .option('--dir <path>', 'Directory for the keys and the files. Default: pki', flagParser(path()))
+    .option('--context <name>', 'Name of the context. Default: prod')
+    .addHelpText('after', INIT_NOTES)
+    .action(async (addresses: readonly string[], flags: InitFlags) =>
+      (await import('./init.ts')).init(addresses, flags, options),
+    );
+}
+
+export function setupCommand(options: ProgramOptions): Command {
+  return new Command('setup')
+    .description('Make this machine a node, and start its service.')
+    .argument(
+      '[file]',
+      'File of this node from metadctl init, or - for stdin. Default: a cluster of one node',
+    )
+    .option('--dry_run', 'With a file: check the machine, and change nothing')
+    .option(
+      '--address <address>',
+      'Without a file: address of this machine. Default: that of its default route',
+      nodeAddress,
+    )
+    .option('--bridge <bridge>', 'Without a file: also set up the gateway for the VMs on this bridge')
+    .option('--network <name>', 'With --bridge: name of its network. Default: lan', parseNetwork)
+    .option('--context <name>', 'Without a file: name of the context. Default: prod')
+    .addHelpText('after', SETUP_NOTES)
+    .action(async (file: string | undefined, flags: SetupFlags) =>
+      (await import('./setup.ts')).setup(file, flags, options),
+    );
+}
+
+const INIT_NOTES = `
+For example, three voters, and later two more:
+
+  metadctl init 10.0.0.1 10.0.0.2 10.0.0.3 --ssh root --package metad_*_amd64.deb
+  metadctl init --add 10.0.0.4 10.0.0.5 --ssh root --package metad_*_amd64.deb
+
+Without --ssh, run "metadctl setup FILE" on each machine, then this command again.
+After a failure, run it again. It keeps all keys, settings and data that exist,
+and never founds a second cluster.`;
+
+const SETUP_NOTES = `
+It needs root and the Debian package. It writes only the files that /etc/metad
+lacks, and refuses a machine with the keys, settings or data of another node.
+After a failure, run it again.`;
+
+function addAddress(raw: string, earlier: readonly string[] = []): readonly string[] {
+  const addresses = [...earlier, ...raw.split(',').map(nodeAddress)];
+  if (new Set(addresses).size < addresses.length)
+    throw new InvalidArgumentError('expected each machine once');
+  if (addresses.length > MAX_NODES)
+    throw new InvalidArgumentError(
+      `expected at most ${MAX_NODES} voters; for more nodes, run metadctl member invite`,
+    );
+  return addresses;
+}
+
+/** A node on loopback could never grow, and would found a new cluster whenever its data directory is empty. */
+function nodeAddress(raw: string): string {
+  const host = hostAddress(raw.trim());
+  if (!isLoopback({ host, port: 0 })) return host;
+  throw new InvalidArgumentError('expected an address that other machines can reach');
+}
+
+/** ssh would read a leading hyphen as an option. */
+function userName(raw: string): string {
+  if (/^\w[\w.@-]{0,63}$/.test(raw)) return raw;
+  throw new InvalidArgumentError('expected the name of a user, such as root');
+}

@@ -1,0 +1,172 @@
+import type { ClusterStatus } from '@metad/metad-api/client';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { type ProgramOptions, withConnection } from '../framework/manage-command.ts';
+import { waitUntil } from '../framework/progress.ts';
+import type { ClusterRecord, RecordedNode } from '../setup/cluster-record.ts';
+import type { KeyDirectory } from './key-directory.ts';
+import { clusterAddressOf, endpointOf } from './node-settings.ts';
+
+// The steps of `init` that talk to the nodes' manage ports.
+
+const ANSWER_TIMEOUT_MS = 5_000;
+const PATIENCE_MS = 30_000;
+
+export interface Access {
+  readonly keys: KeyDirectory;
+  readonly options: ProgramOptions;
+}
+
+export function connectionTo(endpoints: readonly string[], keys: KeyDirectory) {
+  return { endpoints: endpoints.join(), ca: keys.authorityFile, token_file: keys.tokenFile };
+}
+
+/** Asks each endpoint once. A text says why it gave no status. */
+export function askEach(
+  endpoints: readonly string[],
+  { keys, options }: Access,
+): Promise<(ClusterStatus | string)[]> {
+  return withConnection(connectionTo(endpoints, keys), options, async ({ eachNode, signal }) => {
+    const answers = await Promise.all(
+      eachNode({ retries: false }).map(({ client }) =>
+        client.cluster
+          .status({ signal, timeoutMs: ANSWER_TIMEOUT_MS })
+          .catch((error) => printable(reasonOf(error))),
+      ),
+    );
+    signal.throwIfAborted();
+    return answers;
+  });
+}
+
+/** Waits until all nodes answer, and `findObstacle` finds nothing in their statuses. */
+export async function waitForNodes(
+  nodes: readonly RecordedNode[],
+  access: Access,
+  findObstacle: (statuses: readonly ClusterStatus[]) => string | null = () => null,
+): Promise<ClusterStatus[]> {
+  const answers = await waitUntil(
+    () => askEach(nodes.map(endpointOf), access),
+    (found) => findSilence(nodes, found) ?? findObstacle(found.filter(isStatus)),
+    {
+      signal: access.options.interruption(),
+      patienceMs: PATIENCE_MS,
+      giveUp: (obstacle) =>
+        new CommandError(
+          `${obstacle}\nYou must reach the nodes on port 9611, and they each other on 21001. Then run this command again.`,
+          EXIT.unavailable,
+        ),
+    },
+  );
+  return answers.filter(isStatus);
+}
+
+export function isStatus(answer: ClusterStatus | string): answer is ClusterStatus {
+  return typeof answer !== 'string';
+}
+
+export function findSilence(
+  nodes: readonly RecordedNode[],
+  answers: readonly (ClusterStatus | string)[],
+): string | null {
+  for (const [at, { id, address }] of nodes.entries()) {
+    const answer = answers[at] ?? '';
+    if (!isStatus(answer)) return `node ${id} does not answer: ${answer}`;
+    if (answer.id !== id)
+      throw new CommandError(`${address} runs node ${answer.id}, not node ${id}`, EXIT.conflict);
+  }
+  return null;
+}
+
+/** Founds the cluster unless there has been one, and waits until it serves. Returns the record with its id. */
+export async function formCluster(
+  nodes: readonly RecordedNode[],
+  record: ClusterRecord,
+  access: Access,
+): Promise<ClusterRecord> {
+  const { keys, options } = access;
+  const before = await waitForNodes(nodes, access);
+  if (record.cluster !== undefined) refuseEmptyNodes(nodes, before);
+  let latest = record;
+  if (before.every(({ cluster }) => cluster === null)) {
+    const instances = before.map(instanceOf).sort();
+    if (record.founded_on !== undefined && record.founded_on.join() !== instances.join())
+      throw noSecondCluster();
+    latest = { ...record, founded_on: instances };
+    keys.save(latest);
+    await found(nodes, access);
+  }
+  const [status] = await waitForNodes(
+    nodes,
+    access,
+    (statuses) => findUnready(statuses) ?? (record.cluster === undefined ? findLowLevel(statuses) : null),
+  );
+  latest = { ...latest, cluster: status?.cluster ?? undefined };
+  keys.save(latest);
+  const voters = status?.membership_config.membership.configs.at(-1) ?? [];
+  options.print(
+    `the cluster ${latest.cluster} is ready, with ${voters.length} ${voters.length === 1 ? 'voter' : 'voters'}`,
+  );
+  return latest;
+}
+
+/** The id of a node's data directory. An empty one gets a new id at each start, until its node agrees to a cluster. */
+function instanceOf(status: ClusterStatus): string {
+  return 'instance' in status ? String(status.instance) : '';
+}
+
+async function found(nodes: readonly RecordedNode[], access: Access): Promise<void> {
+  const endpoints = nodes.map(endpointOf);
+  try {
+    await withConnection(connectionTo(endpoints, access.keys), access.options, ({ client, signal }) =>
+      client.cluster.found({ signal }),
+    );
+  } catch (error) {
+    // The request of an interrupted run may have taken effect just now.
+    const answers = await askEach(endpoints, access);
+    if (!answers.some((answer) => isStatus(answer) && answer.cluster !== null)) throw error;
+  }
+}
+
+function findUnready(statuses: readonly ClusterStatus[]): string | null {
+  const empty = statuses.find(({ cluster }) => cluster === null);
+  if (empty !== undefined)
+    return printable(`node ${empty.id} has no cluster: ${empty.waits_for ?? 'it waits for the others'}`);
+  if (new Set(statuses.map(({ cluster }) => cluster)).size > 1)
+    throw new CommandError(
+      'the nodes belong to different clusters; run metadctl check health',
+      EXIT.conflict,
+    );
+  const leaderless = statuses.find(({ current_leader }) => current_leader === null);
+  return leaderless === undefined ? null : `node ${leaderless.id} has no leader`;
+}
+
+/** A new cluster raises its feature level soon after the first election. Until then it would refuse a gateway. */
+function findLowLevel(statuses: readonly ClusterStatus[]): string | null {
+  const level = Math.min(...statuses.map(({ max_feature_level }) => max_feature_level));
+  return statuses.every(({ feature_level }) => feature_level >= level)
+    ? null
+    : `waiting for feature level ${level}`;
+}
+
+/** An empty node may only lack its mount, so the operator decides. */
+function refuseEmptyNodes(nodes: readonly RecordedNode[], statuses: readonly ClusterStatus[]): void {
+  const empty = nodes.filter((_, at) => statuses[at]?.cluster === null);
+  const [first] = empty;
+  if (first === undefined) return;
+  const replace = `metadctl member replace ${first.id} ${first.id} ${clusterAddressOf(first)}`;
+  if (empty.length === nodes.length) throw noSecondCluster(`If other voters have the data, run ${replace}. `);
+  throw new CommandError(
+    `node ${first.id} has an empty data directory. Check whether its disk is mounted. If the data is lost, run ${replace}`,
+    EXIT.conflict,
+  );
+}
+
+function noSecondCluster(advice = ''): CommandError {
+  return new CommandError(
+    'a cluster was founded with these keys before, but the data directories are empty. Check whether the disks are mounted. ' +
+      `${advice}If all data is lost, restore a backup. To begin again with no data, run metadctl found`,
+    EXIT.conflict,
+  );
+}

@@ -1,0 +1,144 @@
+import { existsSync } from 'node:fs';
+import { relative, resolve } from 'node:path';
+import { MemberChanges } from '../cluster/member-changes.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { type ProgramOptions, withConnection } from '../framework/manage-command.ts';
+import type { RecordedNode } from '../setup/cluster-record.ts';
+import { ClusterContext, directoryOfContext } from './cluster-context.ts';
+import { type Plan, planAdditions, planCluster } from './cluster-plan.ts';
+import {
+  type Access,
+  askEach,
+  connectionTo,
+  findSilence,
+  formCluster,
+  waitForNodes,
+} from './form-cluster.ts';
+import type { Installer } from './installer.ts';
+import { KeyDirectory } from './key-directory.ts';
+import type { NodeFile } from './node-file.ts';
+import { clusterAddressOf, endpointOf } from './node-settings.ts';
+import { SshInstaller } from './ssh-installer.ts';
+
+// `metadctl init`. It keeps no list of finished steps: each step looks at what exists and does the rest, so a second run
+// completes an interrupted one. The order lets it fail early. It reaches all machines before it writes a file, and checks
+// all of them before it sets up the first.
+
+export interface InitFlags {
+  readonly ssh?: string;
+  readonly package?: string;
+  readonly add?: true;
+  readonly dir?: string;
+  readonly context?: string;
+}
+
+export interface Job extends Access {
+  readonly context: ClusterContext;
+  /** Null: the operator runs `metadctl setup` on each machine. */
+  readonly installer: Installer | null;
+}
+
+export async function init(
+  addresses: readonly string[],
+  flags: InitFlags,
+  options: ProgramOptions,
+): Promise<void> {
+  if (flags.package !== undefined && flags.ssh === undefined)
+    throw new CommandError('--package needs --ssh', EXIT.usage);
+  const { print } = options;
+  const installer =
+    flags.ssh === undefined
+      ? null
+      : new SshInstaller({
+          user: flags.ssh,
+          packageFile: flags.package,
+          signal: options.interruption(),
+          print,
+        });
+  const keys = new KeyDirectory(
+    resolve(flags.dir ?? (flags.add && directoryOfContext(flags.context)) ?? 'pki'),
+  );
+  const job = { keys, options, installer, context: new ClusterContext(keys, flags.context) };
+  if (flags.add) return await addNodes(addresses, job);
+  const [first] = (await makeCluster(addresses, job)) ?? [];
+  if (first === undefined) return;
+  print(describeAccess(first, job));
+  print('Next, for each hypervisor: metadctl gateway add NAME --network lan=BRIDGE');
+}
+
+/** Returns the nodes when their cluster serves, or null if the operator must set up the machines first. */
+export async function makeCluster(
+  addresses: readonly string[],
+  job: Job,
+): Promise<readonly RecordedNode[] | null> {
+  const plan = await planCluster(addresses, job);
+  if (!(await startNodes(plan, job))) return null;
+  const record = await formCluster(plan.nodes, plan.record, job);
+  for (const node of plan.nodes) await job.keys.makeNodeFile(node, record);
+  return plan.nodes;
+}
+
+async function addNodes(addresses: readonly string[], job: Job): Promise<void> {
+  const { keys, context, options } = job;
+  const plan = await planAdditions(addresses, job);
+  if (!(await startNodes(plan, job))) return;
+  await waitForNodes(plan.nodes, job);
+  await withConnection(connectionTo(context.endpoints, keys), options, async (session) => {
+    const changes = new MemberChanges(session);
+    for (const node of plan.nodes)
+      await changes.add({ id: node.id, address: clusterAddressOf(node), votes: true });
+  });
+  await context.include(plan.nodes);
+  options.print(
+    `\nThe context ${context.name} has the new nodes. On each hypervisor, add them to "nodes" in\n` +
+      `/etc/metad-gateway/gateway.yaml, and restart metad-gateway: ${plan.nodes.map(endpointOf).join(', ')}`,
+  );
+}
+
+/** Makes the files and the context, and sets up the machines. Returns whether the nodes run. */
+async function startNodes({ record, nodes }: Plan, job: Job): Promise<boolean> {
+  const { keys, context, installer, options } = job;
+  for (const node of nodes) await installer?.prepare(node);
+  const hasNewFiles = nodes.some((node) => !existsSync(keys.fileOf(node)));
+  keys.save(record);
+  // New keys would not fit a cluster that exists.
+  if (record.cluster === undefined && record.founded_on === undefined) await keys.makeSharedKeys();
+  const files = new Map<RecordedNode, NodeFile>();
+  for (const node of nodes) files.set(node, await keys.makeNodeFile(node, record));
+  if (hasNewFiles) options.print(`wrote the keys and a file for each node to ${shown(keys.path)}`);
+  for (const [node, file] of files) await installer?.check(node, file);
+  if (context.endpoints.length === 0) {
+    await context.include(record.nodes);
+    options.print(`metadctl now uses the context ${context.name}`);
+  }
+  if (installer === null) return hasNewFiles ? tellToSetUp(nodes, job) : await expectRunning(nodes, job);
+  for (const [node, file] of files) await installer.install(node, file);
+  return true;
+}
+
+function tellToSetUp(nodes: readonly RecordedNode[], { keys, options }: Job): false {
+  options.print('\nCopy each file to its machine, and run "metadctl setup FILE" there as root:');
+  for (const node of nodes) options.print(`  ${shown(keys.fileOf(node))} to ${node.address}`);
+  options.print('Then run this command again.');
+  return false;
+}
+
+async function expectRunning(nodes: readonly RecordedNode[], job: Job): Promise<true> {
+  const silence = findSilence(nodes, await askEach(nodes.map(endpointOf), job));
+  if (silence === null) return true;
+  tellToSetUp(nodes, job);
+  throw new CommandError(silence, EXIT.unavailable);
+}
+
+export function describeAccess(node: Pick<RecordedNode, 'address'>, { keys }: Job): string {
+  return `
+Console: ${endpointOf(node)}/console/
+  Let your browser trust ${shown(keys.authorityFile)}, and sign in with the token in ${shown(keys.tokenFile)}.
+Back up ${shown(keys.path)}, and keep it secret: whoever has it controls the cluster.`;
+}
+
+/** A path below the working directory is shown relative to it. */
+function shown(path: string): string {
+  const short = relative('.', path);
+  return short === '' || short.startsWith('..') ? path : short;
+}

@@ -1,0 +1,42 @@
+import { dump, load, YAMLException } from 'js-yaml';
+import { z } from 'zod';
+import { nameOfFile, readUserText } from '../../../common/files/user-file.ts';
+import { CommandError } from '../framework/command-error.ts';
+
+// The one file that a machine needs to become a node. `init` writes it, and `setup` installs it.
+
+export const MAX_NODE_FILE_BYTES = 1024 * 1024;
+
+/** `setup` runs as root, so a file must not choose other paths. */
+const FILE_NAME = /^(ca\.crt|(cluster|manage)-token|node-\d+\.(crt|key))$/;
+
+const NODE_FILE = z.object({
+  /** The id of the cluster, once it exists. With it, a machine that was installed anew may keep its data directory. */
+  cluster: z.string().optional(),
+  /** The text of metad.yaml. */
+  settings: z.string(),
+  /** The texts of the files beside metad.yaml, by their names. */
+  files: z.record(z.string().regex(FILE_NAME), z.string()).refine((files) => 'cluster-token' in files),
+});
+export type NodeFile = z.output<typeof NODE_FILE>;
+
+const HEADER = `# Install this on its machine with: metadctl setup FILE
+# Keep it secret: it has the node's key and the cluster's tokens.
+# You may add settings before that. "metadctl init" keeps them, and renews the copies below "files".
+`;
+
+export function formatNodeFile(file: NodeFile): string {
+  return HEADER + dump(file, { lineWidth: -1 });
+}
+
+/** Reads a file, or standard input for `-`. The errors quote nothing, because any line may be a secret. */
+export function readNodeFile(path: string): NodeFile {
+  const text = readUserText(path, MAX_NODE_FILE_BYTES);
+  try {
+    return NODE_FILE.parse(load(text));
+  } catch (error) {
+    const line = error instanceof YAMLException ? error.mark?.line : undefined;
+    const fault = line === undefined ? 'is not the file of a node' : `has invalid YAML in line ${line + 1}`;
+    throw new CommandError(`${nameOfFile(path)} ${fault}; expected a setup-ID.yaml from metadctl init`);
+  }
+}

@@ -1,0 +1,77 @@
+import { join } from 'node:path';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import type { ProgramOptions } from '../framework/manage-command.ts';
+import { readRecord } from '../setup/cluster-record.ts';
+import { ClusterContext } from './cluster-context.ts';
+import { describeAccess, makeCluster } from './init.ts';
+import type { Installer } from './installer.ts';
+import { KeyDirectory } from './key-directory.ts';
+import { readNodeFile } from './node-file.ts';
+import { SETTINGS_DIR } from './node-settings.ts';
+import { findOwnAddress } from './own-address.ts';
+import { checkGateway, installGateway } from './own-gateway.ts';
+import {
+  checkMachine,
+  expectOwnAddress,
+  expectPackage,
+  installNode,
+  refuseUsedMachine,
+} from './this-machine.ts';
+
+export interface SetupFlags {
+  readonly dry_run?: true;
+  readonly address?: string;
+  readonly bridge?: string;
+  readonly network?: string;
+  readonly context?: string;
+}
+
+/** `metadctl setup`. */
+export async function setup(
+  path: string | undefined,
+  flags: SetupFlags,
+  options: ProgramOptions,
+): Promise<void> {
+  const { dry_run: isDryRun, ...others } = flags;
+  const [other] = Object.keys(others);
+  if (path !== undefined && other !== undefined) throw usage(`--${other} is only for setup without a file`);
+  if (path === undefined && isDryRun) throw usage('--dry_run needs the file of a node');
+  if (flags.network !== undefined && flags.bridge === undefined) throw usage('--network needs --bridge');
+  if (path === undefined) return await setUpAlone(flags, options);
+  const file = readNodeFile(path);
+  const signal = options.interruption();
+  await expectPackage(signal);
+  await checkMachine(file, signal, path === '-' ? "the node's file" : path);
+  if (isDryRun) options.print('this machine can become the node; nothing was changed');
+  else await installNode(file, signal, options.print);
+}
+
+/** Does what `init` does, for a cluster of only this machine. So the node has TLS and tokens, and `init --add` can grow it. */
+async function setUpAlone(flags: SetupFlags, options: ProgramOptions): Promise<void> {
+  const { bridge, network = 'lan' } = flags;
+  const { print } = options;
+  const signal = options.interruption();
+  await expectPackage(signal);
+  const keys = new KeyDirectory(join(SETTINGS_DIR, 'pki'));
+  const record = readRecord(keys.path);
+  if (record === null) refuseUsedMachine();
+  const address =
+    flags.address ?? record?.nodes.find(({ id }) => id === 1)?.address ?? findOwnAddress(bridge);
+  const installer: Installer = {
+    prepare: () => expectOwnAddress(address),
+    check: (node, file) => checkMachine(file, signal, keys.fileOf(node)),
+    install: (_, file) => installNode(file, signal, print),
+  };
+  const job = { keys, options, installer, context: new ClusterContext(keys, flags.context) };
+  if (bridge !== undefined) await checkGateway({ bridge, network }, job);
+  await makeCluster([address], job);
+  if (bridge !== undefined) await installGateway({ bridge, network }, job);
+  print(describeAccess({ address }, job));
+  print(
+    `Next, as root: metadctl host add NAME ${bridge === undefined ? 'ADDRESS' : `MAC@${network}`} --cloud-init FILE`,
+  );
+}
+
+function usage(text: string): CommandError {
+  return new CommandError(text, EXIT.usage);
+}

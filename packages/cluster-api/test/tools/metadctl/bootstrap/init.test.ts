@@ -1,0 +1,115 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { parseConfigFile } from '../../../../src/server/config/file.ts';
+import { readNodeFile } from '../../../../src/tools/metadctl/bootstrap/node-file.ts';
+import { runCommandLine } from '../../../../src/tools/metadctl/command-line.ts';
+
+// The part of `init` that needs no machine. While it has a node's file to write, it asks no node.
+
+let home = '';
+const at = (name: string): string => join(home, 'pki', name);
+const read = (name: string): string => readFileSync(at(name), 'utf8');
+
+beforeEach(() => {
+  home = mkdtempSync(join(tmpdir(), 'metad-init-'));
+  vi.stubEnv('METADCTL_CONFIG', join(home, 'contexts'));
+});
+
+afterEach(() => {
+  vi.restoreAllMocks();
+  vi.unstubAllEnvs();
+  rmSync(home, { recursive: true });
+});
+
+async function run(line: string): Promise<{ code: number; output: string }> {
+  let output = '';
+  const print = (text: unknown): true => {
+    output += text;
+    return true;
+  };
+  vi.spyOn(process.stderr, 'write').mockImplementation(print);
+  const args = [...line.split(' '), '--dir', at('')];
+  return {
+    code: await runCommandLine(args, { print, interruption: () => new AbortController().signal }),
+    output,
+  };
+}
+
+test("a node's file has its own key and valid settings, and not the authority's key", async () => {
+  expect((await run('init 192.0.2.1,2001:DB8::2 three.example')).code).toBe(0);
+  const { settings, files } = readNodeFile(at('setup-2.yaml'));
+  expect(Object.keys(files).sort()).toEqual([
+    'ca.crt',
+    'cluster-token',
+    'manage-token',
+    'node-2.crt',
+    'node-2.key',
+  ]);
+  const certificate = new X509Certificate(files['node-2.crt'] ?? '');
+  expect(certificate.checkPrivateKey(createPrivateKey(files['node-2.key'] ?? ''))).toBe(true);
+  expect(certificate.checkIP('2001:db8::2')).toBe('2001:db8::2');
+  const { given, errors } = parseConfigFile('metad.yaml', settings);
+  expect([errors, given.get('initial_cluster')?.value, given.get('listen_manage')?.value]).toEqual([
+    [],
+    '1=192.0.2.1:21001,2=[2001:db8::2]:21001,3=three.example:21001',
+    '[2001:db8::2]:9611',
+  ]);
+});
+
+test('a second run keeps the keys and added settings, and copies a renewed certificate', async () => {
+  await run('init 192.0.2.1 192.0.2.2');
+  writeFileSync(at('setup-1.yaml'), read('setup-1.yaml').replace('  id: 1\n', '$&  xff: true\n'));
+  await run('cert node --id 1 --address 192.0.2.1 --force');
+  rmSync(at('setup-2.yaml'));
+  const keys = (): string[] =>
+    readdirSync(at(''))
+      .filter((name) => !name.startsWith('setup-'))
+      .map(read);
+  const before = keys();
+  expect((await run('init 192.0.2.2 192.0.2.1')).code).toBe(0);
+  expect(keys()).toEqual(before);
+  expect(readNodeFile(at('setup-1.yaml'))).toMatchObject({
+    settings: expect.stringContaining('id: 1\nxff: true\n'),
+    files: { 'node-1.crt': read('node-1.crt') },
+  });
+  expect(await run('init 192.0.2.1 192.0.2.3')).toEqual({
+    code: 4,
+    output: expect.stringContaining('is for a cluster of 192.0.2.1 192.0.2.2'),
+  });
+});
+
+test('init uses an authority that exists, and refuses a certificate for another address', async () => {
+  await run('cert ca --name Ours');
+  await run('cert node --id 2 --address 192.0.2.77');
+  expect((await run('init 192.0.2.1 192.0.2.2')).output).toContain('node-2.crt is not for 192.0.2.2');
+  expect(new X509Certificate(read('node-1.crt')).issuer).toBe('CN=Ours');
+});
+
+test.each([
+  ['init 192.0.2.1 192.0.2.1', 'expected each machine once'],
+  ['init 192.0.2.1:9611', 'without ports'],
+  ['init localhost', 'that other machines can reach'],
+  ['init a b c d e f g h i j', 'at most 9 voters'],
+  ['init 192.0.2.1 --ssh=-F', 'expected the name of a user'],
+  ['init 192.0.2.1 --package x.deb', '--package needs --ssh'],
+  [`init 192.0.2.1 --ssh root --package ${import.meta.filename}`, 'is not a Debian package'],
+  ['init --add 192.0.2.1', 'has no keys of a cluster'],
+])('%s is refused', async (line, reason) => {
+  expect((await run(line)).output).toContain(reason);
+  expect(existsSync(at(''))).toBe(false);
+});
+
+test.each([
+  ['settings: ""\nfiles: { cluster-token: SECRET, ../passwd: "" }', 'is not the file of a node'],
+  ['settings: ""\nfiles: {}', 'is not the file of a node'],
+  ['settings: ""\nfiles: SECRET: SECRET', 'has invalid YAML in line 2'],
+])('the file %j is refused without a quote', (text, reason) => {
+  const file = join(home, 'file');
+  writeFileSync(file, text);
+  expect(() => readNodeFile(file)).toThrow(
+    new RegExp(`^${file} ${reason}; expected a setup-ID.yaml from metadctl init$`),
+  );
+});
