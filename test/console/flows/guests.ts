@@ -104,6 +104,36 @@ export function guestFlows(stage: Stage): void {
     },
   );
 
+  test('offers from the red tile the undo of the changes that refuse hosts, and of no others', async () => {
+    const { client, tab } = stage;
+    const askAll = await addGuests('topaz');
+    await askAll();
+    const settings = { proxies: ['127.0.0.1'], reports: true };
+    const own = await client.hosts.patch('topaz-1', { session: 'required' });
+    await client.networks.put('topaz', settings);
+    const rules = await client.hosts.patch('topaz-2', { rules: [{ path: '/other', mode: 1 }] });
+    await client.data.merge('/nodes/topaz-2/note', 'x');
+    expect(await askAll()).toEqual([401, 404, 200, 200, 200]);
+    const offered = tab.page.getByRole('button', { name: /^Undo version/ });
+    const offers = (...changes: { version: number }[]) =>
+      expect
+        .poll(() => offered.evaluateAll((all) => all.map((one) => one.ariaLabel)), PATIENT)
+        .toEqual(changes.map(({ version }) => `Undo version ${version}`));
+    await tab.go('#/hosts?state=refused&q=topaz');
+    await offers(rules, own);
+    await tab.sees('2 matching hosts');
+
+    const required = await client.networks.put('topaz', { ...settings, session: 'required' });
+    await client.networks.put('topaz', { ...settings, session: 'required', reports: false });
+    expect(await askAll()).toEqual([401, 401, 401, 401, 401]);
+    await tab.go('#/guests');
+    await tab.page.getByRole('list', { name: 'All hosts by state' }).getByText('refused').click();
+    await offers(required, own);
+    for (const { version } of [own, rules]) await client.undo(version);
+    await client.networks.put('topaz', settings);
+    expect(await askAll()).toEqual([200, 200, 200, 200, 200]);
+  });
+
   test('leads to the hosts that have failed or are silent, and names what expires', async () => {
     const { client, tab } = stage;
     const askAll = await addGuests('jade');
@@ -180,6 +210,11 @@ export function guestFlows(stage: Stage): void {
     await tab.field('Network').selectOption('onyx');
     await tab.field('Tenant').selectOption(tenant);
     await tab.field('State').selectOption('silent');
+    await tab.sees('51 matching hosts');
+    await tab.shows(
+      names,
+      numbers.slice(1, 51).map((n) => `t-${n}`),
+    );
     await tab.link('Addresses').click();
     await tab.shows(names.first(), ['t-2']);
     await tab.link('Addresses').click();

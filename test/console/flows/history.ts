@@ -39,6 +39,7 @@ export function historyFlows(stage: Stage): void {
     await tab.shows(tab.page.locator('.history > :nth-child(-n + 5) summary'), [
       'alice removed told',
       'alice changed told (addresses)',
+      // The address has left the host since.
       'alice changed the rules of 10.42.0.1',
       'alice changed user-data of told',
       'alice added told',
@@ -46,6 +47,19 @@ export function historyFlows(stage: Stage): void {
     expect(await tab.page.locator('.differences').count()).toBe(0);
     await tab.page.getByText('alice changed user-data of told').click();
     await tab.shows(tab.page.locator('.lines div'), ['#cloud-config', '- port: 1', '+ port: 2']);
+  });
+
+  test('names hosts instead of their addresses, and tells an undo from the change', async () => {
+    const { client, tab } = stage;
+    const by = { author: 'alice' };
+    await client.hosts.put('named', { addresses: ['10.42.1.1', 'fd42::1'] }, by);
+    const { version } = await client.hosts.patch('named', { rules: [] }, by);
+    await client.undo(version, by);
+    await tab.go('#/history');
+    await tab.shows(tab.page.locator('.history > :nth-child(-n + 2) summary'), [
+      `alice reversed version ${version}: changed the rules of named`,
+      'alice changed the rules of named',
+    ]);
   });
 
   test('deletes a branch, and brings it back from the history', async () => {

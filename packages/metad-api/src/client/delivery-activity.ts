@@ -102,6 +102,7 @@ export class Fleet {
     state,
     sort,
     descending,
+    natural,
     cursor,
     pageSize,
     ...options
@@ -113,6 +114,7 @@ export class Fleet {
       tenant,
       state,
       sort,
+      natural: natural ? 'true' : undefined,
       order: descending ? 'desc' : undefined,
       cursor,
       limit: pageSize,

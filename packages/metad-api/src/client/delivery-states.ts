@@ -62,12 +62,16 @@ export interface RosterOptions extends PageOptions {
   /** Default: `name`. */
   readonly sort?: RosterSort | undefined;
   readonly descending?: boolean | undefined;
+  /** Compares the numbers in names by their value: `web-2` comes before `web-10`. A node of release 0.5.0 ignores it. */
+  readonly natural?: boolean | undefined;
 }
 
 /** One page of the host list. */
 export interface RosterPage {
   readonly hosts: readonly RosterHost[];
   readonly cursor: string | null;
+  /** The number of matching hosts on all pages. Absent in the default order, which does not read all hosts. */
+  readonly total?: number;
   /** ISO 8601: when the members were asked. Null if the hosts of this page have no status yet. */
   readonly surveyed: string | null;
   /**

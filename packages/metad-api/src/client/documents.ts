@@ -58,6 +58,11 @@ export interface HistoryEntry {
   readonly erased?: readonly { readonly kind: 'data' | 'file'; readonly path: string }[];
   /** The branches that contain the changes, if these were too large to be kept, but can be undone. */
   readonly within?: readonly Pick<Change, 'kind' | 'path'>[];
+  /**
+   * With the option `owners`: for each address in `changed`, the host that has had it from this version until now.
+   * Other addresses are left out.
+   */
+  readonly owners?: Readonly<Record<string, string>>;
 }
 
 export interface HistoryPage {

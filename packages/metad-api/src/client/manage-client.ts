@@ -61,6 +61,8 @@ export interface HistoryOptions extends ManageReadOptions {
   readonly partial?: boolean | undefined;
   /** Only versions whose author contains this text, in any case. A node of release 0.3.0 ignores it. */
   readonly author?: string | undefined;
+  /** Names the hosts whose mappings or rules have changed. A node of release 0.5.0 ignores it. */
+  readonly owners?: boolean | undefined;
 }
 
 export interface ErasePreview {
@@ -207,7 +209,7 @@ export class MetadManageClient {
    */
   async history(
     path = '/',
-    { tree, before, limit, partial, author, ...rest }: HistoryOptions = {},
+    { tree, before, limit, partial, author, owners, ...rest }: HistoryOptions = {},
   ): Promise<HistoryPage> {
     const { consistency, ...options } = rest;
     const target = targetOf('/v1/history', path, {
@@ -216,6 +218,7 @@ export class MetadManageClient {
       limit,
       author,
       partial: partial ? 'true' : undefined,
+      owners: owners ? 'true' : undefined,
       consistency,
     });
     const { document } = await this.#calls.read(target, options);

@@ -1,6 +1,7 @@
 import type { StateView } from '@metad/kv-store';
 import type { HostRecord } from '@metad/kv-store/internal';
 import type { RosterOptions } from '../../client/delivery-states.ts';
+import type { PageOptions } from '../../client/managed-records.ts';
 import { canonicalClient } from '../../http/client-name.ts';
 import { compareUtf8 } from '../../sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
@@ -9,7 +10,7 @@ import { addressesIn, type NamedHost, readStep } from './host-scan.ts';
 import { orderOf, type SortKey, sortKeyOf } from './order.ts';
 
 // Finds the hosts of one page of the host list (`/v1/roster`). No index has the sort orders, because each write would
-// pay for it. In ascending order by name, the search ends when the page is full. Any other order reads all hosts and
+// pay for it. In ascending byte order of names, the search ends when the page is full. Any other order reads all hosts and
 // keeps the best rows, unless a filter narrows them down to at most `MAX_SHORTLIST`.
 
 /**
@@ -18,8 +19,7 @@ import { orderOf, type SortKey, sortKeyOf } from './order.ts';
  */
 const MAX_SHORTLIST = 2000;
 
-export interface HostListQuery
-  extends Pick<RosterOptions, 'name' | 'search' | 'network' | 'tenant' | 'state' | 'sort' | 'descending'> {
+export interface HostListQuery extends Omit<RosterOptions, keyof PageOptions> {
   /**
    * The cursor: the sort key of the last row of the previous page. In an order by state or time, a host whose state
    * changes between two pages can be missed or repeated.
@@ -38,19 +38,23 @@ export function needsStates({ state, sort }: HostListQuery): boolean {
   return state !== undefined || sort === 'state' || sort === 'asked';
 }
 
-/** Returns the rows of the page in order, and the first row of the next page if there is one. */
+/**
+ * Returns the rows of the page in order, and the first row of the next page if there is one. `total` counts the matching
+ * hosts of all pages. It is null in the stored order, which does not read them all.
+ */
 export function* findRows(
   view: StateView,
   query: HostListQuery,
   states: GuestStates | null,
-): Steps<readonly Row[]> {
-  const { after, limit, sort = 'name', descending, network, tenant, state } = query;
+): Steps<{ readonly rows: readonly Row[]; readonly total: number | null }> {
+  const { after, limit, sort = 'name', descending, natural, network, tenant, state } = query;
   const order = orderOf(query);
   const search = searchOf(view, query.search);
-  const isStoredOrder = sort === 'name' && !descending;
+  const isStoredOrder = sort === 'name' && !descending && !natural;
   const sortsByStatus = sort === 'state' || sort === 'asked';
   const neededStates = needsStates(query) ? states : null;
   let rows: Row[] = [];
+  let total = 0;
   let cutoffKey: SortKey | undefined;
   const trim = (): void => {
     rows = rows.sort((a, b) => order(a.sortKey, b.sortKey)).slice(0, limit + 1);
@@ -65,6 +69,7 @@ export function* findRows(
     if (!search.matches(name, host)) return;
     const status = neededStates?.statusOf(addressesIn(host, network)) ?? null;
     if (state !== undefined && !(state === 'failed' ? status?.failure : status?.state === state)) return;
+    total++;
     const standing = sortsByStatus && states && status ? states.formatStatus(status) : null;
     const sortKey = sortKeyOf({ name, addresses: host.addresses, tenant: host.tenant, standing }, sort);
     if (
@@ -92,7 +97,7 @@ export function* findRows(
     if (isStoredOrder && cutoffKey !== undefined && compareUtf8(cutoffKey[1], from) <= 0) break;
   }
   trim();
-  return rows;
+  return { rows, total: isStoredOrder ? null : total };
 }
 
 /** Returns a short list of names that includes all matching hosts. Returns null if all hosts must be read. */

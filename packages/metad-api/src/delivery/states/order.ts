@@ -51,8 +51,20 @@ export function sortKeyOf(host: Sorted, sort: RosterSort = 'name'): SortKey {
 export function orderOf({
   sort = 'name',
   descending,
-}: Pick<RosterOptions, 'sort' | 'descending'>): (a: SortKey, b: SortKey) => number {
+  natural,
+}: Pick<RosterOptions, 'sort' | 'descending' | 'natural'>): (a: SortKey, b: SortKey) => number {
   const sign = descending ? -1 : 1;
-  if (sort === 'name') return (a, b) => sign * compareUtf8(a[1], b[1]);
-  return (a, b) => sign * compareUtf8(a[0], b[0]) || compareUtf8(a[1], b[1]);
+  const compareNames = natural ? compareNaturally : compareUtf8;
+  if (sort === 'name') return (a, b) => sign * compareNames(a[1], b[1]);
+  return (a, b) => sign * compareUtf8(a[0], b[0]) || compareNames(a[1], b[1]);
+}
+
+/** Orders `web-2` before `web-10`. Only equal names compare as equal, because a cursor needs a total order. */
+function compareNaturally(a: string, b: string): number {
+  return compareUtf8(naturalKey(a), naturalKey(b)) || compareUtf8(a, b);
+}
+
+/** Puts the length of each number before its digits, so that a longer number sorts later. */
+function naturalKey(name: string): string {
+  return name.replace(/0*(\d+)/g, (_, digits: string) => `0${String.fromCharCode(digits.length)}${digits}`);
 }

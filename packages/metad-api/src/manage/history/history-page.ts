@@ -6,6 +6,7 @@ import {
   type Version,
   version,
 } from '@metad/kv-store';
+import { clientAt } from '@metad/kv-store/internal';
 import { type Checked, ok } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
@@ -36,6 +37,8 @@ interface HistoryQuery {
   readonly name: string | null;
   /** Only versions whose author contains this text are listed. It is in lower case. */
   readonly author: string;
+  /** Whether each version names the hosts of the addresses whose mappings or rules it has changed. */
+  readonly namesOwners: boolean;
 }
 
 /** A page ends after the version with which it exceeds this length. */
@@ -65,7 +68,7 @@ export function* readHistoryPage(view: StateView, query: HistoryQuery): Steps<Ch
     const characters = changes.reduce((sum, change) => sum + charactersIn(change), 0);
     if (meter.shouldYieldAfter(QUERY_COST + changes.length, characters)) yield;
   }
-  return ok(yield* page.document(view));
+  return ok(yield* page.document(view, query.namesOwners));
 }
 
 /** Collects the entries of a page. Entries must be added from the newest to the oldest, from the current version on. */
@@ -83,7 +86,9 @@ class HistoryPage {
   /** The oldest version that is newer than the page and whose changes are unknown. Infinity if there is none. */
   #unknownFrom = Number.POSITIVE_INFINITY;
 
-  constructor(options: Omit<HistoryQuery, 'before' | 'name' | 'author'> & { readonly newest: Version }) {
+  constructor(
+    options: Omit<HistoryQuery, 'before' | 'name' | 'author' | 'namesOwners'> & { readonly newest: Version },
+  ) {
     this.#branches = options.branches;
     this.#newest = options.newest;
     this.#scope = options.scope;
@@ -110,12 +115,18 @@ class HistoryPage {
     return true;
   }
 
-  *document(view: StateView): Steps<Document> {
+  *document(view: StateView, namesOwners: boolean): Steps<Document> {
     const meter = new StepMeter();
     const after = new AfterValues((change) => this.#valueAfterPage(view, change));
     const changes: Document[] = [];
     for (const entry of this.#entries) {
-      const document = yield* entryDocument(entry, { after, view, meter, branches: this.#branches });
+      const document = yield* entryDocument(entry, {
+        after,
+        view,
+        meter,
+        branches: this.#branches,
+        namesOwners,
+      });
       if (document !== null && !this.#unlisted.has(entry.version)) changes.push(document);
     }
     const next = this.#hasMore ? (this.#entries.at(-1)?.version ?? null) : null;
@@ -167,7 +178,11 @@ function* entryDocument(
     view,
     meter,
     branches,
-  }: { after: AfterValues; view: StateView; meter: StepMeter } & Pick<HistoryQuery, 'branches'>,
+    namesOwners,
+  }: { after: AfterValues; view: StateView; meter: StepMeter } & Pick<
+    HistoryQuery,
+    'branches' | 'namesOwners'
+  >,
 ): Steps<Document | null> {
   const head = { version, time: new Date(time).toISOString(), author, undo: isUndoable };
   if (changes === null) {
@@ -195,7 +210,28 @@ function* entryDocument(
     if (!isUnchanged) changed.add(change, { before, after });
     if (meter.shouldYieldAfter(costOf(change), charactersIn(change))) yield;
   }
-  return changed.length === 0 ? null : record({ ...head, ...changed.fields('changed') });
+  if (changed.length === 0) return null;
+  const owners = namesOwners && { owners: yield* readOwners(view, { version, changes }, meter) };
+  return record({ ...head, ...changed.fields('changed'), ...owners });
+}
+
+/** Finds the hosts of the addresses whose mappings or rules a version has changed. A later owner is not named. */
+function* readOwners(
+  view: StateView,
+  { version, changes }: { readonly version: Version; readonly changes: readonly HistoryChange[] },
+  meter: StepMeter,
+): Steps<Document> {
+  const addresses = changes.flatMap(({ kind, path }) => {
+    if (kind === 'mapping') return clientAt(path);
+    return kind === 'rules' ? path : [];
+  });
+  const owners = new Map<string, Document>();
+  for (const address of new Set(addresses)) {
+    const binding = view.registry().binding(address);
+    if (binding !== undefined && binding.since <= version) owners.set(address, binding.host);
+    if (meter.shouldYieldAfter(QUERY_COST, 0)) yield;
+  }
+  return owners;
 }
 
 /** Whether a version with too many changes to list must be left out for this sender. See `HistoryQuery.branches`. */

@@ -43,7 +43,13 @@ const AUTHOR = z
   .max(MAX_AUTHOR_CHARACTERS, `expected at most ${MAX_AUTHOR_CHARACTERS} characters`)
   .optional()
   .describe('Only versions whose author contains this text, in any case');
-const HISTORY_QUERY = QUERY.extend({ before: VERSION.optional(), partial: PARTIAL, author: AUTHOR });
+const OWNERS = SWITCH.describe('Name the hosts whose mappings or rules have changed');
+const HISTORY_QUERY = QUERY.extend({
+  before: VERSION.optional(),
+  partial: PARTIAL,
+  author: AUTHOR,
+  owners: OWNERS,
+});
 const DIFF_QUERY = QUERY.extend({ from: VERSION, to: VERSION.optional(), path: z.string().default('/') });
 
 const VERSION_CHANGES = z
@@ -69,6 +75,10 @@ const VERSION_CHANGES = z
         >),
       )
       .optional(),
+    owners: z
+      .record(z.string(), z.string())
+      .optional()
+      .describe('For each address in `changed`, the host that has had it from this version until now'),
   } satisfies WideShapeOf<HistoryEntry>)
   .meta({ id: 'HistoryEntry' });
 const HISTORY = z.object({
@@ -126,9 +136,10 @@ function historyRoute(
     const before = query.before === undefined ? null : versionOf(query.before);
     const limit = Math.min(query.limit ?? STANDARD_PAGE, MAX_LIMIT);
     const author = query.author?.toLowerCase() ?? '';
-    const key = `history ${JSON.stringify([name, author])} ${before} ${limit} ${scope.value.key}`;
+    const namesOwners = query.owners === 'true';
+    const key = `history ${JSON.stringify([name, author, namesOwners])} ${before} ${limit} ${scope.value.key}`;
     return answerDocument(c, trees, key, (view) =>
-      readHistoryPage(view, { scope: scope.value, before, limit, branches, name, author }),
+      readHistoryPage(view, { scope: scope.value, before, limit, branches, name, author, namesOwners }),
     );
   });
 }

@@ -25,9 +25,6 @@ export const REASONS: Readonly<Record<RefusalCause, string>> = {
   overloaded: 'a limit for clients is exceeded',
 };
 
-/** The refusals that a setting of the network can cause. */
-export const NETWORK_CAUSES: readonly RefusalCause[] = ['tokenMissing', 'proxy', 'neutron', 'unavailable'];
-
 /** Says why a host is refused, and which change it has failed to apply. Empty if neither is the case. */
 export function explainGuestStatus({ cause, failure }: HostStanding): string {
   const failed =

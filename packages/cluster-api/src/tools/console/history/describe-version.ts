@@ -11,17 +11,49 @@ const LIST = new Intl.ListFormat('en');
 
 const short = (name: string): string => shortened(name, MAX_NAME_CHARACTERS);
 
-/** Describes a version in one sentence, such as `alice removed web-1`. It never quotes values, which may be secrets. */
-export function describeVersion(entry: HistoryEntry): string {
-  const { author, changed, records = [], erased = [] } = entry;
+/**
+ * Describes a version in one sentence, such as `alice removed web-1`. It never quotes values, which may be secrets.
+ * `reversed` is the version that this one has taken back; see `findReversed`.
+ */
+export function describeVersion(entry: HistoryEntry, reversed?: number): string {
+  const { author, changed, records = [], erased = [], owners = {} } = entry;
+  // A host with several addresses has a mapping and rules for each, but is named once.
+  const withHosts = (group: ChangeGroup): ChangeGroup =>
+    group.noun === 'mapping' || group.noun === 'rule list'
+      ? {
+          ...group,
+          names: [
+            ...new Set(group.names.map((name) => (Object.hasOwn(owners, name) && owners[name]) || name)),
+          ],
+        }
+      : group;
   // The author's address is left out, because the list shows it beside the sentence.
   const who = short(author.replace(/ \([\da-f.:]+\)$/, '')) || 'Somebody';
   if (changed === null) return `${who} changed too much to list${describeChangedBranches(entry)}`;
   const clauses = [...Map.groupBy(groupsOf(changed, records), ({ verb }) => verb)].map(
-    ([verb, groups]) => `${verb} ${LIST.format(groups.map((group) => objectOf(group, records)))}`,
+    ([verb, groups]) => `${verb} ${LIST.format(groups.map((group) => objectOf(withHosts(group), records)))}`,
   );
   if (erased.length > 0) clauses.push(`changed ${count(erased.length, 'value')} whose past is erased`);
-  return `${who} ${clauses.join('; ')}`;
+  return `${who} ${reversed === undefined ? '' : `reversed version ${reversed}: `}${clauses.join('; ')}`;
+}
+
+/**
+ * Finds the versions that restore exactly what an earlier one of these has replaced, and returns that earlier version
+ * for each. The history does not record which versions are undos. `entries` are the newest first.
+ */
+export function findReversed(entries: readonly HistoryEntry[]): ReadonlyMap<number, number> {
+  const reversed = new Map<number, number>();
+  const versionByInverse = new Map<string, number>();
+  for (const { version, changed, records = [] } of entries.toReversed()) {
+    const changes = [...(changed ?? []), ...records];
+    if (changes.length === 0 || changes.some(({ after }) => after === undefined)) continue;
+    const keyOf = (from: 'before' | 'after', to: 'before' | 'after'): string =>
+      String(changes.map((one) => JSON.stringify([one.kind, one.path, one[from], one[to]])).sort());
+    const earlier = versionByInverse.get(keyOf('before', 'after'));
+    if (earlier !== undefined) reversed.set(version, earlier);
+    versionByInverse.set(keyOf('after', 'before'), version);
+  }
+  return reversed;
 }
 
 /** Returns the grammatical object for one group of changes, such as `the rules of 10.0.0.5` or `4 values in /roles`. */

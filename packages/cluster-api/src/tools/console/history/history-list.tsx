@@ -1,6 +1,6 @@
 import { canonicalPath } from '@metad/kv-store/internal/path';
 import type { HistoryEntry } from '@metad/metad-api/client';
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { showStartOfList } from '../parts/controls.tsx';
 import { Badge } from '../parts/layout.tsx';
 import { Empty, Forbidden, Loaded } from '../parts/notice.tsx';
@@ -9,7 +9,7 @@ import { type HistoryFilter, LINKS } from '../state/route.ts';
 import { maySeePartOf } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
-import { describeVersion } from './describe-version.ts';
+import { describeVersion, findReversed } from './describe-version.ts';
 import { readHistory } from './read-history.ts';
 import { UndoDialog } from './undo-dialog.tsx';
 import { useMayUndo } from './use-may-undo.ts';
@@ -21,11 +21,9 @@ const PAGE_VERSIONS = 20;
 export function HistoryList({
   filter,
   limit = PAGE_VERSIONS,
-  hasPages = true,
 }: {
   readonly filter: HistoryFilter;
   readonly limit?: number;
-  readonly hasPages?: boolean;
 }) {
   const signedIn = useSession();
   // For each page after the first, up to the shown one: the version before which it starts.
@@ -38,6 +36,7 @@ export function HistoryList({
     // For a filter that rarely matches, the node searches all versions.
     { keepsLast: true, isCostly: filter.kind !== 'all' || filter.author !== '' },
   );
+  const reversed = useMemo(() => findReversed(read.value?.changes ?? []), [read.value]);
   const turn = (event: Event, to: readonly number[]): void => {
     showStartOfList(event);
     setStarts(to);
@@ -49,10 +48,16 @@ export function HistoryList({
           {changes.length === 0 && <NoChanges filter={filter} hasOlder={next !== null} />}
           <ol class="history">
             {changes.map((entry) => (
-              <Entry key={entry.version} entry={entry} isBrief onUndo={() => setUndoing(entry)} />
+              <Entry
+                key={entry.version}
+                entry={entry}
+                reversed={reversed.get(entry.version)}
+                isBrief
+                onUndo={() => setUndoing(entry)}
+              />
             ))}
           </ol>
-          {hasPages && (next !== null || before !== undefined) && (
+          {(next !== null || before !== undefined) && (
             <footer class="row pages">
               <button
                 type="button"
@@ -104,17 +109,19 @@ function NoChanges({
  */
 export function Entry({
   entry,
+  reversed,
   isBrief,
   onUndo,
 }: {
   readonly entry: HistoryEntry;
+  readonly reversed?: number | undefined;
   readonly isBrief: boolean;
   readonly onUndo: () => void;
 }) {
   const { version, time, author, changed, records = [], undo } = entry;
   const [isOpen, setOpen] = useState(!isBrief);
   const offersUndo = useMayUndo(entry);
-  const sentence = <bdi>{describeVersion(entry)}</bdi>;
+  const sentence = <bdi>{describeVersion(entry, reversed)}</bdi>;
   return (
     <li aria-label={`Version ${version}`}>
       <div class="what">

@@ -33,7 +33,9 @@ export async function readHistory(
   const author = filter.author || undefined;
   const sources = await sourcesOf(signedIn, filter, options);
   const pages = await Promise.all(
-    sources.map(([tree, path]) => signedIn.client.history(path, { ...options, tree, author, partial: true })),
+    sources.map(([tree, path]) =>
+      signedIn.client.history(path, { ...options, tree, author, partial: true, owners: true }),
+    ),
   );
   return joinPages(pages, options.limit);
 }
@@ -49,6 +51,7 @@ export async function readEntry(
     before: version + 1,
     limit: 1,
     partial: true,
+    owners: true,
   });
   return changes.find((one) => one.version === version) ?? null;
 }
@@ -89,6 +92,7 @@ function joinPages(pages: readonly Page[], limit: number): Page {
         : parts.flatMap(({ changed }) => changed ?? []),
       records: parts.flatMap(({ records = [] }) => records),
       erased: parts.flatMap(({ erased = [] }) => erased),
+      owners: Object.fromEntries(parts.flatMap(({ owners = {} }) => Object.entries(owners))),
     }))
     .sort((a, b) => b.version - a.version);
   const changes = all.slice(0, limit);

@@ -25,7 +25,7 @@ const COLUMNS: Readonly<Record<string, (host: RosterHost) => string>> = {
 };
 
 /**
- * Returns all hosts that match the filter as CSV, in the filter's order. It reads them by name and sorts them here,
+ * Returns all hosts that match the filter as CSV, in the filter's order. It reads them in the stored order and sorts them here,
  * because in any other order each page takes a scan of all hosts. A page comes without the hosts' states (`surveyed` is
  * null) while the node still waits for the other members' answers. Such a page is read again.
  */
@@ -34,7 +34,7 @@ export async function exportHosts(
   filter: HostFilter,
   { signal, onProgress }: { readonly signal: AbortSignal; readonly onProgress: (hosts: number) => void },
 ): Promise<string> {
-  const { sort, descending, ...options } = hostListOptions(filter);
+  const { sort, descending, natural, ...options } = hostListOptions(filter);
   const rows = [];
   for (let cursor: string | null = null; ; ) {
     const page = await client.fleet.roster({
@@ -57,7 +57,7 @@ export async function exportHosts(
     if (page.cursor === null) break;
     cursor = page.cursor;
   }
-  const order = orderOf({ sort, descending });
+  const order = orderOf({ sort, descending, natural });
   rows.sort((a, b) => order(a.sortKey, b.sortKey));
   return csvLine(Object.keys(COLUMNS)) + rows.map(({ line }) => line).join('');
 }

@@ -41,6 +41,7 @@ export function hostListOptions({
     state: state || undefined,
     sort,
     descending,
+    natural: true,
   };
 }
 

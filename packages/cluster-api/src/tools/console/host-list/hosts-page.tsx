@@ -1,6 +1,4 @@
 import { REQUESTS_REFRESH_MS } from '../delivery/requests.tsx';
-import { NETWORK_CAUSES } from '../delivery/states.ts';
-import { HistoryList } from '../history/history-list.tsx';
 import { Pages } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { Card, PageHead, Table } from '../parts/layout.tsx';
@@ -15,6 +13,7 @@ import { useRead } from '../state/use-read.ts';
 import { HostFilters } from './host-filters.tsx';
 import { findHosts, type HostSearchResult, PAGE_HOSTS } from './host-search.ts';
 import { HostTable, Keys } from './host-table.tsx';
+import { LikelyCauses } from './likely-causes.tsx';
 
 /** The longest search text that a node accepts. */
 const MAX_QUERY_CHARACTERS = 1024;
@@ -39,9 +38,6 @@ export function HostsPage({
     { keepsLast: true, isCostly: true, everyMs: REQUESTS_REFRESH_MS },
   );
   const isFiltered = [filter.query, filter.network, filter.tenant, filter.state].some(Boolean);
-  const mayNetworkCauseRefusals = read.value?.hosts.some(
-    ({ standing: guestStatus }) => guestStatus?.cause && NETWORK_CAUSES.includes(guestStatus.cause),
-  );
   const openFirst = async () => {
     const found = read.isOutdated
       ? await findHosts(client, filter, {
@@ -68,14 +64,17 @@ export function HostsPage({
           )
         }
       >
-        {read.value?.surveyed && (
-          <span class="muted">
-            with their states of <Ago iso={read.value.surveyed} />
-          </span>
-        )}
+        <span class="muted">
+          {read.value?.total !== undefined && count(read.value.total, isFiltered ? 'matching host' : 'host')}
+          {read.value?.surveyed && (
+            <>
+              , with their states of <Ago iso={read.value.surveyed} />
+            </>
+          )}
+        </span>
       </PageHead>
-      {filter.network !== '' && filter.state === 'refused' && mayNetworkCauseRefusals && (
-        <LastChange network={filter.network} />
+      {filter.state === 'refused' && (
+        <LikelyCauses hosts={read.value?.hosts ?? []} network={filter.network} />
       )}
       <div class="card" aria-busy={read.isOutdated}>
         {/* The list shows a failure of the same read. */}
@@ -128,22 +127,6 @@ function Results({
     <Empty icon="search" title="No host matches">
       <p>Type any part of a name, an address or an instance id, or clear a filter.</p>
     </Empty>
-  );
-}
-
-/**
- * Shows the last change of a network, with its Undo button. That change is the likeliest cause if the network's guests
- * are suddenly refused.
- */
-function LastChange({ network }: { readonly network: string }) {
-  const filter = { kind: 'network', name: network, author: '' } as const;
-  return (
-    <Card
-      title={`Last change of the network ${shortened(network)}`}
-      actions={<a href={LINKS.history(filter)}>Open in History</a>}
-    >
-      <HistoryList filter={filter} limit={1} hasPages={false} />
-    </Card>
   );
 }
 

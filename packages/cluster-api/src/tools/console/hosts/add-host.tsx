@@ -121,7 +121,7 @@ function Form({ address, like: linkedLike }: AddHostParameters) {
           />
           <Field
             label="Tenant"
-            hint="Optional. The OpenStack project."
+            hint="Optional. Its owner, such as a team or a customer."
             limit={MAX_NAME_CHARACTERS}
             value={tenant}
             onInput={(text) => setDraft({ ...form, tenant: text })}

@@ -26,7 +26,7 @@ import { type Document, documentOf, record } from '../../../render/document.ts';
 import { addRoute } from '../../../routing/add-route.ts';
 import type { PortApp } from '../../../routing/context.ts';
 import { respond } from '../../../routing/respond.ts';
-import { needs, queryOf, response, type ShapeOf } from '../../../routing/schemas.ts';
+import { needs, queryOf, response, type ShapeOf, SWITCH } from '../../../routing/schemas.ts';
 import type { Steps } from '../../../steps.ts';
 import {
   cursorOf,
@@ -128,6 +128,7 @@ const HOST_LIST = createRoute({
         state: oneOf(STATE_FILTERS),
         sort: oneOf(HOST_LIST_SORTS),
         order: oneOf(['asc', 'desc']),
+        natural: SWITCH.describe('Compare the numbers in names by their value'),
         limit: LIMIT.optional(),
         cursor: z
           .string()
@@ -152,6 +153,10 @@ const HOST_LIST = createRoute({
               } satisfies ShapeOf<AddedToHost>),
             ),
             cursor: z.string().nullable(),
+            total: z
+              .int()
+              .optional()
+              .describe('The matching hosts of all pages; absent in the default order'),
             surveyed: QUERIED_AT.nullable(),
             silent: UNRESPONSIVE_NODES,
           } satisfies ShapeOf<PageOfAdded>)
@@ -175,7 +180,8 @@ export function stateRoutes(app: PortApp, parts: ManageParts): void {
   addRoute(app, HOST_LIST, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
-    const { name, search, network, tenant, state, sort, order, limit, cursor } = c.req.valid('query');
+    const { name, search, network, tenant, state, sort, order, natural, limit, cursor } =
+      c.req.valid('query');
     const after = cursor === undefined ? null : parseWithSchema(SORT_KEY, nameIn(cursor));
     const query: HostListQuery = {
       name,
@@ -185,6 +191,7 @@ export function stateRoutes(app: PortApp, parts: ManageParts): void {
       state,
       sort,
       descending: order === 'desc',
+      natural: natural === 'true',
       after,
       limit: pageSize(limit),
     };
@@ -205,7 +212,7 @@ function* readHostListPage(
   query: HostListQuery,
   states: GuestStates | null,
 ): Steps<Checked<Document>> {
-  const rows = yield* findRows(view, query, states);
+  const { rows, total } = yield* findRows(view, query, states);
   const reader = new HostReader(view);
   const hosts: Document[] = [];
   for (const { sortKey, host: stored } of rows) {
@@ -223,6 +230,7 @@ function* readHostListPage(
     record({
       hosts,
       cursor,
+      ...(total !== null && { total }),
       surveyed: states?.queriedAt ?? null,
       silent: documentOf(states?.unresponsive ?? []),
     }),

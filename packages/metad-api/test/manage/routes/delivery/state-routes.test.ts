@@ -146,25 +146,32 @@ test('the pages of each filter and order have the hosts that match, each once', 
       state: fc.constantFrom('served', 'silent', 'refused'),
       sort: fc.constantFrom('name', 'address', 'tenant'),
       order: fc.constantFrom('asc', 'desc'),
+      natural: fc.constant('true'),
       limit: fc.constantFrom('7', '40'),
     },
     { requiredKeys: ['sort', 'order', 'limit'] },
   );
   const compare = <T>(a: T, b: T): number => Number(a > b) - Number(a < b);
   const agrees = fc.asyncProperty(FILTER, async (filter) => {
-    const { search = '', network, tenant, state, sort, order } = filter;
+    const { search = '', network, tenant, state, sort, order, natural } = filter;
+    const nameOf = ({ name }: { name: string }) =>
+      natural ? name.replace(/\d+/, (digits) => digits.padStart(9, '0')) : name;
     const keyOf = (host: (typeof hosts)[number]) =>
-      ({ name: host.name, address: host.number, tenant: host.tenant ?? '' })[sort];
+      ({ name: nameOf(host), address: host.number, tenant: host.tenant ?? '' })[sort];
     const expected = hosts
       .filter((host) =>
         `${host.name} ${host.address} ${host.instanceId}`.toLowerCase().includes(search.toLowerCase()),
       )
       .filter((host) => (network ?? host.network) === host.network && (tenant ?? host.tenant) === host.tenant)
       .filter((host) => state === undefined || state === (host.isServed ? 'served' : 'silent'))
-      .sort((a, b) => (order === 'asc' ? 1 : -1) * compare(keyOf(a), keyOf(b)) || compare(a.name, b.name));
+      .sort(
+        (a, b) => (order === 'asc' ? 1 : -1) * compare(keyOf(a), keyOf(b)) || compare(nameOf(a), nameOf(b)),
+      );
     expect(await namesIn(node, String(new URLSearchParams(filter)))).toEqual(
       expected.map(({ name }) => name),
     );
+    const { total } = await node.get<RosterPage>(`/v1/roster?${new URLSearchParams(filter)}`);
+    expect(total).toBe(sort === 'name' && order === 'asc' && !natural ? undefined : expected.length);
   });
   await fc.assert(agrees, { numRuns: 40 });
   expect((await node.get<FleetStates>('/v1/states')).tenants).toEqual(['a"cme', 'acme']);
