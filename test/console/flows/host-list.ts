@@ -6,6 +6,27 @@ import type { Stage } from '../stage.ts';
 
 /** The list of hosts. */
 export function hostListFlows(stage: Stage): void {
+  test('adds, finds and edits a host by its MAC address', async () => {
+    const { client, tab } = stage;
+    await tab.go('#/add-host?name=nic-1');
+    await tab.field('Addresses').fill('52-54-00-AA-00-01');
+    await tab.button('Review changes').click();
+    await tab.submit('Add the host');
+    expect(await client.hosts.get('nic-1')).toMatchObject({
+      value: { addresses: [], macs: ['52:54:00:aa:00:01'] },
+    });
+    await tab.go('#/hosts?q=52:54:00:AA:00:01');
+    await tab.shows(tab.rows('Hosts').locator('th'), ['nic-1']);
+    await tab.link('nic-1').click();
+    await tab.button('Edit host').click();
+    await tab.field('Addresses').fill('52:54:00:aa:00:01 10.23.0.1');
+    await tab.button('Review changes').click();
+    await tab.submit('Save');
+    expect(await client.hosts.get('nic-1')).toMatchObject({
+      value: { addresses: ['10.23.0.1'], macs: ['52:54:00:aa:00:01'] },
+    });
+  });
+
   const { cluster } = stage;
 
   test('finds hosts by name, address and network', async () => {

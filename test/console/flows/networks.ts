@@ -12,6 +12,7 @@ export function networkFlows(stage: Stage): void {
     await tab.button('Edit plum').click();
     await tab.field('Proxies').fill('nonsense');
     await tab.field('Its hosts may report their boot and password').check();
+    await tab.field('A guest without a host waits for its boot files').check();
     await tab.expectAccessible();
     await tab.button('Review changes').click();
     await tab.sees('expected an IP address');
@@ -22,7 +23,7 @@ export function networkFlows(stage: Stage): void {
     await tab.sees('Somebody else has changed the same settings');
     await tab.submit('Save');
     await tab.shows(tab.rows('Networks').filter({ hasText: 'plum' }), [
-      'plum 1 host 0 10.50.9.1 default on off 30 s EditReset',
+      'plum 1 host 0 10.50.9.1 default on off 30 s wait EditReset',
     ]);
     await tab.button('Add a network').click();
     await tab.field('Name').fill('plum');

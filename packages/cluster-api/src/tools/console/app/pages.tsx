@@ -116,9 +116,10 @@ export function Page({ route: given }: { readonly route: Route }) {
     case 'addHost':
       return (
         <AddHostPage
-          key={LINKS.addHost(route.address, route.like)}
+          key={LINKS.addHost(route.address, route.like, route.name)}
           address={route.address}
           like={route.like}
+          name={route.name}
         />
       );
     case 'networks':

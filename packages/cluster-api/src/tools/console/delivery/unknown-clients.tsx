@@ -1,5 +1,6 @@
 import type { GuestRequest } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
+import { hostNameFor } from '../../shared/hosts/vm-names.ts';
 import { Card, Table } from '../parts/layout.tsx';
 import { UnreachableNodes } from '../parts/notice.tsx';
 import { Ago, shortened, Text } from '../parts/text.tsx';
@@ -45,9 +46,12 @@ export function UnknownClients() {
   );
 }
 
-/** If the request is not `identified`, `address` is that of a proxy, so the row does not offer to make it a host. */
+/**
+ * If the request is not `identified`, `address` is that of a proxy, so the row does not offer to make it a host. A NIC
+ * has the names of its VM and its gateway.
+ */
 function UnknownClientRow({
-  request: { address, identified, time, path, reason },
+  request: { address, identified, time, path, reason, vm, gateway },
 }: {
   readonly request: GuestRequest;
 }) {
@@ -59,6 +63,16 @@ function UnknownClientRow({
         <a href={LINKS.client(address)}>
           <Text of={address} />
         </a>
+        {gateway && (
+          <div class="muted">
+            {vm && (
+              <>
+                <Text of={vm} />{' '}
+              </>
+            )}
+            on <Text of={gateway} />
+          </div>
+        )}
       </th>
       <td class="when">
         <Ago iso={time} />
@@ -73,7 +87,10 @@ function UnknownClientRow({
         {!identified && <span class="muted">check this proxy</span>}
         {identified && !mayAdd && <span class="muted">it needs a host</span>}
         {identified && mayAdd && (
-          <a href={LINKS.addHost(address)} aria-label={`Make it a host: ${address}`}>
+          <a
+            href={LINKS.addHost(address, '', hostNameFor(vm ?? '') ?? '')}
+            aria-label={`Make it a host: ${address}`}
+          >
             Make it a host
           </a>
         )}

@@ -1,4 +1,4 @@
-import { dataPathOf } from '@metad/kv-store/internal/host-model';
+import { allAddressesOf, dataPathOf } from '@metad/kv-store/internal/host-model';
 import { canonicalPath, ROOT } from '@metad/kv-store/internal/path';
 import type {
   CredentialScopes,
@@ -68,7 +68,7 @@ async function sourcesOf(
   if (kind === 'all') return [[undefined, ROOT]];
   if (kind !== 'host' || name === '') return [[kind, canonicalPath(name)]];
   const host = await client.hosts.get(name, options);
-  const addresses = host.found ? host.value.addresses.slice(0, MAX_ADDRESSES) : [];
+  const addresses = host.found ? allAddressesOf(host.value).slice(0, MAX_ADDRESSES) : [];
   return [
     ['host', `/${name}`],
     ...(mayAccess(scopes, 'read', dataPathOf(name)) ? [['data', dataPathOf(name)] as const] : []),

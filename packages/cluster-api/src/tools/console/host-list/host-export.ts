@@ -22,6 +22,7 @@ const COLUMNS: Readonly<Record<string, (host: RosterHost) => string>> = {
   tenant: ({ tenant = '' }) => tenant,
   instance_id: ({ instanceId }) => instanceId,
   boot_files: ({ files }) => files.join(' '),
+  mac_addresses: ({ macs = [] }) => macs.join(' '),
 };
 
 /**

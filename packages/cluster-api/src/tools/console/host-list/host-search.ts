@@ -1,3 +1,4 @@
+import { allAddressesOf } from '@metad/kv-store/internal/host-model';
 import {
   MetadError,
   type MetadManageClient,
@@ -11,6 +12,7 @@ import type { ReadOptions } from '../state/use-read.ts';
 
 export const PAGE_HOSTS = 50;
 
+/** An IP address, or a MAC address with colons. */
 const ADDRESS = /^(?:\d{1,3}(?:\.\d{1,3}){3}|[\da-f.]*:[\da-f.]*:[\da-f:.]*)$/i;
 const NOTHING: RosterPage = { hosts: [], cursor: null, surveyed: null, silent: [] };
 
@@ -76,8 +78,8 @@ export async function findHosts(
     ]);
     const { hosts, ...rest } = page ?? NOTHING;
     const exactMatch = exactPage?.items.find(({ name }) => address !== null || name === text);
-    const inOtherNetworks = hosts.filter(({ addresses }) =>
-      addresses.some((one) => one.startsWith(`${address}@`)),
+    const inOtherNetworks = hosts.filter((host) =>
+      allAddressesOf(host).some((one) => one.startsWith(`${address?.toLowerCase()}@`)),
     );
     const isAddressUnowned = isFirstPage && exactMatch === undefined && inOtherNetworks.length === 0;
     const found = { ...rest, address: isAddressUnowned ? address : null, hasHosts: true };

@@ -1,3 +1,4 @@
+import { allAddressesOf } from '@metad/kv-store/internal/host-model';
 import type {
   FleetActivity,
   Grant,
@@ -10,6 +11,7 @@ import { grantOf } from '../../shared/grant.ts';
 import { StateBadges } from '../delivery/host-status.tsx';
 import { REQUESTS_REFRESH_MS } from '../delivery/requests.tsx';
 import { explainGuestStatus } from '../delivery/states.ts';
+import { hasDifferingAddresses } from '../hosts/addresses.ts';
 import { Badge, type SortingHead, Table } from '../parts/layout.tsx';
 import { Ago, shortened, Text } from '../parts/text.tsx';
 import { type HostFilter, LINKS } from '../state/route.ts';
@@ -71,7 +73,8 @@ function HostRow({
   readonly activity: FleetActivity | undefined;
   readonly filter: HostFilter;
 }) {
-  const { id, name, addresses, tenant, instanceId, files, differs, standing: guestStatus } = host;
+  const { id, name, tenant, instanceId, files, standing: guestStatus } = host;
+  const addresses = allAddressesOf(host);
   const hostActivity = activity?.hosts.find((one) => one.id === id);
   const text = filter.query.trim().toLowerCase();
   const isFoundById =
@@ -103,7 +106,7 @@ function HostRow({
         )}
       </td>
       <td>
-        <Keys of={host} /> {Object.keys(differs).length > 0 && <Badge tone="warn">addresses differ</Badge>}
+        <Keys of={host} /> {hasDifferingAddresses(host) && <Badge tone="warn">addresses differ</Badge>}
       </td>
       <td>{files.join(', ') || <span class="muted">–</span>}</td>
       <td class="when reported">{hostActivity && <Reported of={hostActivity} />}</td>

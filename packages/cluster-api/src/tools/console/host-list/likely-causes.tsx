@@ -1,4 +1,4 @@
-import { networkNameOf } from '@metad/kv-store/internal/host-model';
+import { allAddressesOf, networkNameOf } from '@metad/kv-store/internal/host-model';
 import type { HistoryEntry, ManagedNetwork, RefusalCause, RosterHost } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { Entry } from '../history/history-list.tsx';
@@ -82,14 +82,15 @@ export function LikelyCauses({
   );
 }
 
-function suspectsOf({ name, addresses, session, standing }: RosterHost, network: string): Suspect[] {
+function suspectsOf(host: RosterHost, network: string): Suspect[] {
+  const { name, session, standing } = host;
   const cause = standing?.cause;
   if (!cause) return [];
   // The session mode of a host overrides that of its network.
   const setting = cause === 'tokenMissing' && session ? undefined : NETWORK_SETTINGS[cause];
   const parts = HOST_CHANGES[cause];
   if (setting === undefined) return parts === undefined ? [] : [{ kind: 'host', name, parts }];
-  const networks = network === '' ? addresses.map(networkNameOf) : [network];
+  const networks = network === '' ? allAddressesOf(host).map(networkNameOf) : [network];
   return networks.map((one) => ({ kind: 'network', name: one, parts: [setting] }));
 }
 

@@ -18,8 +18,8 @@ import { LINKS, navigate } from '../state/route.ts';
 import { bootPathOf, hasScope, mayAccess } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
+import { ADDRESSES_HINT, TAKE_OVER } from './addresses.ts';
 import { firstUserData } from './boot-plans.ts';
-import { ADDRESSES_HINT, TAKE_OVER } from './edit-host.tsx';
 import { initialGrantOf, planHost } from './host-plans.ts';
 
 const BLANK = { name: '', addresses: '', like: '', keys: '', forbidden: '', userData: '' };
@@ -28,11 +28,11 @@ const BLANK = { name: '', addresses: '', like: '', keys: '', forbidden: '', user
  */
 type Draft = typeof BLANK & { readonly takesOver?: boolean; readonly tenant?: string };
 
-type AddHostParameters = Readonly<Record<'address' | 'like', string>>;
+type AddHostParameters = Readonly<Record<'address' | 'like' | 'name', string>>;
 
 /**
- * The page that adds a host (the record of a VM), like `metadctl host add`. `address` and `like` come from the link,
- * and prefill those fields.
+ * The page that adds a host (the record of a VM), like `metadctl host add`. Its parameters come from the link, and
+ * prefill their fields.
  */
 export function AddHostPage(given: AddHostParameters) {
   const { scopes } = useSession();
@@ -44,10 +44,10 @@ export function AddHostPage(given: AddHostParameters) {
   );
 }
 
-function Form({ address, like: linkedLike }: AddHostParameters) {
+function Form({ address, like: linkedLike, name: linkedName }: AddHostParameters) {
   const { client, scopes } = useSession();
   const [draft, setDraft] = useDraft<Draft>(`new host ${address} ${linkedLike}`.trim());
-  const form: Draft = { ...BLANK, addresses: address, like: linkedLike, ...draft };
+  const form: Draft = { ...BLANK, name: linkedName, addresses: address, like: linkedLike, ...draft };
   const bind = (field: keyof typeof BLANK) => ({
     value: form[field],
     onInput: (text: string) => setDraft({ ...form, [field]: text }),

@@ -1,4 +1,4 @@
-import { dataPathOf } from '@metad/kv-store/internal/host-model';
+import { allAddressesOf, dataPathOf } from '@metad/kv-store/internal/host-model';
 import type { ManagedHost } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { grantOf } from '../../shared/grant.ts';
@@ -14,10 +14,8 @@ import { useDraft } from '../state/drafts.ts';
 import { LINKS, navigate } from '../state/route.ts';
 import { mayAccess } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
+import { ADDRESSES_HINT, TAKE_OVER } from './addresses.ts';
 import { type HostWhenOpened, planHost, planHostRemoval } from './host-plans.ts';
-
-export const ADDRESSES_HINT = 'Separate several by spaces. Write 10.0.0.13@red for another network.';
-export const TAKE_OVER = 'Take addresses from their present owners';
 
 /** The unsaved form. `addresses` holds the typed addresses, and `keys` the typed mapping. */
 interface Draft {
@@ -30,8 +28,8 @@ interface Draft {
 export const useHostDraft = (name: string) => useDraft<Draft>(`host ${name}`);
 
 export function draftOf(host: ManagedHost): Draft {
-  const base = { addresses: host.addresses, mapping: grantOf(host).mapping };
-  return { base, addresses: host.addresses.join(' '), keys: mappingText(base), takesOver: false };
+  const base = { addresses: allAddressesOf(host), mapping: grantOf(host).mapping };
+  return { base, addresses: base.addresses.join(' '), keys: mappingText(base), takesOver: false };
 }
 
 /** The form for the addresses and the mapping of an existing host. */

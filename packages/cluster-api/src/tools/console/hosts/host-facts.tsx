@@ -18,7 +18,7 @@ function lines(texts: readonly string[]) {
 
 /** The host's addresses and settings. The audiences and JWT claims are those of its identity tokens. */
 export function Details({
-  host: { addresses, networks, instanceId, tenant, session, identity },
+  host: { addresses, macs = [], networks, instanceId, tenant, session, identity },
 }: {
   readonly host: ManagedHost;
 }) {
@@ -27,6 +27,7 @@ export function Details({
       <Facts
         rows={[
           ['Addresses', lines(addresses)],
+          ['MAC addresses', lines(macs)],
           ['Networks', lines(networks)],
           ['Instance id', lines([instanceId])],
           ['Tenant', tenant && lines([tenant])],

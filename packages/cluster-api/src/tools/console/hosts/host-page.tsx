@@ -1,8 +1,9 @@
+import { allAddressesOf } from '@metad/kv-store/internal/host-model';
 import type { HostReport, ManagedHost } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { allowedOutsideSelf } from '../../shared/explanation.ts';
-import { grantOf } from '../../shared/grant.ts';
+import { grantOfAddress } from '../../shared/hosts/host.ts';
 import { StateBadges, StatusNotice, useHostStatus } from '../delivery/host-status.tsx';
 import { Requests } from '../delivery/requests.tsx';
 import { HistoryList } from '../history/history-list.tsx';
@@ -13,6 +14,7 @@ import { LINKS } from '../state/route.ts';
 import { hasScope, mayChangeHost } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
+import { hasDifferingAddresses } from './addresses.ts';
 import { BootFiles } from './boot-files.tsx';
 import { FileEditor, useFileDraft } from './edit-boot-file.tsx';
 import { draftOf, HostEditor, RemoveHost, useHostDraft } from './edit-host.tsx';
@@ -142,16 +144,16 @@ function Host({
   readonly path: string;
   readonly children: (address: string | undefined) => ComponentChildren;
 }) {
-  const { addresses, differs, warnings = [] } = host;
+  const { warnings = [] } = host;
+  const addresses = allAddressesOf(host);
   const [chosen, setChosen] = useState('');
   const address = addresses.includes(chosen) ? chosen : addresses[0];
-  // `differs` has the mapping and rules of each address that does not share those of the host's first address.
-  const grant = grantOf(differs[address ?? ''] ?? host);
+  const grant = grantOfAddress(host, address ?? '');
   const rules = useRulesDraft({ host, version, grant });
   return (
     <>
       <Warnings title="Guests may ignore a part of the boot files" of={warnings} />
-      {Object.keys(differs).length > 0 && (
+      {hasDifferingAddresses(host) && (
         <Notice tone="warn" title="The addresses of this host differ">
           <p>
             This page shows the chosen address. To make them equal, run{' '}

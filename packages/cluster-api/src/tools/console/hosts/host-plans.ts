@@ -1,4 +1,5 @@
 import {
+  allAddressesOf,
   dataPathOf,
   defaultGrantWithRule,
   MAX_HOST_ADDRESSES,
@@ -164,7 +165,7 @@ function conflictWarnings(
     base: whenOpened.mapping,
     present: grantOf(record).mapping,
   });
-  const hasConflict = String(record.addresses.toSorted()) !== String(whenOpened.addresses.toSorted());
+  const hasConflict = String(allAddressesOf(record).toSorted()) !== String(whenOpened.addresses.toSorted());
   if (!hasConflict || added.length + removed.length === 0) return warnings;
   const result = after.map(({ address }) => address).join(', ') || 'none';
   return [

@@ -24,6 +24,7 @@ import { mayChangeHost } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { useLateSuccess, useWrite } from '../state/use-write.ts';
+import { hasDifferingAddresses } from './addresses.ts';
 import { mergeRules, readEffect } from './rule-effect.ts';
 
 interface Draft {
@@ -224,7 +225,7 @@ function Editor({
         )}
         {canSave && address !== undefined && <Preview address={address} before={grant} after={after} />}
         {/* Other addresses, or released ones that may come back, have other mappings or rules than the first. */}
-        {(Object.keys(host.differs).length > 0 || host.next !== undefined) && (
+        {(hasDifferingAddresses(host) || host.next !== undefined) && (
           <Notice
             tone="warn"
             title="All addresses get these rules. The preview is only for the chosen one."

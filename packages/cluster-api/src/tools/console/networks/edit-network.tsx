@@ -17,6 +17,7 @@ interface Form {
   readonly session: (typeof SESSION_MODES)[number];
   readonly neutron: boolean;
   readonly reports: boolean;
+  readonly holdUnregistered: boolean;
 }
 
 export interface NetworkDraft extends Form {
@@ -33,6 +34,7 @@ export function networkDraft({
   session,
   neutron = false,
   reports = false,
+  holdUnregistered = false,
 }: ManagedNetwork): NetworkDraft {
   const base = {
     proxies: proxies.join(' '),
@@ -40,18 +42,21 @@ export function networkDraft({
     session: session ?? 'default',
     neutron,
     reports,
+    holdUnregistered,
   } as const;
   return { name, isNew: name === '', base, ...base };
 }
 
 /** Returns only the settings that the user has changed. */
-function changesIn({ base, proxies, maxLag, session, neutron, reports }: NetworkDraft): NetworkSettings {
+function changesIn(draft: NetworkDraft): NetworkSettings {
+  const { base, proxies, maxLag, session, neutron, reports, holdUnregistered } = draft;
   return {
     ...(proxies !== base.proxies && { proxies: wordsIn(proxies) }),
     ...(maxLag !== base.maxLag && { maxLag: maxLag.trim() === '' ? null : Number(maxLag) }),
     ...(session !== base.session && { session: session === 'default' ? null : session }),
     ...(neutron !== base.neutron && { neutron }),
     ...(reports !== base.reports && { reports }),
+    ...(holdUnregistered !== base.holdUnregistered && { holdUnregistered }),
   };
 }
 
@@ -164,6 +169,11 @@ export function NetworkEditor({
         label="Its hosts may report their boot and password"
         checked={draft.reports}
         onChange={setter('reports')}
+      />
+      <Check
+        label="A guest without a host waits for its boot files"
+        checked={draft.holdUnregistered}
+        onChange={setter('holdUnregistered')}
       />
       <Check
         label="OpenStack's proxy may ask for its hosts"

@@ -24,6 +24,7 @@ const HEADS = [
   'Reports',
   'OpenStack',
   'Maximum lag',
+  'Unregistered guests',
 ];
 
 /**
@@ -145,7 +146,7 @@ function NetworkRow({
   readonly settings: ManagedNetwork | undefined;
   readonly children: ComponentChildren;
 }) {
-  const { proxies = [], session, reports, neutron, maxLag = null } = settings;
+  const { proxies = [], session, reports, neutron, maxLag = null, holdUnregistered } = settings;
   const muted = (text: string) => <span class="muted">{text}</span>;
   return (
     <tr>
@@ -159,6 +160,7 @@ function NetworkRow({
       <td>{reports ? 'on' : muted('off')}</td>
       <td>{neutron ? 'on' : muted('off')}</td>
       <td>{maxLag === null ? muted('none') : `${maxLag} s`}</td>
+      <td>{holdUnregistered ? 'wait' : muted('get 404')}</td>
       {children}
     </tr>
   );

@@ -35,7 +35,8 @@ function verbOf({ before, after }: { readonly before: unknown; readonly after?: 
 }
 
 function addressesOf(host: JsonValue | undefined): readonly string[] {
-  return Object(host).addresses ?? [];
+  const { addresses = [], macs = [] } = Object(host);
+  return [...addresses, ...macs];
 }
 
 /**

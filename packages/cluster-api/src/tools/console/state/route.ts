@@ -30,8 +30,8 @@ export type Route =
   | { readonly type: 'start' | 'guests' | 'cluster' | 'networks' | 'unknown' }
   /** `cursors` has the cursor of each page after the first, up to the shown one. */
   | { readonly type: 'hosts'; readonly filter: HostFilter; readonly cursors: readonly string[] }
-  /** `address` and `like` prefill the form. `like` names a host to copy. */
-  | { readonly type: 'addHost'; readonly address: string; readonly like: string }
+  /** These prefill the form. `like` names a host to copy. */
+  | { readonly type: 'addHost'; readonly address: string; readonly like: string; readonly name: string }
   /** For a host and a client, `path` is the path that the page explains. */
   | { readonly type: 'host'; readonly name: string; readonly path: string }
   | { readonly type: 'client'; readonly address: string; readonly path: string }
@@ -55,7 +55,7 @@ export const LINKS = {
   guests: '#/guests',
   cluster: '#/cluster',
   networks: '#/networks',
-  addHost: (address = '', like = '') => withQuery('#/add-host', { address, like }),
+  addHost: (address = '', like = '', name = '') => withQuery('#/add-host', { address, like, name }),
   history: ({ kind, name, author }: Partial<HistoryFilter> = {}) =>
     withQuery('#/history', { kind: kind === 'all' ? '' : kind, name, author }),
   version: (version: number) => `#/history/${version}`,
@@ -92,7 +92,8 @@ export function routeOf(fragment: string): Route {
     return { type: 'hosts', filter: hostFilterOf(given), cursors: given('after').split(' ').filter(Boolean) };
   if (page === 'hosts') return { type: 'host', name, path };
   if (page === 'clients' && name !== '') return { type: 'client', address: name, path };
-  if (page === 'add-host') return { type: 'addHost', address: given('address'), like: given('like') };
+  if (page === 'add-host')
+    return { type: 'addHost', address: given('address'), like: given('like'), name: given('name') };
   if (page === 'history' && /^[1-9]\d{0,14}$/.test(name)) return { type: 'version', version: Number(name) };
   if (page === 'history' && name === '') {
     const kind = HISTORY_KINDS.find((one) => one === given('kind')) ?? 'all';

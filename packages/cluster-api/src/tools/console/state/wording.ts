@@ -22,7 +22,9 @@ const TYPED_PARAMETERS = new Set(['ip', 'search', 'prefix', 'text']);
 
 /** The fields of records that the console's pages call by another name than the API. */
 const FIELD_LABELS = new Map([
+  ['holdUnregistered', 'waiting of unregistered guests'],
   ['instanceId', 'instance id'],
+  ['macs', 'MAC addresses'],
   ['maxLag', 'maximum lag'],
   ['neutron', 'OpenStack'],
   ['session', 'session tokens'],
