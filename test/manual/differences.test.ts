@@ -1,0 +1,144 @@
+import { beforeAll, expect, test } from 'vitest';
+import { DEFAULT_METAD_SETTINGS } from '../../packages/metad-api/src/settings.ts';
+import { loadCases } from '../conformance/case-format.ts';
+import { useCluster } from '../harness/cluster.ts';
+import { type Reply, send } from '../harness/http.ts';
+import { constant } from './constants.ts';
+import { read } from './markdown.ts';
+
+// Each row of the differences from the original Metad has a check here, or conformance cases, which three nodes run.
+
+const PAGE = 'docs/differences.md';
+const FLAGS = ['--trusted_proxies', '127.0.0.1'];
+const cluster = useCluster();
+
+beforeAll(() => cluster.form(1, ...FLAGS));
+
+function manage(method: string, path: string, body?: string | Buffer): Promise<Reply> {
+  return send({ port: cluster.node(1).ports.manage, method, path, body });
+}
+
+async function put(path: string, value: unknown): Promise<Reply> {
+  const reply = await manage('PUT', path, JSON.stringify(value));
+  expect(reply.status, reply.text).toBe(200);
+  return reply;
+}
+
+function guest(path: string, from: string, headers = {}): Promise<Reply> {
+  return send({ port: cluster.node(1).ports.metadata, path, from, headers });
+}
+
+/** The names of conformance cases, or a function that asks the node. */
+type Check = readonly string[] | (() => Promise<void>);
+
+/** By the first and the last cell of the row, so that a changed statement needs a look at its check. */
+const CHECKS: Readonly<Record<string, readonly Check[]>> = {
+  'any write: is visible on the manage port once confirmed': [['writes-are-visible-at-once']],
+  'a large write: is applied whole': [['writes-large-body']],
+  'X-Metad-Version: is the same on every node, and survives restarts': [
+    ['headers-version-is-the-same-everywhere'],
+    async () => {
+      await put('/v1/data/restart', 'x');
+      const before = await cluster.version(1);
+      await cluster.kill9(1);
+      await cluster.start(1, ...FLAGS);
+      expect(await cluster.version(1)).toBe(before);
+    },
+  ],
+  'a long poll whose target is deleted: 404': [['wait-deletion-answers-404']],
+  'a long poll without a change: ends after 25 seconds, or after timeout': [
+    ['wait-timeout'],
+    async () => expect(DEFAULT_METAD_SETTINGS.waitTimeoutSeconds).toBe(25),
+  ],
+  '/self?wait=true without a mapping: waits for one': [['wait-self-unmapped']],
+  'a change that the client may not see: does not': [['wait-forbidden-change']],
+  'wait=true&prev_version=0, which confd sends: waits for a second at most': [
+    async () => {
+      // An ordinary long poll would outlast the time limit of the request.
+      expect((await guest('/self?wait=true&prev_version=0&timeout=600', '127.0.1.9')).status).toBe(404);
+      expect(constant('metad-api/metadata/metadata-api', 'PRESENT_STATE_WAIT_MS')).toBe(1000);
+    },
+  ],
+  'a number such as 1161888007138312192 or 1.10: keeps its digits': [
+    ['coercion-number-formats', 'coercion-large-integers'],
+  ],
+  'a body that is not UTF-8, or has text after its JSON: 400': [
+    ['errors-text-after-the-body'],
+    async () => expect((await manage('PUT', '/v1/data/a', Buffer.from('"\xe9"', 'latin1'))).status).toBe(400),
+  ],
+  'rules with "Path" and "Mode": 400: write path and mode': [
+    async () =>
+      expect((await manage('PUT', '/v1/rule', '{"10.0.0.1":[{"Path":"/","Mode":1}]}')).status).toBe(400),
+  ],
+  'two rules for one path, or the mode -1: 400': [
+    ['errors-rule-duplicate-path', 'errors-rule-mode-minus-one'],
+  ],
+  'an exact rule beside a rule with *: does not': [['rules-exact-sibling-does-not-lift-a-wildcard']],
+  'hosts or subs on a write that has no use for it: 400': [
+    async () => {
+      expect((await manage('DELETE', '/v1/mapping?hosts=10.0.0.1')).status).toBe(400);
+      expect((await manage('DELETE', '/v1/rule?subs=10.0.0.1')).status).toBe(400);
+      expect((await manage('PUT', '/v1/data?subs=a', '{"a":"1"}')).status).toBe(400);
+    },
+  ],
+  'DELETE ?subs=a&subs=b: removes both': [
+    async () => {
+      await put('/v1/data/subs', { a: '1', b: '2', c: '3' });
+      await manage('DELETE', '/v1/data/subs?subs=a&subs=b');
+      expect((await manage('GET', '/v1/data/subs')).text).toBe('/c\t3\n');
+    },
+  ],
+  'DELETE ?subs=: removes nothing': [['deletes-empty-subs']],
+  'DELETE /v1/rule without hosts: the same, and the response says so': [
+    ['rules-delete-without-hosts'],
+    async () => expect((await manage('DELETE', '/v1/rule')).text).toContain('no rules were removed'),
+  ],
+  'a mapping target with *, without rules: the * is a name; give the client rules': [
+    async () => {
+      await put('/v1/data/stars', { '*': 'star', other: 'secret' });
+      await put('/v1/mapping/127.0.1.1', { all: '/stars/*' });
+      expect((await guest('/stars', '127.0.1.1')).text).toBe('/*\tstar\n');
+    },
+  ],
+  'a rule such as /key*, or /v1/mapping/10.0.0.0/24: the same, with a warning': [
+    async () => {
+      const rule = await put('/v1/rule', { '10.0.0.2': [{ path: '/key*', mode: 1 }] });
+      expect(rule.headers['x-metad-warning']).toContain('key*');
+      const mapping = await put('/v1/mapping/10.0.0.0/24', { site: '/sites/a' });
+      expect(mapping.headers['x-metad-warning']).toContain('range');
+      expect((await manage('GET', '/v1/mapping/10.0.0.0')).text).toBe('/24/site\t/sites/a\n');
+    },
+  ],
+  'X-Forwarded-For with --xff: counts only from trusted proxies': [
+    async () => {
+      await put('/v1/data/forwarded', 'yes');
+      await put('/v1/mapping/10.0.0.3', { key: '/forwarded' });
+      const header = { 'X-Forwarded-For': '10.0.0.3' };
+      expect((await guest('/self/key', '127.0.0.1', header)).text).toBe('yes');
+      expect((await guest('/self/key', '127.0.1.2', header)).status).toBe(404);
+    },
+  ],
+  '/latest/…, with a key cloud-init in the mapping: boot files': [
+    async () => {
+      await put('/v1/data/boot', { 'meta-data': { 'instance-id': 'i-4' }, 'user-data': '#cloud-config\n' });
+      await put('/v1/mapping/127.0.1.3', { 'cloud-init': '/boot' });
+      expect((await guest('/latest/user-data', '127.0.1.3')).text).toBe('#cloud-config\n');
+    },
+  ],
+};
+
+test(`each row of ${PAGE} has a check`, () => {
+  const [original = ''] = read(PAGE).split('## From etcd');
+  const rows = [...original.matchAll(/^\| (.+?) +\| .+? \| (.+?) +\|$/gm)].slice(2);
+  const statements = rows.map(([, first, last]) => `${first}: ${last}`.replace(/[`[]|\]\(.*?\)/g, ''));
+  expect(statements).toEqual(Object.keys(CHECKS));
+});
+
+const cases = loadCases().map(({ name }) => name);
+
+test.for(Object.entries(CHECKS))('%s', async ([, checks]) => {
+  for (const check of checks) {
+    if (typeof check === 'function') await check();
+    else expect(cases).toEqual(expect.arrayContaining([...check]));
+  }
+});
