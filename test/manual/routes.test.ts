@@ -15,7 +15,8 @@ This page is generated from \`GET /openapi.json\`, which also has all parameters
 conventions, and the metadata port.
 
 A [credential](operations/credentials.md) needs one of the listed scopes, or \`admin\`. A credential that is limited to paths or networks
-can send only the requests marked with \\*.`;
+can send only the requests marked with \\*. In a batch, an undo or the history, \`rules\` covers everything but data. The history shows a
+boot file only with \`read\` for \`/nodes/NAME/cloud-init\`.`;
 
 interface Declared {
   readonly summary: string;

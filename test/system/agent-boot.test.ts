@@ -11,7 +11,7 @@ import { Terminals } from './terminals.ts';
 
 // A virtual machine with Debian 13 boots once, and installs the agent as the page says. The tests continue from each other.
 
-const PAGE = 'docs/operations/agent-install.md';
+const PAGE = 'docs/operations/agent.md';
 const KEY_FILE = '/etc/ssh/metad_keys.debian';
 const [ADD_FILES = '', GRANT = '', REVOKE = ''] = commandsIn(PAGE, '## Keep SSH keys current');
 
@@ -46,7 +46,7 @@ describe('a guest with the cloud-config of the release', skipFor(missingGo), () 
       for name in admin ann bob; do ssh-keygen -q -t ed25519 -N '' -C $name -f $name; done
       echo "public-keys: $(cat admin.pub)" > web-3/meta-data
       metadctl status --wait
-      ${commandsIn(PAGE, '## With cloud-init').join('')}
+      ${commandsIn(PAGE, '### With cloud-init').join('')}
       ${ADD_FILES}
     `);
     await terminals.start('cd; python3 -u -m http.server -b 10.0.0.1 -d packages 8000', 'Serving');

@@ -10,7 +10,7 @@ import { commandsIn } from './document.ts';
 import { Machines } from './machines.ts';
 import { RELEASE, sh } from './shell.ts';
 
-const PAGE = 'docs/operations/agent-install.md';
+const PAGE = 'docs/operations/agent.md';
 
 describe.each([
   ['amd64', 'x86-64', 'qemu-x86_64-static'],
@@ -87,13 +87,13 @@ describe("the agent's service", skipFor(missingGo), () => {
   });
 
   test('is not started by the installation, which keeps existing options', async () => {
-    await inGuest(commandsIn(PAGE, '## Debian and Ubuntu')[0] ?? '');
+    await inGuest(commandsIn(PAGE, '### Debian and Ubuntu')[0] ?? '');
     expect(await pid()).toBe(0);
     expect(await inGuest('cat /etc/default/metad-agent')).toContain('127.0.0.1');
   });
 
   test('waits while there is no template', async () => {
-    await inGuest(commandsIn(PAGE, '## Debian and Ubuntu')[1] ?? '');
+    await inGuest(commandsIn(PAGE, '### Debian and Ubuntu')[1] ?? '');
     await waitUntil(() => inGuest('journalctl -u metad-agent | grep "no resource files"'), 'the warning');
     expect(await inGuest('systemctl is-active metad-agent; systemctl show -P NRestarts metad-agent')).toBe(
       'active\n0\n',
@@ -152,7 +152,7 @@ describe("the agent's service", skipFor(missingGo), () => {
   test('also runs from the archive', async () => {
     await inGuest(`
       echo 'OPTIONS="--node http://127.0.0.1"' > /etc/default/metad-agent
-      ${commandsIn(PAGE, '## Other Linux systems').join('')}
+      ${commandsIn(PAGE, '### Other Linux systems')[0]}
     `);
     await expectToFollow('mail');
   });
