@@ -118,3 +118,13 @@ test('undo says why it refuses', async () => {
   });
   expect(await run('undo', 'yesterday')).toMatchObject({ code: 2 });
 });
+
+test('history looks past a page whose versions have nothing to show', async () => {
+  await run('host', 'add', 'shop-1', '10.0.7.1', '--tenant', 'shop');
+  const added = await cluster.version(1);
+  await run('host', 'edit', 'shop-1', '--allow', '/roles/web');
+  const query = { tree: 'host', limit: 1 } as const;
+  expect(await cluster.client([1]).history('/shop-1', query)).toMatchObject({ changes: [], next: added + 1 });
+  const { output } = await run('history', '/shop-1', '--tree', 'host', '--limit', '1', '-o', 'value');
+  expect(output).toBe(`${added}\n`);
+});

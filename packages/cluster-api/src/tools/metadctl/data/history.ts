@@ -34,7 +34,11 @@ export function historyCommand(options: ProgramOptions): Command {
         const { tree, before, limit } = flags;
         // Without a path, a credential that may read only a part of the data gets that part of the history, and no 403.
         const partial = path === '/' && tree === undefined;
-        const page = await client.history(path, { tree, before, limit, partial, signal });
+        const query = { tree, limit, partial, signal };
+        let page = await client.history(path, { ...query, before });
+        // A node leaves out versions that turn out to show nothing, so an empty page need not be the last.
+        while (page.changes.length === 0 && page.next !== null)
+          page = await client.history(path, { ...query, before: page.next });
         show(page, {
           table: () => formatPage(page, path),
           value: () => page.changes.map(({ version }) => version).join('\n'),
