@@ -1,3 +1,4 @@
+import { generateKeyPairSync } from 'node:crypto';
 import { json, type Reply, send, versionOf } from '../harness/http.ts';
 import type { Node } from '../harness/node-set.ts';
 import { waitUntil } from '../harness/wait-until.ts';
@@ -65,8 +66,12 @@ export async function writeSample(node: Node): Promise<string | null> {
   if ((await manage(node, 'GET', '/v1/cluster/invitations')).status === 200)
     await write('POST', '/v1/cluster/invitations', { uses: null, expires: null });
   if ((await manage(node, 'GET', LAST_BACKUP)).status === 200) await recordBackup(node);
+  if ((await manage(node, 'GET', '/v1/gateways')).status === 200)
+    await write('PUT', `/v1/gateways/${CLIENT}`, { networks: ['red'], publicKey: GATEWAY_KEY });
   return (json(created) as { token: string }).token;
 }
+
+const GATEWAY_KEY = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' });
 
 const LAST_BACKUP = '/v1/cluster/last-backup';
 

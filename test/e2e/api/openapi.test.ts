@@ -1,3 +1,4 @@
+import { generateKeyPairSync } from 'node:crypto';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
 import { useCluster } from '../../harness/cluster.ts';
@@ -7,6 +8,8 @@ import { waitUntil } from '../../harness/wait-until.ts';
 
 // Both administrative ports describe themselves at /openapi.json. These tests compare the descriptions with a
 // running node. Every described operation has an example here, and every other method must be refused.
+
+const GATEWAY_KEY = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' });
 
 const cluster = useCluster();
 
@@ -156,6 +159,12 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
       { at: 'ci', body: { scopes: { read: 1 } }, status: 400 },
     ],
     'DELETE /v1/credentials/{name}': [{ at: 'ci', status: 404 }],
+    'PUT /v1/gateways/{name}': [
+      { at: 'hv1', body: { networks: ['red'], publicKey: GATEWAY_KEY, expires: '90d' } },
+      { at: 'hv1', body: { networks: [], publicKey: GATEWAY_KEY }, status: 400 },
+    ],
+    'GET /v1/gateways': [{}],
+    'DELETE /v1/gateways/{name}': [{ at: 'hv1' }, { at: 'hv1', status: 404 }],
     'GET /v1/cluster/status': [{}],
     'GET /v1/cluster/members': [{}],
     'POST /v1/cluster/add-learner': [{ body: [9, 'nowhere'], status: 400 }],

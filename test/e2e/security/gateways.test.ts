@@ -215,21 +215,33 @@ test('session tokens belong to the NIC, and a request that the guest has forward
 });
 
 test('an unregistered NIC is listed with its VM, its gateway and the command that registers it', async () => {
-  const vms = { '52:54:00:00:01:01@red': 'web-3', '52:54:00:00:01:02@red': "Bob's $(box)\u001b[2J" };
+  const vms = {
+    '52:54:00:00:01:01@red': 'web-3',
+    '52:54:00:00:01:02@red': "Bob's $(box)\u001b[2J",
+    '52:54:00:00:01:03@red': 'blue-1',
+    '52:54:00:00:01:04@red': 'web 3',
+  };
   for (const [nic, vm] of Object.entries(vms)) {
     const headers = { 'X-Metad-Gateway-Vm': encodeURIComponent(vm) };
     const answer = await hv1.ask(port(LEARNER), { nic, path: SECRET, headers });
     expect(answer).toMatchObject({ status: 404, nic, host: undefined });
   }
   const { requests } = await manage().audience.requests({ unknown: true });
-  expect(requests.filter(({ identified }) => identified).reverse()).toMatchObject(
-    Object.entries(vms).map(([address, vm]) => ({ address, vm, gateway: 'hv1' })),
-  );
+  expect(
+    requests.filter(({ identified }) => identified).sort((a, b) => a.address.localeCompare(b.address)),
+  ).toMatchObject(Object.entries(vms).map(([address, vm]) => ({ address, vm, gateway: 'hv1' })));
   const { output } = await ctl('requests', '--unknown');
   expect(output).toMatch(/01:01@red .* web-3 on hv1 .*no host has this MAC address\n/);
   expect(output).toContain("Bob's $(box)\\u{1b}[2J on hv1");
   expect(output).toContain('\n  metadctl host add web-3 52:54:00:00:01:01@red\n');
   expect(output).toContain('\n  metadctl host add Bob-s-box-2J 52:54:00:00:01:02@red\n');
+  // The name of a VM must not be enough to get the data of another host.
+  expect(output).toContain(
+    '\n  # only if it is the existing host: metadctl host add blue-1 52:54:00:00:01:03@red\n',
+  );
+  expect(output).toContain(
+    '\n  # only if it is the same VM as above: metadctl host add web-3 52:54:00:00:01:04@red\n',
+  );
 });
 
 test('250 guests wait through one gateway at once, each within its own limit, and none on the manage port', async () => {
@@ -249,7 +261,10 @@ test('250 guests wait through one gateway at once, each within its own limit, an
     [first, ...nics].map((nic) => ['new', nic]),
   );
   hv1.hangUp();
-  await waitUntil(async () => (await metric('metad_http_connections{port="metadata"}')) === 0, 'no connection');
+  await waitUntil(
+    async () => (await metric('metad_http_connections{port="metadata"}')) === 0,
+    'no connection',
+  );
 });
 
 test('revoking an old key ends its open requests on every node without an answer; the new key goes on', async () => {

@@ -6,7 +6,7 @@ import { type Answer, answerOf, CONNECTION_RESET, withFields } from '../http/ans
 import type { ApiRequest, EventSink, ResponseWriter } from '../http/api-request.ts';
 import { HOST_HEADER, NIC_HEADER, QUERY_HEADER } from '../http/gateway-protocol.ts';
 import type { Observer } from '../http/observer.ts';
-import { badRequest, type Checked, INTERNAL_ERROR, ok, refuse, STATUS_OF } from '../http/problem.ts';
+import { badRequest, type Checked, ok, refuse, STATUS_OF } from '../http/problem.ts';
 import type { Freshness } from '../read/freshness.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { MetadataApi } from './metadata-api.ts';
@@ -49,36 +49,33 @@ export class GatewayRequests {
 
   /** Answers one request of a connection that has proved the key `fingerprint`. Never throws. */
   handle(request: ApiRequest, writer: ResponseWriter, fingerprint: string): void {
-    const { metadata, callers } = this.#parts;
-    let client: string | null = null;
+    const { metadata, callers, observer } = this.#parts;
     try {
-      if (request.header(QUERY_HEADER) === undefined) client = callers.identify(request).client;
-    } catch {
-      // `#answerGateway` reads the same rows, and reports the error.
+      const client = request.header(QUERY_HEADER) === undefined ? callers.identify(request).client : null;
+      if (client === null) this.#answerGateway(request, writer, fingerprint);
+      else metadata.handle(request, this.#confirming(request, writer, client));
+    } catch (error) {
+      const exchange = observer.begin('metadata', request.method);
+      exchange.fail(error);
+      exchange.end(GATEWAY_ROUTE, STATUS_OF.internal);
+      writer.answer(CONNECTION_RESET, exchange.requestId);
     }
-    if (client === null) this.#answerGateway(request, writer, fingerprint);
-    else metadata.handle(request, this.#confirming(request, writer, client));
   }
 
   /** Answers a request that is for no guest: a probe, or one that is refused. */
   #answerGateway(request: ApiRequest, writer: ResponseWriter, fingerprint: string): void {
     const { observer, freshness, recorder } = this.#parts;
     const exchange = observer.begin('metadata', request.method);
-    let answer = CONNECTION_RESET;
-    try {
-      // A node that can't serve may not know the key either. The gateway must try another node.
-      const status = freshness.findProblem() === null ? this.#status(request, fingerprint) : ok(answer);
-      answer = status.type === 'ok' ? status.value : errorAnswer(status.problem, null);
-      if (status.type === 'problem') {
-        const refusal = { status: answer.status, reason: status.problem.message };
-        recorder.noteMalformed(
-          { peerAddress: request.peerAddress, gatewayKey: fingerprint, ...refusal },
-          exchange.requestId,
-        );
-      }
-    } catch (error) {
-      exchange.fail(error);
-      answer = errorAnswer(INTERNAL_ERROR, null);
+    // A node that can't serve may not know the key either. The gateway must try another node.
+    const status =
+      freshness.findProblem() === null ? this.#status(request, fingerprint) : ok(CONNECTION_RESET);
+    const answer = status.type === 'ok' ? status.value : errorAnswer(status.problem, null);
+    if (status.type === 'problem') {
+      const refusal = { status: answer.status, reason: status.problem.message };
+      recorder.noteMalformed(
+        { peerAddress: request.peerAddress, gatewayKey: fingerprint, ...refusal },
+        exchange.requestId,
+      );
     }
     exchange.end(GATEWAY_ROUTE, answer.status);
     writer.answer(answer, exchange.requestId);
@@ -103,7 +100,7 @@ export class GatewayRequests {
 
   #confirmation(request: ApiRequest, client: string): string[] {
     const host = this.#hosts.get(client);
-    const nic = [NIC_HEADER, request.header(NIC_HEADER) ?? ''];
+    const nic = nicField(request);
     return host === null ? nic : [...nic, HOST_HEADER, encodeURIComponent(host)];
   }
 
@@ -112,9 +109,9 @@ export class GatewayRequests {
     const isAllowed = (): boolean => this.#parts.callers.identify(request).client === client;
     return {
       answer: (answer, requestId) => {
-        // After a fault the state may be unreadable. Without the confirmation, the gateway tries another node.
+        // These show no data, and the state may be unreadable.
         if (answer === CONNECTION_RESET || answer.status === STATUS_OF.internal)
-          writer.answer(answer, requestId);
+          writer.answer(withFields(answer, nicField(request)), requestId);
         else if (!isAllowed()) writer.answer(CONNECTION_RESET, requestId);
         else writer.answer(withFields(answer, this.#confirmation(request, client)), requestId);
       },
@@ -122,6 +119,10 @@ export class GatewayRequests {
         guarded(writer.open([...fields, ...this.#confirmation(request, client)], requestId), isAllowed),
     };
   }
+}
+
+function nicField(request: ApiRequest): string[] {
+  return [NIC_HEADER, request.header(NIC_HEADER) ?? ''];
 }
 
 function guarded(sink: EventSink, isAllowed: () => boolean): EventSink {

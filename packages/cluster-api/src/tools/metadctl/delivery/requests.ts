@@ -1,8 +1,7 @@
 import type { Claim, GuestRequest, GuestRequests, SilentNode } from '@metad/metad-api/client';
 import { canonicalClient } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError } from 'commander';
-import { hostNameFor } from '../../shared/hosts/vm-names.ts';
-import { ago, printable, shellWord } from '../../shared/text.ts';
+import { ago, printable } from '../../shared/text.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 import {
   type ManageSession,
@@ -12,6 +11,7 @@ import {
 } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { selectHost } from '../hosts/find-host.ts';
+import { suggestHosts } from './suggest-hosts.ts';
 
 interface RequestFlags {
   /** Lists only the addresses that have no host, mapping, rules or range. */
@@ -38,12 +38,11 @@ export function requestsCommand(options: ProgramOptions): Command {
         const found = await readRequests(text, flags, session);
         const { silent: unreachable, truncated } = found;
         const requests = flags.unknown ? byAddress(found.requests) : found.requests;
+        const suggestions =
+          flags.unknown && session.output === 'table' ? await suggestHosts(requests, session) : [];
         warnOfUnreachable(unreachable, session);
         session.show(found, {
-          table: () =>
-            [formatRequests(requests), ...notesOn(found), ...(flags.unknown ? howToAdd(requests) : [])].join(
-              '\n',
-            ),
+          table: () => [formatRequests(requests), ...notesOn(found), ...suggestions].join('\n'),
           value: () => [...new Set(requests.map(({ address }) => address))].join('\n'),
         });
         if (truncated && session.output === 'value') session.warn('there are older requests than these');
@@ -131,20 +130,6 @@ function formatRequests(requests: readonly GuestRequest[]): string {
 
 function formatPlace({ gateway, vm }: GuestRequest): string {
   return gateway === undefined ? '-' : `${vm ?? '?'} on ${gateway}`;
-}
-
-/**
- * Returns the commands that make hosts of the unknown NICs. The NICs of one VM become one host. VMs on other hypervisors
- * may have the same name, and must not.
- */
-function howToAdd(requests: readonly GuestRequest[]): string[] {
-  const nics = requests.filter(({ gateway }) => gateway !== undefined);
-  const vms = Map.groupBy(nics, ({ gateway, vm, address }) => (vm ? `${gateway} ${vm}` : address));
-  const commands = [...vms.values()].map((ofVm) => {
-    const words = [hostNameFor(ofVm[0]?.vm ?? '') ?? 'NAME', ...ofVm.map(({ address }) => address)];
-    return `  metadctl host add ${words.map((word) => shellWord(printable(word))).join(' ')}`;
-  });
-  return commands.length === 0 ? [] : ['', 'To make a VM a host:', ...commands];
 }
 
 /** Formats a claim: a guest's statement that it has applied a version of its data, or has failed to. */

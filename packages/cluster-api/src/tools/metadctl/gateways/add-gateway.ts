@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { writeDurably } from '../../../common/files/text-file.ts';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
+import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
@@ -36,6 +37,8 @@ export interface AddedGateway extends ManagedGateway {
   readonly createdNetworks: readonly string[];
 }
 
+const NEEDS_UPGRADE = 'gateways need feature level 6: upgrade all nodes, and see metadctl status';
+
 type Session = Pick<ManageSession, 'client' | 'signal'>;
 
 /**
@@ -47,19 +50,24 @@ export async function addGateway(plan: GatewayPlan, session: Session): Promise<A
   const isResumed = plan.resumes === true && existsSync(file);
   const publicKey = isResumed ? readPublicKey(plan) : writeNewFile(plan);
   const networks = [...new Set(plan.networks.map(({ network }) => network))];
-  try {
-    const { client, signal } = session;
-    const gateway = await client.gateways.add(name, { networks, publicKey, expires }, { signal });
-    const createdNetworks: string[] = [];
-    for (const network of networks)
-      if (await maybeCreateNetwork(network, session)) createdNetworks.push(network);
-    return { ...gateway, file, createdNetworks };
-  } catch (error) {
-    // The key may be registered all the same. Without the file it is useless, and the command can be repeated.
-    if (!plan.resumes) rmSync(file, { force: true });
-    if (statusOf(error) !== 404) throw error;
-    throw new CommandError('gateways need feature level 6; upgrade all nodes, and see metadctl status');
+  const { client, signal } = session;
+  const gateway = await client.gateways
+    .add(name, { networks, publicKey, expires }, { signal })
+    .catch((error: unknown) => {
+      // The key may be registered all the same. Without the file it is useless, and the command can be repeated.
+      if (!plan.resumes) rmSync(file, { force: true });
+      throw statusOf(error) === 404 ? new CommandError(NEEDS_UPGRADE) : error;
+    });
+  const createdNetworks: string[] = [];
+  for (const network of networks) {
+    const isCreated = await maybeCreateNetwork(network, session).catch((error: unknown) => {
+      const advice = `if it is new, run metadctl network set ${network} --hold_unregistered true`;
+      const message = `${file} is ready, but the network ${network} got no settings: ${reasonOf(error)}; ${advice}`;
+      throw new CommandError(printable(message));
+    });
+    if (isCreated) createdNetworks.push(network);
   }
+  return { ...gateway, file, createdNetworks };
 }
 
 /** Returns the public key. */

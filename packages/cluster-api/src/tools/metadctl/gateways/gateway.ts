@@ -10,6 +10,7 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import { Listing } from '../framework/listing.ts';
 import {
   connectionFlagsOf,
+  type ManageSession,
   manageCommand,
   type ProgramOptions,
   withClient,
@@ -65,11 +66,15 @@ function addCommand(options: ProgramOptions): Command {
           file: flags.out ?? `${name}.gateway.yaml`,
           expires: flags.expires,
         };
-        const added = await addGateway(plan, session);
         if (flags.nodes === undefined && nodes.every(isOnThisMachine))
           session.warn(
             'the file names only loopback addresses, so it works only on this machine; see --nodes',
           );
+        else if (flags.nodes === undefined && nodes.length === 1 && (await hasSeveralVoters(session)))
+          session.warn(
+            'the file names only one node, so the gateway has no fail-over; add the others to its "nodes"',
+          );
+        const added = await addGateway(plan, session);
         session.show(added, { table: () => describeAdded(added), value: () => added.file });
       }),
     );
@@ -144,6 +149,11 @@ function readNodes(list: string): URL[] {
       EXIT.usage,
     );
   });
+}
+
+async function hasSeveralVoters({ client, signal }: ManageSession): Promise<boolean> {
+  const { membership_config } = await client.cluster.status({ signal });
+  return membership_config.membership.configs.some((voters) => voters.length > 1);
 }
 
 function isOnThisMachine({ hostname }: URL): boolean {

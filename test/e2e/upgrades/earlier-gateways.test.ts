@@ -1,0 +1,72 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { isLong, isShortPass } from '../../effort.ts';
+import { useCluster } from '../../harness/cluster.ts';
+import { metadctl } from '../../harness/metadctl.ts';
+import { METAD, ScriptProcess } from '../../harness/script-process.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+import { LONG_RUN, skipFor } from '../../skips.ts';
+import { TestGateway, writeManageCertificate } from '../security/test-gateway.ts';
+import { buildMetadctl, buildRelease, whyNoReleases } from './earlier-releases.ts';
+
+// Release 0.5.0 ignores unknown headers. If it got a gateway's request, it would answer with the hypervisor's own data.
+
+const cluster = useCluster();
+const [NEW, OLD] = [1, 2];
+const NIC = '52:54:00:00:00:13@lan';
+
+test('a node of 0.5.0 never answers a gateway, and serves it after its upgrade', {
+  ...skipFor(isLong || isShortPass ? whyNoReleases() : LONG_RUN),
+  timeout: 20 * 60_000,
+}, async () => {
+  const oldCtl = buildMetadctl('0.5.0');
+  const files = cluster.scratch('files');
+  const file = join(files, 'hv1.yaml');
+  const tls = await writeManageCertificate(cluster.scratch('tls'));
+  for (const id of [NEW, OLD]) await cluster.add(id, ...tls.flags);
+  cluster.install(OLD, buildRelease('0.5.0'));
+  await cluster.form(2);
+  const port = (id: number): number => cluster.node(id).ports.manage;
+  const add = (id: number) =>
+    metadctl(
+      ...['gateway', 'add', 'hv1', '--network', 'lan', '--out', file],
+      ...['--endpoints', `https://127.0.0.1:${port(id)}`, '--ca', tls.ca],
+    );
+
+  for (const id of [NEW, OLD])
+    expect(await add(id)).toEqual({ code: 1, output: expect.stringContaining('need feature level 6') });
+  expect(readdirSync(files)).toEqual([]);
+  const early = await TestGateway.withKey();
+  await expect(early.ask(port(OLD), { nic: NIC })).rejects.toThrow(/no application protocol/);
+  // The refusal is in the request log, which the older node must still be able to read.
+  expect(await early.ask(port(NEW), { nic: NIC })).toMatchObject({ status: 401 });
+  expect(await cluster.client([OLD]).audience.requests({ unknown: true })).toMatchObject({
+    requests: [{ node: NEW, status: 401 }],
+    silent: [],
+  });
+
+  await cluster.stop(OLD);
+  cluster.install(OLD, METAD);
+  await cluster.start(OLD);
+  const manage = cluster.client([OLD]);
+  await waitUntil(async () => (await manage.cluster.status()).feature_level >= 6, 'feature level 6');
+  expect(await add(OLD)).toMatchObject({ code: 0 });
+  const gateway = await TestGateway.fromFile(file);
+  onTestFinished(() => gateway.hangUp());
+  const answer = await gateway.ask(port(OLD), {
+    nic: NIC,
+    path: '/self',
+    headers: { 'X-Metad-Gateway-Vm': 'web' },
+  });
+  expect(answer).toMatchObject({ nic: NIC });
+  for (const [line, shown] of [
+    ['requests --unknown', NIC],
+    ['token list', 'NAME'],
+  ] as const) {
+    const process = new ScriptProcess(oldCtl, [...line.split(' '), ...cluster.endpoints(NEW)]);
+    expect(await process.exited).toMatchObject({ code: 0 });
+    expect(process.log).toContain(shown);
+    expect(process.log).not.toContain('hv1');
+  }
+});
