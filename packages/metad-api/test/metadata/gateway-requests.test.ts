@@ -120,10 +120,10 @@ test('previews and rollouts know that a NIC needs no proxy, but may need a sessi
   expect(await node.relay(NAME)).toBe('200 web');
   const reachOf = async (settings: object) => {
     const response = await node.manage('PUT', '/v1/networks-preview/red?reach=true', settings);
-    return JSON.stringify(Object(await response.json()).reach);
+    return Object(await response.json()).reach;
   };
-  expect(await reachOf({})).not.toContain('web');
-  expect(await reachOf({ session: 'required' })).toContain('a session token is required');
+  expect(await reachOf({})).toMatchObject({ hosts: 0, refused: 0 });
+  expect(await reachOf({ session: 'required' })).toMatchObject({ hosts: 1, refused: 1 });
   expect(await node.states(await node.write('PUT', '/v1/networks/red', {}))).toEqual({});
   const version = await node.write('PUT', '/v1/data/nodes/web/name', 'new');
   expect(await node.states(version)).toEqual({ web: 'behind' });

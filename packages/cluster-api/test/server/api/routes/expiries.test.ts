@@ -104,6 +104,16 @@ describe('a credential', () => {
     expect(dueOn(89.9, { settings: [...settings, token('anna', 89, 90)] })).toEqual([]);
   });
 
+  test('of a gateway stays due after its expiry, until the gateway has a later key', () => {
+    const key = (from: number, until: number): Setting => [
+      `gateway/key/${from}`,
+      JSON.stringify({ name: 'hv1', networks: ['lan'], createdAt: timeOf(from), expiresAt: timeOf(until) }),
+    ];
+    const due = ['credential gateway hv1'];
+    expect([334, 336, 500].map((day) => dueOn(day, { settings: [key(0, 365)] }))).toEqual([[], due, due]);
+    expect(dueOn(500, { settings: [key(0, 365), key(360, 725)] })).toEqual([]);
+  });
+
   test('is listed only among the first 20', () => {
     const settings = Array.from({ length: 50 }, (_, at) => token(`ci-${at}`, 0, 90));
     expect(dueOn(89, { settings })).toHaveLength(20);
