@@ -83,8 +83,7 @@ function writeNewFile(plan: GatewayPlan): string {
     // Unlike a rename, a link never replaces a file.
     linkSync(whole, file);
   } catch (error) {
-    if (!existsSync(file))
-      throw new CommandError(`cannot write ${file}: ${reasonOf(error).replace(/, \w+ '.*/s, '')}`);
+    if (!existsSync(file)) throw new CommandError(`cannot write ${file}: ${reasonOf(error)}`);
     throw new CommandError(`${file} exists; remove it, or name another file with --out`, EXIT.conflict);
   } finally {
     rmSync(whole, { force: true });
