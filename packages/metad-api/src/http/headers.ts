@@ -71,3 +71,6 @@ export function tagHeaders(version: Version, format: Format): Readonly<Record<st
 export const WARNING_HEADER = 'X-Metad-Warning';
 /** A JSON list with one item for each warning: its details, or null. The header is absent if no warning has details. */
 export const WARNING_DETAILS_HEADER = 'X-Metad-Warning-Details';
+
+/** For a secret, and for an answer that can change without a new version. */
+export const NO_STORE = { 'Cache-Control': 'no-store' };

@@ -6,7 +6,7 @@ import type { Caller, Callers } from '../hosts/callers.ts';
 import { type Answer, answerOf, CONNECTION_RESET } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
 import type { Budget, Share } from '../http/budget.ts';
-import {
+import { NO_STORE,
   type CrossOrigin,
   createCrossOrigin,
   LAST_STATE_HEADER,
@@ -203,20 +203,20 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (envelope.type === 'problem') return this.#problem(envelope.problem, form);
     const { path } = target.value;
     if (path === FAVICON) return this.#problem(NOT_FOUND, form);
-    const { client, namedBy } = caller;
+    const { client, namedBy, guestAddress } = caller;
     reply.isLinearizable = query !== null && isLinearizable(query);
     reply.permit = this.#parts.sessions.admit(request, caller);
     if (reply.permit === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
     if (path === ROOT && query === null && this.#wantsEc2Versions(request)) return EC2_VERSIONS;
-    if (prefersEvents(accept)) return this.#openStream({ client, path, namedBy, form }, query, reply);
+    if (prefersEvents(accept)) return this.#openStream({ client, path, namedBy, form, guestAddress }, query, reply);
     if (query !== null || hasConditions(request)) {
       const etagVersion = heldVersion(request, format);
-      const read = { client, path, namedBy, form, hasEnvelope, reply, etagVersion };
+      const read = { client, path, namedBy, form, guestAddress, hasEnvelope, reply, etagVersion };
       return this.#answerWithOptions(read, query);
     }
     const problem = this.#freshness.findProblem();
     return problem === null
-      ? this.#answers.answer({ client, path, form, reply }, request)
+      ? this.#answers.answer({ client, path, form, guestAddress, reply }, request)
       : this.#problem(problem, form);
   }
 
@@ -355,6 +355,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
         path,
         namedBy,
         form,
+        guestAddress: read.guestAddress,
         hasEnvelope,
         reply,
         etagVersion,
@@ -459,7 +460,6 @@ export class MetadataApi implements WaitListener<HeldRead> {
 
 const NO_FIELDS: readonly string[] = [];
 const PLAIN_TEXT: Form = { format: 'text', pretty: false };
-const NO_STORE = { 'Cache-Control': 'no-store' };
 /** The EC2 versions at `/`. Chef's Ohai takes the latest date that it knows. Every date has the same files. */
 const EC2_VERSIONS = answerOf({
   form: PLAIN_TEXT,

@@ -1,3 +1,4 @@
+import { type Question } from '../read/answer-keys.ts';
 import type { Version } from '@metad/kv-store';
 import type { Answer } from '../http/answer.ts';
 import type { ApiRequest } from '../http/api-request.ts';
@@ -48,7 +49,7 @@ export class StreamOpener {
 
   /** Starts a stream and returns null. A HEAD request gets an answer without events. */
   async open(
-    { client, path, namedBy }: WaitQuery,
+    { client, path, namedBy, guestAddress }: WaitQuery & Pick<Question, 'guestAddress'>,
     query: URLSearchParams | null,
     reply: Reply,
   ): Promise<Checked<Answer | null>> {
@@ -81,7 +82,7 @@ export class StreamOpener {
         fields,
         read: () => {
           reply.noteProgress();
-          return answers.answer({ client, path, form: EVENT_FORM, isEvent: true }, request);
+          return answers.answer({ client, path, form: EVENT_FORM, guestAddress, isEvent: true }, request);
         },
         admit: (answer) => {
           let release = (): void => undefined;

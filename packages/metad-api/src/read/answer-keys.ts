@@ -15,6 +15,8 @@ export interface Question {
   readonly client: string | null;
   readonly path: string;
   readonly form: Form;
+  /** See `Caller.guestAddress`. An answer that shows it is not cached, so it is in no key. */
+  readonly guestAddress?: string | undefined;
   /** Whether the answer goes into an event of a stream. */
   readonly isEvent?: boolean;
   /** The read writes its notes for the request log and the envelope into this object. */

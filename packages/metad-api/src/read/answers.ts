@@ -1,11 +1,13 @@
+import { mayShowIpv4 } from '../boot/views/ec2.ts';
+import { isIPv4 } from 'node:net';
 import { isUtf8 } from 'node:buffer';
 import { isAtOrBelow, type StateView, type Version } from '@metad/kv-store';
 import { type Answer, answerOf, shareable } from '../http/answer.ts';
 import type { Requester } from '../http/api-request.ts';
-import { CACHE_HEADERS, tagHeaders } from '../http/headers.ts';
+import { NO_STORE, CACHE_HEADERS, tagHeaders } from '../http/headers.ts';
 import { CONTENT_TYPE, type Form } from '../http/negotiate.ts';
 import { NOT_FOUND, type Problem, refuse, tooLarge } from '../http/problem.ts';
-import { renderDocument, renderFields } from '../render/render.ts';
+import { problemAnswer, renderDocument, renderFields } from '../render/render.ts';
 import type { MetadSettings } from '../settings.ts';
 import type { Steps } from '../steps.ts';
 import { fileDocument, readBootFile } from '../view/boot-files.ts';
@@ -113,6 +115,8 @@ export class Answers {
 
   /** The body shows the state at the version of the answer. Returns a promise only for a large answer. */
   answer(question: Question, requester: Requester): Answer | Promise<Answer> {
+    const own = question.guestAddress === undefined ? null : this.#answerWithGuestAddress(question, question.guestAddress);
+    if (own !== null) return own;
     const { version } = this.#feed;
     const fragments = this.#cachedFragments(question, version);
     if (
@@ -130,6 +134,24 @@ export class Answers {
     return fragments instanceof Fragment
       ? this.#assembler.whole(fragments, question.form, version)
       : this.#assembler.joined(fragments, question.form, version);
+  }
+
+  /**
+   * Answers for a host without an IPv4 address, whose `local-ipv4` is the address that the guest used. Null for any other
+   * question. That address changes without a new version, so the answer is not cached and has no ETag.
+   */
+  #answerWithGuestAddress(question: Question, ipv4: string): Answer | null {
+    const { client, path, form } = question;
+    if (!mayShowIpv4(path) || !isIPv4(ipv4)) return null;
+    return this.#feed.read((view, version) => {
+      const profile = profileAt(this.#profiles, client, { view, version, changesKnownTo: this.#feed.publishedVersion });
+      const boot = bootAt(profile, path);
+      if (boot?.ipv4 !== '') return null;
+      this.#misses += 1;
+      noteAccess(question, profile);
+      const bytes = readBootFile(view.registry(), boot, path, this.#cache.seeds, ipv4);
+      return bytes === null ? problemAnswer(MISSING, form, version) : bootFileAnswer(bytes, question, { version, headers: NO_STORE });
+    });
   }
 
   /** Caches a small answer that will be needed later, perhaps together with thousands of others. */
@@ -300,8 +322,12 @@ function* contentOf(pieces: Iterable<string>, form: Form): Steps<Content> {
 function* readWhole({ question, view, version, profile, cache }: UncachedRead): Steps<TreeReadOutcome> {
   const { path } = question;
   const boot = bootAt(profile, path);
-  if (boot !== null)
-    return bootFileOutcome(readBootFile(view.registry(), boot, path, cache.seeds), question, version);
+  if (boot !== null) {
+    const bytes = readBootFile(view.registry(), boot, path, cache.seeds);
+    if (bytes === null) return refuse(MISSING);
+    const headers = tagHeaders(version, question.form.format);
+    return { type: 'made', answer: bootFileAnswer(bytes, question, { version, headers }) };
+  }
   const reader = new LeafReader(view, METADATA_LIMITS);
   const found = yield* readMetadata(reader, profile, path);
   if (reader.isOverLimit) return refuse(TOO_LARGE);
@@ -309,16 +335,15 @@ function* readWhole({ question, view, version, profile, cache }: UncachedRead): 
 }
 
 /** A boot file is sent as it is, whatever format the client accepts. */
-function bootFileOutcome(bytes: Buffer | null, question: Question, version: Version): TreeReadOutcome {
-  if (bytes === null) return refuse(MISSING);
+function bootFileAnswer(
+  bytes: Buffer,
+  question: Question,
+  { version, headers }: { readonly version: Version; readonly headers: Readonly<Record<string, string>> },
+): Answer {
   const { form } = question;
-  const parts = { form, version, headers: tagHeaders(version, form.format) };
-  if (isEmbedded(question))
-    return { type: 'made', answer: answerOf({ ...parts, body: renderDocument(fileDocument(bytes), form) }) };
+  const parts = { form, version, headers };
+  if (isEmbedded(question)) return answerOf({ ...parts, body: renderDocument(fileDocument(bytes), form) });
   const isText = isUtf8(bytes);
   const contentType = isText ? CONTENT_TYPE.text : 'application/octet-stream';
-  return {
-    type: 'made',
-    answer: { ...answerOf({ ...parts, body: isText ? bytes.toString() : [bytes] }), contentType },
-  };
+  return { ...answerOf({ ...parts, body: isText ? bytes.toString() : [bytes] }), contentType };
 }

@@ -2,7 +2,7 @@ import type { Version } from '@metad/kv-store';
 import { type Answer, notModifiedAnswer } from '../http/answer.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import { etagOf, readEtags } from '../http/etag.ts';
-import { CACHE_HEADERS } from '../http/headers.ts';
+import { NO_STORE, CACHE_HEADERS } from '../http/headers.ts';
 import type { Format } from '../http/negotiate.ts';
 
 /** The newest version that `If-None-Match` names for this format; `any` for `*`; null for none. */
@@ -30,7 +30,7 @@ export function conditionalAnswer(
   mayDiffer: (since: Version) => boolean,
 ): Answer {
   const { status, version } = answer;
-  if (held === null || status !== 200 || version === null) return answer;
+  if (held === null || status !== 200 || version === null || answer.headers === NO_STORE) return answer;
   const isSame = held === 'any' || held === version || (held < version && !mayDiffer(held));
   if (!isSame) return answer;
   return notModifiedAnswer({ etag: etagOf(version, format), version, headers: CACHE_HEADERS });

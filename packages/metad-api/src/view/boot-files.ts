@@ -32,7 +32,16 @@ export function bootOf(
   const record = files.length === 0 ? undefined : registry.host(host);
   if (record === undefined) return null;
   const { instanceId, tenant } = record;
-  return { host, instanceId, tenant, ...addressesOf(record, client), files };
+  return { host, instanceId, tenant, ...addressesOf(record, client), ...macsOf(record, client), files };
+}
+
+/**
+ * A guest that asks by its IP address is shown no NICs. It may have none of the host's MAC addresses, and cloud-init would
+ * then configure no network.
+ */
+function macsOf({ addresses }: HostRecord, client: string): Pick<HostFacts, 'macs'> {
+  if (!isMacClient(client)) return {};
+  return { macs: [...new Set([client, ...addresses].filter(isMacClient).map(addressOf))].join(' ') };
 }
 
 /** Chooses the IPv4 and the IPv6 address that the guest is shown: the client's own, else one in its network, else any. */
@@ -73,17 +82,21 @@ export class RecentSeeds {
   }
 }
 
-/** Returns the file or the list of files that a host with boot files finds at a source path; null for none. */
+/**
+ * Returns the file or the list of files that a host with boot files finds at a source path; null for none. `ipv4` replaces
+ * the host's IPv4 address.
+ */
 export function readBootFile(
   registry: Pick<RegistryView, 'file'>,
   boot: Boot,
   path: string,
   recent = new RecentSeeds(),
+  ipv4 = boot.ipv4,
 ): Buffer | null {
   const file = (name: string) =>
     boot.files.some((one) => one.name === name) ? registry.file(boot.host, name) : undefined;
   const { metaData, cache } = recent.of(boot, () => file('meta-data'));
-  const found = findInSeed({ metaData, cache, file, host: boot }, path);
+  const found = findInSeed({ metaData, file, ...(ipv4 === boot.ipv4 ? { cache, host: boot } : { host: { ...boot, ipv4 } }) }, path);
   return typeof found === 'string' ? Buffer.from(found) : found;
 }
 

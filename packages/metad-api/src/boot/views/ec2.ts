@@ -11,7 +11,7 @@ import {
   type YamlMap,
   yamlMapOf,
 } from '../files/value.ts';
-import { type Entry, type Folder, folder, instanceFactsOf, type Seed } from './seed.ts';
+import { type HostFacts, type Entry, type Folder, folder, instanceFactsOf, type Seed } from './seed.ts';
 
 /** The view of cloud-init's EC2 data source: the files below `/latest` and below each date. */
 export function ec2Files(seed: Seed): Folder {
@@ -49,6 +49,7 @@ function withDefaults(seed: Seed): YamlMap {
     'instance-type': 'standard',
     ipv6: host.ipv6 || undefined,
     'local-ipv4': host.ipv4 || undefined,
+    ...nicsOf(host, textOf(metaData.get('local-ipv4')) ?? host.ipv4),
   });
   const overrides = yamlMapOf({
     'instance-id': instanceId,
@@ -59,6 +60,25 @@ function withDefaults(seed: Seed): YamlMap {
     ]),
   });
   return new Map([...defaults, ...metaData, ...overrides]);
+}
+
+/**
+ * Names the NICs; cloud-init configures each by DHCP. Only the one that asks has a `device-number`, because cloud-init
+ * sets up policy routing for further numbers. None has `ipv6s`, which would make the guest wait for DHCPv6.
+ */
+function nicsOf({ macs }: HostFacts, ipv4: string): { readonly mac?: string; readonly network?: YamlMap } {
+  const [mac, ...others] = macs?.split(' ') ?? [];
+  if (mac === undefined) return {};
+  const nics = new Map([
+    [mac, yamlMapOf({ 'device-number': '0', 'local-ipv4s': ipv4 || undefined, mac })],
+    ...others.map((other) => [other, yamlMapOf({ mac: other })] as const),
+  ]);
+  return { mac, network: yamlMapOf({ interfaces: yamlMapOf({ macs: nics }) }) };
+}
+
+/** Whether the file or listing at a path of this view may depend on `HostFacts.ipv4`. */
+export function mayShowIpv4(path: string): boolean {
+  return /^\/[^/]+\/(?:meta-data(?:\/local-ipv4|\/network\/.+)?|dynamic\/.+)$/.test(path);
 }
 
 function identityDocument({ host }: Seed, metaData: YamlMap): string {

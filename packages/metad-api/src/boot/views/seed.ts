@@ -29,6 +29,8 @@ export interface HostFacts {
   readonly tenant: string;
   readonly ipv4: string;
   readonly ipv6: string;
+  /** Only for a client that is a MAC address: that one, then the host's others, separated by spaces. */
+  readonly macs?: string;
 }
 
 /**
