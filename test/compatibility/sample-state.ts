@@ -28,6 +28,8 @@ export const QUESTIONS = [
     (path) => `${CLIENT}@red ${path}`,
   ),
   '10.0.8.5@red /self',
+  'manage /v1/clients?macs=true',
+  'manage /v1/preview/latest/meta-data/mac?ip=52:54:00:00:00:13@lan',
   '10.0.0.4 /self',
 ];
 
@@ -141,6 +143,19 @@ async function writeHosts(node: Node): Promise<void> {
   await write('PUT', '/v1/mapping/10.0.0.7', { node: `/nodes/${CLIENT}` });
   await write('PUT', '/v1/credentials/dhcp', { scopes: { addresses: ['red'] } });
   await writeIdentity(node);
+  await writeMacs(node);
+}
+
+/** Each place where a MAC address is stored, if the cluster knows them. */
+async function writeMacs(node: Node): Promise<void> {
+  const write = writerOf(node);
+  const [first, second, nameless] = ['52:54:00:00:00:13@lan', '52:54:00:00:00:14', '52:54:00:00:00:15@lan'];
+  const host = { addresses: [], macs: [first], cloudInit: { 'user-data': '#cloud-config\n' } };
+  if ((await manage(node, 'PUT', '/v1/hosts/nic', host)).status !== 200) return;
+  await write('PUT', `/v1/hosts/nic/addresses/${second}`);
+  await write('PUT', '/v1/rule', { [second]: [] });
+  await write('PUT', `/v1/mapping/${nameless}`, { name: '/nodes/web/name' });
+  await write('PUT', '/v1/sessions', { clients: { [nameless]: 'required' } });
 }
 
 /** An issuer, a host with an identity, and each command on keys. The node makes no further key for months. */

@@ -1,3 +1,5 @@
+import { allAddressesOf, allNetworksOf } from '@metad/kv-store/internal';
+import type { ManagedHost } from '@metad/metad-api/client';
 import { expect } from 'vitest';
 import { ADDRESSES, GUARDED } from './random-commands.ts';
 import type { Site } from './site.ts';
@@ -31,7 +33,14 @@ export async function look(site: Site): Promise<Sight> {
     const parts = ['/nodes', '/roles', '/self', '/latest/user-data'].map((path) => site.read(address, path));
     texts.set(address, (await Promise.all(parts)).join('\n'));
   }
-  return { hosts: (await site.manage('/v1/hosts')).hosts, texts };
+  // The rules of the model are the same for both kinds of addresses.
+  const hosts = (await site.manage('/v1/hosts')).hosts.map((host: ManagedHost) => ({
+    ...host,
+    addresses: allAddressesOf(host),
+    networks: allNetworksOf(host),
+    differs: { ...host.differs, ...host.macsDiffer },
+  }));
+  return { hosts, texts };
 }
 
 const networkOf = (address: string): string => address.split('@')[1] ?? '';

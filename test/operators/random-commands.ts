@@ -1,7 +1,9 @@
 import fc from 'fast-check';
 
 export const NETWORKS = ['red', 'blue'] as const;
-export const ADDRESSES = NETWORKS.flatMap((network) => [`10.0.0.1@${network}`, `10.0.0.2@${network}`]);
+export const IPS = NETWORKS.flatMap((network) => [`10.0.0.1@${network}`, `10.0.0.2@${network}`]);
+const MACS = NETWORKS.map((network) => `52:54:00:00:00:01@${network}`);
+export const ADDRESSES = [...IPS, ...MACS];
 export const HOSTS = ['db', 'web'] as const;
 /** Shared by both tenants. Operators forbid it to some machines. */
 export const GUARDED = '/roles/web/secret';
@@ -37,7 +39,8 @@ const grant = fc.oneof(
 const definition = fc
   .record(
     {
-      addresses: fc.subarray(ADDRESSES, { maxLength: 2 }),
+      addresses: fc.subarray(IPS, { maxLength: 2 }),
+      macs: fc.subarray(MACS, { maxLength: 1 }),
       tenant: network,
       rules: fc.subarray([{ allow: '/roles/web' }, { forbid: GUARDED }]),
     },

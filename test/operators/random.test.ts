@@ -7,7 +7,7 @@ import { listening } from '../../packages/metad-api/test/support/listening.ts';
 import { isLong, seeds } from '../effort.ts';
 import { waitFor } from '../wait-for.ts';
 import { expectMoved, GUARDED_VALUE, look, Restrictions, Secrets, type Sight } from './oracles.ts';
-import { ADDRESSES, type Command, commands, GUARDED, openings } from './random-commands.ts';
+import { type Command, commands, GUARDED, IPS, NETWORKS, openings } from './random-commands.ts';
 import { headersOf, Site, warningsIn } from './site.ts';
 
 // Two tenants' operators and a DHCP hook run random commands. After each: its dry run has foretold it, no secret or guarded
@@ -16,10 +16,10 @@ import { headersOf, Site, warningsIn } from './site.ts';
 const SEEDS = seeds(Number(process.env.OPERATOR_SEEDS ?? (isLong ? 200 : 12)));
 const STEPS = 30;
 
-/** A typed client for each address, which follows `/self`. */
+/** A typed client for each IP address, which follows `/self`. */
 async function watchAll(site: Site): Promise<() => Promise<void>> {
   const { port } = await listening(site.node.apps.metadataListener);
-  const watchers = ADDRESSES.map((address) => {
+  const watchers = IPS.map((address) => {
     const client = new MetadClient({ endpoints: [`http://127.0.0.1:${port}`], headers: headersOf(address) });
     const watcher = { address, client, value: undefined as unknown };
     const stopping = new AbortController();
@@ -119,7 +119,7 @@ class Model {
       .replace('FILES', () =>
         site.folderWith('user-data', this.#count % 2 === 0 ? `#!/bin/sh\n${secret}` : secret),
       )
-      .replace(/BACK:(\d)/, (_, count) => String(Math.max(5, site.version - Number(count))))
+      .replace(/BACK:(\d)/, (_, count) => String(Math.max(6, site.version - Number(count))))
       .replace(
         /HAS:(\w+)/,
         (_, name) => this.#sight.hosts.find((one) => one.name === name)?.addresses.at(-1) ?? '10.0.0.9',
@@ -165,6 +165,7 @@ test.for(SEEDS)(
   'no missed change, no crossed secret, no surprise after a preview (seed %i)',
   async (seed) => {
     const site = await Site.open();
+    site.addGateway(...NETWORKS);
     await site.must(`put ${GUARDED} ${GUARDED_VALUE}`);
     const [model, expectCurrent] = [new Model(site), await watchAll(site)];
     const story: Command[] = [];

@@ -1,9 +1,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL, writeOf } from '@metad/kv-store';
+import { isMacClient } from '@metad/kv-store/internal';
 import { expect, onTestFinished } from 'vitest';
 import { listening } from '../../packages/metad-api/test/support/listening.ts';
+import { addGateway } from '../../packages/metad-api/test/support/test-gateway.ts';
 import { settle, TestNode } from '../../packages/metad-api/test/support/test-node.ts';
 import { metadctl, type Ran } from '../harness/metadctl.ts';
 
@@ -29,6 +31,11 @@ export class Site {
 
   get version(): number {
     return this.node.replica.version();
+  }
+
+  /** Lets machines with a MAC address in these networks read. */
+  addGateway(...networks: string[]): void {
+    this.node.replica.applyAll([writeOf([addGateway(...networks)])]);
   }
 
   /** The words of `line` have no spaces. */
@@ -61,7 +68,10 @@ export class Site {
 
   /** What the machine with this address reads; null for a refusal. */
   async read(address: string, path: string): Promise<string | null> {
-    const response = await this.node.metadata(path, { client: '127.0.0.1', headers: headersOf(address) });
+    const sent = isMacClient(address)
+      ? { client: address }
+      : { client: '127.0.0.1', headers: headersOf(address) };
+    const response = await this.node.metadata(path, sent);
     return response.ok ? await response.text() : null;
   }
 

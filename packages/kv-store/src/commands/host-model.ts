@@ -5,6 +5,7 @@
 
 import { canonicalPath, parentOf, segmentsOf } from './path.ts';
 import {
+  allNetworksOf,
   dataPathOf,
   type Grant,
   hasLayers,
@@ -16,7 +17,7 @@ import {
 import type { AccessRule, Leaf } from './state-content.ts';
 
 export * from './mac-address.ts';
-export { dataPathOf, type Grant, hasLayers, MAX_HOST_ADDRESSES, networkNameOf, targetsOf };
+export { allNetworksOf, dataPathOf, type Grant, hasLayers, MAX_HOST_ADDRESSES, networkNameOf, targetsOf };
 
 /** The `mode` of a rule that allows reading. */
 export const ALLOW = 1;

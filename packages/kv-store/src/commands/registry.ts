@@ -82,6 +82,8 @@ export interface HostRecord {
   readonly addresses: readonly string[];
   /** The networks of the addresses, and the networks in which the host expects an address. */
   readonly networks: readonly string[];
+  /** Those of `networks` that the host is in only because of a MAC address. Absent if empty. See `ownNetworksOf`. */
+  readonly macNetworks?: readonly string[] | undefined;
   /** The grant for the next address, while the host has no address. Otherwise null. */
   readonly parked: Grant | null;
   /**
@@ -284,6 +286,24 @@ export function networkNameOf(client: string): string {
  */
 export function networkPath(network: string): string {
   return network === DEFAULT_NETWORK ? '/' : `/@${network}`;
+}
+
+/**
+ * The `networks` of a host as the manage API shows them: those of its IP addresses, and those that a write has named. A
+ * program that knows no MAC addresses would take their networks for drift, and could never correct it.
+ */
+export function ownNetworksOf({ addresses, networks, macNetworks }: HostRecord): readonly string[] {
+  if (macNetworks === undefined) return networks;
+  const withMac = addresses.filter(isMacClient).map(networkNameOf);
+  return networks.filter((network) => !macNetworks.includes(network) || !withMac.includes(network));
+}
+
+/** The reverse of `ownNetworksOf`: all networks of a host that the manage API has shown, sorted. */
+export function allNetworksOf(host: {
+  readonly networks: readonly string[];
+  readonly macs?: readonly string[];
+}): readonly string[] {
+  return [...new Set([...host.networks, ...(host.macs ?? []).map(networkNameOf)])].sort();
 }
 
 /** The network whose `networkPath` covers a client. Null for a MAC address, which only its own path covers. */

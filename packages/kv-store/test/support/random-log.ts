@@ -4,6 +4,7 @@ import type { StateLimits } from '../../src/apply/command-applier.ts';
 import { RegistryView } from '../../src/apply/hosts/registry-view.ts';
 import { type Command, type ContentCommand, type Operations, writeOf } from '../../src/commands/command.ts';
 import { commandForLevel, encodeCommand } from '../../src/commands/command-codec.ts';
+import { MACS_LEVEL } from '../../src/commands/feature-level.ts';
 import type { Grant } from '../../src/commands/registry.ts';
 import type { Leaf } from '../../src/commands/state-content.ts';
 import { version } from '../../src/commands/version.ts';
@@ -56,6 +57,7 @@ export function applyRandomLog(file: string, { seed, level, length }: LogPlan): 
 }
 
 const CLIENTS = ['10.0.0.1', '10.0.0.10', '::1', '10.0.0.1@red', '10.0.0.2@red'];
+const MACS = ['52:54:00:00:00:01', '52:54:00:00:00:01@red'];
 const PATHS = [
   '/a',
   '/a/b',
@@ -111,6 +113,14 @@ class RandomEntries {
     return data && entry(this.#state.applied.index + 1, { type: 'command', data });
   }
 
+  get #hasMacs(): boolean {
+    return this.#state.featureLevel >= MACS_LEVEL;
+  }
+
+  get #clients(): readonly string[] {
+    return this.#hasMacs ? [...CLIENTS, ...MACS] : CLIENTS;
+  }
+
   #membership(): Membership {
     const voters = [1, ...this.#someOf([2, 3])].map(nodeId);
     const invited = this.#state.featureLevel >= 4 ? this.#someOf([1001, 1002]).map(nodeId) : [];
@@ -133,10 +143,10 @@ class RandomEntries {
   }
 
   #plainCommand(): ContentCommand {
-    const [path, client] = [this.#path(), this.#oneOf(...CLIENTS)];
+    const [path, client] = [this.#path(), this.#oneOf(...this.#clients)];
     const value = () => this.#oneOf('', 'x', 'é\0z', 'instance-id: seeded', 'long'.repeat(300));
     const leaves = Array.from({ length: this.#oneOf(1, 2, 12) }, (_, i): Leaf => [`${path}/${i}`, value()]);
-    const keys = this.#someOf(CLIENTS).flatMap((one) =>
+    const keys = this.#someOf(this.#clients).flatMap((one) =>
       this.#grant().mapping.map(([key, target]): Leaf => [`/${one}${key}`, target]),
     );
     return this.#oneOf<ContentCommand>(
@@ -158,11 +168,16 @@ class RandomEntries {
   }
 
   #hostCommand(): ContentCommand {
-    const [name, address, takesOver] = [this.#oneOf('a', 'b', 'c'), this.#oneOf(...CLIENTS), this.#flag()];
+    const [name, address, takesOver] = [
+      this.#oneOf('a', 'b', 'c'),
+      this.#oneOf(...this.#clients),
+      this.#flag(),
+    ];
     const maybe = <T>(part: T) => (this.#below(3) === 0 ? part : undefined);
     const putHost: ContentCommand = {
       ...{ type: 'putHost', name, creates: true, takesOver },
       addresses: maybe(this.#someOf(CLIENTS)),
+      macs: this.#hasMacs ? maybe(this.#someOf(MACS)) : undefined,
       networks: maybe(this.#someOf(['default', 'red'])),
       mapping: maybe(this.#grant().mapping),
       rules: maybe(this.#grant().rules),
@@ -189,7 +204,7 @@ class RandomEntries {
   }
 
   #loneCommand(): ContentCommand {
-    const [address, id] = [this.#oneOf(...CLIENTS), `k${this.#below(4)}`];
+    const [address, id] = [this.#oneOf(...this.#clients), `k${this.#below(4)}`];
     const registry = new RegistryView(this.#db);
     const { host = 'a', tenure = 'none' } = registry.binding(address) ?? {};
     const record = registry.host(host);

@@ -6,6 +6,7 @@ import { decodeRules } from '../../src/apply/tables/rule-table.ts';
 import type { Operations, WriteResult } from '../../src/commands/command.ts';
 import { NEXT_GRANTS_LEVEL } from '../../src/commands/feature-level.ts';
 import { nextGrant } from '../../src/commands/host-model.ts';
+import { inHostOrder, isMacClient } from '../../src/commands/mac-address.ts';
 import {
   type Binding,
   clientAt,
@@ -109,6 +110,7 @@ function* ofRecord(host: HostRecord, { level, result }: Step): Iterable<Check> {
   const { addresses, networks, parked, next } = host;
   yield [(parked === null) === addresses.length > 0, 'it has either addresses or a parked grant'];
   yield [isUnique(addresses), 'no address is listed twice'];
+  yield [isDeepStrictEqual(addresses, inHostOrder(addresses)), 'its IP addresses come first'];
   yield [Math.max(addresses.length, networks.length) <= MAX_HOST_ADDRESSES, 'it is within the limits'];
   yield [isUnique(networks) && isSorted(networks), 'its networks are a sorted set'];
   yield [
@@ -220,6 +222,9 @@ function* ofCommand(was: Registry, is: Registry, { level, operations, result }: 
     yield [isDeepStrictEqual(is.rows, was.rows), 'a refused command changes nothing'];
     return;
   }
+  if (operations.every(knowsNoMacs))
+    for (const mac of [...was.bindings.keys()].filter(isMacClient))
+      yield [is.bindings.get(mac)?.tenure === was.bindings.get(mac)?.tenure, `${mac} stays with its host`];
   const last = operations.at(-1);
   if (last?.type === 'putHost') {
     const host = is.hosts.get(last.name);
@@ -248,6 +253,11 @@ function* ofCommand(was: Registry, is: Registry, { level, operations, result }: 
   const addresses = old.addresses.map((one) => [one, was.grant(one)] as const);
   const due = nextGrant({ addresses, parked: old.parked, next: old.next ?? [] }, networkNameOf(last.address));
   yield [isEqual(is.grant(last.address), due), 'a new address gets the next grant of its network'];
+}
+
+/** Whether a program that knows no MAC addresses could send the command, without asking to remove or revert a host. */
+function knowsNoMacs(command: Operations[number]): boolean {
+  return !['undo', 'deleteHost'].includes(command.type) && !/"macs"|52:54:/.test(JSON.stringify(command));
 }
 
 /** Of two values for a key, the last one counts. */

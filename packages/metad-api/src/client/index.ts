@@ -85,6 +85,7 @@ export type {
 export type { ManagedGateway, ManagedGateways, NewGateway } from './managed-gateways.ts';
 export type {
   BootFile,
+  ClientListOptions,
   HostIdentity,
   HostListOptions,
   HostPatch,

@@ -32,7 +32,12 @@ import {
 import { ManagedCluster } from './managed-cluster.ts';
 import { ManagedCredentials } from './managed-credentials.ts';
 import { ManagedGateways } from './managed-gateways.ts';
-import { isUnnamedClient, ManagedHosts, type UnnamedClient } from './managed-hosts.ts';
+import {
+  type ClientListOptions,
+  isUnnamedClient,
+  ManagedHosts,
+  type UnnamedClient,
+} from './managed-hosts.ts';
 import { ManagedIdentity } from './managed-identity.ts';
 import {
   ManagedList,
@@ -107,7 +112,7 @@ export class MetadManageClient {
   readonly hosts: ManagedHosts;
   readonly reports: ManagedReports;
   /** The addresses that have a mapping or rules, and no host. */
-  readonly clients: ManagedList<UnnamedClient>;
+  readonly clients: ManagedList<UnnamedClient, ClientListOptions>;
   readonly ranges: ManagedRecords<ManagedRange, RangeSettings, RangeListOptions>;
   readonly networks: ManagedRecords<ManagedNetwork, NetworkSettings>;
   readonly gateways: ManagedGateways;
@@ -133,7 +138,11 @@ export class MetadManageClient {
     this.rules = new ManagedRules(this.#calls);
     this.hosts = new ManagedHosts(this.#calls);
     this.reports = new ManagedRecords(this.#calls, REPORTS);
-    this.clients = new ManagedList(this.#calls, { name: 'clients', isItem: isUnnamedClient });
+    this.clients = new ManagedList(this.#calls, {
+      name: 'clients',
+      isItem: isUnnamedClient,
+      filtersOf: ({ macs }) => ({ macs: macs ? 'true' : undefined }),
+    });
     this.ranges = new ManagedRecords(this.#calls, RANGES);
     this.networks = new ManagedRecords(this.#calls, NETWORKS);
     this.gateways = new ManagedGateways(this.#calls);
@@ -272,7 +281,7 @@ export class ManagedRules {
   }
 
   /**
-   * Reads the rules of some clients. `hosts` lists their addresses, not names of hosts. Default: all clients in
+   * Reads the rules of some clients. `hosts` lists their addresses, not names of hosts. Default: all IP addresses in
    * `network`, or else in the default network.
    */
   async get({

@@ -42,6 +42,7 @@ export interface ManagedHost extends Grant {
   readonly addresses: readonly string[];
   /** Its MAC addresses, such as `52:54:00:00:00:13@red`, under which a gateway asks for it. Absent if it has none. */
   readonly macs?: readonly string[];
+  /** The networks of its IP addresses, and those that a write has named. It is also in the networks of its `macs`. */
   readonly networks: readonly string[];
   readonly files: readonly BootFile[];
   /** What guests would ignore or fail on in the boot files. Lists of hosts don't have it. */
@@ -104,6 +105,11 @@ export interface HostListOptions extends PageOptions {
   readonly address?: string | undefined;
   readonly id?: string | undefined;
   readonly instanceId?: string | undefined;
+}
+
+export interface ClientListOptions extends PageOptions {
+  /** Lists MAC addresses too. */
+  readonly macs?: boolean | undefined;
 }
 
 /** An address that has a mapping or rules, and no host. */

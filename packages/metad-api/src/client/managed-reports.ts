@@ -17,6 +17,8 @@ export interface HostReport {
   readonly name: string;
   readonly instanceId: string;
   readonly addresses: readonly string[];
+  /** Absent if the host has no MAC address. */
+  readonly macs?: readonly string[];
   /** Whether one of the host's networks allows reports. */
   readonly allowed: boolean;
   /**

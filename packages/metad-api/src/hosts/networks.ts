@@ -1,5 +1,5 @@
 import type { StateView } from '@metad/kv-store';
-import { networkNameOf, SESSION_MODES, type SessionMode } from '@metad/kv-store/internal';
+import { isMacClient, networkNameOf, SESSION_MODES, type SessionMode } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { isAddressRange } from '../http/ip-address.ts';
 import { isAmong, PrefixSet, prefixLengthOf } from '../http/prefix-set.ts';
@@ -83,7 +83,9 @@ export function findSessionProblem(
   mode: SessionMode | null | undefined,
 ): Problem | null {
   if (mode !== 'required') return null;
-  for (const [network, client] of new Map(clients.map((one) => [networkNameOf(one), one])))
+  for (const [network, client] of new Map(
+    clients.filter((one) => !isMacClient(one)).map((one) => [networkNameOf(one), one]),
+  ))
     if (readNetwork(view, network)?.neutron) return tokensDropped(network, client);
   return null;
 }

@@ -6,10 +6,11 @@ import type { Caller, Callers } from '../hosts/callers.ts';
 import { type Answer, answerOf, CONNECTION_RESET } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
 import type { Budget, Share } from '../http/budget.ts';
-import { NO_STORE,
+import {
   type CrossOrigin,
   createCrossOrigin,
   LAST_STATE_HEADER,
+  NO_STORE,
   PREFLIGHT_HEADERS,
   STALE_HEADER,
 } from '../http/headers.ts';
@@ -208,7 +209,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     reply.permit = this.#parts.sessions.admit(request, caller);
     if (reply.permit === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
     if (path === ROOT && query === null && this.#wantsEc2Versions(request)) return EC2_VERSIONS;
-    if (prefersEvents(accept)) return this.#openStream({ client, path, namedBy, form, guestAddress }, query, reply);
+    if (prefersEvents(accept))
+      return this.#openStream({ client, path, namedBy, form, guestAddress }, query, reply);
     if (query !== null || hasConditions(request)) {
       const etagVersion = heldVersion(request, format);
       const read = { client, path, namedBy, form, guestAddress, hasEnvelope, reply, etagVersion };

@@ -1,4 +1,3 @@
-import { type Question } from '../read/answer-keys.ts';
 import type { Version } from '@metad/kv-store';
 import type { Answer } from '../http/answer.ts';
 import type { ApiRequest } from '../http/api-request.ts';
@@ -7,6 +6,7 @@ import { CACHE_HEADERS, VERSION_HEADER } from '../http/headers.ts';
 import { type Checked, notReached, ok, type Problem, refuse, unavailable } from '../http/problem.ts';
 import { readJitterMs, readLastEventId, readMaxLagMs } from '../http/query-options.ts';
 import type { Transfers } from '../http/transfers.ts';
+import type { Question } from '../read/answer-keys.ts';
 import type { Freshness } from '../read/freshness.ts';
 import type { MetadSettings } from '../settings.ts';
 import type { CatchUp } from '../wait/catch-up.ts';

@@ -1,10 +1,10 @@
-import { mayShowIpv4 } from '../boot/views/ec2.ts';
-import { isIPv4 } from 'node:net';
 import { isUtf8 } from 'node:buffer';
+import { isIPv4 } from 'node:net';
 import { isAtOrBelow, type StateView, type Version } from '@metad/kv-store';
+import { mayShowIpv4 } from '../boot/views/ec2.ts';
 import { type Answer, answerOf, shareable } from '../http/answer.ts';
 import type { Requester } from '../http/api-request.ts';
-import { NO_STORE, CACHE_HEADERS, tagHeaders } from '../http/headers.ts';
+import { CACHE_HEADERS, NO_STORE, tagHeaders } from '../http/headers.ts';
 import { CONTENT_TYPE, type Form } from '../http/negotiate.ts';
 import { NOT_FOUND, type Problem, refuse, tooLarge } from '../http/problem.ts';
 import { problemAnswer, renderDocument, renderFields } from '../render/render.ts';
@@ -115,7 +115,10 @@ export class Answers {
 
   /** The body shows the state at the version of the answer. Returns a promise only for a large answer. */
   answer(question: Question, requester: Requester): Answer | Promise<Answer> {
-    const own = question.guestAddress === undefined ? null : this.#answerWithGuestAddress(question, question.guestAddress);
+    const own =
+      question.guestAddress === undefined
+        ? null
+        : this.#answerWithGuestAddress(question, question.guestAddress);
     if (own !== null) return own;
     const { version } = this.#feed;
     const fragments = this.#cachedFragments(question, version);
@@ -144,13 +147,19 @@ export class Answers {
     const { client, path, form } = question;
     if (!mayShowIpv4(path) || !isIPv4(ipv4)) return null;
     return this.#feed.read((view, version) => {
-      const profile = profileAt(this.#profiles, client, { view, version, changesKnownTo: this.#feed.publishedVersion });
+      const profile = profileAt(this.#profiles, client, {
+        view,
+        version,
+        changesKnownTo: this.#feed.publishedVersion,
+      });
       const boot = bootAt(profile, path);
       if (boot?.ipv4 !== '') return null;
       this.#misses += 1;
       noteAccess(question, profile);
       const bytes = readBootFile(view.registry(), boot, path, this.#cache.seeds, ipv4);
-      return bytes === null ? problemAnswer(MISSING, form, version) : bootFileAnswer(bytes, question, { version, headers: NO_STORE });
+      return bytes === null
+        ? problemAnswer(MISSING, form, version)
+        : bootFileAnswer(bytes, question, { version, headers: NO_STORE });
     });
   }
 

@@ -2,7 +2,7 @@ import type { Version } from '@metad/kv-store';
 import { type Answer, notModifiedAnswer } from '../http/answer.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import { etagOf, readEtags } from '../http/etag.ts';
-import { NO_STORE, CACHE_HEADERS } from '../http/headers.ts';
+import { CACHE_HEADERS, NO_STORE } from '../http/headers.ts';
 import type { Format } from '../http/negotiate.ts';
 
 /** The newest version that `If-None-Match` names for this format; `any` for `*`; null for none. */

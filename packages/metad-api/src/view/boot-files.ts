@@ -96,7 +96,10 @@ export function readBootFile(
   const file = (name: string) =>
     boot.files.some((one) => one.name === name) ? registry.file(boot.host, name) : undefined;
   const { metaData, cache } = recent.of(boot, () => file('meta-data'));
-  const found = findInSeed({ metaData, file, ...(ipv4 === boot.ipv4 ? { cache, host: boot } : { host: { ...boot, ipv4 } }) }, path);
+  const found = findInSeed(
+    { metaData, file, ...(ipv4 === boot.ipv4 ? { cache, host: boot } : { host: { ...boot, ipv4 } }) },
+    path,
+  );
   return typeof found === 'string' ? Buffer.from(found) : found;
 }
 

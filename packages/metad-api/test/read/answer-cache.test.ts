@@ -106,7 +106,8 @@ test.for([...WORLDS, FIELDS])('$name: a cached response equals a new read of its
           const batch = replica.applyAll(commands.map((command) => writeOf([command])));
           if (publication === 'reset')
             replica.publish({ ...batch, changes: [{ type: 'reset', version: batch.version }] });
-          for (const client of clients)
+          // The first client asks again, so that some answers come from the cache however much the writes change.
+          for (const client of [...clients, ...clients.slice(0, 1)])
             for (const path of isOnlySelf ? ['/self'] : world.queries)
               for (const form of forms) {
                 const target = form.pretty ? `${path}?pretty=true` : path;

@@ -1,4 +1,4 @@
-import { BlockList } from 'node:net';
+import { BlockList, isIP } from 'node:net';
 import type { AccessRule, Leaf, StateView } from '@metad/kv-store';
 import type { Grant } from '@metad/kv-store/internal';
 import { NOT_FOUND } from './test-node.ts';
@@ -74,6 +74,7 @@ function allowsSomeLeaf(rules: readonly AccessRule[], target: string): boolean {
 
 export function naiveRange(view: StateView, client: string): string | null {
   const [address = '', network] = client.split('@');
+  if (!isIP(address)) return null;
   const family = address.includes(':') ? 'ipv6' : 'ipv4';
   let best: { name: string | null; bits: number } = { name: null, bits: -1 };
   for (const name of view.registry().names('range', { limit: 1e6 })) {

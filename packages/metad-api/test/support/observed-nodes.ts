@@ -1,4 +1,5 @@
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import { isMacClient } from '@metad/kv-store/internal';
 import { onTestFinished } from 'vitest';
 import type { AppliedState, GuestRequests, Reader, Rollout } from '../../src/client/delivery.ts';
 import { createMetadApps, type MetadApps, type MetadDependencies } from '../../src/metad-apps.ts';
@@ -98,7 +99,7 @@ export class ObservedNode extends TestNode {
 /** A request of a client in any network. Those outside the default one need a network whose proxy is 192.0.2.1. */
 export function sentBy(client: string): Sent {
   const [address = '', network] = client.split('@');
-  if (network === undefined) return { client, headers: JSON_TYPE };
+  if (network === undefined || isMacClient(client)) return { client, headers: JSON_TYPE };
   return {
     client: '192.0.2.1',
     headers: { ...JSON_TYPE, 'x-metad-network': network, 'x-forwarded-for': address },

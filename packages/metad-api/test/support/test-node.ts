@@ -1,3 +1,4 @@
+import { isMacClient } from '@metad/kv-store/internal';
 import { onTestFinished } from 'vitest';
 import { waitFor } from '../../../../test/wait-for.ts';
 import { type Answer, wireFormOf } from '../../src/http/answer.ts';
@@ -9,6 +10,7 @@ import { apiRequestOf } from '../../src/routing/web-request-adapter.ts';
 import { DEFAULT_METAD_SETTINGS, type MetadSettings } from '../../src/settings.ts';
 import type { Clock } from '../../src/wait/deadlines.ts';
 import { InProcessReplica } from './in-process-replica.ts';
+import { GATEWAY_KEY, nicHeaders } from './test-gateway.ts';
 
 /** A clock that advances only when a test says so. */
 export class ManualClock implements Clock {
@@ -170,7 +172,10 @@ export function requestOf(
   more: { readonly accountOf?: BudgetAccountOf; readonly whenAnswered?: Promise<unknown> } = {},
 ): ApiRequest {
   const { client = '10.1.0.1' } = sent;
-  return apiRequestOf(webRequestOf(sent), { target: path, peerAddress: client, ...more });
+  if (!isMacClient(client))
+    return apiRequestOf(webRequestOf(sent), { target: path, peerAddress: client, ...more });
+  const relayed = { ...sent, client: '192.0.2.9', headers: { ...sent.headers, ...nicHeaders(client) } };
+  return Object.assign(requestOf(path, relayed, more), { gatewayKey: GATEWAY_KEY });
 }
 
 /** A real Request takes longer to make than most answers, so only a body gets one. */

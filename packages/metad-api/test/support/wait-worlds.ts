@@ -1,5 +1,6 @@
 import type { ContentCommand, Leaf } from '@metad/kv-store';
 import fc from 'fast-check';
+import { addGateway } from './test-gateway.ts';
 
 /** The inputs of the wait model. Each world is small, so that random commands and waits meet often. */
 export interface World {
@@ -101,7 +102,9 @@ const LAYERS: World = {
   ),
 };
 
-const TENANTS = ['10.1.0.1', '10.1.0.1@red', 'fd00::1@red'];
+const IPS = ['10.1.0.1', '10.1.0.1@red', 'fd00::1@red'];
+const MAC = '52:54:00:00:00:01@red';
+const TENANTS = [...IPS, MAC];
 const address = fc.constantFrom(...TENANTS);
 const name = oneOf('web db');
 const grant = fc.record({
@@ -114,7 +117,8 @@ const rangeChanges: Commands = fc
   .map(([name, grant]) => ({ type: 'setRange', name, grant }));
 const hostParts = fc.record(
   {
-    addresses: fc.uniqueArray(address, { maxLength: 2 }),
+    addresses: fc.uniqueArray(fc.constantFrom(...IPS), { maxLength: 2 }),
+    macs: fc.subarray([MAC]),
     files: fc.array(fc.tuple(oneOf('user-data vendor-data'), oneOf('b25l dHdv')), { maxLength: 1 }),
   },
   { requiredKeys: [] },
@@ -150,7 +154,13 @@ const HOSTS: World = {
   name: 'hosts, networks and ranges',
   clients: TENANTS,
   queries: '/ /a /self /self/k /latest/user-data'.split(' '),
-  start: fc.tuple(writes(path, { minLength: 5 }), rangeChanges, rangeChanges, hostChanges),
+  start: fc.tuple(
+    fc.constant(addGateway('red')),
+    writes(path, { minLength: 5 }),
+    rangeChanges,
+    rangeChanges,
+    hostChanges,
+  ),
   command: fc.oneof(
     dataChanges(path),
     often(2, rangeChanges),

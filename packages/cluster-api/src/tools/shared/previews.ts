@@ -1,3 +1,4 @@
+import { allAddressesOf } from '@metad/kv-store/internal/host-model';
 import type {
   Batch,
   BatchOperation,
@@ -75,7 +76,7 @@ function departureDifferences(changes: readonly Change[], records: readonly Reco
 }
 
 function addressesOf(host: JsonValue | undefined): readonly string[] {
-  return Object(host).addresses ?? [];
+  return allAddressesOf({ addresses: [], ...Object(host) });
 }
 
 function derivedFieldsOf(host: JsonValue): object {

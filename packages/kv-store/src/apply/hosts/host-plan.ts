@@ -20,6 +20,7 @@ import {
   MAX_HOST_CHARACTERS,
   MAX_HOST_ROWS,
   networkNameOf,
+  ownNetworksOf,
   type PutHost,
   type RegistryCommand,
   SESSION_STAMP_SETTING,
@@ -33,6 +34,8 @@ import { PlannedGrants } from './planned-grants.ts';
 /** Here `addresses` has both kinds of addresses. */
 type HostChange = Omit<PutHost, 'type' | 'name' | 'creates' | 'takesOver' | 'macs'> & {
   readonly takesOver?: boolean;
+  /** Those of `networks` that the host is in even without its MAC addresses. Default: the present ones. */
+  readonly ownNetworks?: readonly string[] | undefined;
 };
 
 /**
@@ -135,7 +138,8 @@ export class HostPlan {
     const networks =
       command.networks ??
       (isNewWithoutAddress ? [DEFAULT_NETWORK] : host.networks.filter((one) => !networksToLeave.has(one)));
-    return this.#change(name, host, { ...command, addresses, networks });
+    const ownNetworks = command.networks ?? ownNetworksOf(host).filter((one) => networks.includes(one));
+    return this.#change(name, host, { ...command, addresses, networks, ownNetworks });
   }
 
   #bind({
@@ -239,6 +243,7 @@ export class HostPlan {
       parked,
       identity,
       next: next.length === 0 ? undefined : next,
+      macNetworks: macNetworksOf(addresses, change.ownNetworks ?? ownNetworksOf(host)),
     });
     return null;
   }
@@ -350,6 +355,14 @@ export class HostPlan {
   #setting(name: string): string {
     return this.#settings.get(name) ?? this.#storedSettings.get(name);
   }
+}
+
+/** Returns `HostRecord.macNetworks` for a host with these addresses, which is in the networks `own` anyway. */
+function macNetworksOf(clients: readonly string[], own: readonly string[]): string[] | undefined {
+  const { addresses, macs } = byKind(clients);
+  const others = new Set([...own, ...addresses.map(networkNameOf)]);
+  const networks = new Set(macs.map(networkNameOf).filter((network) => !others.has(network)));
+  return networks.size === 0 ? undefined : [...networks].sort();
 }
 
 /** The address that a new one is copied from: the first one in its network, or else the first one. */

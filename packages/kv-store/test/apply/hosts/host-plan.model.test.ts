@@ -6,6 +6,7 @@ import { isLong } from '../../../../../test/effort.ts';
 import { STATE_LIMITS } from '../../../src/apply/command-applier.ts';
 import { type ContentCommand, type Operations, writeOf } from '../../../src/commands/command.ts';
 import { commandForLevel, decodeCommand, encodeCommand } from '../../../src/commands/command-codec.ts';
+import { MACS_LEVEL } from '../../../src/commands/feature-level.ts';
 import type { Binding, HostRecord } from '../../../src/commands/registry.ts';
 import { version } from '../../../src/commands/version.ts';
 import { buildSnapshot } from '../../../src/snapshots/build-snapshot.ts';
@@ -20,55 +21,61 @@ const is = fc.constant;
 const maybe = <T>(part: fc.Arbitrary<T>) => fc.option(part, { nil: undefined, freq: 2 });
 const name = fc.constantFrom('a', 'b', 'c');
 const CLIENTS = ['10.0.0.1', '10.0.0.10', '::1', '10.0.0.1@red', '10.0.0.2@red'];
-const address = fc.constantFrom(...CLIENTS);
+const MACS = ['52:54:00:00:00:01', '52:54:00:00:00:01@red'];
 const key = fc.tuple(
   fc.constantFrom('/node', '/node', '/node/x', '/y'),
   name.map((one) => `/nodes/${one}`),
 );
-const leaves = fc.array(
-  fc.tuple(address, key).map(([client, [at, to]]) => [`/${client}${at}`, to] as const),
-  { maxLength: 4 },
-);
 const rules = fc.subarray([{ path: '/', mode: 1 } as const, { path: '/a', mode: 0 } as const]);
-const path = fc.constantFrom('/', '/@red', ...CLIENTS.map((client) => `/${client}`));
-const takesOver = fc.boolean();
-const putHost = fc.record({
-  type: is('putHost'),
-  name,
-  creates: is(true),
-  takesOver,
-  addresses: maybe(fc.subarray(CLIENTS, { maxLength: 2 })),
-  mapping: maybe(fc.array(key, { maxLength: 2 })),
-  rules: maybe(fc.option(rules)),
-  files: maybe(fc.subarray([['user-data', 'AA=='] as const])),
-  instanceId: maybe(name),
-  networks: maybe(fc.subarray(['default', 'red'])),
-  identity: maybe(fc.constantFrom({ audiences: ['vault'], claims: [] }, null)),
-  session: maybe(fc.constantFrom('required', null)),
-});
-const operation: fc.Arbitrary<ContentCommand> = fc.oneof(
-  { arbitrary: putHost, weight: 3 },
-  fc.record({ type: is('deleteHost'), name }),
-  fc.record({ type: is('bindAddress'), name, address, takesOver, addsNetwork: is(true) }),
-  fc.record({ type: is('releaseAddress'), name, address }),
-  { arbitrary: fc.record({ type: is('merge'), tree: is('mapping'), leaves }), weight: 2 },
-  fc.record({ type: is('replace'), tree: is('mapping'), path, leaves }),
-  fc.record({ type: is('delete'), tree: is('mapping'), paths: fc.tuple(path) }),
-  fc.record({ type: is('setRules'), rules: fc.tuple(fc.tuple(address, rules)) }),
-  fc.record({ type: is('deleteRules'), hosts: fc.tuple(address) }),
-  fc.record({
-    type: is('setNextGrant'),
+
+function stepsWith(macs: readonly string[]) {
+  const clients = [...CLIENTS, ...macs];
+  const address = fc.constantFrom(...clients);
+  const leaves = fc.array(
+    fc.tuple(address, key).map(([client, [at, to]]) => [`/${client}${at}`, to] as const),
+    { maxLength: 4 },
+  );
+  const path = fc.constantFrom('/', '/@red', ...clients.map((client) => `/${client}`));
+  const takesOver = fc.boolean();
+  const putHost = fc.record({
+    type: is('putHost'),
     name,
-    network: fc.constantFrom('default', 'red'),
-    grant: fc.record({ mapping: fc.array(key, { maxLength: 1 }), rules: fc.option(rules) }),
-  }),
-);
-/** A number undoes the version that many before the newest. */
-const step = fc.oneof(
-  { arbitrary: fc.array(operation, { minLength: 1, maxLength: 3 }), weight: 3 },
-  is(0),
-  fc.nat(5),
-);
+    creates: is(true),
+    takesOver,
+    addresses: maybe(fc.subarray(CLIENTS, { maxLength: 2 })),
+    macs: macs.length === 0 ? is(undefined) : maybe(fc.subarray([...macs])),
+    mapping: maybe(fc.array(key, { maxLength: 2 })),
+    rules: maybe(fc.option(rules)),
+    files: maybe(fc.subarray([['user-data', 'AA=='] as const])),
+    instanceId: maybe(name),
+    networks: maybe(fc.subarray(['default', 'red'])),
+    identity: maybe(fc.constantFrom({ audiences: ['vault'], claims: [] }, null)),
+    session: maybe(fc.constantFrom('required', null)),
+  });
+  const operation: fc.Arbitrary<ContentCommand> = fc.oneof(
+    { arbitrary: putHost, weight: 3 },
+    fc.record({ type: is('deleteHost'), name }),
+    fc.record({ type: is('bindAddress'), name, address, takesOver, addsNetwork: is(true) }),
+    fc.record({ type: is('releaseAddress'), name, address }),
+    { arbitrary: fc.record({ type: is('merge'), tree: is('mapping'), leaves }), weight: 2 },
+    fc.record({ type: is('replace'), tree: is('mapping'), path, leaves }),
+    fc.record({ type: is('delete'), tree: is('mapping'), paths: fc.tuple(path) }),
+    fc.record({ type: is('setRules'), rules: fc.tuple(fc.tuple(address, rules)) }),
+    fc.record({ type: is('deleteRules'), hosts: fc.tuple(address) }),
+    fc.record({
+      type: is('setNextGrant'),
+      name,
+      network: fc.constantFrom('default', 'red'),
+      grant: fc.record({ mapping: fc.array(key, { maxLength: 1 }), rules: fc.option(rules) }),
+    }),
+  );
+  /** A number undoes the version that many before the newest. */
+  return fc.oneof(
+    { arbitrary: fc.array(operation, { minLength: 1, maxLength: 3 }), weight: 3 },
+    is(0),
+    fc.nat(5),
+  );
+}
 
 /** A guest's report, which the state accepts if the address has an owner. */
 function reportFrom({ records }: Rows, client: string): ContentCommand {
@@ -82,8 +89,10 @@ function reportFrom({ records }: Rows, client: string): ContentCommand {
 test.for([3, 4, 5, 6])(
   'at level %i, every command keeps the invariants, an undo restores the hosts, and a node with a snapshot gets the same rows',
   (level) => {
+    const macs = level < MACS_LEVEL ? [] : MACS;
+    const clients = [...CLIENTS, ...macs];
     const property = fc.property(
-      fc.array(step, { minLength: 30, maxLength: 40 }),
+      fc.array(stepsWith(macs), { minLength: 30, maxLength: 40 }),
       fc.boolean(),
       (steps, isTight) => {
         const directory = temporaryDirectory();
@@ -135,7 +144,7 @@ test.for([3, 4, 5, 6])(
             );
           }
           past[state.version] = rows;
-          const reported = report(CLIENTS[i % CLIENTS.length] ?? '');
+          const reported = report(clients[i % clients.length] ?? '');
           if (level < 5) return [write, reported];
           const record = { ...writeOf([{ type: 'recordBackup', value: String(i) }]), time: 1 };
           const ofPlaces = [
@@ -182,4 +191,16 @@ test('the grant for a next address needs feature level 4', () => {
   const bytes = encodeCommand(writeOf([{ type: 'setNextGrant', name: 'a', network: 'red', grant }]));
   expect([3, 4].map((level) => commandForLevel(bytes, level))).toEqual([null, bytes]);
   expect(() => decodeCommand(bytes.with(0, 4))).toThrow(/format 4 has a newer command/);
+});
+
+test.for<ContentCommand>([
+  { type: 'putHost', name: 'a', creates: true, takesOver: false, macs: [] },
+  { type: 'bindAddress', name: 'a', address: '52:54:00:00:00:01', takesOver: false, addsNetwork: true },
+  { type: 'setRules', rules: [['52:54:00:00:00:01', []]] },
+  { type: 'replace', tree: 'mapping', path: '/', leaves: [['/52:54:00:00:00:01@red/a', '/a']] },
+  { type: 'setSettings', settings: [['session/client/52:54:00:00:00:01', 'required']] },
+])('%j needs feature level 6', (command) => {
+  const bytes = encodeCommand(writeOf([command]));
+  expect([5, 6].map((level) => commandForLevel(bytes, level))).toEqual([null, bytes]);
+  expect(decodeCommand(bytes)).toEqual(writeOf([command]));
 });

@@ -11,7 +11,7 @@ import {
   type YamlMap,
   yamlMapOf,
 } from '../files/value.ts';
-import { type HostFacts, type Entry, type Folder, folder, instanceFactsOf, type Seed } from './seed.ts';
+import { type Entry, type Folder, folder, type HostFacts, instanceFactsOf, type Seed } from './seed.ts';
 
 /** The view of cloud-init's EC2 data source: the files below `/latest` and below each date. */
 export function ec2Files(seed: Seed): Folder {

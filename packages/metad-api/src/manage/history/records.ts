@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { addressMembers, type HostRecord, type RecordKind } from '@metad/kv-store/internal';
+import { addressMembers, type HostRecord, ownNetworksOf, type RecordKind } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
 import { identityDocument } from '../../identity/host-identity.ts';
 import { type Document, record, type Scalar } from '../../render/document.ts';
@@ -33,14 +33,14 @@ export function recordDocument(kind: RecordKind, text: string): Document {
  * without addresses has a mapping and rules in its record: `parked`, for its next address.
  */
 function hostDocument(host: HostRecord): Document {
-  const { id, instanceId, tenant, identity, addresses, networks, parked } = host;
+  const { id, instanceId, tenant, identity, addresses, parked } = host;
   return record({
     id,
     instanceId,
     ...(tenant === '' ? {} : { tenant }),
     ...(identity && { identity: identityDocument(identity) }),
     ...addressMembers(addresses),
-    networks,
+    networks: ownNetworksOf(host),
     ...(parked === null ? {} : grantDocument(parked)),
     ...nextDocument(host, parked),
   });

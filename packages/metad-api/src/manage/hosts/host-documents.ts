@@ -6,6 +6,7 @@ import {
   type HostRecord,
   isMacClient,
   mapsSeed,
+  ownNetworksOf,
   type PutHost,
   type SessionMode,
 } from '@metad/kv-store/internal';
@@ -42,7 +43,7 @@ export const HOST = z
     identity: IDENTITY_SHAPE.optional(),
     addresses: z.array(z.string()).describe('Its IP addresses'),
     macs: z.array(z.string()).optional().describe('Its MAC addresses, if it has any'),
-    networks: z.array(z.string()),
+    networks: z.array(z.string()).describe('Those of its IP addresses, and those that a write has named'),
     ...GRANT,
     next: NEXT_GRANTS.optional(),
     files: z.array(z.string()).describe('The names of its boot files'),
@@ -176,7 +177,7 @@ function hostDocument(
   host: HostRecord,
   { instanceId, session, firstGrant, differs, files, warnings }: HostRows,
 ): Document {
-  const { id, tenant, identity, addresses, networks } = host;
+  const { id, tenant, identity, addresses } = host;
   const macsDiffer = new Map([...differs].filter(([address]) => isMacClient(address)));
   return record({
     name,
@@ -186,7 +187,7 @@ function hostDocument(
     ...(session && { session }),
     ...(identity && { identity: identityDocument(identity) }),
     ...addressMembers(addresses),
-    networks,
+    networks: ownNetworksOf(host),
     ...grantDocument(firstGrant ?? NO_GRANT),
     ...nextDocument(host, differs.size === 0 ? firstGrant : null),
     files: files.map((file) => file.name),

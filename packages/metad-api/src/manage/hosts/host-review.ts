@@ -1,6 +1,5 @@
 import { type ContentCommand, isAtOrBelow, type StateView } from '@metad/kv-store';
 import {
-  byKind,
   CLIENT_MODE_SETTING,
   isMacClient,
   LOOSE_YAML_LEVEL,
@@ -50,10 +49,8 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
       warnings.push(...warningsOfLostMode(view, operation, presentAddresses));
     if (operation.type === 'releaseAddress') continue;
     if (operation.type === 'putHost' && operation.session !== undefined) modes.set(name, operation.session);
-    // Neutron's proxy never asks for a MAC address.
-    const { addresses } = byKind(
-      operation.type === 'putHost' ? (operation.addresses ?? presentAddresses) : [operation.address],
-    );
+    const addresses =
+      operation.type === 'putHost' ? (operation.addresses ?? presentAddresses) : [operation.address];
     const problem = findSessionProblem(
       view,
       addresses,

@@ -1,5 +1,5 @@
 import type { StateView } from '@metad/kv-store';
-import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
+import { DEFAULT_NETWORK, isMacClient, networkNameOf } from '@metad/kv-store/internal';
 import type { Refusal } from '../../client/documents.ts';
 import { findInstance, INSTANCE_HEADER } from '../../hosts/neutron.ts';
 import { readOwner } from '../../hosts/owners.ts';
@@ -40,7 +40,7 @@ async function lagRefusal(client: string, { networks, freshness }: ManageParts):
 
 /**
  * Checks whether a request can count as this client's at all. It must arrive through a listener or a proxy of the
- * client's network, or through Neutron's proxy.
+ * client's network, or through Neutron's proxy. That of a MAC address must come from a gateway.
  */
 function networkRefusal(
   view: StateView,
@@ -48,6 +48,11 @@ function networkRefusal(
   parts: ManageParts & { readonly needsToken: boolean },
 ): Refusal | null {
   const network = networkNameOf(client);
+  if (isMacClient(client)) {
+    if (parts.callers.hasGateway(view, network)) return null;
+    const reason = `no gateway serves the network ${network}, and only a gateway can ask for a MAC address`;
+    return { cause: 'network', status: STATUS_OF.notFound, certain: true, reason };
+  }
   const { proxies = [], neutron = false } = parts.networks.get(network) ?? {};
   const isReachableWithoutNeutron =
     network === DEFAULT_NETWORK || proxies.length > 0 || parts.callers.hasListener(network);

@@ -9,7 +9,7 @@ import {
   type Version,
   version as versionOf,
 } from '@metad/kv-store';
-import { hasLayers, networkNameOf, networkPath, targetsOf } from '@metad/kv-store/internal';
+import { coveringNetworkOf, hasLayers, networkAt, targetsOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { Answer } from '../../http/answer.ts';
 import { tagHeaders } from '../../http/headers.ts';
@@ -156,14 +156,15 @@ interface Selection extends Branch {
 }
 
 /**
- * Selects the leaves at a path. The root of the mappings stands for the clients of one network. The clients of all
- * networks are stored in one order, so those of other networks are filtered out.
+ * Selects the leaves at a path. The root of the mappings stands for the IP addresses of one network, as it does in a
+ * write. All clients are stored in one order, so the others are filtered out.
  */
 function select(tree: TreeName, path: string, stored: string): Selection {
   const key = `${tree} ${stored}`;
   if (tree === 'data' || path !== ROOT)
     return { tree, path: stored, takes: null, key, concerns: (change) => concernsTree(change, tree, stored) };
-  const isInNetwork = (client: string): boolean => networkPath(networkNameOf(client)) === stored;
+  const network = networkAt(stored);
+  const isInNetwork = (client: string): boolean => coveringNetworkOf(client) === network;
   return {
     tree,
     path,

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { createRoute } from '@hono/zod-openapi';
 import { type StateView, segmentsOf, type Version } from '@metad/kv-store';
-import type { RecordPage } from '@metad/kv-store/internal';
+import { isMacClient, type RecordPage } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { bootWarnings } from '../../boot/warnings.ts';
 import type { ManagedHost, UnnamedClient } from '../../client/managed-hosts.ts';
@@ -24,7 +24,7 @@ import { addRoute } from '../../routing/add-route.ts';
 import type { WideShapeOf } from '../../routing/client-types.ts';
 import type { PortApp, PortContext, RequestVariables, Result } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
-import { needs, queryOf, response } from '../../routing/schemas.ts';
+import { needs, queryOf, response, SWITCH } from '../../routing/schemas.ts';
 import { compareUtf8 } from '../../sort.ts';
 import type { Steps } from '../../steps.ts';
 import { bootPathOf } from '../../view/boot-files.ts';
@@ -77,7 +77,8 @@ const HOST_QUERY = PAGE_QUERY.extend({
   id: z.string().optional(),
   instance_id: z.string().optional(),
 });
-type Filter = z.output<typeof HOST_QUERY>;
+const CLIENT_QUERY = PAGE_QUERY.extend({ macs: SWITCH.describe('List MAC addresses too') });
+type Filter = z.output<typeof HOST_QUERY> & Partial<z.output<typeof CLIENT_QUERY>>;
 
 const cursor = z.string().nullable();
 const LIST = createRoute({
@@ -104,7 +105,7 @@ const LIST_CLIENTS = createRoute({
   path: '/v1/clients',
   operationId: 'listUnnamedClients',
   summary: 'List the addresses that have a mapping or rules, but no host',
-  request: { query: queryOf(PAGE_QUERY) },
+  request: { query: queryOf(CLIENT_QUERY) },
   responses: {
     200: response(
       'A page of clients',
@@ -259,7 +260,7 @@ function* readPage(
   const limit = pageSize(query.limit);
   const page = { prefix: query.prefix, after: query.cursor && nameIn(query.cursor), limit: limit + 1 };
   const names =
-    collection === 'hosts' ? yield* findHosts(view, query, page) : view.registry().names('unnamed', page);
+    collection === 'hosts' ? yield* findHosts(view, query, page) : yield* findClients(view, query, page);
   const reader = new HostReader(view);
   const items: Document[] = [];
   for (const [i, name] of names.entries()) {
@@ -271,6 +272,17 @@ function* readPage(
     items.push(item.value);
   }
   return ok(record({ [collection]: items, cursor: null }));
+}
+
+/** Returns the names for a page of clients. Programs up to release 0.5.0 would prune or refuse a MAC address among them. */
+function* findClients(view: StateView, { macs }: Filter, page: RecordPage): Steps<string[]> {
+  const found: string[] = [];
+  for (let { after } = page; ; yield) {
+    const names = view.registry().names('unnamed', { ...page, after });
+    found.push(...names.filter((name) => macs === 'true' || !isMacClient(name)));
+    if (names.length < page.limit || found.length >= page.limit) return found.slice(0, page.limit);
+    after = names.at(-1);
+  }
 }
 
 /** Returns the names for a page of hosts. `search` has no index, so it goes through the hosts until the page is full. */

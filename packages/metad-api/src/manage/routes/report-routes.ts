@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
-import type { Reported } from '@metad/kv-store/internal';
+import { addressMembers, type Reported } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { PageBody } from '../../client/managed-records.ts';
 import type { HostReport } from '../../client/managed-reports.ts';
@@ -42,6 +42,7 @@ const REPORT = z
     name: z.string(),
     instanceId: z.string(),
     addresses: z.array(z.string()),
+    macs: z.array(z.string()).optional(),
     allowed: z.boolean().describe('Whether one of the networks of the host allows reports'),
     boot: z
       .object({
@@ -140,7 +141,7 @@ function readReport(view: StateView, name: string): Checked<Document> {
     record({
       name,
       instanceId: registry.instanceIdOf(host),
-      addresses: host.addresses,
+      ...addressMembers(host.addresses),
       allowed: host.networks.some((network) => readNetwork(view, network)?.reports),
       boot: boot ? record({ ...originOf(boot), ...(JSON.parse(boot.value) as BootReport) }) : null,
       password: password ? record({ ...originOf(password), encrypted: password.value }) : null,

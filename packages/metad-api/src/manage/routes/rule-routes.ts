@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
 import { ROOT, type StateView, type Version } from '@metad/kv-store';
-import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
+import { coveringNetworkOf, DEFAULT_NETWORK } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { RuleSets as ClientRuleSets } from '../../client/documents.ts';
 import { answerOf } from '../../http/answer.ts';
@@ -40,7 +40,7 @@ const READ = createRoute({
   path: '/v1/rule',
   operationId: 'getRules',
   tags: ['rule'],
-  summary: 'Read the rules of all clients in a network, or of some clients',
+  summary: 'Read the rules of all IP addresses in a network, or of some clients',
   ...needs(['read', 'rules']),
   request: { query: queryOf(RULE_QUERY) },
   responses: {
@@ -131,7 +131,7 @@ async function readRules(
   await catchUpWithTags(http, { query: search, format }, catchUp);
   const clients = namedClients(askedNetwork.value, query.hosts);
   const network = askedNetwork.value ?? DEFAULT_NETWORK;
-  const takes = (client: string): boolean => clients?.has(client) ?? networkNameOf(client) === network;
+  const takes = (client: string): boolean => clients?.has(client) ?? coveringNetworkOf(client) === network;
   const limits = wholeTreeLimits(settings);
   const concerns = (change: NamedChange): boolean => change.type === 'rules' && change.hosts.some(takes);
   const ask = (view: StateView, version: Version): TreeQuestion => ({

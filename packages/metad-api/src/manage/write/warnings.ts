@@ -1,5 +1,5 @@
 import { type AccessRule, type Leaf, type Operations, segmentsOf } from '@metad/kv-store';
-import { targetsOf } from '@metad/kv-store/internal';
+import { isMacClient, targetsOf } from '@metad/kv-store/internal';
 import { ALLOW } from '@metad/kv-store/internal/host-model';
 import { canonicalRange } from '../../hosts/range.ts';
 import { addressOf } from '../../http/client-name.ts';
@@ -82,7 +82,7 @@ function findStarredTarget(value: string): string | null {
 /** Warns of `/v1/mapping/10.0.8.0/24`, which looks like a range but is the key `24` of one address. */
 function findPrefixKey(path: string): Warning | null {
   const [, client, key = '', digits] = /^\/([^/]+)\/((\d{1,3})(?:@[^/]*)?)(?:\/|$)/.exec(path) ?? [];
-  if (client === undefined) return null;
+  if (client === undefined || isMacClient(client)) return null;
   const length = Number(digits);
   const isPrefix =
     length < MIN_USUAL_PREFIX

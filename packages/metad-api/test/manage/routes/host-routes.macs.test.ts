@@ -12,7 +12,8 @@ describe('a host with a MAC address', () => {
     const { must, get, call } = macNode();
     await must('PUT /v1/ranges/0.0.0.0/0@lan', { mapping: { all: '/nodes' } });
     const { body } = await must('PUT /v1/hosts/web', { macs: [MAC], data: { name: 'web' } });
-    expect(body).toMatchObject({ addresses: [], macs: [MAC], networks: ['lan'] });
+    expect(body).toMatchObject({ addresses: [], macs: [MAC], networks: [] });
+    expect((await get('/v1/hosts?network=lan')).hosts).toEqual([body]);
     expect(await get(`/v1/preview/self?ip=${MAC}`)).toEqual({ node: { name: 'web' } });
     for (const other of ['52:54:00:00:00:1a', '52:54:00:00:00:1b@lan'])
       expect((await call(`GET /v1/preview/self/all?ip=${other}`)).status).toBe(404);
@@ -35,9 +36,12 @@ describe('a host with a MAC address', () => {
     const write = async (body: object) => (await must('PATCH /v1/hosts/web', body)).body;
     expect(await write({ addresses: ['10.0.0.9'] })).toMatchObject({
       macs: [MAC],
-      networks: ['default', 'lan'],
+      networks: ['default'],
     });
-    expect(await write({ addresses: [], networks: [] })).toMatchObject({ macs: [MAC], networks: ['lan'] });
+    expect(await write({ addresses: [], networks: ['lan'] })).toMatchObject({
+      macs: [MAC],
+      networks: ['lan'],
+    });
     await write({ addresses: [OTHER_IP] });
     expect(await write({ macs: [OTHER_MAC] })).toMatchObject({ addresses: [OTHER_IP], macs: [OTHER_MAC] });
     expect(await write({ macs: [] })).not.toHaveProperty('macs');
@@ -65,5 +69,48 @@ describe('a host with a MAC address', () => {
       ['POST /v1/batch-preview', { do: [{ put: '/v1/hosts/db', value: { macs: [MAC] } }] }],
     ] as const;
     for (const [line, body] of writes) await refused(409, /MAC addresses need feature level 6/, line, body);
+  });
+});
+
+describe('a program that knows no MAC addresses', () => {
+  test('finds none where it expects IP addresses', async () => {
+    const { must, get } = macNode();
+    const before = (await must('PUT /v1/hosts/web', { addresses: ['10.0.0.1'], rules: [] })).body;
+    await must(`PUT /v1/hosts/web/addresses/${MAC}`);
+    await must(`PUT /v1/mapping/${MAC}`, { role: '/roles/web' });
+    for (const client of [OTHER_MAC, 'fd00::1']) await must('PUT /v1/rule', { [client]: [] });
+    const { macs, macsDiffer, ...known } = await get('/v1/hosts/web');
+    expect([known, macs, Object.keys(macsDiffer)]).toEqual([before, [MAC], [MAC]]);
+    for (const path of [
+      'mapping',
+      'mapping?network=lan',
+      'mapping?network=lan&limit=9',
+      'rule',
+      'rule?network=lan',
+      'clients',
+    ])
+      expect(JSON.stringify(await get(`/v1/${path}`)), path).not.toContain('52:54');
+    expect((await get('/v1/clients?limit=1')).clients).toMatchObject([{ address: 'fd00::1' }]);
+    expect((await get('/v1/clients?macs=true')).clients).toMatchObject([
+      { address: OTHER_MAC },
+      { address: 'fd00::1' },
+    ]);
+    expect(await get('/v1/reports/web')).toMatchObject({ addresses: ['10.0.0.1'], macs: [MAC] });
+  });
+
+  test('releases none by replacing a host or all mappings, or by undoing an earlier write', async () => {
+    const { must, get, refused } = macNode();
+    const { version } = await must('PUT /v1/hosts/web', { addresses: [IP] });
+    await must('PATCH /v1/hosts/web', { macs: [MAC, OTHER_MAC] });
+    await refused(412, /has changed after this version/, 'POST /v1/undo', { version });
+    await must('PUT /v1/hosts/web', { addresses: [OTHER_IP], networks: [] });
+    await must('POST /v1/mapping', { '10.0.0.7': { a: '/a' } }, { 'if-none-match': '*' });
+    await must('POST /v1/undo', { version: (await must('DELETE /v1/mapping')).version });
+    await must('DELETE /v1/mapping?network=lan');
+    expect(await get('/v1/hosts/web')).toMatchObject({
+      addresses: [],
+      macs: [MAC, OTHER_MAC],
+      mapping: { node: '/nodes/web' },
+    });
   });
 });

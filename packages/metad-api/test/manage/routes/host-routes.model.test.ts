@@ -1,16 +1,20 @@
 import { isDeepStrictEqual } from 'node:util';
+import { writeOf } from '@metad/kv-store';
+import { allAddressesOf, isMacClient, MACS_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong, seeds } from '../../../../../test/effort.ts';
 import { Followers, KINDS } from '../../support/followers.ts';
 import { ManagePort } from '../../support/manage-port.ts';
 import { withNetworks } from '../../support/network-clients.ts';
+import { addGateway } from '../../support/test-gateway.ts';
 
 // Random calls of /v1/hosts, the Metad API, batches and undo, on so few names that they collide all the time.
 
 const BARE = ['10.0.0.1', '10.0.0.2'];
 const RED = ['10.0.0.1@red'];
-const ADDRESSES = [...BARE, ...RED];
+const MACS = ['52:54:00:00:00:01', '52:54:00:00:00:01@red'];
+const ADDRESSES = [...BARE, ...RED, ...MACS];
 
 interface Grant {
   readonly mapping: object;
@@ -21,7 +25,9 @@ interface Host extends Grant {
   readonly name: string;
   readonly id: string;
   readonly addresses: readonly string[];
+  readonly macs?: readonly string[];
   readonly differs: Readonly<Record<string, Grant>>;
+  readonly macsDiffer?: Readonly<Record<string, Grant>>;
 }
 
 interface State {
@@ -57,7 +63,8 @@ const mapping = fc.constantFrom<object>(
 const rules = fc.constantFrom<object>([], [{ path: '/x', mode: 1 }]);
 const hostBody = fc.record(
   {
-    addresses: fc.shuffledSubarray(ADDRESSES, { maxLength: 2 }),
+    addresses: fc.shuffledSubarray([...BARE, ...RED], { maxLength: 2 }),
+    macs: fc.subarray(MACS),
     mapping,
     rules: fc.option(rules),
     takeOver: fc.boolean(),
@@ -85,8 +92,8 @@ const plainCall = fc
         line: `PUT ${at}`,
         body,
         host,
-        names: body.addresses,
-        requested: body.takeOver ? [] : body.addresses,
+        names: allAddressesOf(body),
+        requested: body.takeOver ? [] : allAddressesOf(body),
       }
     );
   });
@@ -140,14 +147,14 @@ const SEEDS = seeds(isLong ? 10 : 1);
 
 test.for(SEEDS)('both APIs agree after any calls (seed %i)', async (seed) => {
   const property = fc.asyncProperty(steps, async (all) => {
-    const port = ManagePort.open();
+    const port = ManagePort.open(MACS_LEVEL);
     let before = await readState(port);
     /** By version. */
-    const states = [before, before];
+    const states = [before, before, before];
     const followers = await followAll(port);
     for (const step of all) {
       const newest = states.length - 1;
-      const undone = 'back' in step ? Math.max(2, newest - step.back) : 0;
+      const undone = 'back' in step ? Math.max(3, newest - step.back) : 0;
       const { status, version, text } = await ('back' in step
         ? port.ask('POST /v1/undo', { version: undone, overwrite: step.overwrite })
         : port.ask(step.line, step.body));
@@ -166,7 +173,7 @@ test.for(SEEDS)('both APIs agree after any calls (seed %i)', async (seed) => {
   await fc.assert(property, { seed, numRuns: 20 });
 });
 
-/** Makes version 1, in which an address without a host sees other data than any host. Each kind of client follows each address. */
+/** Makes the versions 1 and 2, in which an address without a host sees other data than any host. Each kind of client follows each address. */
 async function followAll(port: ManagePort): Promise<Followers> {
   const ranges = ['10.0.0.0/24', '10.0.0.0/24@red'].map((range) => ({
     put: `/v1/ranges/${range}`,
@@ -174,6 +181,7 @@ async function followAll(port: ManagePort): Promise<Followers> {
   }));
   const data = { put: '/v1/data', value: { nodes: { a: 'a', b: 'b' }, x: 'x', y: 'y' } };
   await port.must('POST /v1/batch', { do: [data, ...ranges] });
+  port.node.replica.applyAll([writeOf([addGateway('default', 'red')])]);
   const followers = new Followers({ apps: withNetworks(port.node.apps) });
   for (const client of ADDRESSES) for (const kind of KINDS) followers.add(kind, '/self', { client });
   await followers.check();
@@ -187,15 +195,22 @@ async function readState(port: ManagePort): Promise<State> {
     ...(await port.get(`${path}?network=red`)),
   });
   const [mappings, lists] = [await both('/v1/mapping'), await both('/v1/rule')];
+  // The whole collections have only IP addresses, so the rows of MAC addresses are read by name.
+  expect(Object.keys({ ...mappings, ...lists }).filter(isMacClient)).toEqual([]);
+  Object.assign(lists, await port.get(`/v1/rule?hosts=${MACS.join()}`));
+  for (const mac of MACS) {
+    const { status, text } = await port.ask(`GET /v1/mapping/${mac}`);
+    if (status === 200) mappings[mac] = JSON.parse(text);
+  }
   const grants = Object.fromEntries(
     ADDRESSES.map((one) => [one, { mapping: mappings[one] ?? {}, rules: lists[one] ?? null }]),
   );
   const { hosts } = await port.get<{ hosts: Host[] }>('/v1/hosts');
-  const { clients } = await port.get<{ clients: (Grant & { address: string })[] }>('/v1/clients');
+  const { clients } = await port.get<{ clients: (Grant & { address: string })[] }>('/v1/clients?macs=true');
   for (const one of ADDRESSES) {
-    const owners = hosts.filter((host) => host.addresses.includes(one));
+    const owners = hosts.filter((host) => allAddressesOf(host).includes(one));
     const shown = [
-      ...owners.map((host) => host.differs[one] ?? host),
+      ...owners.map((host) => host.differs[one] ?? host.macsDiffer?.[one] ?? host),
       ...clients.filter((client) => client.address === one),
     ];
     const [{ mapping, rules } = NONE, ...more] = shown;
@@ -209,7 +224,7 @@ async function readState(port: ManagePort): Promise<State> {
 }
 
 function ownerOf(state: State | undefined, one: string): Host | undefined {
-  return state?.hosts.find((host) => host.addresses.includes(one));
+  return state?.hosts.find((host) => allAddressesOf(host).includes(one));
 }
 
 function checkCall({ names, host, requested = [] }: Call, before: State, after: State): void {

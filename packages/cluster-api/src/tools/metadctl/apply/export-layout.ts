@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { segmentsOf } from '@metad/kv-store';
-import { ALLOW } from '@metad/kv-store/internal/host-model';
+import { ALLOW, addressMembers, allAddressesOf } from '@metad/kv-store/internal/host-model';
 import type { Grant as GrantDocument, ManagedHost } from '@metad/metad-api/client';
 import { formatYaml } from '../../shared/files/format-yaml.ts';
 import { treeOf } from '../../shared/files/tree.ts';
@@ -35,10 +35,11 @@ export function filesOf(actual: ActualState, exclude: readonly string[]): Folder
   const otherHosts: Entry[] = [];
   for (const host of actual.hosts.values()) {
     // `differs` has the addresses whose mapping or rules differ from the host's. They are exported under `addresses`.
-    const { name, differs } = host;
+    const { name } = host;
+    const differs = { ...host.differs, ...host.macsDiffer };
     // A mapping whose key `node` leads to /nodes/NAME creates the host NAME, even if the API would refuse that name.
     // Such a host is exported as its addresses alone.
-    for (const address of isHostName(name) ? Object.keys(differs) : host.addresses)
+    for (const address of isHostName(name) ? Object.keys(differs) : allAddressesOf(host))
       addresses.push([address, grantFields(differs[address] ?? host)]);
     if (!isHostName(name)) continue;
     const bootFiles = [...(actual.bootFiles.get(name) ?? [])];
@@ -75,7 +76,7 @@ export function filesOf(actual: ActualState, exclude: readonly string[]): Folder
 }
 
 function hostFields(host: ManagedHost): object {
-  return { addresses: host.addresses, ...grantFields(host), ...settingsOfHost(host) };
+  return { ...addressMembers(allAddressesOf(host)), ...grantFields(host), ...settingsOfHost(host) };
 }
 
 /** Returns a grant (a mapping with its access rules) as the files spell it. */

@@ -1,5 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
-import { defaultGrantWithoutRules, FORBID, networkNameOf } from '@metad/kv-store/internal/host-model';
+import {
+  allAddressesOf,
+  allNetworksOf,
+  byKind,
+  defaultGrantWithoutRules,
+  FORBID,
+  isMacClient,
+  networkNameOf,
+} from '@metad/kv-store/internal/host-model';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { PrefixSet } from '@metad/metad-api/internal';
 import { bootFileSubject, differencesBetween } from '../../shared/differences.ts';
@@ -25,6 +33,7 @@ import { MAX_REFUSALS, refusalOf } from '../desired-state/source-locations.ts';
 import { EXIT } from '../framework/command-error.ts';
 import type { PlannedWrite } from '../framework/write.ts';
 import { summaryOf } from '../hosts/cloud-init.ts';
+import { addressesToReach } from '../hosts/unreached-networks.ts';
 import type { ActualState } from './actual-state.ts';
 import { PHASE, type Step, unchanged, VERSION_PLACEHOLDER } from './steps.ts';
 
@@ -45,6 +54,8 @@ export interface HostOptions {
 export class HostPlanner {
   /** Complete after `plan`. */
   readonly warnings: string[] = [];
+  /** The new addresses of hosts to which something must lead. Complete after `plan`. */
+  readonly addressesToReach: string[] = [];
   readonly #desired: DesiredState;
   readonly #actual: ActualState;
   readonly #options: HostOptions;
@@ -61,9 +72,9 @@ export class HostPlanner {
     this.#options = options;
     this.#isInAnyRange = rangeMatcherOf([...desired.ranges.keys(), ...actual.ranges.keys()]);
     for (const host of actual.hosts.values())
-      for (const address of host.addresses) this.#actualOwners.set(address, host);
-    for (const [name, { addresses = [] }] of desired.hosts)
-      for (const address of addresses) {
+      for (const address of allAddressesOf(host)) this.#actualOwners.set(address, host);
+    for (const [name, { addresses = [], macs = [] }] of desired.hosts)
+      for (const address of [...addresses, ...macs]) {
         const other = this.#desiredOwners.get(address);
         if (other !== undefined)
           this.#refuse(name, `the files give ${address} to ${other} and to ${name}; keep one`);
@@ -127,14 +138,19 @@ export class HostPlanner {
   }
 
   /** Whether `--prune` removes the host: the files omit it, and `--prune` names all its networks. */
-  #isPruned({ name, networks, addresses }: ManagedHost): boolean {
+  #isPruned(host: ManagedHost): boolean {
+    const { name } = host;
     // A mapping whose key `node` leads to /nodes/NAME creates the host NAME. So the files keep a host without listing
     // it if they list one of its addresses, and that address keeps such a mapping.
     const isImplied = (address: string): boolean => {
       const wanted = this.#desiredOwners.has(address) ? undefined : this.#desired.addresses.get(address);
       return wanted !== undefined && (wanted.mapping === undefined || nameIn(wanted.mapping) === name);
     };
-    return !this.#desired.hosts.has(name) && this.#areAllPruned(networks) && !addresses.some(isImplied);
+    return (
+      !this.#desired.hosts.has(name) &&
+      this.#areAllPruned(allNetworksOf(host)) &&
+      !allAddressesOf(host).some(isImplied)
+    );
   }
 
   /** Whether the list has networks, and `--prune` names all of them. */
@@ -150,9 +166,8 @@ export class HostPlanner {
 
   /** Whether the present host gives the address up: it is pruned, or the files list its addresses without this one. */
   #isReleased(address: string, owner: ManagedHost): boolean {
-    return (
-      this.#isPruned(owner) || this.#desired.hosts.get(owner.name)?.addresses?.includes(address) === false
-    );
+    const listed = this.#desired.hosts.get(owner.name)?.[isMacClient(address) ? 'macs' : 'addresses'];
+    return this.#isPruned(owner) || listed?.includes(address) === false;
   }
 
   /**
@@ -163,7 +178,7 @@ export class HostPlanner {
     const found =
       owner === undefined
         ? this.#actual.addressesWithoutHost.get(address)
-        : (owner.differs[address] ?? owner);
+        : (owner.differs[address] ?? owner.macsDiffer?.[address] ?? owner);
     const grant = found === undefined ? NO_GRANT : grantOf(found);
     const conditions = [
       unchanged('mapping', `/${address}`, grant.mapping.size > 0),
@@ -204,8 +219,9 @@ export class HostPlanner {
       addresses.length > 0 &&
       addresses.join() === record?.addresses.join() &&
       Object.values(others).every((field) => field === undefined) &&
-      !addresses.some((address) => this.#desired.addresses.has(address)) &&
-      !this.#areAllPruned(record.networks)
+      !allAddressesOf(record).some((address) => this.#desired.addresses.has(address)) &&
+      !record.macs?.some((mac) => this.#desiredOwners.has(mac)) &&
+      !this.#areAllPruned(allNetworksOf(record))
     );
   }
 
@@ -225,7 +241,11 @@ export class HostPlanner {
     const edit = (grant: Grant) => mergeGrant(grant, wanted);
     const staysWithHost = (address: string) =>
       !this.#desiredOwners.has(address) && !this.#desired.sharedAddresses.has(address);
-    const addresses = wanted.addresses ?? record?.addresses.filter(staysWithHost) ?? [];
+    const addresses = (['addresses', 'macs'] as const).flatMap(
+      (kind) => wanted[kind] ?? record?.[kind]?.filter(staysWithHost) ?? [],
+    );
+    const added = addresses.filter((address) => this.#actualOwners.get(address)?.name !== name);
+    this.addressesToReach.push(...addressesToReach(added, addresses));
     // Each address starts from its present grant, or from the default of a new host, or from the grant that the cluster
     // would give the host's next address. The files' entry for the host overrides that, and then their entry for the
     // address.
@@ -306,14 +326,15 @@ export class HostPlanner {
    * Returns the settings that put a host into the network of its table. Without `--take-over`, it refuses a host that
    * exists in another network: tenants use the same names, so that host may be another machine.
    */
-  #enterNetwork({ network, addresses }: DesiredHost, record: ManagedHost | null): HostSettings {
+  #enterNetwork({ network, addresses, macs = [] }: DesiredHost, record: ManagedHost | null): HostSettings {
     if (network === undefined) return {};
-    const wantedNetworks = new Set([network, ...(addresses ?? []).map(networkNameOf)]);
-    if (record?.networks.some((one) => wantedNetworks.has(one))) return {};
+    const wantedNetworks = new Set([network, ...[...(addresses ?? []), ...macs].map(networkNameOf)]);
+    const networks = record === null ? [] : allNetworksOf(record);
+    if (networks.some((one) => wantedNetworks.has(one))) return {};
     if (record !== null && !this.#options.takesOver)
       this.#refuse(
         record.name,
-        `${record.name} exists in the network ${record.networks.join(', ')}; choose another name, or add --take-over to give that host to ${network}, if it is the same machine`,
+        `${record.name} exists in the network ${networks.join(', ')}; choose another name, or add --take-over to give that host to ${network}, if it is the same machine`,
       );
     return addresses === undefined ? { networks: [network] } : {};
   }
@@ -360,7 +381,9 @@ export class HostPlanner {
   /** Plans the host's files for cloud-init. Returns null if they stay as they are. */
   #planBoot(name: string, { cloudInit }: DesiredHost, record: ManagedHost | null): BootChange | null {
     const isPruned =
-      !this.#desired.exclude.includes(CLOUD_INIT) && this.#areAllPruned(record?.networks ?? []);
+      !this.#desired.exclude.includes(CLOUD_INIT) &&
+      record !== null &&
+      this.#areAllPruned(allNetworksOf(record));
     if (cloudInit === undefined && !isPruned) return null;
     const files = [...(cloudInit ?? [])];
     const summaries = (all: Iterable<readonly [BootFile, Uint8Array]>) =>
@@ -406,7 +429,9 @@ function changedSettings(
     ...Object.fromEntries(
       Object.entries(others).filter(([field, value]) => !isDeepStrictEqual(value, actual.get(field))),
     ),
-    ...(networks && { networks: [...new Set([...networks, ...addresses.map(networkNameOf)])].sort() }),
+    ...(networks && {
+      networks: [...new Set([...networks, ...byKind(addresses).addresses.map(networkNameOf)])].sort(),
+    }),
   };
 }
 

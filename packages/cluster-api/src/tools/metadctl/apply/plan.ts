@@ -1,4 +1,4 @@
-import { dataPathOf, networkNameOf } from '@metad/kv-store/internal';
+import { dataPathOf, isMacClient, networkNameOf } from '@metad/kv-store/internal';
 import type { BatchCondition, NetworkSettings, WritePreview, WriteResult } from '@metad/metad-api/client';
 import { type Difference, networkDifferences } from '../../shared/differences.ts';
 import { grantOf, NO_GRANT } from '../../shared/grant.ts';
@@ -7,6 +7,7 @@ import { type DesiredState, mergeGrant } from '../desired-state/desired-state.ts
 import { changedNetwork } from '../desired-state/setting-schemas.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
+import { warningsOfUnreached } from '../hosts/unreached-networks.ts';
 import { type ActualState, readActualState, rootsOf } from './actual-state.ts';
 import { planData } from './plan-data.ts';
 import { HostPlanner, stepOf } from './plan-hosts.ts';
@@ -108,10 +109,14 @@ export async function makePlan(
     batchPart(part, session, conditionAfterPart(all[i - 1] ?? [])),
   );
   const { written, removed } = planNetworks(desired, actual, fullyPrunedNetworks, session);
+  const toReach = planner.addressesToReach.filter((address) => {
+    const settings = networks.get(networkNameOf(address));
+    return isMacClient(address) || !(settings?.neutron || settings?.proxies?.length);
+  });
   return {
     version: actual.version,
     parts: [...written, ...batches, ...removed],
-    warnings: planner.warnings,
+    warnings: [...planner.warnings, ...(await warningsOfUnreached(toReach, session))],
   };
 }
 

@@ -14,7 +14,9 @@ import { SourceLocations } from './source-locations.ts';
 export type PartialGrant = { readonly [Part in keyof Grant]?: Grant[Part] | undefined };
 
 export interface DesiredHost extends PartialGrant {
+  /** The IP addresses. Each kind of address stays as it is in the cluster if the files omit it. */
   readonly addresses?: readonly string[] | undefined;
+  readonly macs?: readonly string[] | undefined;
   /** The value of `--network`, if the host comes from a table. */
   readonly network?: string | undefined;
   readonly settings?: HostSettings | undefined;

@@ -1,6 +1,7 @@
 import { canonicalPath, ROOT } from '@metad/kv-store';
-import { ALLOW, BOOT_FILES, dataPathOf, FORBID } from '@metad/kv-store/internal/host-model';
+import { ALLOW, BOOT_FILES, dataPathOf, FORBID, isMacClient } from '@metad/kv-store/internal/host-model';
 import type { AccessRule, BootFile, Mapping } from '@metad/metad-api/client';
+import { clientInAnySpelling } from '@metad/metad-api/internal';
 import { InvalidArgumentError } from 'commander';
 import { z } from 'zod';
 import { FileError } from '../../../common/files/file-error.ts';
@@ -38,6 +39,7 @@ const BOOT_FILE_CONTENT = z.union(
 );
 const HOST = objectWith({
   addresses: listOf(z.string('expected an IP address'), 256),
+  macs: listOf(z.string('expected a MAC address'), 256),
   ...GRANT_FIELDS,
   ...HOST_SETTINGS,
   cloudInit: objectWith(Object.fromEntries(BOOT_FILES.map((name) => [name, BOOT_FILE_CONTENT]))),
@@ -62,6 +64,21 @@ const MAPPING_TARGET = z.union(
   'expected a path that starts with "/", or a list of 1 to 16',
 );
 const EXCLUDE = listOf(z.union([z.literal(CLOUD_INIT), PATH], `expected a path, or ${CLOUD_INIT}`), 1000);
+
+const ADDRESS_PARSERS = {
+  addresses(text: string): string {
+    const address = parseAddress(text);
+    if (isMacClient(address)) throw new InvalidArgumentError('List a MAC address under "macs".');
+    return address;
+  },
+  macs(text: string): string {
+    const mac = clientInAnySpelling(text);
+    if (mac !== null && isMacClient(mac)) return mac;
+    throw new InvalidArgumentError(
+      'Expected a MAC address, such as 52:54:00:00:00:13, or 52:54:00:00:00:13@red in the network red.',
+    );
+  },
+};
 
 /** Returns the schema of an object whose fields are all optional. It refuses unknown keys, and takes '' for `{}`. */
 function objectWith<Shape extends z.ZodRawShape>(shape: Shape) {
@@ -111,12 +128,14 @@ export function addItem(
   };
   if (section === 'networks') add(desired.networks, parseNetwork, check(NETWORK, part));
   else if (section === 'hosts') {
-    const { addresses, mapping: _, rules: __, cloudInit, data, ...settings } = check(HOST, part);
-    const where = (at: number) => () => part.where(['addresses', at]);
+    const { addresses, macs, mapping: _, rules: __, cloudInit, data, ...settings } = check(HOST, part);
+    const read = (key: keyof typeof ADDRESS_PARSERS, texts: readonly string[] | undefined) =>
+      texts && [
+        ...new Set(texts.map((one, at) => parseName(ADDRESS_PARSERS[key], one, () => part.where([key, at])))),
+      ];
     add(desired.hosts, parseListedHostName, {
-      addresses: addresses && [
-        ...new Set(addresses.map((one, at) => parseName(parseAddress, one, where(at)))),
-      ],
+      addresses: read('addresses', addresses),
+      macs: read('macs', macs),
       ...readGrant(part),
       settings,
       cloudInit: cloudInit && new Map(Object.entries(cloudInit) as [BootFile, Buffer][]),

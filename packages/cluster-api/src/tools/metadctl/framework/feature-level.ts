@@ -1,3 +1,4 @@
+import { isMacClient, MACS_LEVEL } from '@metad/kv-store/internal';
 import { CommandError, EXIT, statusOf } from './command-error.ts';
 import type { ManageSession } from './manage-command.ts';
 
@@ -18,9 +19,9 @@ export async function nullBelowLevel3<T>(listing: Promise<T>): Promise<T | null>
   }
 }
 
-export function needsUpgrade(feature: string): CommandError {
+export function needsUpgrade(feature: string, level = 3): CommandError {
   return new CommandError(
-    `${feature} needs feature level 3; upgrade all nodes, and check the level with metadctl status`,
+    `${feature} needs feature level ${level}; upgrade all nodes, and check the level with metadctl status`,
     EXIT.failed,
   );
 }
@@ -29,4 +30,17 @@ export function needsUpgrade(feature: string): CommandError {
 export async function expectLevel(feature: string, { client, signal }: ManageSession): Promise<void> {
   if ((await nullBelowLevel3(client.networks.page({ pageSize: 1, signal }))) === null)
     throw needsUpgrade(feature);
+}
+
+/**
+ * Awaits a request that has no mistake, and names this address. A node up to release 0.5.0 refuses a MAC address as
+ * invalid. A newer one names the feature level itself.
+ */
+export async function unlessMacsAreUnknown<T>(address: string, asking: Promise<T>): Promise<T> {
+  try {
+    return await asking;
+  } catch (error) {
+    if (isMacClient(address) && statusOf(error) === 400) throw needsUpgrade('a MAC address', MACS_LEVEL);
+    throw error;
+  }
 }

@@ -1,4 +1,5 @@
 import { styleText } from 'node:util';
+import { isMacClient } from '@metad/kv-store/internal';
 import type { ExplainedBranch, Explanation, Refusal } from '@metad/metad-api/client';
 import { canonicalClient } from '@metad/metad-api/internal';
 import type { Command } from 'commander';
@@ -67,7 +68,8 @@ async function findAddress(text: string, session: ManageSession): Promise<string
   const address = canonicalClient(text);
   if (address !== null && !address.includes('@')) return address;
   const { addressGrants } = expectAddress(await selectHost(text, session));
-  const first = addressGrants[0]?.address;
+  // A host with a MAC address asks through a gateway, and only that client is shown its NICs.
+  const first = (addressGrants.find((one) => isMacClient(one.address)) ?? addressGrants[0])?.address;
   if (grantsDiffer(addressGrants))
     session.warn(`the addresses of ${text} differ; this is what ${first} sees`);
   return first;

@@ -12,7 +12,7 @@ import {
 } from '../../shared/hosts/host.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { needsUpgrade, nullBelowLevel3 } from '../framework/feature-level.ts';
+import { needsUpgrade, nullBelowLevel3, unlessMacsAreUnknown } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
 // Finds the host that a command's argument refers to: by its name, its id or one of its addresses. A host is the
@@ -85,7 +85,9 @@ export async function readHost(name: string, session: ManageSession): Promise<Ho
  */
 export async function readOwner(address: string, session: ManageSession): Promise<Host> {
   const { client, signal } = session;
-  const page = await nullBelowLevel3(client.hosts.page({ address, pageSize: 1, signal }));
+  const page = await nullBelowLevel3(
+    unlessMacsAreUnknown(address, client.hosts.page({ address, pageSize: 1, signal })),
+  );
   // `ADDRESS@NETWORK` is an address outside the default network, and networks need feature level 3.
   if (page === null && address.includes('@')) throw needsUpgrade(`the address ${address}`);
   const record = page?.items[0];

@@ -12,6 +12,7 @@ import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/wri
 import { type BootFiles, planBoot, readBootFiles, withSeedKey } from './cloud-init.ts';
 import { readHost } from './find-host.ts';
 import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
+import { addressesToReach, warningsOfUnreached } from './unreached-networks.ts';
 
 interface Addition {
   readonly name: string;
@@ -82,9 +83,16 @@ async function planAddition(
     settings: settingsOf({ ...flags, ...(network && { network }) }, addressGrants, before),
     boot: await planBoot(before, files, session),
   });
-  if (!grantsDiffer(addressGrants)) return plan;
-  const warning = `the addresses of ${name} differ, and a new one sees only what all others in its network see; see metadctl host show ${name}`;
-  return { ...plan, warnings: [...(plan.warnings ?? []), warning] };
+  const all = addressGrants.map(({ address }) => address);
+  const warnings = [
+    ...(plan.warnings ?? []),
+    ...(await warningsOfUnreached(addressesToReach(newAddresses, all), session)),
+  ];
+  if (grantsDiffer(addressGrants))
+    warnings.push(
+      `the addresses of ${name} differ, and a new one sees only what all others in its network see; see metadctl host show ${name}`,
+    );
+  return { ...plan, warnings };
 }
 
 /**

@@ -5,7 +5,7 @@ import { refusalText } from '../../shared/error-texts.ts';
 import { printable } from '../../shared/text.ts';
 import { parseAddress } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import { expectLevel } from '../framework/feature-level.ts';
+import { expectLevel, unlessMacsAreUnknown } from '../framework/feature-level.ts';
 import { formatDifferences, printedChanges } from '../framework/format-differences.ts';
 import {
   type ManageSession,
@@ -51,7 +51,7 @@ interface AddressFlags {
 function addressCommand(name: string, description: string): Command {
   return manageCommand(name, description)
     .argument('<host>', 'Name of the host')
-    .argument('<address>', 'ADDRESS or ADDRESS@NETWORK', parseAddress)
+    .argument('<address>', 'IP or MAC address, as ADDRESS or ADDRESS@NETWORK', parseAddress)
     .option('--dry_run', 'Show the changes, and make none');
 }
 
@@ -70,7 +70,12 @@ function bindCommand(options: ProgramOptions): Command {
           takeOver: flags.take_over,
           signal: session.signal,
         });
-        return report('host bind', binding, `${printable(name)} has ${address}.`, session);
+        return report(
+          'host bind',
+          unlessMacsAreUnknown(address, binding),
+          `${printable(name)} has ${address}.`,
+          session,
+        );
       }),
     );
 }

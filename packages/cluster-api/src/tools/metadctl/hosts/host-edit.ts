@@ -1,4 +1,4 @@
-import { networkNameOf } from '@metad/kv-store/internal';
+import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
 import { type Command, Option } from 'commander';
 import { type Grant, grantForNewAddress } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
@@ -13,6 +13,7 @@ import { type BootFiles, planBoot, readBootFiles, withSeedKey } from './cloud-in
 import { HOST_ARGUMENT, type SelectedHost, selectExistingHost } from './find-host.ts';
 import { REMOVE_RULE } from './grant-flags.ts';
 import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
+import { addressesToReach, warningsOfUnreached } from './unreached-networks.ts';
 
 interface EditFlags extends HostFlags {
   readonly address?: string;
@@ -30,7 +31,11 @@ export function editCommand(options: ProgramOptions): Command {
     .addOption(
       new Option('--remove_identity', 'Give it no more identity tokens').conflicts(['audience', 'claim']),
     )
-    .option('--address <address>', 'New IP address of the host', parseAddress)
+    .option(
+      '--address <address>',
+      'New IP or MAC address of the host, in place of the one of that kind',
+      parseAddress,
+    )
     .option('--like <address>', 'Copy the mapping and the rules from this address of the host', parseAddress)
     .action((text: string, flags: EditFlags, command: Command) => {
       const files = readBootFiles(flags.cloud_init);
@@ -53,13 +58,14 @@ async function planEdit(
   expectUsable(flags, before);
   const copiedGrant = grantToCopy(selected, flags.like);
   const edit = (grant: Grant) => editGrant(withSeedKey(copiedGrant ?? grant, before, files), flags);
-  const address = newAddress(selected, flags.address);
+  const replaced = replacedBy(selected, flags.address);
+  const address = newAddress(replaced, flags.address);
   const addressGrants: AddressGrant[] = before.addressGrants.map((one) =>
     selected.addressGrants.includes(one)
-      ? { address: address ?? one.address, ...edit(one) }
+      ? { address: (replaced.addressGrants.includes(one) ? address : null) ?? one.address, ...edit(one) }
       : { address: one.address, ...withSeedKey(one, before, files) },
   );
-  if (addressGrants.length === 0 && address !== null)
+  if (replaced.addressGrants.length === 0 && address !== null)
     addressGrants.push({ address, ...edit(grantForNewAddress(before, networkNameOf(address))) });
   const network = flags.network ?? (address === null ? undefined : networksAfterMove(before, address));
   const plan = planChange({
@@ -70,12 +76,15 @@ async function planEdit(
     settings: settingsOf({ ...flags, ...(network && { network }) }, addressGrants, before),
     boot: await planBoot(before, files, session),
   });
-  if (!grantsDiffer(addressGrants)) return plan;
+  const toReach = addressesToReach(
+    address === null ? [] : [address],
+    addressGrants.map((one) => one.address),
+  );
+  const warnings = [...(plan.warnings ?? []), ...(await warningsOfUnreached(toReach, session))];
   const name = printable(before.name ?? '');
-  return {
-    ...plan,
-    warnings: [...(plan.warnings ?? []), `the addresses of ${name} differ; see metadctl host show ${name}`],
-  };
+  if (grantsDiffer(addressGrants))
+    warnings.push(`the addresses of ${name} differ; see metadctl host show ${name}`);
+  return { ...plan, warnings };
 }
 
 /** Returns the grant (the mapping and rules) of the address in `--like`, or undefined without that flag. */
@@ -83,6 +92,15 @@ function grantToCopy({ host }: SelectedHost, address: string | undefined): Grant
   const copiedGrant = host.addressGrants.find((one) => one.address === address);
   if (address === undefined || copiedGrant !== undefined) return copiedGrant;
   throw new CommandError(`--like: ${address} is not an address of this host`, EXIT.usage);
+}
+
+/** Narrows a whole host to its addresses of the new one's kind, so that a new IP address never releases a MAC address. */
+function replacedBy(selected: SelectedHost, address: string | undefined): SelectedHost {
+  if (address === undefined || selected.isByAddress) return selected;
+  const addressGrants = selected.addressGrants.filter(
+    (one) => isMacClient(one.address) === isMacClient(address),
+  );
+  return { ...selected, addressGrants };
 }
 
 /** Checks `--address`, and returns the new address. Null if the address stays. */

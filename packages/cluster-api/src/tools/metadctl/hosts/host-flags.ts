@@ -1,4 +1,4 @@
-import { MAX_HOST_ADDRESSES, networkNameOf } from '@metad/kv-store/internal';
+import { byKind, MAX_HOST_ADDRESSES, networkNameOf } from '@metad/kv-store/internal';
 import type { ManagedHost, SessionMode } from '@metad/metad-api/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { GrantFlags } from '../../shared/grant-edit.ts';
@@ -92,8 +92,8 @@ function identityOf(
 }
 
 /**
- * Turns the flags into the settings of a host. `addressGrants` are its addresses after the change, and the host is
- * always in their networks.
+ * Turns the flags into the settings of a host. `addressGrants` are its addresses after the change, and the host's
+ * `networks` always have those of its IP addresses.
  */
 export function settingsOf(
   flags: HostFlags,
@@ -101,7 +101,9 @@ export function settingsOf(
   { record }: Host,
 ): Settings {
   const { instance_id: instanceId, tenant, session, network } = flags;
-  const networksOfAddresses = addressGrants.map(({ address }) => networkNameOf(address));
+  const networksOfAddresses = byKind(addressGrants.map(({ address }) => address)).addresses.map(
+    networkNameOf,
+  );
   const networks = network && [...new Set([...network, ...networksOfAddresses])].sort();
   return {
     instanceId,

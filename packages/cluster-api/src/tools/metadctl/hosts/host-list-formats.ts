@@ -1,5 +1,5 @@
 import { segmentsOf } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
+import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
 import { stringify } from 'csv-stringify/sync';
 import { formatYaml } from '../../shared/files/format-yaml.ts';
 import { escapeFormula } from '../../shared/spreadsheet-cells.ts';
@@ -15,7 +15,7 @@ import { withoutControls } from '../framework/output.ts';
 /** A host with the addresses to list. */
 export interface ListedHost {
   readonly name: string;
-  /** Each is an IP address, or `ADDRESS@NETWORK` outside the default network. */
+  /** Each is an IP or MAC address, with `@NETWORK` outside the default network. The IP addresses come first. */
   readonly addresses: readonly string[];
 }
 
@@ -147,11 +147,11 @@ function inventoryPrinter(
         }
         for (const group of [first, ...others].map(networkNameOf))
           groups.set(group, (groups.get(group) ?? new Set()).add(name));
-        // Ansible connects to the first address, without its `@NETWORK`.
+        // Ansible connects to the first IP address, without its `@NETWORK`, or else resolves the name.
         const [ip] = first.split('@');
         return [
           `    "${name}":`,
-          `      ansible_host: "${ip}"`,
+          ...(isMacClient(first) ? [] : [`      ansible_host: "${ip}"`]),
           ...[...(cells.get(name) ?? [])].map(variable),
         ];
       });

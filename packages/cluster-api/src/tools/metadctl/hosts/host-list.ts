@@ -1,5 +1,7 @@
 import { canonicalPath } from '@metad/kv-store';
 import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
+import type { StateFilter } from '@metad/metad-api/client';
+import { STATE_FILTERS } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { grantOf } from '../../shared/grant.ts';
 import { type AddressGrant, firstGrant, type Host, hostOf, nameIn } from '../../shared/hosts/host.ts';
@@ -31,6 +33,8 @@ interface ListFlags {
   readonly prefix?: string;
   readonly network?: string;
   readonly instance_id?: string;
+  readonly tenant?: string;
+  readonly state?: StateFilter;
   readonly limit?: number;
   readonly cursor?: ListPosition;
   readonly format?: 'csv' | 'ansible';
@@ -53,6 +57,10 @@ export function listCommand(options: ProgramOptions): Command {
     .option('--prefix <text>', 'Only hosts whose name starts with this')
     .option('--network <network>', 'Only hosts and addresses in this network', parseNetwork)
     .option('--instance_id <id>', 'Only hosts with this instance-id')
+    .option('--tenant <id>', 'Only hosts of this tenant')
+    .addOption(
+      new Option('--state <state>', 'Only hosts whose guest is in this state').choices(STATE_FILTERS),
+    )
     .option('--limit <number>', 'Maximum number of hosts', parseLimit)
     .option('--cursor <cursor>', 'Continue a list that --limit has ended', parsePosition)
     .addOption(
@@ -101,7 +109,9 @@ async function printerFor(flags: ListFlags, session: ManageSession) {
   }
   if (column !== undefined) throw new CommandError('--column needs --format', EXIT.usage);
   const listing = new Listing(session, ['NAME', 'ADDRESS', ...GRANT_HEADINGS]);
-  const isFiltered = (flags.prefix ?? network ?? flags.instance_id ?? flags.cursor) !== undefined;
+  const isFiltered =
+    (flags.prefix ?? network ?? flags.instance_id ?? flags.tenant ?? flags.state ?? flags.cursor) !==
+    undefined;
   return {
     add: (hosts: readonly Host[]) => listing.add(hosts.flatMap((host) => entriesOf(host, flags))),
     end: () =>
@@ -119,8 +129,10 @@ async function readPage(
 ): Promise<HostPage> {
   const { client, signal } = session;
   const { prefix, network, instance_id: instanceId } = flags;
+  if ((flags.tenant ?? flags.state) !== undefined)
+    return await readPageWithStates(cursor, pageSize, flags, session);
   if (list === 'clients') {
-    const page = await client.clients.page({ cursor, pageSize, signal });
+    const page = await client.clients.page({ macs: true, cursor, pageSize, signal });
     const addressGrants = page.items.map((item) => ({ address: item.address, ...grantOf(item) }));
     return {
       hosts: inNetwork(addressGrants, network).map((one) => singleAddressHost(null, one)),
@@ -135,8 +147,27 @@ async function readPage(
   if (page.cursor !== null) return { hosts, next: { list, cursor: page.cursor } };
   const listsAddressesWithoutHost =
     (prefix ?? instanceId) === undefined &&
-    (await client.clients.page({ pageSize: 1, signal })).items.length > 0;
+    (await client.clients.page({ macs: true, pageSize: 1, signal })).items.length > 0;
   return { hosts, next: listsAddressesWithoutHost ? { list: 'clients', cursor: null } : null };
+}
+
+/** Reads a page of the host list, which has the filters by tenant and state, but none by prefix or instance id. */
+async function readPageWithStates(
+  cursor: string | null,
+  pageSize: number,
+  { prefix = '', instance_id: instanceId, network, tenant, state }: ListFlags,
+  { client, signal, warn }: ManageSession,
+): Promise<HostPage> {
+  const search = instanceId ?? (prefix || undefined);
+  const page = await client.fleet.roster({ search, network, tenant, state, cursor, pageSize, signal });
+  if (state !== undefined && cursor === null && page.silent.length > 0)
+    warn('some nodes have not answered, so the state of their guests may be wrong; see metadctl status');
+  return {
+    hosts: page.hosts
+      .filter((host) => host.name.startsWith(prefix) && (instanceId ?? host.instanceId) === host.instanceId)
+      .map((host) => hostOf(host, client.version)),
+    next: page.cursor === null ? null : { list: 'hosts', cursor: page.cursor },
+  };
 }
 
 /**

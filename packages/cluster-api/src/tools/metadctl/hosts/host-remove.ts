@@ -70,7 +70,7 @@ async function expectNoReaders(
     (one) => one.address,
   );
   if (!host.isLegacyCluster)
-    for await (const unnamed of session.client.clients.list({ signal: session.signal }))
+    for await (const unnamed of session.client.clients.list({ macs: true, signal: session.signal }))
       if (nameIn(grantOf(unnamed).mapping) === name) readers.push(unnamed.address);
   const others = readers.filter((address) => !addressGrants.some((one) => one.address === address));
   if (others.length === 0) return;

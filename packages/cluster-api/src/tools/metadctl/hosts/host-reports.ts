@@ -1,4 +1,4 @@
-import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
+import { allAddressesOf, DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
 import type { HostReport } from '@metad/metad-api/client';
 import { addressOf, canonicalClient } from '@metad/metad-api/internal';
 import { type Command, Option } from 'commander';
@@ -132,11 +132,14 @@ interface KnownHost {
  * its self-reported hostname, a guest could pose as any machine. The addresses come from one network, because another
  * network may use the same addresses for other machines.
  */
-function knownHostsOf({ name, addresses, boot }: HostReport, network: string | undefined): KnownHost[] {
+function knownHostsOf(
+  { name, addresses, macs = [], boot }: HostReport,
+  network: string | undefined,
+): KnownHost[] {
   const ipsInNetwork = addresses
     .filter((one) => networkNameOf(one) === (network ?? DEFAULT_NETWORK))
     .map(addressOf);
-  if (network !== undefined && ipsInNetwork.length === 0) return [];
+  if (network !== undefined && ![...addresses, ...macs].map(networkNameOf).includes(network)) return [];
   // A mapping to /nodes/NAME creates a host with any NAME, even one that ssh would take for a pattern or an address.
   const isNameSafeForSsh = /^[\w.-]+$/.test(name) && canonicalClient(name) === null;
   const names = isNameSafeForSsh ? [name, ...ipsInNetwork] : ipsInNetwork;
@@ -160,7 +163,8 @@ async function readReport(
   return state.value;
 }
 
-function reportsOff({ name, addresses: [first = ''] }: HostReport): CommandError {
+function reportsOff({ name, ...host }: HostReport): CommandError {
+  const [first = ''] = allAddressesOf(host);
   const network = first === '' ? 'NETWORK' : networkNameOf(first);
   return new CommandError(
     `no network of ${printable(name)} allows reports; run metadctl network set ${network} --reports true`,

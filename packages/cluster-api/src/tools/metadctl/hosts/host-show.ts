@@ -1,3 +1,4 @@
+import { allNetworksOf } from '@metad/kv-store/internal';
 import type { Command } from 'commander';
 import { releasedGrantsOf } from '../../shared/grant.ts';
 import { type AddressGrant, firstGrant, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
@@ -60,9 +61,10 @@ export function documentsOf(host: Host, addressGrants: readonly AddressGrant[]):
     session: record.session ?? null,
     identity: record.identity ?? null,
     addresses: record.addresses,
-    networks: record.networks,
+    ...(record.macs && { macs: record.macs }),
+    networks: allNetworksOf(record),
     files: record.files,
-    differs: Object.keys(record.differs),
+    differs: Object.keys({ ...record.differs, ...record.macsDiffer }),
     ...(record.next && {
       next: Object.fromEntries(
         [...releasedGrantsOf(record)].map(([network, grant]) => [network, shownGrant(grant)]),
@@ -100,7 +102,8 @@ function formatHost(host: Host, last: LastRequest | null): string {
 function formatRecord({ record }: Host, last: LastRequest | null): string[] {
   const lastAsked = last === null ? '' : formatLastRequest(last);
   if (record === null) return lastAsked === '' ? [] : [`  last asked:  ${printable(lastAsked)}`];
-  const { id, instanceId, tenant = '', session = '', networks, files } = record;
+  const { id, instanceId, tenant = '', session = '', files } = record;
+  const networks = allNetworksOf(record);
   const { audiences = [], claims = [] } = identityFields(record.identity);
   const rows = Object.entries({
     id,

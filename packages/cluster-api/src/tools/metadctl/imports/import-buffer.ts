@@ -3,7 +3,7 @@ import { canonicalPath, ROOT, segmentsOf } from '@metad/kv-store';
 import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
 import { ALLOW, FORBID } from '@metad/kv-store/internal/host-model';
 import type { AccessRule } from '@metad/metad-api/client';
-import { canonicalClient, DEFAULT_METAD_SETTINGS } from '@metad/metad-api/internal';
+import { canonicalIpClient, DEFAULT_METAD_SETTINGS } from '@metad/metad-api/internal';
 import { z } from 'zod';
 import { branchesAbove } from '../../shared/files/tree.ts';
 import { DesiredState } from '../desired-state/desired-state.ts';
@@ -142,7 +142,7 @@ const NO_ADDRESS = 'that is not an IP address as a client would have it';
  * matched a client.
  */
 function clientIn(network: string, address: string): string | null {
-  if (address.includes('@') || canonicalClient(address) !== address) return null;
+  if (address.includes('@') || canonicalIpClient(address) !== address) return null;
   return network === DEFAULT_NETWORK ? address : `${address}@${network}`;
 }
 

@@ -5,7 +5,7 @@ import { networkDifferences } from '../../shared/differences.ts';
 import { printable } from '../../shared/text.ts';
 import { changedNetwork } from '../desired-state/setting-schemas.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 import { expectLevel } from '../framework/feature-level.ts';
 import { Listing } from '../framework/listing.ts';
 import {
@@ -125,17 +125,34 @@ function removeCommand(options: ProgramOptions): Command {
 }
 
 function listCommand(options: ProgramOptions): Command {
-  return manageCommand('list', 'List the networks that have settings.').action(
-    (_: unknown, command: Command) =>
+  return manageCommand('list', 'List the networks that have settings or hosts.')
+    .option('--all', 'With --output json, yaml or value: also list those without settings, as the table does')
+    .action((flags: { readonly all?: true }, command: Command) =>
       withClient(command, options, async (session) => {
         await expectLevel('a network', session);
-        const networks: ManagedNetwork[] = [];
-        for await (const one of session.client.networks.list({ signal: session.signal })) networks.push(one);
+        const networks = new Map<string, ManagedNetwork>();
+        // Scripts pass the names to commands that need settings, so they get the others only on request.
+        if (flags.all || session.output === 'table')
+          for (const name of await networksWithHosts(session)) networks.set(name, { name });
+        for await (const one of session.client.networks.list({ signal: session.signal }))
+          networks.set(one.name, one);
+        const sorted = [...networks.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
         const listing = new Listing(session, HEADINGS);
-        listing.add(networks.map((one) => ({ document: one, cells: cellsOf(one), value: one.name })));
-        listing.end('No network has settings. To give it some, run metadctl network set NAME.');
+        listing.add(sorted.map((one) => ({ document: one, cells: cellsOf(one), value: one.name })));
+        listing.end('No network has settings or hosts. To give it settings, run metadctl network set NAME.');
       }),
-  );
+    );
+}
+
+/** An older node, which does not count them, names none. */
+async function networksWithHosts({ client, signal }: ManageSession): Promise<string[]> {
+  try {
+    const { networks } = await client.fleet.counts({ signal });
+    return networks.filter(({ hosts }) => hosts > 0).map(({ name }) => name);
+  } catch (error) {
+    if (statusOf(error) === 404) return [];
+    throw error;
+  }
 }
 
 function showCommand(options: ProgramOptions): Command {

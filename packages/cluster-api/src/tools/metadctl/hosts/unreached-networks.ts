@@ -1,0 +1,45 @@
+import { DEFAULT_NETWORK, isMacClient, networkNameOf } from '@metad/kv-store/internal';
+import { printable } from '../../shared/text.ts';
+import { unlessMacsAreUnknown } from '../framework/feature-level.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+
+/** Each takes a request. */
+const MAX_CHECKED = 16;
+
+/**
+ * Returns the new addresses of a host that must be reachable. An IP address beside a MAC address need not be: it may be
+ * there only for `local-ipv4`. The metadata port serves every IP address of the default network.
+ */
+export function addressesToReach(added: readonly string[], all: readonly string[]): string[] {
+  const exempt = [DEFAULT_NETWORK, ...all.filter(isMacClient).map(networkNameOf)];
+  return added.filter((address) => isMacClient(address) || !exempt.includes(networkNameOf(address)));
+}
+
+/**
+ * Warns of each network in which no request can come from these addresses, often because its name is misspelled. The node
+ * decides, as for `explain`. It is only a warning, because another node may have a listener for the network.
+ */
+export async function warningsOfUnreached(
+  addresses: readonly string[],
+  { client, signal }: ManageSession,
+): Promise<string[]> {
+  const groups = Map.groupBy(addresses, (one) => `${isMacClient(one)} ${networkNameOf(one)}`);
+  const warnings: string[] = [];
+  for (const [ip = ''] of [...groups.values()].slice(0, MAX_CHECKED)) {
+    // This path shows no data, so the answer is cheap.
+    const { refusals = [] } = await unlessMacsAreUnknown(
+      ip,
+      client.explain({ ip, path: '/favicon.ico', limit: 1 }, { signal }),
+    );
+    if (!refusals.some(({ cause, certain }) => cause === 'network' && certain)) continue;
+    const network = networkNameOf(ip);
+    warnings.push(
+      printable(
+        isMacClient(ip)
+          ? `no gateway serves the network ${network}, so ${ip} gets nothing yet; check the name, or run metadctl gateway add NAME --network ${network}`
+          : `nothing leads to the network ${network}, so ${ip} gets nothing yet; check the name, or give the network a proxy or a listener`,
+      ),
+    );
+  }
+  return warnings;
+}

@@ -1,0 +1,127 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { MACS_LEVEL } from '@metad/kv-store/internal';
+import { expect, test } from 'vitest';
+import { Site, warningsIn } from './site.ts';
+
+// An operator knows machines by their NICs.
+
+const [MAC, OTHER] = ['52:54:00:00:00:1a@lan', '52:54:00:00:00:1b@lan'];
+
+async function siteWithGateway(): Promise<Site> {
+  const site = await Site.open();
+  site.addGateway('lan');
+  return site;
+}
+
+test('a host with only a MAC address is added, found, changed and removed', async () => {
+  const site = await siteWithGateway();
+  const seed = site.folderWith('user-data', '#!/bin/sh\n');
+  expect(
+    warningsIn(
+      await site.must('put /nodes/web/key k', `host add web 52-54-00-00-00-1A@lan --cloud-init ${seed}`),
+    ),
+  ).toEqual([]);
+  expect(await site.read(MAC, '/self/node/key')).toBe('k');
+  expect(await site.must(`host show ${MAC.toUpperCase().replace('LAN', 'lan')}`)).toMatch(
+    /^web {2}52:54:00:00:00:1a@lan\n.*networks: +lan\n/s,
+  );
+  expect(await site.must('explain web')).toContain('/self/node → /nodes/web');
+  expect(await site.must('host list --network lan -o value')).toBe(`${MAC}\n`);
+  expect(await site.must('host list --format ansible')).toMatch(/"web":\n {2}children:\n {4}network_lan:/);
+  expect((await site.run(`host add db ${MAC}`)).output).toContain('is already web');
+
+  await site.must('host edit web --address 10.0.0.5@lan', `host edit web --address ${OTHER}`);
+  expect(await site.manage('/v1/hosts/web')).toMatchObject({ addresses: ['10.0.0.5@lan'], macs: [OTHER] });
+  expect(await site.must('get /latest/meta-data/mac --as web')).toBe('52:54:00:00:00:1b\n');
+  await site.must(`undo ${site.version} --yes`, 'host remove 10.0.0.5@lan');
+  expect([await site.read(MAC, '/self/node/key'), await site.read(OTHER, '/self/node/key')]).toEqual([
+    'k',
+    null,
+  ]);
+});
+
+test("where a host's name may stand, only the spelling with colons is a MAC address", async () => {
+  const site = await Site.open();
+  await site.must('host add web 525400000013', 'host add 52-54-00-00-00-13 10.0.0.5');
+  expect(await site.must('host show 52-54-00-00-00-13 -o value')).toBe('10.0.0.5\n');
+  expect(await site.must('host show 52:54:00:00:00:13 -o value')).toBe('52:54:00:00:00:13\n');
+});
+
+test('files keep the MAC addresses that they omit, and an export restores them', async () => {
+  const site = await siteWithGateway();
+  const apply = (hosts: object) => `apply ${site.fileWith({ hosts })} --yes`;
+  await site.must(
+    apply({ web: { macs: ['5254.0000.001a@lan'] }, db: { addresses: ['10.0.0.5'], macs: OTHER } }),
+  );
+  await site.must(`host edit ${OTHER} --forbid /nodes/db/key`);
+  await site.node.write('PUT', '/v1/mapping/52:54:00:00:00:1c', { role: '/roles/web' });
+  const omitting = apply({ web: {}, db: { addresses: ['10.0.0.5'], networks: ['default'] } });
+  expect(await site.must(`${omitting} --prune lan`)).toContain('Nothing to change.');
+
+  const folder = join(site.folderWith('note', ''), 'export');
+  await site.must(`export ${folder}`);
+  expect(readFileSync(join(folder, 'hosts/db.yaml'), 'utf8')).toMatch(/macs:\s.*52:54:00:00:00:1b@lan/s);
+  const other = await siteWithGateway();
+  await other.must(`apply ${folder} --yes`);
+  expect(await other.must(`apply ${folder} --prune lan --prune default`)).toContain('Nothing to change.');
+  expect(await other.manage('/v1/clients?macs=true')).toEqual(await site.manage('/v1/clients?macs=true'));
+  expect(await other.manage('/v1/hosts/db')).toEqual({
+    ...(await site.manage('/v1/hosts/db')),
+    id: expect.any(String),
+  });
+
+  expect((await site.run(apply({ web: { addresses: [MAC] } }))).output).toContain(
+    'List a MAC address under "macs"',
+  );
+  expect((await site.run(apply({ db: { macs: [MAC] } }))).output).toContain(`${MAC} belongs to web`);
+  await site.must(`${apply({ db: { macs: [MAC] } })} --prune lan`);
+  expect((await site.manage('/v1/hosts')).hosts).toMatchObject([
+    { name: 'db', addresses: ['10.0.0.5'], macs: [MAC] },
+  ]);
+});
+
+test('below its feature level, a MAC address is refused and nothing is written', async () => {
+  const site = await Site.open(MACS_LEVEL - 1);
+  const { version } = site;
+  for (const line of [
+    `host add web ${MAC}`,
+    `apply ${site.fileWith({ hosts: { web: { macs: [MAC] } } })} --yes`,
+  ]) {
+    const { code, output } = await site.run(line);
+    expect([code === 0, site.version]).toEqual([false, version]);
+    expect(output).toContain('need feature level 6');
+  }
+});
+
+test('a new address in a network that nothing leads to gets a warning', async () => {
+  const site = await siteWithGateway();
+  const warnings = async (line: string) => warningsIn(await site.must(line)).join();
+  expect(await warnings('host add a 10.0.0.6@rde')).toContain('nothing leads to the network rde');
+  expect(await warnings('host add b 52:54:00:00:00:01@red')).toContain('no gateway serves the network red');
+  expect(await warnings('host add c 10.0.0.6@lan')).toContain('nothing leads to the network lan');
+  expect(await warnings(`host add d 10.0.0.7@lan ${MAC} 10.0.0.7@red 10.0.0.7`)).toBe('');
+  const hosts = { e: { addresses: ['10.0.0.8@green'] }, f: { addresses: ['10.0.0.8@gren'] } };
+  const file = site.fileWith({ hosts, networks: { green: { proxies: ['10.0.9.1'] } } });
+  expect(await warnings(`apply ${file} --yes`)).toMatch(/^nothing leads to the network gren, [^,]*,[^,]*$/);
+  expect(await site.must('network list')).toMatch(/^gren .*^lan .*^rde /ms);
+  expect(await site.must('network list -o value')).toBe('blue\ndefault\ngreen\nred\n');
+  expect(await site.must('network list -o value --all')).toContain('rde\n');
+});
+
+test('hosts are listed by tenant and by state', async () => {
+  const site = await siteWithGateway();
+  await site.must(
+    'put /nodes/a/key k',
+    `host add a ${MAC} --tenant shop`,
+    `host add b ${OTHER} --tenant shop`,
+    'host add c 10.0.0.1',
+  );
+  await site.read(MAC, '/self');
+  const list = (flags: string) => site.must(`host list ${flags} -o value`);
+  expect(await list('--state served')).toBe(`${MAC}\n`);
+  expect(await list('--state silent --tenant shop')).toBe(`${OTHER}\n`);
+  expect(await list('--tenant shop --prefix b')).toBe(`${OTHER}\n`);
+  const [, cursor] = /--cursor (\S+)/.exec(await list('--tenant shop --limit 1')) ?? [];
+  expect(await list(`--tenant shop --cursor ${cursor}`)).toBe(`${OTHER}\n`);
+});
