@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
@@ -24,7 +25,7 @@ var hostKind = kind{
 	key:    "name",
 	schema: hostSchema,
 	forms: map[string]form{
-		"name": nameForm, "addresses": addressesForm, "networks": networksForm, "tenant": tenantForm, "mapping": hostMappingForm,
+		"name": nameForm, "addresses": addressesForm, "macs": macsForm, "networks": networksForm, "tenant": tenantForm, "mapping": hostMappingForm,
 		"rules": rulesForm, "data": dataForm, "session": sessionForm, "identity": identityForm, "boot_files": textFilesForm,
 	},
 	read:       readHost,
@@ -44,7 +45,11 @@ var hostSchema = schema.Schema{
 		"name": keyAttribute("Name of the host"),
 		"addresses": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType,
-			Description: "The fixed addresses, each as ADDRESS or ADDRESS@NETWORK. Set this, or networks, or both",
+			Description: "The fixed IP addresses, each as ADDRESS or ADDRESS@NETWORK. Set at least one of addresses, macs and networks",
+		},
+		"macs": schema.SetAttribute{
+			Optional: true, ElementType: types.StringType,
+			Description: "The MAC addresses by which a gateway knows the host, each as MAC or MAC@NETWORK. Without this attribute, they are left to others",
 		},
 		"networks": schema.SetAttribute{Optional: true, ElementType: types.StringType, Description: "The networks in which a DHCP server may give the host an address"},
 		"tenant":   schema.StringAttribute{Optional: true, Description: "The tenant, or the OpenStack project"},
@@ -96,7 +101,7 @@ func ownedByHost(host object) []place {
 	if data := host["data"]; data != nil && data != (plain.Unknown{}) {
 		places = append(places, place{inData, dataPathOf(name)})
 	}
-	for _, address := range addressesOf(host["addresses"]) {
+	for _, address := range slices.Concat(addressesOf(host["addresses"]), macsOf(host["macs"])) {
 		places = append(places, place{inAddresses, address})
 	}
 	return places
@@ -129,7 +134,7 @@ func identityForm(value any, _ object) (any, error) {
 
 func importedHost(id string) object {
 	name, leavesData := strings.CutSuffix(id, withoutData)
-	host := object{"name": name, "addresses": []any{}}
+	host := object{"name": name, "addresses": []any{}, "macs": []any{}}
 	if !leavesData {
 		host["data"] = []any{}
 	}
@@ -137,8 +142,8 @@ func importedHost(id string) object {
 }
 
 func planHost(config, prior object, a adopted) (computed object, warnings []string, err error) {
-	if config["addresses"] == nil && config["networks"] == nil {
-		return nil, nil, errors.New("set addresses, or the networks in which a DHCP server gives the host its address")
+	if config["addresses"] == nil && config["macs"] == nil && config["networks"] == nil {
+		return nil, nil, errors.New("set addresses, or the networks in which a DHCP server gives the host its address, or macs")
 	}
 	files, err := bootFilesOf(config)
 	if err != nil {
@@ -168,5 +173,5 @@ func planHost(config, prior object, a adopted) (computed object, warnings []stri
 	if plain.IsKnown(config["addresses"]) && plain.IsKnown(config["networks"]) {
 		warnings = append(warnings, addressWarnings(config, prior, a)...)
 	}
-	return computed, warnings, nil
+	return computed, append(warnings, macWarnings(config, prior)...), nil
 }

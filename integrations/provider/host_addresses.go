@@ -16,6 +16,9 @@ func addressesForm(value any, _ object) (any, error) {
 	addresses, err := textsOf(value)
 	for i, written := range addresses {
 		text, _, _ := strings.Cut(written, "@")
+		if _, isMAC := canonicalMAC(text); isMAC {
+			return nil, fmt.Errorf("%q is a MAC address; list it in macs", written)
+		}
 		address, err := netip.ParseAddr(text)
 		if err != nil || address.Zone() != "" {
 			return nil, fmt.Errorf("%q is not an address; expected one such as 10.0.0.5 or 10.0.0.5@red", written)

@@ -21,7 +21,7 @@ func readHost(ctx context.Context, api *client.Manage, prior object) (*found, er
 		return nil, err
 	}
 	stored := host.attributes
-	host.addresses = addressesOf(stored["addresses"])
+	host.addresses, host.macs = addressesOf(stored["addresses"]), macsOf(stored["macs"])
 	host.attributes = grantOf(stored)
 	for attribute, member := range map[string]string{"id": "id", "instance_id": "instanceId", "tenant": "tenant", "session": "session"} {
 		host.attributes[attribute] = stored[member]
@@ -29,6 +29,9 @@ func readHost(ctx context.Context, api *client.Manage, prior object) (*found, er
 	host.attributes["identity"] = identityOf(stored)
 	host.attributes["differs"] = differingGrants(stored)
 	readAddresses(prior, stored, host.attributes)
+	if prior["macs"] != nil {
+		host.attributes["macs"] = distinct(stored["macs"])
+	}
 	if err := readBootFiles(ctx, api, prior, stored, host.attributes); err != nil {
 		return nil, err
 	}
@@ -58,7 +61,7 @@ func identityOf(stored object) any {
 // differingGrants returns JSON by address. The grant for the next address of a network is under `@NETWORK`.
 func differingGrants(stored object) object {
 	differs, own := object{}, grantOf(stored)
-	for member, prefix := range map[string]string{"differs": "", "next": "@"} {
+	for member, prefix := range map[string]string{"differs": "", "macsDiffer": "", "next": "@"} {
 		for name, document := range membersOf(stored[member]) {
 			if grant := grantOf(membersOf(document)); !reflect.DeepEqual(grant, own) {
 				text, _ := json.Marshal(grant)

@@ -97,6 +97,44 @@ func TestAHostKeepsOnlyTheLeasesInItsNetworks(t *testing.T) {
 	}
 }
 
+func TestAHostManagesMACsOnlyWithTheAttribute(t *testing.T) {
+	const a, b, unchanged = "52:54:00:00:00:1a@lan", "52:54:00:00:00:1b", "no write"
+	with := func(macs string) object {
+		host := connected("10.0.0.1", "-")
+		if macs != "-" {
+			host["macs"] = list(macs)
+		}
+		return host
+	}
+	for name, c := range map[string]struct{ before, after, present, written, warning, err string }{
+		"no attribute":           {"-", "-", a, unchanged, "", ""},
+		"other spellings":        {"52-54-00-00-00-1A@lan 52540000001b@default", "52-54-00-00-00-1A@lan 52540000001b@default", a + " " + b, unchanged, "", ""},
+		"another one":            {a, b, a, b, "", ""},
+		"drift":                  {a, a, a + " " + b, a, "", ""},
+		"an empty set":           {a, "", a, "", "", ""},
+		"the attribute goes":     {a, "-", a, "-", "keeps its MAC addresses", ""},
+		"the attribute comes":    {"-", a, a, "-", "", ""},
+		"one that no plan shows": {"-", b, a, unchanged, "", "has the MAC address " + a},
+	} {
+		stored := object{"id": "h-1", "instanceId": "i-1", "mapping": object{"node": "/nodes/web"}, "networks": list("default")}
+		maps.Copy(stored, with(c.present))
+		node := newCannedNode(t, object{"/v1/hosts/web": stored})
+		host := &instance{kind: hostKind, state: hostState(with(c.before)), config: with(c.after)}
+		plan, apply := start(t, node), start(t, node)
+		plan.refresh(host)
+		if plan.plan(host); !reflect.DeepEqual(host.planned, host.state) {
+			apply.apply(host)
+		}
+		expectText(t, name, plan.warnings, c.warning)
+		expectText(t, name, plan.errors+apply.errors, c.err)
+		if c.written == unchanged {
+			expectText(t, name, node.written(), "")
+		} else if sent := sentHost(node); sent == nil || !reflect.DeepEqual(sent["macs"], with(c.written)["macs"]) {
+			t.Errorf("%s: wrote %s", name, node.written())
+		}
+	}
+}
+
 func TestAnImportLeavesToOthersWhatTheConfigurationLacks(t *testing.T) {
 	node, host := nodeWithHost(t, "", "red", "user-data"), &instance{kind: hostKind, config: connected("-", "red")}
 	plan := start(t, node)

@@ -61,6 +61,9 @@ func addHost(c change, files bootFiles, b *batch) error {
 	if c.before == nil || c.config["addresses"] != nil || len(addresses) != len(c.before.addresses) {
 		document["addresses"] = addresses
 	}
+	if err := addMACs(c, document); err != nil {
+		return err
+	}
 	b.add(operation, "/v1/hosts/"+c.key, document)
 	return nil
 }
@@ -74,7 +77,7 @@ func previewHost(t trial) client.Write {
 			b.remove("/v1/data" + dataPathOf(old))
 		}
 	} else if !t.isNew {
-		c.before = &found{attributes: t.prior}
+		c.before = &found{attributes: t.prior, macs: macsOf(t.prior["macs"])}
 	}
 	// The plan has refused invalid files, and without leases there is no error of addresses.
 	files, _ := bootFilesOf(t.config)

@@ -59,8 +59,9 @@ type found struct {
 	attributes object
 	// version is that of the read. It is 0 if the resource is empty, so that nothing is stored.
 	version uint64
-	// Only a host has these. `addresses` also has those that the resource does not manage.
+	// Only a host has these. `addresses` and `macs` also have those that the resource does not manage.
 	addresses []string
+	macs      []string
 	data      *found
 }
 

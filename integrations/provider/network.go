@@ -26,6 +26,10 @@ var networkKind = kind{
 			"session": schema.StringAttribute{Optional: true, Description: `Session mode of its clients: "off", "reported" or "required"`},
 			"neutron": switchAttribute("Whether OpenStack's metadata proxy may ask for its hosts"),
 			"reports": switchAttribute("Whether its hosts may report their boot, SSH host keys and password"),
+			"hold_unregistered": schema.BoolAttribute{
+				Optional:    true,
+				Description: "Whether a guest without a host gets 503 at its boot, and so waits. Without this attribute, the setting is left to others",
+			},
 		},
 	},
 	forms:      map[string]form{"name": networkNameForm, "proxies": setForm, "max_lag": secondsForm, "session": sessionForm},
@@ -78,14 +82,22 @@ func readNetwork(ctx context.Context, api *client.Manage, prior object) (*found,
 		"proxies": distinct(stored["proxies"]), "max_lag": stored["maxLag"], "session": stored["session"],
 		"neutron": stored["neutron"] == true, "reports": stored["reports"] == true,
 	}
+	if prior["hold_unregistered"] != nil {
+		network.attributes["hold_unregistered"] = stored["holdUnregistered"] == true
+	}
 	return network, nil
 }
 
 func networkDocument(wanted object) object {
-	return object{
+	document := object{
 		"proxies": wanted["proxies"], "maxLag": wanted["max_lag"], "session": wanted["session"],
 		"neutron": wanted["neutron"] == true, "reports": wanted["reports"] == true,
 	}
+	// A node keeps this setting if a write omits it. `metadctl gateway add` may have set it.
+	if holds, isSet := wanted["hold_unregistered"].(bool); isSet {
+		document["holdUnregistered"] = holds
+	}
+	return document
 }
 
 func writeNetwork(ctx context.Context, api *client.Manage, c change) (written, error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
@@ -81,7 +82,8 @@ func (*hostSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *d
 		"id":                 text("The id of the host. A host that is removed and added again gets another"),
 		"instance_id":        text("The instance-id for cloud-init"),
 		"tenant":             text("The tenant, or the OpenStack project"),
-		"addresses":          list("The addresses of the host, each as ADDRESS or ADDRESS@NETWORK"),
+		"addresses":          list("The IP addresses of the host, each as ADDRESS or ADDRESS@NETWORK"),
+		"macs":               list("The MAC addresses of the host, each as MAC or MAC@NETWORK"),
 		"networks":           list("All networks of the host"),
 		"booted_at":          text("The time at which the guest has reported its boot"),
 		"hostname":           text("The hostname that the guest has reported"),
@@ -144,11 +146,20 @@ func (s *hostSource) readMembers(ctx context.Context, path string) (object, erro
 	return document.attributes, nil
 }
 
+// allNetworksOf adds the networks of the MAC addresses, which a node does not list.
+func allNetworksOf(host object) []any {
+	networks := slices.Clone(itemsOf(host["networks"]))
+	for _, mac := range macsOf(host["macs"]) {
+		networks = append(networks, networkOf(mac))
+	}
+	return distinct(networks)
+}
+
 func hostWithReport(host, report object) object {
 	boot := membersOf(report["boot"])
 	return object{
 		"id": host["id"], "instance_id": host["instanceId"], "tenant": host["tenant"],
-		"addresses": host["addresses"], "networks": host["networks"],
+		"addresses": host["addresses"], "macs": distinct(host["macs"]), "networks": allNetworksOf(host),
 		"booted_at": boot["time"], "hostname": boot["hostname"], "fqdn": boot["fqdn"], "ssh_host_keys": boot["keys"],
 		"encrypted_password": membersOf(report["password"])["encrypted"],
 	}

@@ -240,6 +240,9 @@ describe('the provider', skipFor(missingTofu), () => {
     const old = await Workspace.open(cluster.scratch('state'), earlier, first);
     await old.apply();
     await write('PUT', '/v1/hosts/leased/addresses/10.5.0.2@old');
+    await write('PUT', '/v1/hosts/fixed/addresses/52:54:00:00:05:01@lan');
+    await write('PUT', '/v1/hosts/leased/addresses/52:54:00:00:05:02@old');
+    await old.expectEmptyPlan();
     await write('PUT', '/v1/data/old', 'hidden');
     await old.apply('-refresh-only');
     expect(old.state).toMatch(/"\/old": ?"[\da-f]{64}"/);
@@ -251,7 +254,14 @@ describe('the provider', skipFor(missingTofu), () => {
     await tofu.expectEmptyPlan();
     tofu.write(all(2));
     expect(await tofu.apply()).toContain('0 added, 5 changed, 0 destroyed');
-    expect(await read('/v1/hosts/leased')).toMatchObject({ addresses: ['10.5.0.2@old'] });
+    expect(await read('/v1/hosts/leased')).toMatchObject({ addresses: ['10.5.0.2@old'], macs: ['52:54:00:00:05:02@old'] });
+    await tofu.expectEmptyPlan();
+
+    const held = resource('metad_network', 'name = "lan"\nhold_unregistered = true', 'lan');
+    tofu.write(all(2) + held + host('nic', 'macs = ["52-54-00-00-05-0A@lan"]'));
+    await tofu.apply();
+    expect(await read('/v1/hosts/nic')).toMatchObject({ addresses: [], macs: ['52:54:00:00:05:0a@lan'] });
+    expect(await read('/v1/networks/lan')).toMatchObject({ holdUnregistered: true });
     await tofu.expectEmptyPlan();
   });
 });

@@ -22,3 +22,12 @@ resource "metad_host" "worker" {
     user-data = "#cloud-config\n${yamlencode({ runcmd = [["join-cluster", var.join_token]] })}"
   }
 }
+
+# A gateway knows this host by its NIC, so it needs no IP address.
+resource "metad_host" "db" {
+  name = "db-1"
+  macs = ["52:54:00:00:00:13@lan"]
+  boot_files = {
+    user-data = "#cloud-config\npackages: [postgresql]\n"
+  }
+}
