@@ -764,7 +764,7 @@ describe('the page on OpenTofu', skipFor(missingTofu), () => {
   });
 
   test.for(['libvirt', 'proxmox'])('has an example for %s, whose host reports its keys', (example) => {
-    expect(resultOf(example)).toBe(`10.0.0.13 ${HOST_KEY} key-of-${example}`);
+    expect(resultOf(example)).toBe(`web-3 ${HOST_KEY} key-of-${example}`);
   });
 });
 

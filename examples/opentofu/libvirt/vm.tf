@@ -39,9 +39,8 @@ resource "libvirt_domain" "web" {
     }]
     interfaces = [{
       source = { bridge = { bridge = "br0" } }
-      target = { dev = "vm-web-3" }
       model  = { type = "virtio" }
-      mac    = { address = "52:54:00:00:00:13" }
+      mac    = { address = local.mac }
     }]
     serials = [{}]
   }

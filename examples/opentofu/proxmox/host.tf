@@ -6,9 +6,13 @@ variable "ssh_key" {
   type = string
 }
 
+locals {
+  mac = "52:54:00:00:00:13"
+}
+
 resource "metad_host" "web" {
-  name      = "web-3"
-  addresses = ["10.0.0.13@lan"]
+  name = "web-3"
+  macs = ["${local.mac}@lan"]
   boot_files = {
     user-data = "#cloud-config\n${yamlencode({
       ssh_authorized_keys = [var.ssh_key]
@@ -24,5 +28,5 @@ data "metad_host" "web" {
 }
 
 output "known_hosts" {
-  value = join("", [for key in data.metad_host.web.ssh_host_keys : "10.0.0.13 ${key}\n"])
+  value = join("", [for key in data.metad_host.web.ssh_host_keys : "${metad_host.web.name} ${key}\n"])
 }

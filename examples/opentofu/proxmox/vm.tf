@@ -5,15 +5,14 @@ terraform {
   }
 }
 
-# It takes PROXMOX_VE_ENDPOINT and its credentials from the environment. Only root@pam may set a hook.
+# It takes PROXMOX_VE_ENDPOINT and its credentials from the environment.
 provider "proxmox" {}
 
 resource "proxmox_virtual_environment_vm" "web" {
   # The reference makes the VM start after its host is registered.
-  name                = metad_host.web.name
-  node_name           = "pve"
-  vm_id               = 113
-  hook_script_file_id = "metad:snippets/pin-guests.sh"
+  name      = metad_host.web.name
+  node_name = "pve"
+  vm_id     = 113
 
   # The template must have no cloud-init drive.
   clone {
@@ -22,7 +21,7 @@ resource "proxmox_virtual_environment_vm" "web" {
 
   network_device {
     bridge      = "vmbr0"
-    mac_address = "52:54:00:00:00:13"
+    mac_address = local.mac
     firewall    = true
   }
 

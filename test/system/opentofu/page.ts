@@ -72,12 +72,18 @@ attempt 'a certificate' METADCTL_CERT="$(echo ../pki/*builder.crt)" METADCTL_KEY
 METADCTL_TOKEN_FILE=tofu.token tofu destroy -auto-approve
 unset METADCTL_ENDPOINTS METADCTL_CA
 
-# The examples. A command stands in for the VM, and reports through the hypervisor's address.
-metadctl network set lan --add_proxies 10.0.0.21 --reports true
+# The examples. A command stands in for the VM, and reports with the key of a gateway.
+metadctl gateway add hv1 --context prod --network lan --out ../gateway.yaml
+metadctl network set lan --reports true
+sed -n '/BEGIN PRIVATE/,/END PRIVATE/s/^ *//p' ../gateway.yaml > ../gateway.key
+openssl req -x509 -key ../gateway.key -subj /CN=hv1 -out ../gateway.crt
 cat > ../boot.sh << 'END'
-ask() { curl -fsS --retry 5 --retry-all-errors --interface 10.0.0.21 -H 'X-Metad-Network: lan' -H 'X-Forwarded-For: 10.0.0.13' "$@"; }
-ask http://10.0.0.1/nocloud/user-data > user-data
-ask -d "instance_id=$(ask http://10.0.0.1/latest/meta-data/instance-id)" --data-urlencode 'pub_key_ed25519=${HOST_KEY}' http://10.0.0.1/phone-home
+ask() {
+  printf '%s\\r\\n' "$1 HTTP/1.0" 'X-Metad-Gateway-Nic: 52:54:00:00:00:13@lan' "Content-Length: \${#2}" '' | cat - <(printf %s "$2") |
+    openssl s_client -quiet -connect 10.0.0.1:9611 -alpn metad-gateway/1 -cert ../gateway.crt -key ../gateway.key | sed '1,/^\\r$/d'
+}
+ask 'GET /nocloud/user-data?consistency=linearizable' > user-data
+ask 'POST /phone-home' "instance_id=$(ask 'GET /latest/meta-data/instance-id')&pub_key_ed25519=${encodeURIComponent(HOST_KEY)}"
 END
 for example in libvirt proxmox; do
   tofu fmt -check -diff '${ROOT}/examples/opentofu/'$example
@@ -88,7 +94,7 @@ ${REQUIRED}
 resource "terraform_data" "vm" {
   input = metad_host.web.name
   provisioner "local-exec" {
-    command = "sh ../boot.sh"
+    command = "bash ../boot.sh"
   }
 }
 END
