@@ -196,6 +196,8 @@ const ACCESS: readonly Row[] = [
   ['paths in a scope', count(`${ROUTES}/credential-routes`, 'MAX_PATHS'), '400'],
   ['lifetime of a session token', time('metad-api/sessions/sessions', 'MAX_TTL_SECONDS * 1000'), '400'],
   ['clients with their own session mode', count(`${ROUTES}/session-routes`, 'MAX_CLIENTS'), '413'],
+  ['keys of gateways', count(`${ROUTES}/gateway-routes`, 'MAX_KEYS'), '409'],
+  ['networks of a gateway', count(`${ROUTES}/gateway-routes`, 'MAX_NETWORKS'), '400'],
   ['invitations', count('cluster-api/server/api/routes/invitation-tasks', 'MAX_INVITATIONS'), '409'],
   [
     'invited learners',
