@@ -38,6 +38,11 @@ const RELEASED_LINKS = [
   'start-a-cluster.md#stop-restart-reload',
 ].map((link) => `docs/operations/${link}`);
 
+/** These pages only send the readers of earlier releases on. */
+const POINTERS = ['README.md', 'off-site-backups.md', 'stale-nodes.md'].map(
+  (name) => `docs/operations/${name}`,
+);
+
 const files = readFiles(ROOT);
 const pages = files.filter(({ path }) => /^docs\/.*\.md$/.test(path));
 
@@ -58,6 +63,21 @@ test('docs/operations/monitoring.md lists the alerts', async () => {
     ]);
   const text = table(['alert', 'severity', 'fires after'], rows);
   await expect(withGenerated(page, text)).toMatchFileSnapshot(join(ROOT, page));
+});
+
+test('the index leads to every page', () => {
+  const index = read('docs/README.md');
+  const missing = pages.filter(({ path }) => !index.includes(`(${relative('docs', path)})`));
+  expect(missing.map(({ path }) => path).toSorted()).toEqual(['docs/README.md', ...POINTERS]);
+});
+
+// If a limit is reached, leave something out. Don't compress the sentences.
+test('the guide can be read in an hour, and the manual stays short', () => {
+  const wordsIn = (folder: string): number =>
+    pages.filter(({ path }) => path.startsWith(folder)).flatMap(({ text }) => text.match(/\S+/g) ?? [])
+      .length;
+  expect(wordsIn('docs/guide/')).toBeLessThanOrEqual(12_000);
+  expect(wordsIn('docs/')).toBeLessThan(60_000);
 });
 
 test('the links in messages, alerts, packages and earlier releases lead to their page', () => {

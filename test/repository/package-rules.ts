@@ -54,7 +54,7 @@ export const PACKAGE_RULES: readonly Rule[] = [
 ];
 
 function packageOf({ path }: File): string[] {
-  return /^packages\/([^/]+)/.exec(path)?.slice(1) ?? [];
+  return /^packages\/([^/]+)\//.exec(path)?.slice(1) ?? [];
 }
 
 function textAt(files: readonly File[], wanted: string): string | undefined {
