@@ -124,3 +124,87 @@ test('host add --cloud-init gives a host the files of a folder, and host edit re
   expect(await run('host', 'edit', 'web-4', '--cloud-init', folder)).toMatchObject({ code: 0 });
   expect(await cluster.client().hosts.file('web-4', 'user-data')).toMatchObject({ value: packed });
 });
+
+test('a single file is the user-data, and leaves the other boot files and the instance id', async () => {
+  const folder = cluster.scratch('single');
+  const file = (name: string, text: string): string => {
+    writeFileSync(join(folder, name), text);
+    return join(folder, name);
+  };
+  const { hosts } = cluster.client();
+  await hosts.put('one', {
+    addresses: [],
+    cloudInit: { 'meta-data': 'instance-id: i-1', 'user-data': '#!/bin/a' },
+  });
+  await hosts.patch('one', { instanceId: 'i-2' });
+  const edited = await run('host', 'edit', 'one', '--cloud-init', file('web.yaml', '#!/bin/b'));
+  expect(edited).toMatchObject({ code: 0, output: expect.stringMatching(/^~ file one\/user-data .*\nDone/) });
+  expect(await run('host', 'edit', 'one', '--cloud-init', file('vendor-data', '#!/bin/c'))).toMatchObject({
+    code: 0,
+  });
+  expect(await hosts.get('one')).toMatchObject({
+    value: { instanceId: 'i-2', files: ['meta-data', 'user-data', 'vendor-data'] },
+  });
+  expect(await hosts.file('one', 'user-data')).toMatchObject({ value: Buffer.from('#!/bin/b') });
+});
+
+test('host edit changes several hosts in one write, after a question, and one undo reverses it', async () => {
+  const { hosts } = cluster.client();
+  const tenants = { 'app-1': 'shop', 'app-2': 'shop', 'app-3': 'blog', store: 'shop' };
+  for (const [name, tenant] of Object.entries(tenants)) await hosts.put(name, { addresses: [], tenant });
+  const userData = join(cluster.scratch('several'), 'app.yaml');
+  writeFileSync(userData, '#cloud-config\n');
+  const edit = (words: string) => run('host', 'edit', '--cloud-init', userData, ...words.split(' '));
+  const withFiles = async () => {
+    const { items } = await hosts.page();
+    return items.filter(({ name, files }) => name in tenants && files.length > 0).map(({ name }) => name);
+  };
+  for (const [words, code, message] of [
+    ['--prefix app-', 2, 'Change 3 values?'],
+    ['app-1 nobody --yes', 3, 'no host is called "nobody"'],
+    ['app-1 app-2 --instance-id i-1', 2, '--instance-id is for a single host'],
+    ['app-1 --prefix app-', 2, 'either'],
+    ['--tenant shop', 2, '--of-tenant'],
+    ['--prefix=', 2, 'empty'],
+    ['--of-tenant other', 3, 'no host matches'],
+  ] as const)
+    expect(await edit(words), words).toMatchObject({ code, output: expect.stringContaining(message) });
+  expect(await withFiles()).toEqual([]);
+
+  const before = await cluster.version(1);
+  expect(await edit('--prefix app- --of-tenant shop --yes')).toMatchObject({ code: 0 });
+  expect([await withFiles(), await cluster.version(1)]).toEqual([['app-1', 'app-2'], before + 1]);
+  expect(await edit('app-2 app-3 store --yes')).toMatchObject({ code: 0 });
+  expect(await withFiles()).toEqual(Object.keys(tenants));
+  expect(await run('undo', String(before + 2), '--yes')).toMatchObject({ code: 0 });
+  expect(await withFiles()).toEqual(['app-1', 'app-2']);
+});
+
+test("a table sets tenants, networks, MAC addresses and boot files, and takes no other tenant's host", async () => {
+  const folder = cluster.scratch('table');
+  writeFileSync(join(folder, 'web.yaml'), '#cloud-config\n');
+  const apply = (rows: string, ...more: string[]) => {
+    writeFileSync(join(folder, 'vms.csv'), `Name,IP,MAC,Tenant,Network,Boot\n${rows}`);
+    const columns =
+      '--mac-column MAC --tenant-column Tenant --network-column Network --cloud-init-column Boot';
+    return run('apply', join(folder, 'vms.csv'), '--yes', ...columns.split(' '), ...more);
+  };
+  const { hosts } = cluster.client();
+  await hosts.put('vm-a', { addresses: ['10.5.0.1@red'], cloudInit: { 'meta-data': 'region: a' } });
+  const rows =
+    'vm-a,10.5.0.1,52-54-00-00-05-01,ann,red,web.yaml\nvm-b,,52:54:00:00:05:01,bob,blue,web.yaml\n';
+  expect(await apply(rows)).toMatchObject({ code: 0 });
+  expect((await hosts.page({ prefix: 'vm-' })).items).toMatchObject([
+    {
+      addresses: ['10.5.0.1@red'],
+      macs: ['52:54:00:00:05:01@red'],
+      tenant: 'ann',
+      files: ['meta-data', 'user-data'],
+    },
+    { addresses: [], macs: ['52:54:00:00:05:01@blue'], networks: [], tenant: 'bob', files: ['user-data'] },
+  ]);
+  expect((await apply(rows)).output).toContain('Nothing to change.');
+  const moved = rows.replace('ann', 'cid');
+  expect((await apply(moved)).output).toContain('vms.csv:2: vm-a belongs to the tenant ann');
+  expect(await apply(moved, '--take-over')).toMatchObject({ code: 0 });
+});

@@ -76,7 +76,7 @@ export interface HostRecord {
    * mapping key `cloud-init` leads to. Becomes false when the host is given an instance id, boot files or an identity.
    */
   readonly followsSeed: boolean;
-  /** The OpenStack project; empty for none. */
+  /** The owner of the host; empty for none. */
   readonly tenant: string;
   /** Canonical clients: IP addresses such as `10.0.0.5` or `10.0.0.5@red`, followed by MAC addresses. */
   readonly addresses: readonly string[];

@@ -76,7 +76,7 @@ export interface HostPatch {
   readonly cloudInit?: { readonly [file in BootFile]?: string | Uint8Array | undefined } | undefined;
   /** Default for a new host: a random one. */
   readonly instanceId?: string | undefined;
-  /** The OpenStack project. */
+  /** The owner of the host, such as a customer or a team. Behind OpenStack's proxy, the id of its project. */
   readonly tenant?: string | undefined;
   /** Null: the mode of the network, or else the default. */
   readonly session?: SessionMode | null | undefined;

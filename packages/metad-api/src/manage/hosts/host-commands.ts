@@ -109,7 +109,10 @@ export const HOST_INPUT = HOST_BODY.extend({
     .optional()
     .describe(`Replaces the boot files ${BOOT_FILES.join(', ')}. Each is a text, or {"base64": "…"}`),
   instanceId: z.string().optional(),
-  tenant: z.string().optional().describe('The OpenStack project; empty for none'),
+  tenant: z
+    .string()
+    .optional()
+    .describe('The owner of the host, such as a customer or a team; empty for none'),
   identity: IDENTITY_SHAPE.partial({ claims: true })
     .nullish()
     .describe(

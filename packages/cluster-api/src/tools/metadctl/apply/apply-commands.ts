@@ -16,7 +16,8 @@ A table needs columns for names and addresses; other columns become the host's d
   metadctl apply fleet/ --prune /nodes --prune default
   metadctl apply fleet/ --dry-run --exit-code
   metadctl apply hosts.csv
-  metadctl apply vms.csv --name-column 'DNS Name' --data-column Cluster`;
+  metadctl apply vms.csv --name-column 'DNS Name' --data-column Cluster
+  metadctl apply vms.csv --mac-column MAC --network-column Network --cloud-init-column Boot`;
 
 /** Creates a command that shows a plan and asks before it writes. `apply` and the `import` commands are built on it. */
 export function planCommand(name: string, description: string): Command {
@@ -56,7 +57,7 @@ export function applyCommand(options: ProgramOptions): Command {
     .option('--exit_code', `With --dry-run: exit with ${EXIT.differs} if the plan has changes`)
     .option(
       '--take_over',
-      'Take an address from its present owner, or with --network a host from another network',
+      "Take an address from its present owner, or a table's host from another network or tenant",
     )
     .addOption(
       new Option('--format <format>', 'Format of the file, if its name does not tell').choices([
@@ -72,7 +73,15 @@ export function applyCommand(options: ProgramOptions): Command {
       collect(String),
     )
     .option('--fix_names', 'Make valid host names of those in a table: "Mail server" becomes Mail-server')
-    .option('--address_column <heading>', 'Column of a table with addresses (repeatable)', collect(String))
+    .option(
+      '--address_column <heading>',
+      'Column of a table with IP addresses, or "none" with --mac-column (repeatable)',
+      collect(String),
+    )
+    .option('--mac_column <heading>', 'Column of a table with MAC addresses (repeatable)', collect(String))
+    .option('--tenant_column <heading>', 'Column of a table with the tenants of the hosts')
+    .option('--network_column <heading>', "Column of a table with the network of each row's addresses")
+    .option('--cloud_init_column <heading>', 'Column of a table with paths of user-data files or of folders')
     .option(
       '--data_column <heading>',
       'Store only this column of a table as data, or "none" (repeatable)',

@@ -8,9 +8,8 @@ import {
   isMacClient,
   networkNameOf,
 } from '@metad/kv-store/internal/host-model';
-import type { BootFile, ManagedHost } from '@metad/metad-api/client';
+import type { ManagedHost } from '@metad/metad-api/client';
 import { PrefixSet } from '@metad/metad-api/internal';
-import { bootFileSubject, differencesBetween } from '../../shared/differences.ts';
 import {
   fromStored,
   type Grant,
@@ -32,7 +31,7 @@ import { type HostSettings, settingsOfHost } from '../desired-state/setting-sche
 import { MAX_REFUSALS, refusalOf } from '../desired-state/source-locations.ts';
 import { EXIT } from '../framework/command-error.ts';
 import type { PlannedWrite } from '../framework/write.ts';
-import { summaryOf } from '../hosts/cloud-init.ts';
+import { planBootFiles } from '../hosts/cloud-init.ts';
 import { addressesToReach } from '../hosts/unreached-networks.ts';
 import type { ActualState } from './actual-state.ts';
 import { PHASE, type Step, unchanged, VERSION_PLACEHOLDER } from './steps.ts';
@@ -104,6 +103,7 @@ export class HostPlanner {
       }
     for (const [name, host] of hosts) {
       const step = this.#isUnchanged(name, host) ? null : this.#planHost(name, host);
+      this.#checkTenant(name, host);
       this.#warnOfMerge(name, host);
       this.#warnOfOtherMachine(name, host);
       if (step !== null && step.differences.length > 0) steps.push({ ...step, subject: `hosts/${name}` });
@@ -297,6 +297,17 @@ export class HostPlanner {
     };
   }
 
+  /** Without `--take-over`, refuses a row with the name of another tenant's host, whose data the machine would read. */
+  #checkTenant(name: string, { settings }: DesiredHost): void {
+    const tenant = this.#actual.hosts.get(name)?.tenant;
+    if (!this.#desired.tableHosts.has(name) || this.#options.takesOver) return;
+    if (tenant && settings?.tenant !== undefined && settings.tenant !== tenant)
+      this.#refuse(
+        name,
+        `${name} belongs to the tenant ${tenant}; choose another name, or add --take-over to hand it over`,
+      );
+  }
+
   /**
    * Warns if several rows of a table become one host. `host list` prints one row for each address, and its output must
    * apply without warnings. So there is no warning if the rows differ only in addresses that the host already has.
@@ -336,7 +347,8 @@ export class HostPlanner {
         record.name,
         `${record.name} exists in the network ${networks.join(', ')}; choose another name, or add --take-over to give that host to ${network}, if it is the same machine`,
       );
-    return addresses === undefined ? { networks: [network] } : {};
+    // A new host that a gateway names by its MAC address awaits no address from a DHCP hook.
+    return addresses === undefined && (macs.length === 0 || record !== null) ? { networks: [network] } : {};
   }
 
   /**
@@ -379,23 +391,22 @@ export class HostPlanner {
   }
 
   /** Plans the host's files for cloud-init. Returns null if they stay as they are. */
-  #planBoot(name: string, { cloudInit }: DesiredHost, record: ManagedHost | null): BootChange | null {
+  #planBoot(name: string, wanted: DesiredHost, record: ManagedHost | null): BootChange | null {
+    const { cloudInit, keepsOtherFiles = false } = wanted;
     const isPruned =
       !this.#desired.exclude.includes(CLOUD_INIT) &&
       record !== null &&
       this.#areAllPruned(allNetworksOf(record));
     if (cloudInit === undefined && !isPruned) return null;
-    const files = [...(cloudInit ?? [])];
-    const summaries = (all: Iterable<readonly [BootFile, Uint8Array]>) =>
-      new Map([...all].map(([file, bytes]) => [file, summaryOf(bytes)]));
-    const actual = summaries(this.#actual.bootFiles.get(name) ?? []);
-    const differences = differencesBetween(actual, summaries(files), (file) => bootFileSubject(name, file));
-    if (differences.length === 0) return null;
-    for (const { place: label, to } of differences)
+    const change = planBootFiles(
+      name,
+      { record, stored: this.#actual.bootFiles.get(name) ?? new Map() },
+      { content: cloudInit ?? new Map(), isSingleFile: keepsOtherFiles },
+    );
+    for (const { place: label, to } of change.differences)
       if (to === null && cloudInit === undefined)
         this.#desired.expectSafeToPrune(`/${CLOUD_INIT}/${name}`, `the ${label}`);
-    const encoded = files.map(([file, bytes]) => [file, { base64: bytes.toString('base64') }]);
-    return { differences, cloudInit: Object.fromEntries(encoded), operations: [], warnings: [] };
+    return change.differences.length === 0 ? null : change;
   }
 }
 

@@ -1,4 +1,5 @@
-import { addressOf, canonicalIpClient, readRange } from '@metad/metad-api/internal';
+import { isMacClient } from '@metad/kv-store/internal';
+import { addressOf, canonicalIpClient, clientInAnySpelling, readRange } from '@metad/metad-api/internal';
 import { InvalidArgumentError } from 'commander';
 import { unescapeFormula } from '../../shared/spreadsheet-cells.ts';
 import { parseAddress } from '../framework/argument-parsers.ts';
@@ -33,14 +34,32 @@ export function hasAddress(cell = ''): boolean {
   );
 }
 
+export function hasMac(cell = ''): boolean {
+  return addressTexts(cell).some((text) => macOf(text) !== null);
+}
+
+/** Returns the stored form of a MAC address in any spelling. Null for other text. */
+export function macOf(text: string): string | null {
+  const client = clientInAnySpelling(text);
+  return client !== null && isMacClient(client) ? client : null;
+}
+
+export function parseMac(text: string): string {
+  const mac = macOf(text);
+  if (mac !== null) return mac;
+  throw new InvalidArgumentError('Expected a MAC address, such as 52:54:00:00:00:13.');
+}
+
 /** Removes the prefix length or the netmask from an address. */
 export function withoutPrefixLength(text: string): string {
   return text.replace(WITH_LENGTH, '$1$3');
 }
 
-/** Like `parseAddress`, but also takes the address of an interface, such as `10.0.0.11/24`. */
+/** Parses an IP address, or the address of an interface, such as `10.0.0.11/24`. */
 export function parseInterfaceAddress(text: string): string {
   const address = parseAddress(withoutPrefixLength(text));
+  if (isMacClient(address))
+    throw new InvalidArgumentError('This is a MAC address; choose its column with --mac-column.');
   const length = WITH_LENGTH.exec(text)?.[2];
   if (length === undefined) return address;
   const [bits, max] = [bitsOf(length), address.includes(':') ? 128 : 32];

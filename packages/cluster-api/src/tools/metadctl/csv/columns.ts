@@ -4,7 +4,8 @@ import { isHostName } from '../framework/argument-parsers.ts';
 import { addressTexts, cellText, hasAddress, keyOf, withoutPrefixLength } from './cells.ts';
 
 // `metadctl apply` reads CSV tables of hosts from many tools, each with its own headings. This file decides which
-// columns hold the names, the addresses and the data.
+// columns hold the names, the addresses and the data. A tenant, a network, a MAC address or boot files come only from a
+// column that a flag names, because earlier releases stored such columns as data.
 
 /** The headings that the user has chosen. */
 export interface ColumnFlags {
@@ -12,6 +13,10 @@ export interface ColumnFlags {
   readonly name_prefix_column?: readonly string[];
   readonly address_column?: readonly string[];
   readonly data_column?: readonly string[];
+  readonly mac_column?: readonly string[];
+  readonly tenant_column?: string;
+  readonly network_column?: string;
+  readonly cloud_init_column?: string;
 }
 
 export interface Row {
@@ -31,12 +36,19 @@ export interface Columns {
   /** The columns of `--name-prefix-column`. Their cells are put before the name. */
   readonly prefixes: readonly number[];
   readonly addresses: readonly number[];
+  readonly macs: readonly number[];
+  /** Each of these is -1 unless its flag names a column. */
+  readonly tenant: number;
+  readonly network: number;
+  readonly cloudInit: number;
   readonly data: readonly number[];
   /**
    * The data columns that look like further address columns, by their heading and their cells. They cause a warning,
    * unless the user has chosen the columns.
    */
   readonly addressLike: readonly number[];
+  /** The data columns whose heading suggests a setting, each with its flag. Empty if the user has chosen the data. */
+  readonly settingLike: readonly { readonly at: number; readonly flag: SettingFlag }[];
 }
 
 // Headings are compared by their letters and digits only.
@@ -59,6 +71,15 @@ const ADDRESS = /^(?:primary|guest|vm|server)?ip(?:s|addr|addr?ess?(?:es?)?)?$/;
 /** Headings of address columns that complement each other: one for each IP version, or numbered ones. */
 const MORE_ADDRESSES = /^(?:(?:primary|secondary)?ip(?:v[46])?(?:addr|address(?:es)?)?|address)\d{0,2}$/;
 
+/** The headings that suggest a setting of the host, by the flag that would choose them. */
+const SETTINGS = {
+  tenant_column: /^tenant(?:name|id)?$/,
+  network_column: /^network(?:name)?$/,
+  mac_column: /^mac(?:s|addr|addr?ess?(?:es?)?)?$/,
+  cloud_init_column: /^(?:cloudinit|userdata|bootfiles?)$/,
+};
+export type SettingFlag = keyof typeof SETTINGS;
+
 const MAX_LISTED = 40;
 
 /** Reduces a heading to its letters and digits, in lower case. */
@@ -80,11 +101,27 @@ function positionOf(headings: readonly string[], wanted: string): number {
 export function candidatesIn(headings: readonly string[], flags: ColumnFlags) {
   const chosen = (wanted: readonly string[]) =>
     wanted.map((one) => positionOf(headings, one)).filter((at) => at >= 0);
-  const { name_column: name, address_column: addresses } = flags;
+  const { name_column: name, address_column: addresses, mac_column: macs = [] } = flags;
   return {
     names: name === undefined ? matching(headings, ...NAMES, HOST) : chosen([name]),
     addresses: addresses ? chosen(addresses) : matching(headings, HOST_LIST_ADDRESS, ADDRESS, MORE_ADDRESSES),
+    macs: chosen(macs),
   };
+}
+
+/** Returns the first column whose heading suggests this setting, if there is one. */
+export function suggestedFor(flag: SettingFlag, headings: readonly string[]): number | undefined {
+  return matching(headings, SETTINGS[flag])[0];
+}
+
+/** Returns the flag as the user would type it to choose a column. */
+export function flagFor(flag: SettingFlag, headings: readonly string[], at: number): string {
+  return `--${flag.replaceAll('_', '-')} ${listOf(headings, [at])}`;
+}
+
+/** Whether this is the column of `host list`, which has both kinds of addresses. */
+export function isHostListColumn(heading: string): boolean {
+  return HOST_LIST_ADDRESS.test(wordOf(heading));
 }
 
 export function listOf(headings: readonly string[], positions: readonly number[]): string {
@@ -118,13 +155,23 @@ class ColumnChooser {
     const { name_column, name_prefix_column = [], address_column, data_column } = this.#flags;
     const name = name_column === undefined ? this.#findName() : this.#chosen(name_column);
     const prefixes = name_prefix_column.map((one) => this.#chosen(one));
-    const addresses = address_column?.map((one) => this.#chosen(one)) ?? this.#findAddresses();
+    const { mac_column = [], tenant_column, network_column, cloud_init_column } = this.#flags;
+    const macs = mac_column.map((one) => this.#chosen(one));
+    const [tenant = -1, network = -1, cloudInit = -1] = [
+      tenant_column,
+      network_column,
+      cloud_init_column,
+    ].map((one) => (one === undefined ? undefined : this.#chosen(one)));
+    const settings = [...macs, tenant, network, cloudInit].filter((at) => at >= 0);
+    const addresses =
+      address_column?.flatMap((one) => (one === 'none' && macs.length > 0 ? [] : this.#chosen(one))) ??
+      this.#findAddresses(macs);
     const data =
       data_column?.flatMap((one) => (one === 'none' ? [] : this.#chosen(one))) ??
-      this.#all.filter((at) => at !== name && !addresses.includes(at));
+      this.#all.filter((at) => at !== name && !addresses.includes(at) && !settings.includes(at));
     const keys = this.#headings.map(keyOf);
     const columnsByKey = Map.groupBy(keys, (key) => key);
-    for (const at of [name, ...prefixes, ...addresses, ...data])
+    for (const at of [name, ...prefixes, ...addresses, ...settings, ...data])
       if (columnsByKey.get(keys[at] ?? '')?.length !== 1)
         this.#fail(`the column ${JSON.stringify(keys[at])} occurs twice; rename one`);
     const invalidKey = data.map((at) => keys[at]).find((key) => canonicalPath(`/${key}`) !== `/${key}`);
@@ -134,7 +181,15 @@ class ColumnChooser {
       );
     const others = (address_column ?? data_column) ? [] : candidatesIn(this.#headings, {}).addresses;
     const addressLike = others.filter((at) => data.includes(at) && this.#hasOtherAddresses(at, addresses));
-    return { name, prefixes, addresses, data, addressLike };
+    const settingLike = data_column === undefined ? this.#findSettingLike(data) : [];
+    return { name, prefixes, addresses, macs, tenant, network, cloudInit, data, addressLike, settingLike };
+  }
+
+  #findSettingLike(data: readonly number[]): Columns['settingLike'] {
+    return (Object.keys(SETTINGS) as SettingFlag[]).flatMap((flag) => {
+      const at = this.#flags[flag] === undefined ? suggestedFor(flag, this.#headings) : undefined;
+      return at !== undefined && data.includes(at) && this.#isFilled(at) ? { at, flag } : [];
+    });
   }
 
   #chosen(heading: string): number {
@@ -207,16 +262,18 @@ class ColumnChooser {
    * several without any address. Otherwise columns with other text are dropped. Of the rest, `Address` wins alone.
    * Failing that, all are taken, but the user must choose if general headings such as `IP` and `Guest IP` disagree.
    */
-  #findAddresses(): number[] {
-    const byHeading = candidatesIn(this.#headings, {}).addresses;
-    if (byHeading.length === 1) return byHeading;
+  #findAddresses(macs: readonly number[]): number[] {
+    const byHeading = candidatesIn(this.#headings, {}).addresses.filter((at) => !macs.includes(at));
+    if (byHeading.length === 1 || (byHeading.length === 0 && macs.length > 0)) return byHeading;
     // A column `Address` may hold street addresses.
     const usable = byHeading.filter((at) => this.#hasAddresses(at) || !this.#isFilled(at));
     if (byHeading.length === 0) {
       const found = this.#all.filter((at) => this.#hasAddresses(at));
       const hint = found.length === 0 ? '' : `, although there are some in ${this.#list(found)}`;
+      const mac = suggestedFor('mac_column', this.#headings);
+      const other = mac === undefined ? '' : `, or ${flagFor('mac_column', this.#headings, mac)}`;
       this.#fail(
-        `found no heading for addresses among ${this.#list(this.#all)}${hint}; choose with --address-column HEADING`,
+        `found no heading for addresses among ${this.#list(this.#all)}${hint}; choose with --address-column HEADING${other}`,
       );
     }
     if (!usable.some((at) => this.#isFilled(at))) return byHeading;

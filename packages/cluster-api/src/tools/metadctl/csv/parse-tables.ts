@@ -1,7 +1,7 @@
 import { CsvError, parse } from 'csv-parse/sync';
 import { FileError } from '../../../common/files/file-error.ts';
 import { isHostName } from '../framework/argument-parsers.ts';
-import { addressTexts, cellText, hasAddress, keyOf } from './cells.ts';
+import { addressTexts, cellText, hasAddress, hasMac, keyOf } from './cells.ts';
 import { type ColumnFlags, candidatesIn, type Row, type Table } from './columns.ts';
 
 // Parses the CSV that spreadsheets and inventory tools export. It detects the delimiter, skips title lines above the
@@ -111,8 +111,8 @@ function firstRecord(text: string, delimiter: string): string[] {
 }
 
 function isHeader(cells: readonly string[], flags: ColumnFlags): boolean {
-  const { names, addresses } = candidatesIn(cells, flags);
-  return names.length > 0 && addresses.length > 0 && !cells.some((cell) => hasAddress(cell));
+  const { names, addresses, macs } = candidatesIn(cells, flags);
+  return names.length > 0 && addresses.length + macs.length > 0 && !cells.some((cell) => hasAddress(cell));
 }
 
 function countFilled(cells: readonly string[]): number {
@@ -128,7 +128,7 @@ class TableSplitter {
   readonly #flags: ColumnFlags;
   readonly #file: string;
   #headings: readonly string[] = [];
-  #candidates: ReturnType<typeof candidatesIn> = { names: [], addresses: [] };
+  #candidates: ReturnType<typeof candidatesIn> = { names: [], addresses: [], macs: [] };
   #rows: Row[] = [];
   #lastEmptyLine = 0;
   /**
@@ -158,11 +158,12 @@ class TableSplitter {
   /** Whether the parts of one line could be a row of the present table. */
   isRow(parts: readonly string[]): boolean {
     const cells = parts.map((part) => part.replace(/^"(.*)"$/, '$1'));
-    const { names, addresses } = this.#candidates;
+    const { names, addresses, macs } = this.#candidates;
     const hasAllCells = cells.length === this.#headings.length;
     return (
       names.some((at) => isHostName(cellText(cells[at] ?? ''))) &&
-      addresses.some((at) => hasAddress(cells[at]) || (hasAllCells && cells[at]?.trim() === ''))
+      (addresses.some((at) => hasAddress(cells[at]) || (hasAllCells && cells[at]?.trim() === '')) ||
+        macs.some((at) => hasMac(cells[at])))
     );
   }
 
@@ -171,10 +172,10 @@ class TableSplitter {
    * address, and those with an empty address cell that follow no empty line.
    */
   #startsTable(cells: readonly string[]): boolean {
-    const { addresses } = this.#candidates;
-    if (addresses.some((at) => hasAddress(cells[at]))) return false;
+    const { addresses, macs } = this.#candidates;
+    if (addresses.some((at) => hasAddress(cells[at])) || macs.some((at) => hasMac(cells[at]))) return false;
     // An address cell is missing, or has text that is no address, such as a heading.
-    const hasOddAddressCell = addresses.some(
+    const hasOddAddressCell = [...addresses, ...macs].some(
       (at) => at >= cells.length || addressTexts(cells[at]).length > 0,
     );
     return (

@@ -73,14 +73,19 @@ interface Heading {
 
 function readHeadings({ header, columns }: Pick<NamedRow, 'header' | 'columns'>): Heading[] {
   const counts = new Map<string, number>();
+  const { addresses, macs, tenant, network, cloudInit } = columns;
+  // Tenants use the same names, each in its network. Only a tenant or a UUID shows that a machine is in two networks.
+  const mayHaveTwoNetworks = tenant >= 0 || header.cells.some((cell) => UUID.test(wordOf(cell)));
+  const ofMachine = [tenant, cloudInit, ...(mayHaveTwoNetworks ? [] : [network])];
   return header.cells.map((cell, at) => {
     const [key, word] = [keyOf(cell), wordOf(cell)];
     counts.set(key, (counts.get(key) ?? 0) + 1);
-    const other = OF_INTERFACE.test(word) ? 'interface' : 'unknown';
+    const part = OF_INTERFACE.test(word) ? 'interface' : 'unknown';
+    const other = ofMachine.includes(at) || OF_MACHINE.test(word) ? 'machine' : part;
     return {
       key,
       id: `${counts.get(key)} ${key}`,
-      of: columns.addresses.includes(at) ? 'address' : OF_MACHINE.test(word) ? 'machine' : other,
+      of: addresses.includes(at) || macs.includes(at) ? 'address' : other,
       isInterface: INTERFACE.test(word),
       isUuid: UUID.test(word),
       isStored: columns.data.includes(at),

@@ -17,10 +17,12 @@ export interface DesiredHost extends PartialGrant {
   /** The IP addresses. Each kind of address stays as it is in the cluster if the files omit it. */
   readonly addresses?: readonly string[] | undefined;
   readonly macs?: readonly string[] | undefined;
-  /** The value of `--network`, if the host comes from a table. */
+  /** The value of `--network` or of the network's column, if the host comes from a table. */
   readonly network?: string | undefined;
   readonly settings?: HostSettings | undefined;
   readonly cloudInit?: ReadonlyMap<BootFile, Buffer> | undefined;
+  /** Whether the boot files that `cloudInit` omits stay, as with a single file in a table. */
+  readonly keepsOtherFiles?: boolean;
 }
 
 /** The name of the folder with the boot files. In `exclude`, this word stands for all boot files. */

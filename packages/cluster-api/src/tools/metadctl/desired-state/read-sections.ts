@@ -189,7 +189,7 @@ function readRules(part: Parsed): AccessRule[] | null {
 }
 
 /** Checks a name with a parser of the command line, and turns its error into a FileError with the source location. */
-export function parseName(parse: (text: string) => string, text: string, where: () => string): string {
+export function parseName<T>(parse: (text: string) => T, text: string, where: () => string): T {
   try {
     return parse(text);
   } catch (error) {

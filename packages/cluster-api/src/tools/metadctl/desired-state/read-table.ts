@@ -1,21 +1,39 @@
 import { ROOT } from '@metad/kv-store';
-import { dataPathOf, MAX_HOST_ADDRESSES } from '@metad/kv-store/internal';
+import { byKind, dataPathOf, MAX_HOST_ADDRESSES } from '@metad/kv-store/internal';
 import { canonicalIpClient } from '@metad/metad-api/internal';
 import { FileError } from '../../../common/files/file-error.ts';
 import { unescapeFormula } from '../../shared/spreadsheet-cells.ts';
-import { addressTexts, cellText, keyOf, parseInterfaceAddress, withoutPrefixLength } from '../csv/cells.ts';
-import { type ColumnFlags, type Columns, chooseColumns, listOf, type Row } from '../csv/columns.ts';
+import {
+  addressTexts,
+  cellText,
+  keyOf,
+  macOf,
+  parseInterfaceAddress,
+  parseMac,
+  withoutPrefixLength,
+} from '../csv/cells.ts';
+import {
+  type ColumnFlags,
+  type Columns,
+  chooseColumns,
+  flagFor,
+  isHostListColumn,
+  listOf,
+  type Row,
+  suggestedFor,
+} from '../csv/columns.ts';
 import { parseTables } from '../csv/parse-tables.ts';
 import { findRepetitions, type Repetition } from '../csv/repeated-names.ts';
 import { fixName, machineOf, type NamedRow, namePartsOf } from '../csv/row-names.ts';
 import { isHostName, parseListedHostName } from '../framework/argument-parsers.ts';
-import type { DesiredState } from './desired-state.ts';
+import { CLOUD_INIT, type DesiredState } from './desired-state.ts';
 import { parseName } from './read-sections.ts';
+import { networkText, type RowSettings, RowSettingsReader } from './row-settings.ts';
 
 export interface TableFlags extends ColumnFlags {
   /**
    * The network (a named address space) of addresses that are not written `ADDRESS@NETWORK`, and of hosts that have no
-   * address.
+   * address. A cell of `network_column` overrides it.
    */
   readonly network?: string;
   readonly skip_invalid?: true;
@@ -25,6 +43,8 @@ export interface TableFlags extends ColumnFlags {
 /** The limit for each kind of warning. */
 const MAX_WARNINGS = 10;
 const MAX_VALUES = 2_000_000;
+/** Each host gets a copy of its boot files. */
+const MAX_BOOT_BYTES = 1024 ** 3;
 /** A ditto mark, which people write in a spreadsheet for "the same as above". */
 const DITTO = /^(?:["“”〃]|''|-"-)$/;
 
@@ -63,6 +83,20 @@ function locationOf(file: string, line: number): () => string {
   return () => `${file}:${line}`;
 }
 
+/** The rows of one name so far. */
+interface ListedHost extends RowSettings {
+  readonly line: number;
+  /** The IP and the MAC addresses. */
+  readonly addresses: readonly string[];
+  readonly network: string | undefined;
+}
+
+/** An address as a cell has it, with the row's network. */
+interface AddressText {
+  readonly text: string;
+  readonly isMac: boolean;
+}
+
 /**
  * Checks the rows of one CSV file, and adds their hosts and data to the desired state. `begin` starts a table, `add`
  * takes a row, and `finish` adds the hosts.
@@ -72,13 +106,14 @@ class RowReader {
   readonly #file: string;
   readonly #flags: TableFlags;
   readonly #repetitions: ReadonlyMap<string, Repetition>;
-  readonly #hosts = new Map<string, { readonly line: number; readonly addresses: readonly string[] }>();
+  readonly #hosts = new Map<string, ListedHost>();
+  readonly #settings: RowSettingsReader;
   /** By address: the first row that lists it. */
   readonly #firstRows = new Map<string, { readonly line: number; readonly name: string }>();
   readonly #warningCounts = new Map<string, number>();
   /** By column of the current table: the key below /nodes/NAME under which its cells would be stored. */
   #keys: readonly string[] = [];
-  #columns: Columns = { name: 0, prefixes: [], addresses: [], data: [], addressLike: [] };
+  #bootBytes = 0;
 
   constructor(
     desired: DesiredState,
@@ -90,17 +125,18 @@ class RowReader {
     this.#file = file;
     this.#flags = flags;
     this.#repetitions = repetitions;
+    this.#settings = new RowSettingsReader(file);
   }
 
   begin({ line, cells }: Row, columns: Columns): void {
     this.#keys = cells.map(keyOf);
-    this.#columns = columns;
-    const { name, prefixes, addresses, data, addressLike } = columns;
+    const { addressLike, settingLike } = columns;
     const where = `${this.#file}:${line}`;
-    this.#desired.columnNotes.push(
-      `${where}: names from ${listOf(cells, [...prefixes, name])}; addresses from ${listOf(cells, addresses)}; ` +
-        (data.length === 0 ? 'no data' : `data from ${listOf(cells, data)}`),
-    );
+    this.#desired.columnNotes.push(`${where}: ${describeColumns(cells, columns)}`);
+    for (const { at, flag } of settingLike)
+      this.#desired.warnings.push(
+        `${where}: the column ${listOf(cells, [at])} is only data; to make it a setting of the hosts, add ${flagFor(flag, cells, at)}`,
+      );
     // These columns look like addresses, but will be stored as plain values: the hosts don't get those addresses.
     if (addressLike.length > 0)
       this.#desired.warnings.push(
@@ -109,19 +145,19 @@ class RowReader {
   }
 
   add(row: NamedRow): void {
-    const { line, cells, name } = row;
-    const texts = this.#columns.addresses
-      .flatMap((at) => addressTexts(cells[at]))
-      .map((text) => this.#inNetwork(text));
-    const addresses = this.#checkOrSkip(row, texts);
-    const listed = texts.flatMap((text) => canonicalIpClient(withoutPrefixLength(text)) ?? []);
+    const { line, name } = row;
+    const texts = this.#addressTexts(row);
+    const host = this.#checkOrSkip(row, texts);
+    const listed = texts.flatMap(
+      ({ text, isMac }) => (isMac ? macOf(text) : canonicalIpClient(withoutPrefixLength(text))) ?? [],
+    );
     this.#checkSharedAddresses(row, listed);
-    if (addresses === null) {
+    if (host === null) {
       for (const address of listed) this.#desired.leftOut.set(address, `${this.#file}:${line}`);
       return;
     }
     const earlier = this.#hosts.get(name);
-    this.#hosts.set(name, { line: earlier?.line ?? line, addresses });
+    this.#hosts.set(name, host);
     if (earlier === undefined) this.#noteRenameAndMerge(row);
     this.#addData(name, row);
   }
@@ -142,7 +178,7 @@ class RowReader {
   }
 
   /** Like `#check`. With `--skip-invalid`, it warns of an invalid row and returns null. */
-  #checkOrSkip(row: NamedRow, texts: readonly string[]): string[] | null {
+  #checkOrSkip(row: NamedRow, texts: readonly AddressText[]): ListedHost | null {
     try {
       return this.#check(row, texts);
     } catch (error) {
@@ -155,11 +191,11 @@ class RowReader {
     }
   }
 
-  /** Returns all addresses of the host so far, or null for a row that is no host. Changes nothing but the warnings. */
-  #check(row: NamedRow, texts: readonly string[]): string[] | null {
-    const { line, cells, name } = row;
+  /** Returns the host with this row added, or null for a row that is no host. Changes nothing but the warnings. */
+  #check(row: NamedRow, texts: readonly AddressText[]): ListedHost | null {
+    const { line, cells, name, columns } = row;
     const where = locationOf(this.#file, line);
-    if (cells.length <= Math.max(this.#columns.name, Math.min(...this.#columns.addresses)))
+    if (cells.length <= Math.max(columns.name, Math.min(...columns.addresses, ...columns.macs)))
       this.#fail(line, 'this row has fewer cells than the header; fill or remove it');
     const withoutHeading = cells.findIndex((cell, at) => !this.#keys[at] && cell.trim() !== '');
     if (withoutHeading >= 0 && (withoutHeading >= this.#keys.length || this.#flags.data_column === undefined))
@@ -187,11 +223,20 @@ class RowReader {
       this.#fail(line, `${name} has rows that conflict, as in line ${repetition.line}`);
     }
     const earlier = this.#hosts.get(name);
-    const addressesOfRow = texts.map((text) => parseName(parseInterfaceAddress, text, where));
+    const { tenant, bootFiles } = this.#settings.read(row, where);
+    const addressesOfRow = texts.map(({ text, isMac }) =>
+      parseName(isMac ? parseMac : parseInterfaceAddress, text, where),
+    );
     const addresses = [...new Set([...(earlier?.addresses ?? []), ...addressesOfRow])];
     if (addresses.length > MAX_HOST_ADDRESSES)
       this.#fail(line, `a host can have ${MAX_HOST_ADDRESSES} addresses`);
-    return addresses;
+    return {
+      line: earlier?.line ?? line,
+      addresses,
+      network: earlier?.network ?? networkText(row),
+      tenant: earlier?.tenant ?? tenant,
+      bootFiles: earlier?.bootFiles ?? bootFiles,
+    };
   }
 
   #parseName({ name, line }: NamedRow): void {
@@ -215,21 +260,29 @@ class RowReader {
       this.#firstRows.set(address, first);
       if (first.name === name || sharedAddresses.has(address)) continue;
       const cause = `the address ${address} is also in line ${first.line}`;
-      if (!this.#flags.skip_invalid)
-        this.#fail(line, `${cause}; keep one; to give such addresses to no host, add --skip-invalid`);
+      const advice = adviceOnNetworks(row) ?? 'to give such addresses to no host, add --skip-invalid';
+      if (!this.#flags.skip_invalid) this.#fail(line, `${cause}; keep one; ${advice}`);
       sharedAddresses.add(address);
       this.#warn('share an address', `${this.#file}:${line}: ${cause}; no host gets it`);
     }
   }
 
-  #inNetwork(text: string): string {
-    const { network } = this.#flags;
-    return network === undefined || text.includes('@') ? text : `${text}@${network}`;
+  #addressTexts(row: NamedRow): AddressText[] {
+    const { cells, columns, header } = row;
+    const network = networkText(row) ?? this.#flags.network;
+    return [...columns.addresses, ...columns.macs].flatMap((at) =>
+      addressTexts(cells[at]).map((written) => ({
+        text: network === undefined || written.includes('@') ? written : `${written}@${network}`,
+        isMac:
+          columns.macs.includes(at) ||
+          (macOf(written) === written && isHostListColumn(header.cells[at] ?? '')),
+      })),
+    );
   }
 
-  #addData(name: string, { line, cells }: Row): void {
+  #addData(name: string, { line, cells, columns }: NamedRow): void {
     const { data, untrimmedCells, locations } = this.#desired;
-    for (const at of this.#columns.data) {
+    for (const at of columns.data) {
       const cell = cells[at] ?? '';
       const value = cellText(cell);
       const path = `${dataPathOf(name)}/${this.#keys[at]}`;
@@ -252,12 +305,13 @@ class RowReader {
    * from a DHCP hook.
    */
   finish(): void {
-    const { hosts, warnings, locations, sharedAddresses, leftOut } = this.#desired;
+    const { warnings, locations, sharedAddresses, leftOut } = this.#desired;
     const file = this.#file;
     for (const address of sharedAddresses) leftOut.delete(address);
-    for (const [name, { line, addresses: listed }] of this.#hosts) {
+    for (const [name, host] of this.#hosts) {
+      const { line, addresses: listed } = host;
       const addresses = listed.filter((address) => !sharedAddresses.has(address));
-      hosts.set(name, { network: this.#flags.network, ...(addresses.length > 0 && { addresses }) });
+      this.#addHost(name, { ...host, addresses });
       this.#desired.tableHosts.add(name);
       locations.note(`hosts/${name}`, locationOf(file, line));
       if (addresses.length > 0) continue;
@@ -273,6 +327,26 @@ class RowReader {
         warnings.push(`${file}: … and ${(count - MAX_WARNINGS).toLocaleString('en')} more rows that ${kind}`);
   }
 
+  #addHost(name: string, { line, addresses: all, network, tenant, bootFiles }: ListedHost): void {
+    const { hosts, locations, warnings } = this.#desired;
+    const { addresses, macs } = byKind(all);
+    hosts.set(name, {
+      network: network ?? this.#flags.network,
+      ...(addresses.length > 0 && { addresses }),
+      ...(macs.length > 0 && { macs }),
+      ...(tenant !== undefined && { settings: { tenant } }),
+      ...(bootFiles && { cloudInit: bootFiles.content, keepsOtherFiles: bootFiles.isSingleFile }),
+    });
+    if (bootFiles === undefined) return;
+    warnings.push(...bootFiles.warnings.filter((one) => !warnings.includes(one)));
+    for (const [file, { length }] of bootFiles.content) {
+      locations.note(`${CLOUD_INIT}/${name}/${file}`, () => bootFiles.source);
+      this.#bootBytes += length;
+    }
+    if (this.#bootBytes > MAX_BOOT_BYTES)
+      this.#fail(line, 'the hosts of a table can have 1 GiB of boot files; split it');
+  }
+
   /** Adds a warning, up to the limit of its kind. `kind` completes the summary "… and 5 more rows that". */
   #warn(kind: string, text: string): void {
     const count = (this.#warningCounts.get(kind) ?? 0) + 1;
@@ -283,4 +357,28 @@ class RowReader {
   #fail(line: number, cause: string): never {
     throw new FileError(`${this.#file}:${line}: ${cause}`);
   }
+}
+
+function describeColumns(headings: readonly string[], columns: Columns): string {
+  const { name, prefixes, addresses, macs, tenant, network, cloudInit, data } = columns;
+  const roles = {
+    names: [...prefixes, name],
+    addresses,
+    'MAC addresses': macs,
+    tenants: [tenant],
+    networks: [network],
+    'boot files': [cloudInit],
+    data,
+  };
+  const parts = Object.entries(roles).flatMap(([role, positions]) =>
+    positions.some((at) => at >= 0) ? `${role} from ${listOf(headings, positions)}` : [],
+  );
+  return [...parts, ...(data.length === 0 ? ['no data'] : [])].join('; ');
+}
+
+/** Says how to tell apart two machines with one address, if a column suggests that they are in different networks. */
+function adviceOnNetworks({ header: { cells }, columns }: NamedRow): string | null {
+  const at = suggestedFor('network_column', cells) ?? suggestedFor('tenant_column', cells);
+  if (at === undefined || columns.network >= 0) return null;
+  return `if the machines are in different networks, add ${flagFor('network_column', cells, at)}`;
 }

@@ -1,78 +1,29 @@
 import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { BOOT_FILES, dataPathOf } from '@metad/kv-store/internal/host-model';
-import type { BootFile, MetadataTree, MetadataValue } from '@metad/metad-api/client';
-import { translateNetwork } from '@metad/metad-api/internal';
-import { reasonOf } from '../../../common/process/reason.ts';
+import { dataPathOf } from '@metad/kv-store/internal/host-model';
+import type { BatchPatch, BootFile, ManagedHost, MetadataTree, MetadataValue } from '@metad/metad-api/client';
+import { readMetaData, translateNetwork } from '@metad/metad-api/internal';
 import { bootFileSubject, differencesBetween } from '../../shared/differences.ts';
 import type { Grant } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
 import { exists, type Host } from '../../shared/hosts/host.ts';
 import type { BootChange } from '../../shared/hosts/host-changes.ts';
 import { targetOf } from '../../shared/values.ts';
+import type { BootFiles } from '../framework/boot-files.ts';
 import { CommandError } from '../framework/command-error.ts';
 import { parseContent } from '../framework/document-file.ts';
 import { needsUpgrade } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { leavesOf } from '../framework/output.ts';
 
-// Handles `--cloud-init FOLDER` of `host add` and `host edit`: reads the boot files, such as user-data, and plans their
-// write.
+// Plans the write of the boot files, such as user-data, for `--cloud-init` of `host add` and `host edit`.
 //
 // A host, the cluster's record of a machine, stores its boot files as bytes. Below feature level 3 there are no host
 // records, so the files are stored as a seed instead: a branch of the data, to which the mapping key `cloud-init`
 // leads.
 
 const SEED_KEY = '/cloud-init';
-/** The highest `max_value_size` of a node. */
-const MAX_FILE_BYTES = 64 * 1024 * 1024;
-
-export interface BootFiles {
-  readonly folder: string;
-  readonly content: ReadonlyMap<BootFile, Buffer>;
-  readonly warnings: readonly string[];
-}
-
-/** Reads the boot files in a folder. Returns null if no folder was given. Throws a CommandError. */
-export function readBootFiles(folder: string | undefined): BootFiles | null {
-  if (folder === undefined) return null;
-  const content = new Map<BootFile, Buffer>();
-  for (const name of BOOT_FILES) {
-    const bytes = readFile(join(folder, name));
-    if (bytes !== null) content.set(name, bytes);
-  }
-  const warnings = misnamedIn(folder, content);
-  if (content.size > 0) return { folder, content, warnings };
-  const advice = warnings[0] ?? `write at least ${join(folder, 'user-data')}`;
-  throw new CommandError(`${folder} has no file for cloud-init; ${advice}`);
-}
-
-/** Names the files that were probably meant as a missing boot file, such as `user-data.yaml`. */
-function misnamedIn(folder: string, content: BootFiles['content']): string[] {
-  const stemOf = (name: string) => name.toLowerCase().replace(/\..*|[-_ ]/g, '');
-  const missing = new Map(
-    BOOT_FILES.filter((name) => !content.has(name)).map((name) => [stemOf(name), name]),
-  );
-  const found = statSync(folder, { throwIfNoEntry: false })?.isDirectory() ? readdirSync(folder) : [];
-  return found.flatMap((name) => {
-    const meant = missing.get(stemOf(name));
-    return meant === undefined ? [] : `${join(folder, name)} is ignored; rename it to ${meant}`;
-  });
-}
-
-/** Returns null if there is no such file. */
-function readFile(file: string): Buffer | null {
-  try {
-    const found = statSync(file, { throwIfNoEntry: false });
-    if (found === undefined) return null;
-    if (found.isFile() && found.size <= MAX_FILE_BYTES) return readFileSync(file);
-  } catch (error) {
-    throw new CommandError(`cannot read ${file}: ${reasonOf(error)}`);
-  }
-  throw new CommandError(`${file} must be a regular file of at most ${MAX_FILE_BYTES / 1024 / 1024} MiB`);
-}
 
 /**
  * Adds OpenStack's network_data.json, translated from network-config. Nodes do that by themselves for a host's boot
@@ -108,12 +59,12 @@ export function withSeedKey(grant: Grant, host: Host, files: BootFiles | null): 
 }
 
 /**
- * Plans to replace everything that cloud-init gets. An old seed is removed, because the guest could otherwise still
- * read the secrets in it.
+ * Plans to replace all boot files, or a single one. An old seed is removed, because the guest could otherwise still read
+ * the secrets in it.
  */
 export async function planBoot(
   host: Host,
-  files: BootFiles | null,
+  { files, instanceId }: { readonly files: BootFiles | null; readonly instanceId: string | undefined },
   session: ManageSession,
 ): Promise<BootChange | null> {
   if (files === null) return null;
@@ -128,42 +79,72 @@ export async function planBoot(
     const differences = differencesBetween(seed, new Map(leavesOf(value)), inSeed);
     return { differences, warnings: complete.warnings, operations: [{ post: target, value }] };
   }
-  const entries = [...files.content];
-  const wanted = new Map(entries.map(([name, bytes]) => [name, summaryOf(bytes)]));
+  const stored = await readStoredFiles(host, session);
+  const change = planBootFiles(String(host.name), { record: host.record, stored }, { ...files, instanceId });
   return {
-    differences: [
-      ...differencesBetween(await readSummaries(host, session), wanted, (file) =>
-        bootFileSubject(String(host.name), file),
-      ),
-      ...differencesBetween(seed, new Map(), inSeed),
-    ],
+    ...change,
+    differences: [...change.differences, ...differencesBetween(seed, new Map(), inSeed)],
     warnings: files.warnings,
-    cloudInit: Object.fromEntries(
-      entries.map(([name, bytes]) => [name, { base64: bytes.toString('base64') }]),
-    ),
-    operations: state.found ? [{ delete: target }] : [],
+    operations: [...change.operations, ...(state.found ? [{ delete: target }] : [])],
   };
 }
 
-async function readSummaries(
-  { record }: Host,
-  { client, signal }: ManageSession,
-): Promise<Map<string, string>> {
-  const summaries = new Map<string, string>();
-  if (record === null) return summaries;
-  for (const name of record.files) {
-    const file = await client.hosts.file(record.name, name, { signal });
-    if (file.found) summaries.set(name, summaryOf(file.value));
-  }
-  return summaries;
+type StoredFiles = ReadonlyMap<BootFile, Uint8Array>;
+
+/**
+ * Plans the write of a host's boot files. The API replaces them all, so the others are sent again with a single file.
+ * `instanceId` is the id that the same write sets, if any.
+ */
+export function planBootFiles(
+  name: string,
+  { record, stored }: { readonly record: ManagedHost | null; readonly stored: StoredFiles },
+  wanted: Pick<BootFiles, 'content' | 'isSingleFile'> & { readonly instanceId?: string | undefined },
+): BootChange {
+  const kept = new Map(wanted.isSingleFile ? [...stored].filter(([file]) => !wanted.content.has(file)) : []);
+  const files = [...kept, ...wanted.content];
+  const summaries = (all: Iterable<readonly [BootFile, Uint8Array]>) =>
+    new Map([...all].map(([file, bytes]) => [file, summaryOf(bytes)]));
+  const encoded = files.map(([file, bytes]) => [file, { base64: Buffer.from(bytes).toString('base64') }]);
+  return {
+    differences: differencesBetween(summaries(stored), summaries(files), (file) =>
+      bootFileSubject(name, file),
+    ),
+    warnings: [],
+    cloudInit: Object.fromEntries(encoded),
+    operations: record === null || wanted.instanceId !== undefined ? [] : keepInstanceId(record, kept),
+  };
 }
 
-export function summaryOf(bytes: Uint8Array): string {
+/** A meta-data that is sent again would bring back its old instance id, and the guest would then set itself up anew. */
+function keepInstanceId({ name, instanceId }: ManagedHost, kept: StoredFiles): BatchPatch[] {
+  if ((instanceIdIn(kept) ?? instanceId) === instanceId) return [];
+  return [{ patch: targetOf('/v1/hosts', `/${name}`), value: { instanceId } }];
+}
+
+/** Returns the instance id in the meta-data among these files, if it has one. */
+export function instanceIdIn(files: StoredFiles): string | null {
+  const read = readMetaData(Buffer.from(files.get('meta-data') ?? []));
+  return read.type === 'ok' ? read.value.instanceId : null;
+}
+
+async function readStoredFiles({ record }: Host, { client, signal }: ManageSession): Promise<StoredFiles> {
+  const files = new Map<BootFile, Uint8Array>();
+  if (record === null) return files;
+  for (const name of record.files) {
+    const file = await client.hosts.file(record.name, name, { signal });
+    if (file.found) files.set(name, file.value);
+  }
+  return files;
+}
+
+function summaryOf(bytes: Uint8Array): string {
   return `${bytes.length} bytes, sha256 ${hash('sha256', bytes).slice(0, 16)}`;
 }
 
 /** Builds the seed for the files. The default instance id is the host's name, so that metadctl 0.2.0 keeps that id. */
-function seedOf({ folder, content }: BootFiles, host: Host, instanceId: string | undefined): MetadataTree {
+function seedOf(files: BootFiles, host: Host, instanceId: string | undefined): MetadataTree {
+  const { source: folder, content } = files;
+  if (files.isSingleFile) throw needsUpgrade('--cloud-init with a single file');
   const texts = [...content].map(([name, bytes]) => {
     if (isUtf8(bytes)) return [name, bytes.toString()];
     throw needsUpgrade(`${join(folder, name)} is not UTF-8 text, and a binary file`);

@@ -6,10 +6,11 @@ import { firstGrant, grantsDiffer, type Host, waitingNetworks } from '../../shar
 import { planChange } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { collect, parseAddress, parseHostName } from '../framework/argument-parsers.ts';
+import { type BootFiles, readBootFiles } from '../framework/boot-files.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/write.ts';
-import { type BootFiles, planBoot, readBootFiles, withSeedKey } from './cloud-init.ts';
+import { planBoot, withSeedKey } from './cloud-init.ts';
 import { readHost } from './find-host.ts';
 import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
 import { addressesToReach, warningsOfUnreached } from './unreached-networks.ts';
@@ -37,7 +38,8 @@ export function addCommand(options: ProgramOptions): Command {
     (name: string, addresses: readonly string[], flags: HostFlags, command: Command) => {
       if (addresses.length === 0 && flags.network === undefined)
         throw new CommandError('give an address, or --network if a DHCP hook binds one later', EXIT.usage);
-      const addition = { name, addresses, flags, files: readBootFiles(flags.cloud_init) };
+      const files = flags.cloud_init === undefined ? null : readBootFiles(flags.cloud_init);
+      const addition = { name, addresses, flags, files };
       return withClient(command, options, (session) =>
         writeRetrying(() => planAddition(addition, session), flags, session),
       );
@@ -81,7 +83,7 @@ async function planAddition(
     initialGrant,
     owners,
     settings: settingsOf({ ...flags, ...(network && { network }) }, addressGrants, before),
-    boot: await planBoot(before, files, session),
+    boot: await planBoot(before, { files, instanceId: flags.instance_id }, session),
   });
   const all = addressGrants.map(({ address }) => address);
   const warnings = [

@@ -1,32 +1,40 @@
 import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { type Grant, grantForNewAddress } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
 import { type AddressGrant, grantsDiffer, networksAfterMove } from '../../shared/hosts/host.ts';
 import { planChange } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { parseAddress } from '../framework/argument-parsers.ts';
+import { type BootFiles, readBootFiles } from '../framework/boot-files.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/write.ts';
-import { type BootFiles, planBoot, readBootFiles, withSeedKey } from './cloud-init.ts';
-import { HOST_ARGUMENT, type SelectedHost, selectExistingHost } from './find-host.ts';
+import { planBoot, withSeedKey } from './cloud-init.ts';
+import { type SelectedHost, selectExistingHost } from './find-host.ts';
 import { REMOVE_RULE } from './grant-flags.ts';
 import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
+import { expectShareable, type HostFilter, planTogether, selectSeveral } from './several-hosts.ts';
 import { addressesToReach, warningsOfUnreached } from './unreached-networks.ts';
 
-interface EditFlags extends HostFlags {
+interface EditFlags extends HostFlags, HostFilter {
   readonly address?: string;
   readonly like?: string;
 }
 
-/** `host edit`: changes all addresses of a host, or the one that the argument names. */
+const EDIT_NOTES = `
+Up to 1,000 hosts change in one write, after a question.
+
+  metadctl host edit web-1 web-2 --path role=/roles/web
+  metadctl host edit --prefix web- --cloud-init web.yaml`;
+
+/** `host edit`: changes all addresses of some hosts, or those that the arguments name. */
 export function editCommand(options: ProgramOptions): Command {
-  const edit = writeCommand(
-    'edit',
-    'Change a host. With an address, change only what this address may read.',
-  );
-  return addHostOptions(edit.argument(...HOST_ARGUMENT))
+  const edit = writeCommand('edit', 'Change hosts. With an address, change only what this address may read.')
+    .argument('[host...]', 'Names, addresses or ids')
+    .option('--prefix <text>', 'Select the hosts whose name starts with this', parseFilter)
+    .option('--of_tenant <name>', 'Select the hosts of this tenant', parseFilter);
+  return addHostOptions(edit)
     .option(...REMOVE_RULE)
     .addOption(
       new Option('--remove_identity', 'Give it no more identity tokens').conflicts(['audience', 'claim']),
@@ -37,16 +45,32 @@ export function editCommand(options: ProgramOptions): Command {
       parseAddress,
     )
     .option('--like <address>', 'Copy the mapping and the rules from this address of the host', parseAddress)
-    .action((text: string, flags: EditFlags, command: Command) => {
-      const files = readBootFiles(flags.cloud_init);
-      return withClient(command, options, (session) =>
-        writeRetrying(
-          async () => planEdit(await selectExistingHost(text, session), { flags, files }, session),
-          flags,
-          session,
-        ),
-      );
+    .addHelpText('after', EDIT_NOTES)
+    .action((texts: readonly string[], flags: EditFlags, command: Command) => {
+      const files = flags.cloud_init === undefined ? null : readBootFiles(flags.cloud_init);
+      const hasFilter = (flags.prefix ?? flags.of_tenant) !== undefined;
+      if (hasFilter === texts.length > 0)
+        throw new CommandError(
+          'either name the hosts, or select them with --prefix or --of-tenant',
+          EXIT.usage,
+        );
+      const only = texts.length === 1 ? texts[0] : undefined;
+      if (only === undefined) expectShareable(flags, files);
+      return withClient(command, options, (session) => {
+        const planOne = (host: SelectedHost) => planEdit(host, { flags, files }, session);
+        const plan = async () =>
+          only === undefined
+            ? planTogether(await selectSeveral(texts, flags, session), planOne)
+            : planOne(await selectExistingHost(only, session));
+        return writeRetrying(plan, flags, session);
+      });
     });
+}
+
+/** Refuses an empty filter, because an unset variable in a script must not select all hosts. */
+function parseFilter(text: string): string {
+  if (text !== '') return text;
+  throw new InvalidArgumentError('Expected a text that is not empty.');
 }
 
 async function planEdit(
@@ -74,7 +98,7 @@ async function planEdit(
     edit: selected.isByAddress ? undefined : edit,
     owners: await readOwners(address === null ? [] : [address], flags, session),
     settings: settingsOf({ ...flags, ...(network && { network }) }, addressGrants, before),
-    boot: await planBoot(before, files, session),
+    boot: await planBoot(before, { files, instanceId: flags.instance_id }, session),
   });
   const toReach = addressesToReach(
     address === null ? [] : [address],

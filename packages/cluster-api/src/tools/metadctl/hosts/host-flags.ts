@@ -41,12 +41,12 @@ export function sessionOption(): Option {
 
 export function addHostOptions(command: Command): Command {
   return addGrantOptions(command)
-    .option('--cloud_init <folder>', 'Folder with user-data and other files for cloud-init')
+    .option('--cloud_init <file|folder>', 'Its user-data, or a folder that replaces all its boot files')
     .option(
       '--instance_id <id>',
       'The instance-id for cloud-init and OpenStack. A new host gets a random one',
     )
-    .option('--tenant <id>', 'The OpenStack project; empty for none')
+    .option('--tenant <name>', 'Its owner, such as a customer or a team; empty for none')
     .addOption(sessionOption())
     .option(
       '--network <network>',

@@ -32,8 +32,8 @@ export interface BootChange {
   readonly warnings: readonly string[];
   /** All boot files of the host after the change, by name. Absent if they stay as they are. */
   readonly cloudInit?: JsonValue;
-  /** The writes of the data, for the same batch. */
-  readonly operations: readonly BatchOperation[];
+  /** Further writes, for the same batch. */
+  readonly operations: readonly (BatchOperation | BatchPatch)[];
 }
 
 export interface HostChange {

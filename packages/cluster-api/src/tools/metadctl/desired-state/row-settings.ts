@@ -1,0 +1,81 @@
+import { realpathSync } from 'node:fs';
+import { dirname, join, resolve, sep } from 'node:path';
+import { InvalidArgumentError } from 'commander';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { textAt } from '../csv/columns.ts';
+import type { NamedRow } from '../csv/row-names.ts';
+import { parseNetwork } from '../framework/argument-parsers.ts';
+import { type BootFiles, readBootFiles } from '../framework/boot-files.ts';
+import { CommandError } from '../framework/command-error.ts';
+import { parseName } from './read-sections.ts';
+import { HOST_SETTINGS } from './setting-schemas.ts';
+
+/** What a row of a table sets besides addresses and data. An empty cell sets nothing. */
+export interface RowSettings {
+  readonly tenant?: string | undefined;
+  readonly bootFiles?: BootFiles | undefined;
+}
+
+/** Returns the network in the row's cell, which may be invalid. Undefined without one. */
+export function networkText(row: NamedRow): string | undefined {
+  // People capitalize names in a spreadsheet, and the name of a network has no capitals.
+  return textAt(row, row.columns.network).toLowerCase() || undefined;
+}
+
+/** Reads the settings in the rows of one file. */
+export class RowSettingsReader {
+  readonly #folder: string;
+  /** By the text of the cell. Many rows name the same files. */
+  readonly #bootFiles = new Map<string, BootFiles>();
+
+  /** For standard input, `file` has no folder, so the paths in its cells start at the working directory. */
+  constructor(file: string) {
+    this.#folder = dirname(file);
+  }
+
+  /** Throws a FileError if a cell is invalid, also that of the network. */
+  read(row: NamedRow, where: () => string): RowSettings {
+    const parse = <T>(parser: (text: string) => T, text: string | undefined) =>
+      text ? parseName(parser, text, where) : undefined;
+    parse(parseNetwork, networkText(row));
+    return {
+      tenant: parse(parseTenant, textAt(row, row.columns.tenant)),
+      bootFiles: parse((text) => this.#readBootFiles(text), textAt(row, row.columns.cloudInit)),
+    };
+  }
+
+  #readBootFiles(text: string): BootFiles {
+    const known = this.#bootFiles.get(text);
+    if (known !== undefined) return known;
+    if (/^#|\n/.test(text)) throw new InvalidArgumentError('Expected the path of a file, not its content.');
+    const written = text.replaceAll('\\', '/');
+    const path = written.startsWith('/') ? written : join(this.#folder, written);
+    this.#expectNearby(path);
+    try {
+      const files = readBootFiles(path);
+      this.#bootFiles.set(text, files);
+      return files;
+    } catch (error) {
+      throw error instanceof CommandError ? new InvalidArgumentError(error.message) : error;
+    }
+  }
+
+  /** Other people fill in a spreadsheet. They must not make a guest receive any file of the operator's machine. */
+  #expectNearby(path: string): void {
+    let real: string;
+    try {
+      real = realpathSync(path);
+    } catch (error) {
+      throw new InvalidArgumentError(`Cannot read ${resolve(path)}: ${reasonOf(error)}.`);
+    }
+    if (!join(real, sep).startsWith(join(realpathSync(this.#folder), sep)))
+      throw new InvalidArgumentError(
+        `Expected a file or a folder in that of the table, ${resolve(this.#folder)}.`,
+      );
+  }
+}
+
+function parseTenant(text: string): string {
+  if (HOST_SETTINGS.tenant.safeParse(text).success) return text;
+  throw new InvalidArgumentError('A tenant has up to 255 printable characters.');
+}

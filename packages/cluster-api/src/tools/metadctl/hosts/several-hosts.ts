@@ -1,0 +1,116 @@
+import { type Host, hostOf } from '../../shared/hosts/host.ts';
+import { printable } from '../../shared/text.ts';
+import type { BootFiles } from '../framework/boot-files.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { needsUpgrade, nullBelowLevel3 } from '../framework/feature-level.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+import type { PlannedWrite } from '../framework/write.ts';
+import { instanceIdIn } from './cloud-init.ts';
+import { type SelectedHost, selectExistingHost } from './find-host.ts';
+
+// Selects several hosts for `host edit`, and joins their changes into one write, which one undo reverses.
+
+/** The flags that select hosts in place of their names. */
+export interface HostFilter {
+  readonly prefix?: string;
+  /** `--tenant` sets the tenant, so the filter has another name. */
+  readonly of_tenant?: string;
+}
+
+/** The limit of a batch, for its operations and for its conditions. */
+const MAX_EDITED_HOSTS = 1000;
+/** The highest `max_body_size` of a node. */
+const MAX_WRITE_BYTES = 64 * 1024 * 1024;
+const ADVICE = 'select fewer hosts, or use metadctl apply, which splits a large change';
+
+/** Refuses what can't be the same for several hosts. Throws a CommandError. */
+export function expectShareable(
+  flags: { readonly address?: string; readonly like?: string; readonly instance_id?: string },
+  files: BootFiles | null,
+): void {
+  const flag = (['address', 'like', 'instance_id'] as const).find((one) => flags[one] !== undefined);
+  if (flag !== undefined)
+    throw new CommandError(`--${flag.replace('_', '-')} is for a single host`, EXIT.usage);
+  if (files !== null && instanceIdIn(files.content) !== null)
+    throw new CommandError(
+      `the meta-data of ${files.source} would give all hosts one instance-id; remove that line`,
+      EXIT.usage,
+    );
+}
+
+/** Finds the hosts that the arguments name, or else those that match the filter. Throws a CommandError for none. */
+export async function selectSeveral(
+  texts: readonly string[],
+  filter: HostFilter,
+  session: ManageSession,
+): Promise<SelectedHost[]> {
+  if (texts.length > MAX_EDITED_HOSTS) throw tooMany();
+  if (texts.length === 0)
+    return (await findMatching(filter, session)).map((host) => ({
+      host,
+      addressGrants: host.addressGrants,
+      isByAddress: false,
+    }));
+  const selected = new Map<string, SelectedHost>();
+  for (const text of new Set(texts)) {
+    const one = await selectExistingHost(text, session);
+    const name = one.host.name ?? one.host.addressGrants[0]?.address ?? text;
+    if (selected.has(name))
+      throw new CommandError(
+        `${printable(text)} names ${printable(name)} a second time; keep one`,
+        EXIT.usage,
+      );
+    selected.set(name, one);
+  }
+  return [...selected.values()];
+}
+
+async function findMatching(
+  { prefix, of_tenant: tenant }: HostFilter,
+  { client, signal }: ManageSession,
+): Promise<Host[]> {
+  const hosts: Host[] = [];
+  let cursor: string | null = null;
+  do {
+    const page: Awaited<ReturnType<typeof client.hosts.page>> | null = await nullBelowLevel3(
+      client.hosts.page({ prefix, cursor, pageSize: MAX_EDITED_HOSTS, signal }),
+    );
+    if (page === null) throw needsUpgrade('selecting hosts by a prefix or a tenant');
+    for (const record of page.items)
+      if (tenant === undefined || record.tenant === tenant) hosts.push(hostOf(record, page.version));
+    if (hosts.length > MAX_EDITED_HOSTS) throw tooMany();
+    cursor = page.cursor;
+  } while (cursor !== null);
+  if (hosts.length > 0) return hosts;
+  throw new CommandError('no host matches; metadctl host list shows all hosts', EXIT.notFound);
+}
+
+function tooMany(): CommandError {
+  return new CommandError(`one write can change ${MAX_EDITED_HOSTS} hosts; ${ADVICE}`, EXIT.usage);
+}
+
+/** Plans each host, and joins the plans. The write needs the user's consent, and fails if one of its hosts has changed. */
+export async function planTogether(
+  hosts: readonly SelectedHost[],
+  planOne: (host: SelectedHost) => Promise<PlannedWrite>,
+): Promise<PlannedWrite> {
+  const plans: PlannedWrite[] = [];
+  const warnings = new Set<string>();
+  let [operations, bytes] = [0, 0];
+  for (const host of hosts) {
+    const plan = await planOne(host);
+    for (const warning of plan.warnings ?? []) warnings.add(warning);
+    if (plan.differences.length === 0) continue;
+    plans.push(plan);
+    operations += plan.batch.do.length;
+    bytes += JSON.stringify(plan.batch).length;
+    if (operations > MAX_EDITED_HOSTS || bytes > MAX_WRITE_BYTES)
+      throw new CommandError(`this change is too large for one write; ${ADVICE}`, EXIT.usage);
+  }
+  return {
+    differences: plans.flatMap(({ differences }) => differences),
+    warnings: [...warnings],
+    needsConsent: true,
+    batch: { if: plans.flatMap(({ batch }) => batch.if ?? []), do: plans.flatMap(({ batch }) => batch.do) },
+  };
+}

@@ -1,0 +1,103 @@
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { type InputFlags, readDesiredState } from '../../../../src/tools/metadctl/apply/apply.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'rows-'));
+afterAll(() => rmSync(root, { recursive: true }));
+const folder = join(root, 'tables');
+mkdirSync(join(folder, 'boot'), { recursive: true });
+writeFileSync(join(root, 'tables-secret'), 'secret');
+symlinkSync(join(root, 'tables-secret'), join(folder, 'link'));
+writeFileSync(join(folder, 'boot', 'web.yaml'), '#!/bin/web');
+writeFileSync(join(folder, 'boot', 'meta-data'), '');
+
+const FLAGS = {
+  mac_column: ['MAC'],
+  tenant_column: 'Tenant',
+  network_column: 'Network',
+  cloud_init_column: 'Boot',
+};
+const HEADER = 'Name,IP,MAC,Tenant,Network,Boot\n';
+const MAC = '52:54:00:00:00:13';
+
+function read(content: string, flags: InputFlags = FLAGS) {
+  writeFileSync(join(folder, 't.csv'), content);
+  const { hosts, data, warnings, columnNotes } = readDesiredState(join(folder, 't.csv'), flags);
+  return { hosts: Object.fromEntries(hosts), data: [...data.values.keys()], warnings, columnNotes };
+}
+
+test('the chosen columns are settings and no data, and an empty cell sets nothing', () => {
+  const rows = String.raw`a,10.0.0.5,5254.0000.0013,Ann,Red,boot\web.yaml
+b,10.0.0.5,n/a,,,boot
+c,,${MAC}@green,,blue,`;
+  const { hosts, ...others } = read(HEADER + rows, { ...FLAGS, network: 'lan' });
+  expect(hosts).toEqual({
+    a: {
+      network: 'red',
+      addresses: ['10.0.0.5@red'],
+      macs: [`${MAC}@red`],
+      settings: { tenant: 'Ann' },
+      cloudInit: new Map([['user-data', Buffer.from('#!/bin/web')]]),
+      keepsOtherFiles: true,
+    },
+    b: {
+      network: 'lan',
+      addresses: ['10.0.0.5@lan'],
+      cloudInit: new Map([['meta-data', Buffer.alloc(0)]]),
+      keepsOtherFiles: false,
+    },
+    c: { network: 'blue', macs: [`${MAC}@green`] },
+  });
+  expect(others).toEqual({
+    data: [],
+    warnings: [],
+    columnNotes: [expect.stringContaining('MAC addresses from "MAC"; tenants from "Tenant"; networks from')],
+  });
+});
+
+test('without the flags they stay data, each with a hint unless the user has chosen the data', () => {
+  const table = `Name,IP,MAC Address,Tenant,Network,User data\na,10.0.0.5,${MAC},ann,red,web.yaml`;
+  const { hosts, data, warnings } = read(table, {});
+  expect([hosts, data.length]).toEqual([{ a: { addresses: ['10.0.0.5'] } }, 4]);
+  expect(warnings.map((one) => one.split('add ')[1])).toEqual([
+    '--tenant-column "Tenant"',
+    '--network-column "Network"',
+    '--mac-column "MAC Address"',
+    '--cloud-init-column "User data"',
+  ]);
+  expect(read(table, { data_column: ['Tenant'] }).warnings).toEqual([]);
+});
+
+test.for<[string, InputFlags]>([
+  [`My VMs\n\nVM;MAC\na;${MAC}\nVM;MAC\n`, { mac_column: ['mac'] }],
+  [`Name,Address\na,${MAC}`, { mac_column: ['address'] }],
+  [`Name,IP,MAC\na,10.0.0.5,${MAC}`, { mac_column: ['mac'], address_column: ['none'] }],
+  [`name,address\na,${MAC}`, {}],
+])('a MAC address needs no IP address: %j', ([table, flags]) => {
+  expect(read(table, flags).hosts).toEqual({ a: { macs: [MAC] } });
+});
+
+test('rows of one name in two networks are one machine only if they have one tenant', () => {
+  const table = `${HEADER}a,10.0.0.5,,ann,red,\na,10.0.0.6,,ann,blue,`;
+  expect(read(table).hosts).toMatchObject({ a: { addresses: ['10.0.0.5@red', '10.0.0.6@blue'] } });
+  expect(() => read(table, { network_column: 'Network' })).toThrow('look like two machines');
+});
+
+test.for<[string, string, InputFlags?]>([
+  ['a,,10.0.0.5,,,', '"10.0.0.5" is invalid. Expected a MAC address'],
+  ['a,,5.254E+11,,,', 'Expected a MAC address'],
+  [`a,${MAC},,,,`, 'choose its column with --mac-column'],
+  ['a,10.0.0.5,,,VM Network,', '"vm network" is invalid. A network has'],
+  [`a,10.0.0.5,,${'t'.repeat(256)},,`, 'A tenant has up to 255'],
+  ['a,10.0.0.5,,,,missing.yaml', 'Cannot read'],
+  ['a,10.0.0.5,,,,#cloud-config', 'not its content'],
+  ['a,10.0.0.5,,,,../tables-secret', 'in that of the table'],
+  ['a,10.0.0.5,,,,link', 'in that of the table'],
+  [`a,,${MAC},,,\nb,,${MAC.replaceAll(':', '-')},,,`, `the address ${MAC} is also in line 2`],
+  ['a,10.0.0.5,,,,boot\na,10.0.0.6,,,,boot/web.yaml', 'two machines'],
+  ['a,10.0.0.5,,,red,\nb,10.0.0.5,,,blue,', 'add --network-column "Network"', {}],
+])('%j is refused', ([rows, message, flags]) => {
+  expect(() => read(HEADER + rows, flags)).toThrow(message);
+});
