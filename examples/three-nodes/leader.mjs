@@ -1,3 +1,5 @@
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { HOST } from './node-process.mjs';
 
@@ -42,6 +44,27 @@ export async function followLeader(nodes, known, changed, signal) {
     }
     await delay(POLL_MS);
   }
+}
+
+/**
+ * Keeps the leader's process id in `leader.pid`, so that the tour can kill exactly this process. The file exists only
+ * while that process runs, because its id may be reused. Returns the function to call with each new leader.
+ *
+ * @param {import('./node-process.mjs').NodeProcess[]} nodes
+ * @param {string} dataDir
+ * @returns {(leader: Leader | null) => void}
+ */
+export function keepPidFile(nodes, dataDir) {
+  const file = join(dataDir, 'leader.pid');
+  let named;
+  const note = (leader) => {
+    named = nodes.find(({ plan, running }) => running && plan.id === leader?.id);
+    if (named === undefined) rmSync(file, { force: true });
+    else writeFileSync(file, `${named.pid}\n`);
+  };
+  for (const node of nodes) node.ended.then(() => node === named && note(null));
+  note(null);
+  return note;
 }
 
 /** Returns null if the node does not answer. It may have ended, or may still be starting. */

@@ -74,6 +74,10 @@ export class NodeProcess {
     });
   }
 
+  get pid() {
+    return this.#child.pid;
+  }
+
   /** Stops the process with SIGTERM, and kills it after a timeout. Returns whether it stopped in time. */
   async stop() {
     if (!this.running) return true;

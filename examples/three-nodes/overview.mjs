@@ -27,6 +27,9 @@ Web console: ${url(first.manage)}/console/
 
 Try these commands:
 
+  curl ${url(first.metadata)}/latest/user-data
+      shows what cloud-init would boot this machine with. A VM asks for the same path at 169.254.169.254
+
   curl ${url(first.metadata)}/self
       shows this machine's own metadata: its node, its role and its cluster
 

@@ -12,7 +12,7 @@ import { relative } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { prepareDataDir } from './data-dir.mjs';
-import { currentLeader, followLeader } from './leader.mjs';
+import { currentLeader, followLeader, keepPidFile } from './leader.mjs';
 import { ClusterError, HOST, NodeProcess, planNodes } from './node-process.mjs';
 import { readOptions, USAGE, UsageError } from './options.mjs';
 import { overview } from './overview.mjs';
@@ -56,17 +56,20 @@ async function main() {
 
 /** Returns when the cluster is being stopped. Throws a ClusterError if it does not work. */
 async function run(nodes, options, signal) {
+  const noteLeader = keepPidFile(nodes, options.dataDir);
   const ready = await untilServing(nodes, signal);
   if (signal.aborted) return;
   const reported = Promise.all(nodes.map((node) => reportEnd(node, signal)));
   const sampled = options.sample && (await loadSampleIfEmpty(`http://${HOST}:${ready[0].plan.ports.manage}`));
   const leader = await currentLeader(nodes);
   if (signal.aborted) return;
+  noteLeader(leader);
   say(overview(nodes, { leader, sampled, dataDir: shown(options.dataDir) }));
-  await Promise.race([
-    followLeader(nodes, leader, ({ id, term }) => say(`Node ${id} now leads in term ${term}.`), signal),
-    reported,
-  ]);
+  const announce = (next) => {
+    noteLeader(next);
+    say(`Node ${next.id} now leads in term ${next.term}.`);
+  };
+  await Promise.race([followLeader(nodes, leader, announce, signal), reported]);
   if (!signal.aborted) throw new ClusterError('All nodes have ended.');
 }
 

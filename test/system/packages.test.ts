@@ -101,7 +101,8 @@ test("the npm packages serve the tour's example, which has types", async () => {
   });
   await expectService(`${folder}/bin/metadctl`);
 
-  const [, example = ''] = /```js\n(.*?)```/s.exec(readFileSync(join(ROOT, 'docs/tour.md'), 'utf8')) ?? [];
+  const [, example = ''] =
+    /```js\n(.*?)```/s.exec(readFileSync(join(ROOT, 'docs/guide/try-it.md'), 'utf8')) ?? [];
   writeFileSync(join(folder, 'example.ts'), example.replace('@metad/metad-api/client', 'metad-client'));
   await terminals.run(`
     metadctl put /shop/release 2.4.1

@@ -1,9 +1,10 @@
 import { execFile, spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
+import { isLong } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { releasePorts, reserveRow } from '../../harness/ports.ts';
@@ -11,14 +12,12 @@ import { ScriptProcess, testEnvironment } from '../../harness/script-process.ts'
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
 
-// Runs the commands of the README and of the manual's tour against the script of `npm start`, and compares their output.
+// Runs the commands of the README and then those of the guide's first page against the script of `npm start`, and compares their output.
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 /** The ports in the documents: metadata, manage and cluster ports of three nodes and a learner. */
 const SHOWN_PORTS = [8080, 9611, 21001].flatMap((first) => [first, first + 1, first + 2, first + 3]);
-const NEEDS_PROGRAMS = skipFor(
-  ['curl', 'pgrep'].some((name) => spawnSync(name, ['--version']).error) ? 'curl or pgrep is missing' : null,
-);
+const NEEDS_PROGRAMS = skipFor(spawnSync('curl', ['--version']).error ? 'curl is missing' : null);
 
 /** Provides a temporary directory. The nodes belong to the script. */
 const cluster = useCluster();
@@ -47,7 +46,7 @@ function patternOf(output: string): RegExp {
   return new RegExp(`^${parts.map((part) => part.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&')).join('.*')}$`, 's');
 }
 
-/** A reader who follows a document, on other ports. Each method takes the next steps. */
+/** A reader who follows some documents, on other ports. Each method takes the next steps. */
 class Reader {
   readonly #steps: Step[];
   readonly #ports: readonly number[];
@@ -55,10 +54,10 @@ class Reader {
   readonly #script: ScriptProcess;
   #exports = '';
 
-  private constructor(page: string, ports: readonly number[]) {
-    this.#steps = stepsIn(page).filter(({ command }) => !command.startsWith('npm start'));
+  private constructor(pages: readonly string[], ports: readonly number[]) {
+    this.#steps = pages.flatMap(stepsIn).filter(({ command }) => !command.startsWith('npm start'));
     this.#ports = ports;
-    this.#folder = cluster.scratch(page.replaceAll('/', '-'));
+    this.#folder = cluster.scratch(`reader-${ports[0]}`);
     mkdirSync(this.#folder, { recursive: true });
     // Without a terminal, curl would show its progress.
     writeFileSync(join(this.#folder, '.curlrc'), 'silent\nshow-error\n');
@@ -69,9 +68,9 @@ class Reader {
     ]);
   }
 
-  static async start(page: string): Promise<Reader> {
+  static async start(...pages: string[]): Promise<Reader> {
     const ports = await reserveRow(SHOWN_PORTS.length);
-    const reader = new Reader(page, ports);
+    const reader = new Reader(pages, ports);
     const script = reader.#script;
     onTestFinished(async () => {
       await script.end('SIGTERM');
@@ -82,6 +81,15 @@ class Reader {
     return reader;
   }
 
+  /** The output of `npm start`. */
+  get log(): string {
+    return this.#script.log;
+  }
+
+  get pidFile(): string {
+    return join(this.#folder, 'data', 'leader.pid');
+  }
+
   get stepsLeft(): readonly Step[] {
     return this.#steps;
   }
@@ -90,7 +98,10 @@ class Reader {
   async runUpTo(text?: string): Promise<void> {
     while (this.#steps.length > 0 && !(text && this.#steps[0]?.command.includes(text))) {
       const { command, output } = this.#next();
+      const variable = /^(\w+)=\$\(/.exec(command)?.[1];
       if (command.startsWith('export ')) this.#exports += `${command}\n`;
+      else if (variable !== undefined)
+        this.#exports += `${variable}=${await this.run(`${command}; echo $${variable}`)}\n`;
       // Reads are local, so a node may still lack the last write.
       else if (command.startsWith('curl '))
         await expect.poll(() => this.run(command), { message: command }).toMatch(patternOf(output ?? ''));
@@ -126,11 +137,9 @@ class Reader {
   }
 
   #scriptOf(command: string): string {
-    // Other tests run a node 3 too, so pgrep looks only at the nodes of this script.
     return `set -e; exec 2>&1; cd '${ROOT}'
       export TMPDIR='${this.#folder}' CURL_HOME='${this.#folder}' METADCTL_ENDPOINTS=${this.#withPorts('127.0.0.1:9611')}
-      pgrep() { command pgrep --parent ${this.#script.pid} "$@"; }
-      ${this.#withPorts(this.#exports + command)}`;
+      ${this.#withPorts(this.#exports + command).replace('.metad/leader.pid', this.pidFile)}`;
   }
 
   #withPorts(text: string): string {
@@ -141,34 +150,44 @@ class Reader {
   }
 }
 
-test('the commands of the README print what it shows', NEEDS_PROGRAMS, async () => {
-  const reader = await Reader.start('README.md');
+/** Follows the steps in which a long poll ends with a write, up to the step that contains `next`. */
+async function waitAndWrite(reader: Reader, next: string): Promise<void> {
   await reader.runUpTo('wait=true');
   const waiting = reader.inAnotherTerminal('curl');
   await reader.untilMetric(9613, 'metad_waiters 1');
-  await reader.runUpTo('metadctl undo');
+  await reader.runUpTo(next);
   await waiting.exited;
   expect(waiting.log).toBe('2.5.0');
-  await reader.runUpTo();
-});
+}
 
-test('the commands of docs/tour.md print what it shows', NEEDS_PROGRAMS, async () => {
-  const reader = await Reader.start('docs/tour.md');
-  await reader.runUpTo('wait=true');
-  const waiting = reader.inAnotherTerminal('curl');
-  await reader.untilMetric(9613, 'metad_waiters 1');
-  await reader.runUpTo('kill -9');
-  await waiting.exited;
-  expect(waiting.log).toBe('2.5.0');
+// Without node 1, the first endpoint of metadctl and of the client is gone.
+test.for(isLong ? [1, 2, 3] : [1])(
+  'the README and then the guide print what they show, if node %i leads',
+  NEEDS_PROGRAMS,
+  async (leader) => {
+    const reader = await Reader.start('README.md', 'docs/guide/try-it.md');
+    // A search by name could find the nodes of another cluster, such as those of other tests.
+    const kills = reader.stepsLeft.filter(({ command }) => command.includes('kill'));
+    expect(kills.map(({ command }) => command)).toEqual(['kill -9 $(cat .metad/leader.pid)']);
+    await waitAndWrite(reader, 'metadctl undo');
+    await waitAndWrite(reader, 'metadctl delete');
+    await reader.runUpTo('kill -9');
 
-  await reader.run('metadctl transfer-leader 3');
-  await reader.runUpTo('member invite');
-  const learner = reader.inAnotherTerminal('metad');
-  await reader.runUpTo('MetadClient');
-  expect(await learner.end('SIGINT')).toEqual({ code: 0, signal: null });
-  await reader.untilMetric(9611, 'metad_invited_learners 0');
+    await reader.run(`metadctl transfer-leader ${leader}`);
+    await expect.poll(() => reader.log.match(/\d(?=(?: now)? leads in)/g)?.at(-1)).toBe(String(leader));
+    const pid = readFileSync(reader.pidFile, 'utf8');
+    await reader.runUpTo('member invite');
+    await expect.poll(() => reader.log.match(/Node \d has ended/g)).toEqual([`Node ${leader} has ended`]);
+    // The id of an ended process may be reused.
+    expect(existsSync(reader.pidFile) && readFileSync(reader.pidFile, 'utf8')).not.toBe(pid);
 
-  const program = reader.inAnotherTerminal('node');
-  await expect.poll(() => program.log).toMatch(/^\d+ 2\.6\.0\n/);
-  expect(reader.stepsLeft).toEqual([]);
-});
+    const learner = reader.inAnotherTerminal('metad');
+    await reader.runUpTo('MetadClient');
+    expect(await learner.end('SIGINT')).toEqual({ code: 0, signal: null });
+    await reader.untilMetric(leader === 1 ? 9612 : 9611, 'metad_invited_learners 0');
+
+    const program = reader.inAnotherTerminal('node');
+    await expect.poll(() => program.log).toMatch(/^\d+ 2\.6\.0\n/);
+    expect(reader.stepsLeft).toEqual([]);
+  },
+);
