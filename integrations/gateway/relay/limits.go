@@ -33,6 +33,8 @@ var defaultLimits = limits{
 const (
 	// With the gateway's own headers, this stays below the 16 KiB that a node accepts.
 	maxHeadBytes = 12 << 10
+	// Each one costs far more memory than its bytes, for as long as a long poll lasts.
+	maxHeaders = 100
 	// Twice the largest report.
 	maxBodyBytes = 16 << 10
 	// The kernel would otherwise keep megabytes for each connection that a guest does not read.

@@ -133,7 +133,7 @@ var (
 	tooManyRequests    = refusal{status: 429, reason: "rate", text: "this machine sends too many requests"}
 	badMethod          = refusal{status: 405, reason: "method", text: "the method must be GET, HEAD, OPTIONS, POST or PUT"}
 	badTarget          = refusal{status: 400, reason: "target", text: "the path must begin with a slash, and be percent-encoded ASCII"}
-	largeHead          = refusal{status: 431, reason: "headers", text: "the path and the headers exceed 12 KiB"}
+	largeHead          = refusal{status: 431, reason: "headers", text: "the path and the headers exceed 12 KiB, or 100 lines"}
 	largeBody          = refusal{status: 413, reason: "body", text: "the body exceeds 16 KiB"}
 	brokenBody         = refusal{status: 400, reason: "body", text: "the body is malformed, or did not arrive in time"}
 	noNode             = refusal{status: 503, reason: "no_node", text: "the metadata service is unavailable; try again"}

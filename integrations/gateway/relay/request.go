@@ -53,16 +53,17 @@ func readRequest(incoming *http.Request, nic NIC) (*request, *refusal) {
 	if _, isForwarded := incoming.Header["X-Forwarded-For"]; isForwarded {
 		wire = appendHeader(wire, forwardedHeader, "1")
 	}
-	ownBytes := len(wire) - len(target)
+	ownBytes, headers := len(wire)-len(target), 0
 	// http.Server has refused names and values with characters that could end a line.
 	for name, values := range incoming.Header {
+		headers += len(values)
 		if !concernsOneHop(name) && !namesSender(name) {
 			for _, value := range values {
 				wire = appendHeader(wire, name, value)
 			}
 		}
 	}
-	if len(wire)-ownBytes > maxHeadBytes {
+	if len(wire)-ownBytes > maxHeadBytes || headers > maxHeaders {
 		return nil, &largeHead
 	}
 	body, refused := readBody(incoming)

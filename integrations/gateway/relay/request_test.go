@@ -100,14 +100,13 @@ func TestBadRequestsReachNoNode(t *testing.T) {
 	n, g := oneNode(t)
 	large := strings.Repeat("x", maxBodyBytes+1)
 	for sent, code := range map[string]int{
-		"CONNECT 127.0.0.1:1 HTTP/1.1\nHost: a\n\n": 405,
-		"TRACE / HTTP/1.1\nHost: a\n\n":             405,
-		"OPTIONS * HTTP/1.1\nHost: a\n\n":           400,
-		get("/é"):                                   400,
-		get("/" + large[:maxHeadBytes]):             431,
-		get("/", "A: "+large+large):                 431,
-		// The gateway writes each line with one more space.
-		get("/", slices.Repeat([]string{"A:"}, maxHeadBytes/4-20)...):                            431,
+		"CONNECT 127.0.0.1:1 HTTP/1.1\nHost: a\n\n":                405,
+		"TRACE / HTTP/1.1\nHost: a\n\n":                            405,
+		"OPTIONS * HTTP/1.1\nHost: a\n\n":                          400,
+		get("/é"):                                                  400,
+		get("/" + large[:maxHeadBytes]):                            431,
+		get("/", "A: "+large+large):                                431,
+		get("/", slices.Repeat([]string{"A_B:"}, maxHeaders+1)...): 431,
 		"POST / HTTP/1.1\nHost: a\nExpect: 100-continue\nContent-Length: 99999999\n\n":           413,
 		"POST / HTTP/1.1\nHost: a\nTransfer-Encoding: chunked\n\n4001\n" + large + "\n0\n\n":     413,
 		"POST / HTTP/1.1\nHost: a\nTransfer-Encoding: chunked\n\nnot a number\n" + get("/inner"): 400,
