@@ -37,11 +37,7 @@ export function pathOf(program: 'go' | 'gofmt'): string {
   return join(toolchain().root, 'bin', program);
 }
 
-/** The arguments of `go` that build the agent, in the folder `MODULE`. */
-export function agentBuild(file: string): string[] {
-  return programBuild(AGENT_PACKAGE, file);
-}
-
+/** The arguments of `go` that build a program, in the folder `MODULE`. */
 export function programBuild(program: string, file: string): string[] {
   return ['build', ...BUILD_FLAGS, `-ldflags=-s -w -X main.version=${VERSION}`, '-o', file, program];
 }

@@ -11,21 +11,29 @@ const CACHE = join(ROOT, 'node_modules/.cache/agent');
 export const missingGo: string | null = go.missingGo;
 
 let built: Promise<string> | undefined;
+let builtGateway: Promise<string> | undefined;
 
 /**
  * Builds `metad-agent` from the current sources, and resolves to its path. Always pass it a `-node`: the default is the
  * metadata address of this machine.
  */
 export function buildAgent(): Promise<string> {
-  built ??= build();
+  built ??= build('metad-agent');
   return built;
 }
 
+/** Builds `metad-gateway`. It changes the network, so run it only in a network namespace of the test. */
+export function buildGateway(): Promise<string> {
+  builtGateway ??= build('metad-gateway');
+  return builtGateway;
+}
+
 /** Test files take turns. The first one compiles, and the others find that the program is up to date. */
-async function build(): Promise<string> {
-  const file = join(CACHE, 'metad-agent');
+async function build(program: string): Promise<string> {
+  const file = join(CACHE, program);
+  const args = go.programBuild(`./cmd/${program}`, file);
   mkdirSync(CACHE, { recursive: true });
-  await promisify(execFile)('flock', [join(CACHE, 'lock'), go.pathOf('go'), ...go.agentBuild(file)], {
+  await promisify(execFile)('flock', [join(CACHE, 'lock'), go.pathOf('go'), ...args], {
     cwd: go.MODULE,
     env: go.GO_ENV,
   });

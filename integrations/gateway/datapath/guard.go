@@ -63,7 +63,8 @@ func (g *Guard) sync(foreign []int) (restored bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		intact = rules == g.rules
+		// Not an equality: during an upgrade, two releases would replace each other's table without end.
+		intact = rules >= g.rules
 	}
 	if !intact {
 		restored = g.rules > 0

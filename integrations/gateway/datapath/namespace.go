@@ -13,10 +13,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Limits on the kernel memory that one guest's connections can hold.
+// Limits on the kernel memory that one guest's connections can hold. The relay limits the send buffer.
 const (
-	listenBacklog     = 128
-	socketBufferBytes = 128 << 10
+	listenBacklog      = 128
+	receiveBufferBytes = 128 << 10
 	// A connection ends if the guest acknowledges nothing for this long.
 	unacknowledgedMs = 60_000
 )
@@ -30,7 +30,7 @@ var namespaceSettings = []string{
 	"ipv4/conf/all/arp_filter=0", "ipv4/conf/default/arp_filter=0",
 	"ipv4/conf/all/arp_ignore=0", "ipv4/conf/default/arp_ignore=0",
 	"ipv4/conf/all/arp_accept=0", "ipv4/conf/default/arp_accept=0",
-	// These tables are shared by all guests, and keyed by addresses that a guest chooses.
+	// That cache is keyed by addresses, which guests choose and may share.
 	"ipv4/tcp_no_metrics_save=1",
 	"ipv6/conf/default/disable_ipv6=0", "ipv6/conf/default/addr_gen_mode=1",
 	"ipv6/conf/default/accept_dad=0", "ipv6/conf/default/accept_ra=0",
@@ -141,8 +141,7 @@ func listen(family, device int, address unix.Sockaddr) (net.Listener, error) {
 	defer file.Close()
 	options := [][3]int{
 		{unix.SOL_SOCKET, unix.SO_BINDTOIFINDEX, device},
-		{unix.SOL_SOCKET, unix.SO_RCVBUF, socketBufferBytes},
-		{unix.SOL_SOCKET, unix.SO_SNDBUF, socketBufferBytes},
+		{unix.SOL_SOCKET, unix.SO_RCVBUF, receiveBufferBytes},
 		{unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, unacknowledgedMs},
 	}
 	if family == unix.AF_INET6 {

@@ -1,0 +1,41 @@
+package config
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+)
+
+const head = "name: hv1\nnodes: [https://10.0.0.1:9611]\nkey: |\n  first\n  second\n"
+
+func TestAFileSurvivesBeingWrittenAgain(t *testing.T) {
+	c, err := Parse([]byte(head + `networks: [{network: "10", bridge: br0}, {network: "no", bridge: br0, vlan: 20}, {network: red}]`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []Network{{"10", "br0", 0}, {"no", "br0", 20}, {"red", "", 0}}
+	if !reflect.DeepEqual(c.Networks, want) || c.Key != "first\nsecond\n" {
+		t.Fatalf("got %+v", c)
+	}
+	text, _ := c.Marshal()
+	if again, err := Parse(text); err != nil || !reflect.DeepEqual(again, c) {
+		t.Fatalf("got %+v, %v from\n%s", again, err, text)
+	}
+}
+
+func TestMistakesAreNamed(t *testing.T) {
+	for rest, want := range map[string]string{
+		"": "networks and key are required",
+		"networks: [{network: lan, bridge: br0, vlan_id: 20}]":              "vlan_id not found",
+		"networks: [{network: lan, bridge: br0, vlan: 4095}]":               "vlan 4095 of lan",
+		"networks: [{network: 'a@b'}]":                                      `"a@b" is not the name of a network`,
+		"networks: [{network: lan, bridge: 'br0:20'}]":                      `"br0:20" is not the name of a bridge`,
+		"networks: [{network: a, bridge: br0}, {network: b, bridge: br0}]":  "br0 is listed twice, for a and for b",
+		"networks: [{network: lan}]\nmetrics_listen: 9612":                  `metrics_listen: "9612"`,
+		"networks: [{network: lan}]\n#" + strings.Repeat("x", maxFileBytes): "larger than",
+	} {
+		if _, err := Parse([]byte(head + rest)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}

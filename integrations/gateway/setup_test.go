@@ -1,0 +1,53 @@
+package gateway
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"metad/integrations/gateway/config"
+	"metad/integrations/gateway/discovery"
+	"metad/integrations/gateway/topology"
+)
+
+func TestSetupChoosesABridge(t *testing.T) {
+	for _, c := range []struct{ inFile, onMachine, option, want string }{
+		{"", "vmbr0 fwbr113i0", "", "[{n0 vmbr0 0}]"},
+		{"", "br0 virbr0", "virbr0", "[{n0 virbr0 0}]"},
+		{"br0,", "br0 br1", "br1", "[{n0 br0 0} {n1 br1 0}]"},
+		{"br0", "br0", "br0", "[{n0 br0 0}]"},
+		{"", "br0 virbr0", "", "pass --bridge (this machine has br0, virbr0)"},
+		{"", "", "", "this machine has no Linux bridge"},
+		{"", "br0", "eth0", `"eth0" of the network n0 is not a Linux bridge`},
+		{"br9", "br0", "", `"br9" of the network n0 is not a Linux bridge`},
+		{"br0", "br0 br1", "br1", "edit the file"},
+		{"br0,", "br0", "", "br0 is listed twice"},
+		{",", "br0 br1", "br0", "n0 and n1 have no bridge"},
+	} {
+		file := &config.Config{Nodes: []string{"node"}, Key: "key"}
+		for i, bridge := range strings.Split(c.inFile, ",") {
+			file.Networks = append(file.Networks, config.Network{Name: fmt.Sprint("n", i), Bridge: bridge})
+		}
+		links := []topology.Link{{Index: 1, Name: "eth0"}}
+		for i, name := range strings.Fields(c.onMachine) {
+			links = append(links, topology.Link{Index: 2 + i, Name: name, Kind: "bridge"})
+		}
+		err := chooseBridges(file, topology.New(links), c.option)
+		got := fmt.Sprint(file.Networks)
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+func TestTheNameOfAVMCannotControlTheTerminal(t *testing.T) {
+	var out strings.Builder
+	Status{Ports: []Port{{NIC: discovery.NIC{VM: "a\x1b[2J\n\tb", State: discovery.Served}}}}.Print(&out, time.Now())
+	if !strings.Contains(out.String(), `"a\x1b[2J\n\tb"`) {
+		t.Fatalf("got %q", out.String())
+	}
+}

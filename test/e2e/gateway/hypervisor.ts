@@ -1,0 +1,135 @@
+import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { buildGateway, missingGo } from '../../harness/agent.ts';
+import { METAD, METADCTL, testEnvironment } from '../../harness/script-process.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+import { writeManageCertificate } from '../security/test-gateway.ts';
+
+const FUNCTIONS = readFileSync(join(import.meta.dirname, 'machines.sh'), 'utf8');
+const PATH = `${process.env.PATH}:/usr/sbin`;
+const UNSHARE = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
+const NEEDS = `
+  mount -t tmpfs none /run; ip link add br0 type bridge; ip link add tap0 type veth; ip tuntap add tap1 mode tap
+  nft 'table bridge b { chain c { type filter hook forward priority 0; }; }
+    table netdev n { flags owner; chain c { type filter hook ingress device tap0 priority 0; fwd to br0; }; }'
+  test -e /proc/sys/net/ipv6; command -v curl perl`;
+
+/** The gateway's file, the node's manage port, and its metadata port. All are inside the hypervisor. */
+export const FILE = '/run/hv1.gateway.yaml';
+export const MANAGE = 'http://127.0.0.1:9611';
+export const METADATA_PORT = 8080;
+
+/** A reason for `skipFor`, or null if a hypervisor can be made here. */
+export function whyNoHypervisor(): string | null {
+  const { status } = spawnSync('unshare', [...UNSHARE, 'bash', '-ec', NEEDS], { env: { PATH } });
+  const reason = 'the gateway needs root, ip, nft, curl, and a kernel with bridges, taps, IPv6 and nftables';
+  return missingGo ?? (status === 0 ? null : reason);
+}
+
+/** One NIC of `metad-gateway status -o json`. */
+export interface Port {
+  readonly tap?: string;
+  readonly vm?: string;
+  readonly mac?: string;
+  readonly network?: string;
+  readonly state: 'served' | 'unserved' | 'ignored';
+  readonly reason?: string;
+  readonly host?: string;
+  readonly lastAnswer?: { readonly status: number };
+}
+
+/**
+ * A machine with a node and with `metad-gateway` on its PATH. It has its own network without a way out, its own /run, and
+ * its own processes, which all end with it or with the test's process.
+ */
+export class Hypervisor {
+  readonly #init: ChildProcess;
+  readonly #path: string;
+
+  private constructor(init: ChildProcess, gateway: string) {
+    this.#init = init;
+    this.#path = `${dirname(gateway)}:${PATH}`;
+  }
+
+  /** Starts the node in `folder`, and writes FILE for networks such as `lan=br0`. Makes no bridge, and starts no gateway. */
+  static async start(folder: string, networks: readonly string[]): Promise<Hypervisor> {
+    const gateway = await buildGateway();
+    const script = 'mount -t tmpfs none /run; ip link set lo up; echo ready; read';
+    const init = spawn('unshare', [...UNSHARE, 'bash', '-ec', script], { env: { PATH } });
+    await once(init.stdout, 'data');
+    const hypervisor = new Hypervisor(init, gateway);
+    const { flags, ca } = await writeManageCertificate(folder);
+    const ports = `--listen 127.0.0.1:${METADATA_PORT} --listen_manage 127.0.0.1:9611 --listen_cluster 127.0.0.1:9613`;
+    await hypervisor.run(
+      `${process.execPath} ${METAD} --id 1 --data_dir ${folder}/data --xff ${ports} ${flags.join(' ')} &> /run/node.log &`,
+    );
+    const hasGateways = `curl -sf ${MANAGE}/metrics | grep -E '^metad_feature_level ([6-9]|[0-9]{2})'`;
+    await waitUntil(() => hypervisor.run(`${hasGateways} || { cat /run/node.log; false; }`), 'the node');
+    await hypervisor.run(
+      `${process.execPath} ${METADCTL} gateway add hv1 ${networks.map((one) => `--network ${one}`).join(' ')} \
+        --out ${FILE} --endpoints https://127.0.0.1:9611 --ca ${ca}`,
+    );
+    return hypervisor;
+  }
+
+  /** The arguments of `nsenter` that run a program on the hypervisor. */
+  enter(...command: readonly string[]): string[] {
+    const folder = `/proc/${this.#init.pid}/ns`;
+    return [`--net=${folder}/net`, `--mount=${folder}/mnt`, `--pid=${folder}/pid_for_children`, ...command];
+  }
+
+  /** Runs a script with the functions of machines.sh. Rejects with all output at the first command that fails. */
+  async run(script: string): Promise<string> {
+    const env = testEnvironment({ PATH: this.#path, no_proxy: '*' });
+    const args = this.enter('bash', '-ec', FUNCTIONS + script);
+    const { stdout } = await promisify(execFile)('nsenter', args, { env }).catch(
+      ({ code, stdout, stderr }) => {
+        throw new Error(`exit code ${code}\n${script}\n${stdout}${stderr}`);
+      },
+    );
+    return stdout;
+  }
+
+  async put(path: string, body: unknown): Promise<void> {
+    await this.run(`curl -sS --fail-with-body -X PUT -d '${JSON.stringify(body)}' ${MANAGE}/v1/${path}`);
+  }
+
+  /** Starts a service, and waits until it is ready. Its process id is then in /run/COMMAND.pid. */
+  async startService(command: 'run' | 'guard'): Promise<void> {
+    await this.run(`
+      rm -f /run/${command}.log
+      metad-gateway ${command} --config ${FILE} &> /run/${command}.log & echo $! > /run/${command}.pid`);
+    const isReady = `grep 'is ready' /run/${command}.log || { cat /run/${command}.log; false; }`;
+    await waitUntil(() => this.run(isReady), `metad-gateway ${command}`);
+  }
+
+  async stopService(command: 'run' | 'guard', signal: 'TERM' | 'KILL' = 'TERM'): Promise<void> {
+    await this.run(`kill -${signal} $(< /run/${command}.pid)`);
+    await waitUntil(() => this.run(`test ! -e /proc/$(< /run/${command}.pid)`), `the end of ${command}`);
+  }
+
+  async ports(): Promise<Port[]> {
+    return JSON.parse(await this.run('metad-gateway status -o json')).ports;
+  }
+
+  /** Waits until a tap has these members in the status. */
+  untilPort(tap: string, wanted: Partial<Port>): Promise<Port> {
+    return waitUntil(
+      async () => {
+        const port = (await this.ports()).find((one) => one.tap === tap);
+        if (Object.entries(wanted).every(([key, value]) => port?.[key as keyof Port] === value)) return port;
+        throw new Error(JSON.stringify(port));
+      },
+      `${tap} to have ${JSON.stringify(wanted)}`,
+    );
+  }
+
+  async stop(): Promise<void> {
+    const closed = once(this.#init, 'close');
+    this.#init.stdin?.end();
+    await closed;
+  }
+}

@@ -1,0 +1,69 @@
+# Functions for scripts on the test's hypervisor. A network namespace stands in for each machine, and a veth for its tap.
+
+# on NAME COMMAND...
+on() { nsenter --net=/run/netns/$1 "${@:2}"; }
+
+# plug NAME BRIDGE TAP MAC ADDRESS: adds a machine that takes every address for a neighbour.
+plug() {
+  ip netns add $1
+  on $1 bash -c 'echo 0 > /proc/sys/net/ipv6/conf/default/accept_dad'
+  ip link add $3 address fe:${4#*:} master $2 up type veth peer name eth0 address $4 netns $1
+  printf '%s\n' 'link set eth0 up' "address add $5/24 dev eth0" 'route add default dev eth0' | ip -n $1 -batch -
+}
+
+# define NAME TAP MAC: writes the status file of a running domain, as libvirt does.
+define() {
+  mkdir -p /run/libvirt/qemu
+  cat > /run/libvirt/qemu/$1.xml.new << END
+<domstatus state='running' pid='1'><domain type='kvm'><name>$1</name><devices>
+  <interface type='bridge'><mac address='$3'/><target dev='$2'/></interface>
+</devices></domain></domstatus>
+END
+  mv /run/libvirt/qemu/$1.xml{.new,}
+}
+
+# boot NAME BRIDGE TAP MAC ADDRESS: starts a VM of libvirt.
+boot() { plug "$@"; define $1 $3 $4; }
+
+# destroy NAME TAP
+destroy() {
+  ip link delete $2
+  ip netns pids $1 | xargs -r kill || true
+  ip netns delete $1
+  rm -f /run/libvirt/qemu/$1.xml
+}
+
+# ask NAME [OPTION...]: prints the name in the data that the machine gets.
+ask() { on $1 curl -sSf --max-time 30 "${@:2}" http://169.254.169.254/self/node/name; }
+
+# poll NAME [OPTION...]: waits in the background for a change of the host's secret. /run/NAME.poll then has the result.
+poll() {
+  local url=http://169.254.169.254/self/node/secret version
+  version=$(on $1 curl -sSf --max-time 30 -o /dev/null -w '%header{x-metad-version}' "$url?consistency=linearizable")
+  rm -f /run/$1.poll
+  {
+    on $1 curl -sf "${@:2}" "$url?wait=true&timeout=600&prev_version=$version" > /run/$1.part || printf ended > /run/$1.part
+    mv /run/$1.part /run/$1.poll
+  } &> /dev/null &
+}
+
+# send NAME FRAME...: sends frames that are given in hexadecimal.
+send() {
+  on $1 perl -e 'socket(S, 17, 3, 0) or die $!; $to = pack("S n i x12", 17, 0, shift); send(S, pack("H*", $_), 0, $to) or die $! for @ARGV' \
+    $(ip -n $1 -o link show eth0 | cut -d: -f1) "${@:2}"
+}
+
+# listen NAME: begins a new record of the frames that reach a machine. heard NAME: prints their source MAC addresses.
+listen() {
+  on $1 nft 'flush ruleset; table netdev record {
+    set sources { type ether_addr; flags dynamic; }
+    chain frames { type filter hook ingress device eth0 priority 0; add @sources { ether saddr }; }
+  }'
+}
+heard() { on $1 nft list set netdev record sources; }
+
+# sniff NAME MATCH: counts the frames that reach a machine. sniffed NAME: prints their number.
+sniff() {
+  on $1 nft "flush ruleset; table netdev sniff { chain frames { type filter hook ingress device eth0 priority 0; $2 counter; }; }"
+}
+sniffed() { on $1 nft list table netdev sniff | grep -oP 'packets \K\d+'; }
