@@ -133,6 +133,11 @@ hook() {
 case $command in
   create) echo "smbios1: uuid=$(cat /proc/sys/kernel/random/uuid)" > $config ;;
   config) cat $config ;;
+  # A clone keeps everything but the name and the MAC address.
+  clone)
+    mac=$(printf 'BC:24:11:00:%02X:%02X' $(($3 / 256)) $(($3 % 256)))
+    sed -E "s/^name: .*/name: Copy-of-VM-$id/; s/(..:){5}../$mac/" $config > ${config%/*}/$3.conf
+    ;;
   set)
     sed -i "/^${3#--}:/d" $config
     echo "${3#--}: $4" | sed -E 's/(..:){5}../\U&/' >> $config

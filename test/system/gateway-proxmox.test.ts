@@ -1,0 +1,199 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { ALL_FRAMES, HARMLESS, namesIn } from '../e2e/gateway/frames.ts';
+import { writeManageCertificate } from '../e2e/security/test-gateway.ts';
+import { buildGateway } from '../harness/agent.ts';
+import { METAD, METADCTL, testEnvironment } from '../harness/script-process.ts';
+import { waitUntil } from '../harness/wait-until.ts';
+import { APT_INSTALL } from './debian.ts';
+import { Machines } from './machines.ts';
+import { ROOT, sh } from './shell.ts';
+
+// The gateway's units run under systemd, on proxmox-model.sh, in a container on a LAN without a way out. The node listens on
+// that container's loopback. VM 113 is the host web-3, and VM 114 is web-4.
+
+const PACKAGES = `${APT_INSTALL} ifupdown bridge-utils iproute2 procps iptables nftables`;
+const [OPERATOR, HYPERVISOR] = ['10.0.0.9', '10.0.0.21'];
+const [MAC_3, MAC_4] = ['bc:24:11:00:00:13', 'bc:24:11:00:00:14'];
+const CONFIGS = '/etc/pve/nodes/pve/qemu-server';
+
+const FUNCTIONS = `${readFileSync(join(ROOT, 'test/e2e/gateway/machines.sh'), 'utf8')}
+  # power ID: starts a VM, and gives it the address that its filter allows.
+  power() {
+    echo 10.0.0.\${1#1} > /etc/pve/firewall/$1.fw; qm start $1
+    ip -n vm$1 address add 10.0.0.\${1#1}/24 dev eth0; ip -n vm$1 route add default dev eth0
+  }
+  # create ID NIC
+  create() { qm destroy $1; qm create $1; qm set $1 --name vm-$1; qm set $1 --net0 $2; power $1; }
+`;
+
+const INTERFACES = `
+auto vmbr0
+iface vmbr0 inet static
+  address ${HYPERVISOR}/24
+  bridge_ports eth0
+  bridge_fd 0
+  pre-up ip address flush eth0; nft list tables > /run/tables-before-bridge`;
+
+let machines: Machines;
+let folder: string;
+let tls: { flags: string[]; ca: string };
+let node: ChildProcess | undefined;
+let changes = 0;
+
+const run = (script: string): Promise<string> =>
+  machines.run(
+    OPERATOR,
+    `ssh -o ConnectTimeout=20 root@${HYPERVISOR} 'bash -ec "$(cat)"' << 'SCRIPT'\n${FUNCTIONS}${script}\nSCRIPT`,
+  );
+const besideNode = (...command: string[]): Promise<string> =>
+  sh('ip netns exec "$@"', machines.networkOf(HYPERVISOR), ...command);
+const metadctl = (...args: string[]): Promise<string> =>
+  besideNode(process.execPath, METADCTL, ...args, '--endpoints', 'https://127.0.0.1:9611', '--ca', tls.ca);
+const untilMetric = (line: RegExp) =>
+  waitUntil(async () => line.test(await besideNode('curl', '-sf', '127.0.0.1:9611/metrics')), `${line}`);
+const untilStatus = (line: RegExp) =>
+  waitUntil(async () => line.test(await run('metad-gateway status')), `${line}`);
+
+async function stopNode(): Promise<void> {
+  if (node?.kill('SIGKILL')) await once(node, 'close');
+}
+
+async function untilUp(): Promise<void> {
+  const state = (): Promise<string> => run('systemctl is-system-running --wait || true');
+  await waitUntil(async () => /running|degraded/.test(await state()), 'the hypervisor', 10 * 60_000);
+  const flags = ['--id', '1', '--data_dir', join(folder, 'data'), '--listen', '127.0.0.1:8080', ...tls.flags];
+  node = spawn('ip', ['netns', 'exec', machines.networkOf(HYPERVISOR), process.execPath, METAD, ...flags], {
+    env: testEnvironment({}),
+    stdio: 'ignore',
+  });
+  await untilMetric(/^metad_feature_level ([6-9]|\d\d)/m);
+}
+
+beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'metad-gateway-'));
+  tls = await writeManageCertificate(folder);
+  machines = await Machines.connect(PACKAGES);
+  return async () => {
+    await stopNode();
+    await machines.stop();
+    rmSync(folder, { recursive: true });
+  };
+});
+
+beforeAll(async () => {
+  for (const address of [OPERATOR, HYPERVISOR]) await machines.add(address);
+  const root = machines.rootOf(HYPERVISOR);
+  await sh(`
+    cd ${root}; mkdir -p etc/pve/firewall .${CONFIGS}
+    echo '${INTERFACES}' > etc/network/interfaces.d/vmbr0; echo none > etc/pve/firewall/backend
+    install ${ROOT}/test/system/proxmox-model.sh usr/local/bin/qm
+    install ${await buildGateway()} usr/bin; cp ${ROOT}/release/gateway/*.service lib/systemd/system`);
+  machines.start(HYPERVISOR);
+  await untilUp();
+  await metadctl('gateway', 'add', 'pve', '--network', 'lan', '--out', `${root}/root/pve.gateway.yaml`);
+  for (const [name, mac] of Object.entries({ 'web-3': MAC_3, 'web-4': MAC_4 })) {
+    await metadctl('host', 'add', name, `${mac}@lan`);
+    for (const key of ['name', 'secret']) await metadctl('put', `/nodes/${name}/${key}`, name);
+  }
+});
+
+afterEach(async ({ task }) => {
+  if (task.result?.state === 'fail') console.log(await run("journalctl -n 40 -u 'metad-gateway*'"));
+});
+
+test("setup finds the bridge behind pve-firewall's, and serves the running VM", async () => {
+  await run(`create 113 virtio=${MAC_3},bridge=vmbr0,firewall=1`);
+  expect(await run('metad-gateway setup pve.gateway.yaml')).toContain('The network lan is on vmbr0.');
+  expect(await run('ask vm113')).toBe('web-3');
+  expect(await run('stat -c %a /etc/metad-gateway/gateway.yaml')).toBe('600\n');
+  // Only CAP_NET_ADMIN, in every thread.
+  const capabilities =
+    'grep -h CapPrm /proc/$(systemctl show -P MainPID metad-gateway)/task/*/status | sort -u';
+  expect(await run(capabilities)).toBe('CapPrm:\t0000000000001000\n');
+});
+
+describe.each([
+  { backend: 'pve-firewall', flag: 1 },
+  { backend: 'proxmox-firewall', flag: 1 },
+  { backend: 'none', flag: 1 },
+  { backend: 'none', flag: 0 },
+])('with the firewall $backend and firewall=$flag', ({ backend, flag }) => {
+  const nic = (mac: string, bridge = 'vmbr0'): string => `virtio=${mac},bridge=${bridge},firewall=${flag}`;
+
+  beforeEach(async () => {
+    await run(
+      `echo ${backend} > /etc/pve/firewall/backend; create 113 ${nic(MAC_3)}; create 114 ${nic(MAC_4)}`,
+    );
+    await untilStatus(/^tap113i0 +vm-113 .* web-3 +none yet\ntap114i0 +vm-114 .* web-4 +none yet$/m);
+  });
+
+  test("a guest gets a change, and one with the guest's addresses gets only its own data", async () => {
+    await run(`
+      poll vm113
+      ip -n vm114 link set eth0 address ${MAC_3}; ip -n vm114 address add 10.0.0.13/24 dev eth0`);
+    await untilMetric(/^metad_waiters 1$/m);
+    expect(await run('ask vm114 --interface 10.0.0.13')).toBe('web-4');
+    const value = `secret-${++changes}`;
+    await metadctl('put', '/nodes/web-3/secret', value);
+    expect(await waitUntil(() => run('cat /run/vm113.poll'), 'the change')).toBe(value);
+  });
+
+  test('a clone, and a new VM with the id of a deleted one, are other hosts', async () => {
+    await run(`poll vm113; qm clone 113 115; power 115; create 113 ${nic('bc:24:11:00:00:99')}`);
+    await untilStatus(/^tap115i0 +Copy-of-VM-113 +bc:24:11:00:00:73@lan +- +none yet$/m);
+    await untilStatus(/^tap113i0 +vm-113 +bc:24:11:00:00:99@lan +- +none yet$/m);
+    await untilMetric(/^metad_waiters 0$/m);
+    const status = (vm: string): string => `ask ${vm} -w '%{http_code} ' -o /dev/null || true`;
+    expect(await run(`${status('vm115')}; ${status('vm113')}; qm destroy 115`)).toMatch(/^((404|503) ){2}$/);
+  });
+
+  test('a NIC that moves to another bridge is left alone, until it comes back', async () => {
+    await run(`ip link add vmbr1 up type bridge; qm set 113 --net0 ${nic(MAC_3, 'vmbr1')}`);
+    await untilStatus(/^tap113i0 .* ignored: the gateway has no network on vmbr1$/m);
+    await run(`qm set 113 --net0 ${nic(MAC_3)}; ip link delete vmbr1`);
+    await untilStatus(/^tap113i0 .* web-3 +none yet$/m);
+    expect(await run('ask vm113')).toBe('web-3');
+  });
+});
+
+test('a VM that is migrating here is served under its NIC, not that of a snapshot', async () => {
+  await run(`
+    systemctl stop metad-gateway
+    printf '[before]\\nnet0: virtio=${MAC_3},bridge=vmbr0\\n' >> ${CONFIGS}/114.conf
+    mkdir -p /etc/pve/nodes/other/qemu-server; mv ${CONFIGS}/114.conf /etc/pve/nodes/other/qemu-server
+    systemctl start metad-gateway`);
+  expect(await run('ask vm114')).toBe('web-4');
+});
+
+test("a VM that starts while the gateway is stopped does not reach the LAN, also after nftables' own service", async () => {
+  await run(`
+    systemctl stop metad-gateway; systemctl restart nftables; systemctl stop nftables
+    create 113 virtio=${MAC_3},bridge=vmbr0,firewall=1; plug outsider vmbr0 uplink 52:54:00:00:00:fe 10.0.0.254`);
+  const passing = async () => namesIn(await run(`listen outsider; send vm113 ${ALL_FRAMES}; heard outsider`));
+  await expect.poll(passing, { timeout: 60_000 }).toEqual(HARMLESS);
+  expect(await run('systemctl start metad-gateway; ask vm113')).toBe('web-3');
+});
+
+test('after a reboot, the guard is there before the bridge', async () => {
+  await run('sync');
+  await stopNode();
+  await machines.powerCycle(HYPERVISOR);
+  // The machine has a new MAC address.
+  await sh(`ip -n ${machines.networkOf(OPERATOR)} neighbour flush all`);
+  await untilUp();
+  expect(await run('cat /run/tables-before-bridge')).toContain('table bridge metad-gateway');
+  await run('power 113');
+  expect(await waitUntil(() => run('ask vm113'), 'an answer')).toBe('web-3');
+});
+
+test('uninstall stops both units, and removes their tables', async () => {
+  await run('metad-gateway uninstall');
+  expect(await run('nft list tables; ip -brief link')).not.toMatch(/metad-gateway|mdgw/);
+  const states = 'for verb in enabled active; do systemctl is-$verb metad-gateway{,-guard} || true; done';
+  expect(await run(states)).toBe('disabled\ndisabled\ninactive\ninactive\n');
+});
