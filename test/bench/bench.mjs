@@ -19,6 +19,7 @@ import { measureElections } from './suites/elections.ts';
 import { measureFailover } from './suites/failover.ts';
 import { measureFirstReads } from './suites/first-reads.ts';
 import { measureFleet } from './suites/fleet.ts';
+import { measureGateway } from './suites/gateway.ts';
 import { measureIdentity } from './suites/identity.ts';
 import { measureLargeValues } from './suites/large-values.ts';
 import { measureLastRelease } from './suites/last-release.ts';
@@ -41,6 +42,7 @@ const SUITES = {
   register: measureRegistrations,
   wake: measureWakes,
   agent: measureAgent,
+  gateway: measureGateway,
   first: measureFirstReads,
   read: measureReads,
   fleet: measureFleet,
@@ -72,6 +74,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   wake        from a write until a waiter on another node has it, compared with a watch of etcd (if it is on the PATH)
   agent       metad-agent's memory, idle CPU, and time from a write to the replaced file, compared with confd (if the
               variable BENCH_CONFD names its binary); needs Go
+  gateway     metad-gateway with 250 ports: time until a new one is served, memory, a read compared with the HAProxy
+              recipe, and what other traffic loses; needs Go, root, nft and haproxy
   first       each host's first read, on kept and new connections, compared with a minimal server on SQLite, and
               with yunify-metad (if it is on the PATH)
   read        metadata reads, compared with a node:http server that sends the same bytes; linearizable reads

@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { CHROMIUM } from '../console/chromium.ts';
+import { whyNoHypervisor } from '../e2e/gateway/hypervisor.ts';
 import { whyNoReleases } from '../e2e/upgrades/earlier-releases.ts';
 import { isShortPass } from '../effort.ts';
 import { missingGo } from '../harness/agent.ts';
@@ -26,6 +27,8 @@ const TABLES = {
   ...(missingGo === null && {
     agent: ['from a write to the replaced file', 'a waiting agent', 'metad-agent'],
   }),
+  ...(!isShortPass &&
+    whyNoHypervisor() === null && { gateway: ['a gateway with', 'a read, median', 'TCP between two VMs'] }),
   first: ['first GET /self', 'kept connections', 'new connections', 'CPU of a first read'],
   fleet: ['GET /self, JSON', 'one change answers', "cloud-init's crawl"],
   identity: ['identity tokens', 'RS256, a learner', 'during ES256', 'comparison'],
