@@ -1,6 +1,6 @@
 import type { ContentCommand, StateView } from '@metad/kv-store';
-import { HOSTS_LEVEL, MACS_LEVEL, namesMac } from '@metad/kv-store/internal';
-import { type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
+import { HOSTS_LEVEL, MACS_LEVEL } from '@metad/kv-store/internal';
+import type { Problem } from '../../http/problem.ts';
 
 const TOO_LOW: Problem = {
   reason: 'conflict',
@@ -16,18 +16,14 @@ export function findLevelProblem(view: Pick<StateView, 'featureLevel'>): Problem
   return view.featureLevel() < HOSTS_LEVEL ? TOO_LOW : null;
 }
 
-const MACS_TOO_LOW: Problem = {
+export const MACS_TOO_LOW: Problem = {
   reason: 'conflict',
   message: `MAC addresses need feature level ${MACS_LEVEL}: upgrade all nodes, and see metadctl status`,
 };
 
-/**
- * Returns the operations for a cluster below `MACS_LEVEL`, whose leader may be unable to read a write with MAC addresses.
- * No host has one there, so an empty `macs` says nothing and is left out.
- */
-export function withoutMacs(operations: readonly ContentCommand[]): Checked<ContentCommand[]> {
-  const older = operations.map((one) =>
+/** Below `MACS_LEVEL` no host has a MAC address. An empty `macs` then says nothing, and must not need that level. */
+export function withoutEmptyMacs(operations: readonly ContentCommand[]): ContentCommand[] {
+  return operations.map((one) =>
     one.type === 'putHost' && one.macs?.length === 0 ? { ...one, macs: undefined } : one,
   );
-  return older.some(namesMac) ? refuse(MACS_TOO_LOW) : ok(older);
 }

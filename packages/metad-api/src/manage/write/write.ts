@@ -40,7 +40,7 @@ import { notAnAddress } from '../commands/named-network.ts';
 import type { TreeKind } from '../commands/tree-commands.ts';
 import { withoutPresentModes } from '../hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from '../hosts/host-review.ts';
-import { withoutMacs } from '../hosts/level.ts';
+import { MACS_TOO_LOW, withoutEmptyMacs } from '../hosts/level.ts';
 import { PREVIEW_QUERY, PREVIEW_RESPONSES, previewDocument } from './preview-answer.ts';
 import { problemOf } from './write-problems.ts';
 import { readAccessChanges, reviewWrite, type WriteReview } from './write-review.ts';
@@ -148,10 +148,11 @@ export async function propose(c: PortContext, plan: WritePlan, parts: ManagePart
   // This node may not know yet that the level has risen.
   const problem = await parts.freshness.passBarrier();
   if (problem !== null) return problem;
-  const possible = lacksMacs() ? withoutMacs(operations) : ok(operations);
-  return possible.type === 'ok'
-    ? await checkAndPropose(c, { ...plan, operations: possible.value }, parts)
-    : possible.problem;
+  const sent = lacksMacs() ? withoutEmptyMacs(operations) : operations;
+  // The leader decides, because it lets a write wait for the level of a new cluster. Its refusal names no feature.
+  const result = await checkAndPropose(c, { ...plan, operations: sent }, parts);
+  const isConflict = 'reason' in result && result.reason === 'conflict';
+  return isConflict && sent.some(namesMac) && lacksMacs() ? MACS_TOO_LOW : result;
 }
 
 async function checkAndPropose(c: PortContext, plan: WritePlan, parts: ManageParts): Promise<Result> {
