@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { Budget, type Problem, type Share } from '@metad/metad-api';
+import { Budget, type Checked, type Problem, type Share } from '@metad/metad-api';
 import { type BudgetAccount, type BudgetAccounts, budgetAccountAt } from '@metad/metad-api/internal';
 import { SocketTable } from './socket-table.ts';
 
@@ -102,13 +102,26 @@ export class Connections {
     // objects of many shapes, and Node.js needs 3 µs more for each request.
     socket.setTimeout(0);
     if ('reason' in account) this.refuse(socket, account);
-    else this.#count(socket, account);
+    else this.#count(socket, this.#take(account));
     socket.on('close', () => this.release(socket));
   }
 
-  #count(socket: Socket, account: BudgetAccount): void {
-    let share = this.budget.take(account);
-    if (share.type === 'problem' && this.#maybeCloseIdle()) share = this.budget.take(account);
+  /**
+   * Counts the handshake of an unknown client. Over the limit it goes on as a refused connection, and closes no idle ones:
+   * on a busy node those would be the earlier handshakes of the same burst.
+   */
+  addHandshake(socket: Socket): void {
+    const { name } = budgetAccountAt(socket.remoteAddress ?? '');
+    this.#count(socket, this.budget.take({ name, rank: 'stranger' }));
+    socket.on('close', () => this.release(socket));
+  }
+
+  #take(account: BudgetAccount): Checked<Share> {
+    const share = this.budget.take(account);
+    return share.type === 'problem' && this.#maybeCloseIdle() ? this.budget.take(account) : share;
+  }
+
+  #count(socket: Socket, share: Checked<Share>): void {
     if (share.type === 'ok') this.#counted.set(socket, { share: share.value, openedAt: performance.now() });
     else this.refuse(socket, share.problem);
   }

@@ -1,12 +1,11 @@
 import type { MetadApps } from '@metad/metad-api';
-import { budgetAccountAt } from '@metad/metad-api/internal';
 import type { GatewayReceiver } from '../../tls/gateway-handshakes.ts';
 import type { Connections } from './connections.ts';
 import type { ServerPort } from './server-port.ts';
 
 export interface HandOver {
   readonly connections: Readonly<Record<'metadata' | 'manage', Connections>>;
-  readonly metadataPort: ServerPort;
+  readonly metadataPort: Pick<ServerPort, 'isAccepting' | 'adopt' | 'serve'>;
   /** Returns null until the node serves, and if the state can't be read. */
   readonly admit: (
     ...connection: Parameters<MetadApps['admitGateway']>
@@ -25,8 +24,7 @@ export function handOverGateways({ connections, metadataPort, admit }: HandOver)
       if (!metadataPort.isAccepting) return false;
       manage.release(socket);
       metadataPort.adopt(socket);
-      // Anybody can begin a handshake. One over the limit goes on as a refused connection, and its key may yet admit it.
-      metadata.addAs(socket, { name: budgetAccountAt(socket.remoteAddress ?? '').name, rank: 'stranger' });
+      metadata.addHandshake(socket);
       return true;
     },
     take(socket, secure, fingerprint) {
