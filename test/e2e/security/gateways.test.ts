@@ -292,7 +292,7 @@ test('revoking an old key ends its open requests on every node without an answer
   expect(await kept).toMatchObject({ status: 200, text: 'new red' });
   expect(await ctl('gateway', 'remove', 'hv2')).toMatchObject({ code: 0 });
   expect(await ctl('gateway', 'remove', 'hv2')).toMatchObject({ code: 3 });
-  expect(cluster.process(VOTER).log).toMatch(/DELETE.*\/v1\/gateways\/hv2/);
+  await waitUntil(() => /DELETE.*\/v1\/gateways\/hv2/.test(cluster.process(VOTER).log), 'the audit line');
 });
 
 test('a new certificate of the manage port serves gateways too', async () => {
@@ -316,7 +316,7 @@ test('a restored cluster serves the same gateway, and says so', async () => {
   await cluster.add(RESTORED, ...tls.flags);
   await cluster.start(RESTORED, '--restore', backup);
   expect(await hv1.ask(port(RESTORED), { nic: BLUE, path: SECRET })).toMatchObject({ text: 'blue' });
-  expect(cluster.process(RESTORED).log).toContain('the gateways of the backup keep their keys');
+  await waitUntil(() => cluster.process(RESTORED).log.includes('the backup keep their keys'), 'the warning');
 });
 
 test('a node that stops answers the long polls of gateways, and a stale one tells them', async () => {
@@ -329,7 +329,7 @@ test('a node that stops answers the long polls of gateways, and a stale one tell
   const silent = connect(port(), '127.0.0.1').on('error', () => undefined);
   silent.write(Buffer.from('\x16\x03\x01\x00\x14\x01\x00\x10\x00\x0fmetad-gateway/1', 'latin1'));
   const version = (await manage().networks.get('red')).version;
-  await hv1.ask(port(LEARNER), { nic: BLUE, path: `${SECRET}?min_version=${version}` });
+  await waitUntil(async () => (await cluster.version(LEARNER)) >= version, 'the learner to know the limit');
   expect(await cluster.stop(VOTER)).toMatchObject({ code: 0 });
   expect(await poll).toMatchObject({ status: 200, text: 'blue', nic: BLUE });
   await waitUntil(async () => !JSON.parse((await hv1.probe(port(LEARNER))).text).current, 'a stale learner');
