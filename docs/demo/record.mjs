@@ -3,7 +3,7 @@
  * another. A wait on node 3 ends with a write through node 1; then the leader is killed, and the next write and read go on.
  */
 import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
@@ -48,8 +48,7 @@ print(await waiting, 0);
 const metrics = JSON.parse(await bash('curl -s 127.0.0.1:21001/metrics'));
 const leader = metrics.Ok.current_leader;
 const [writer, reader] = [1, 2, 3].filter((id) => id !== leader);
-// Not through a shell: its own command line would match as well.
-const { stdout: pid } = await run('pgrep', ['-f', `metad.js --id ${leader} `]);
+const pid = readFileSync(new URL('../../.metad/leader.pid', import.meta.url), 'utf8');
 type(`kill -9 ${pid.trim()}    # node ${leader}, the leader`);
 process.kill(Number(pid), 'SIGKILL');
 print('', 0);

@@ -73,6 +73,16 @@ const HOSTS: readonly Row[] = [
     `${size(YAML, 'MAX_BYTES')}, ${count('metad-api/boot/network/translation', 'MAX_YAML_TOKENS')} YAML tokens, ${count('metad-api/boot/network/section', 'MAX_ITEMS')} list items`,
     'a warning',
   ],
+  [
+    'hosts in one `metadctl host edit`',
+    count('cluster-api/tools/metadctl/hosts/several-hosts', 'MAX_EDITED_HOSTS'),
+    'refused',
+  ],
+  [
+    'boot files of all hosts of a table',
+    size('cluster-api/tools/metadctl/desired-state/read-table', 'MAX_BOOT_BYTES'),
+    'refused',
+  ],
   ["a guest's boot report", `${size(REPORT, 'MAX_BOOT_BYTES')}, ${count(REPORT, 'MAX_KEYS')} keys`, '400'],
   ['a reported password', size(REPORT, 'MAX_PASSWORD_BYTES'), '400'],
   [

@@ -204,6 +204,9 @@ test("a table sets tenants, networks, MAC addresses and boot files, and takes no
     { addresses: [], macs: ['52:54:00:00:05:01@blue'], networks: [], tenant: 'bob', files: ['user-data'] },
   ]);
   expect((await apply(rows)).output).toContain('Nothing to change.');
+  const listed = join(folder, 'listed.csv');
+  writeFileSync(listed, (await run('host', 'list', '--prefix', 'vm-', '--format', 'csv')).output);
+  expect((await run('apply', listed)).output).toBe('Nothing to change.\n');
   const moved = rows.replace('ann', 'cid');
   expect((await apply(moved)).output).toContain('vms.csv:2: vm-a belongs to the tenant ann');
   expect(await apply(moved, '--take-over')).toMatchObject({ code: 0 });

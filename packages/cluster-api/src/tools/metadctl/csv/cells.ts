@@ -8,6 +8,8 @@ import { parseAddress } from '../framework/argument-parsers.ts';
 
 /** Inventories write these for a machine without an address. */
 const NO_ADDRESS = /^(?:[-–—?]+|#?n\/?a|none|null|unknown|dhcp|0\.0\.0\.0)$/i;
+/** A ditto mark, which people write in a spreadsheet for "the same as above". */
+export const DITTO = /^(?:["“”〃]|''|-"-)$/;
 /** One item of a cell that lists several addresses. PowerShell and Python put brackets around a list. */
 const ITEM = /[^\s,;|[\]{}']+/g;
 const WITH_LENGTH = /^([^/@]+)\/(\d{1,3}|\d{1,3}(?:\.\d{1,3}){3})(@.*)?$/;

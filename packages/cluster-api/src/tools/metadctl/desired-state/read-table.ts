@@ -6,6 +6,7 @@ import { unescapeFormula } from '../../shared/spreadsheet-cells.ts';
 import {
   addressTexts,
   cellText,
+  DITTO,
   keyOf,
   macOf,
   parseInterfaceAddress,
@@ -21,6 +22,7 @@ import {
   listOf,
   type Row,
   suggestedFor,
+  wordOf,
 } from '../csv/columns.ts';
 import { parseTables } from '../csv/parse-tables.ts';
 import { findRepetitions, type Repetition } from '../csv/repeated-names.ts';
@@ -45,8 +47,6 @@ const MAX_WARNINGS = 10;
 const MAX_VALUES = 2_000_000;
 /** Each host gets a copy of its boot files. */
 const MAX_BOOT_BYTES = 1024 ** 3;
-/** A ditto mark, which people write in a spreadsheet for "the same as above". */
-const DITTO = /^(?:["“”〃]|''|-"-)$/;
 
 /**
  * Adds the hosts of a CSV file. The file may hold several tables, each with its own header. A row describes a real
@@ -113,6 +113,8 @@ class RowReader {
   readonly #warningCounts = new Map<string, number>();
   /** By column of the current table: the key below /nodes/NAME under which its cells would be stored. */
   #keys: readonly string[] = [];
+  /** By the letters and digits of a tenant: its first spelling. */
+  readonly #tenants = new Map<string, string>();
   #bootBytes = 0;
 
   constructor(
@@ -337,6 +339,7 @@ class RowReader {
       ...(tenant !== undefined && { settings: { tenant } }),
       ...(bootFiles && { cloudInit: bootFiles.content, keepsOtherFiles: bootFiles.isSingleFile }),
     });
+    if (tenant !== undefined) this.#checkSpelling(tenant, line);
     if (bootFiles === undefined) return;
     warnings.push(...bootFiles.warnings.filter((one) => !warnings.includes(one)));
     for (const [file, { length }] of bootFiles.content) {
@@ -345,6 +348,17 @@ class RowReader {
     }
     if (this.#bootBytes > MAX_BOOT_BYTES)
       this.#fail(line, 'the hosts of a table can have 1 GiB of boot files; split it');
+  }
+
+  #checkSpelling(tenant: string, line: number): void {
+    const word = wordOf(tenant.normalize('NFKC'));
+    const first = this.#tenants.get(word) ?? tenant;
+    this.#tenants.set(word, first);
+    if (first !== tenant)
+      this.#warn(
+        'spell a tenant differently',
+        `${this.#file}:${line}: ${JSON.stringify(tenant)} and ${JSON.stringify(first)} are two tenants; if they are one, spell it one way`,
+      );
   }
 
   /** Adds a warning, up to the limit of its kind. `kind` completes the summary "… and 5 more rows that". */

@@ -2,6 +2,7 @@ import { realpathSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
+import { DITTO } from '../csv/cells.ts';
 import { textAt } from '../csv/columns.ts';
 import type { NamedRow } from '../csv/row-names.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
@@ -16,10 +17,17 @@ export interface RowSettings {
   readonly bootFiles?: BootFiles | undefined;
 }
 
+/** Inventories write these for an empty cell. As a tenant, such a text would give unrelated hosts one owner. */
+const PLACEHOLDER = /^(?:[-–—?]+|#?n\/a)$/i;
+
+function settingText(row: NamedRow, at: number): string {
+  return textAt(row, at).replace(PLACEHOLDER, '');
+}
+
 /** Returns the network in the row's cell, which may be invalid. Undefined without one. */
 export function networkText(row: NamedRow): string | undefined {
   // People capitalize names in a spreadsheet, and the name of a network has no capitals.
-  return textAt(row, row.columns.network).toLowerCase() || undefined;
+  return settingText(row, row.columns.network).toLowerCase() || undefined;
 }
 
 /** Reads the settings in the rows of one file. */
@@ -39,8 +47,8 @@ export class RowSettingsReader {
       text ? parseName(parser, text, where) : undefined;
     parse(parseNetwork, networkText(row));
     return {
-      tenant: parse(parseTenant, textAt(row, row.columns.tenant)),
-      bootFiles: parse((text) => this.#readBootFiles(text), textAt(row, row.columns.cloudInit)),
+      tenant: parse(parseTenant, settingText(row, row.columns.tenant)),
+      bootFiles: parse((text) => this.#readBootFiles(text), settingText(row, row.columns.cloudInit)),
     };
   }
 
@@ -76,6 +84,7 @@ export class RowSettingsReader {
 }
 
 function parseTenant(text: string): string {
+  if (DITTO.test(text)) throw new InvalidArgumentError('Write the tenant instead of a ditto mark.');
   if (HOST_SETTINGS.tenant.safeParse(text).success) return text;
   throw new InvalidArgumentError('A tenant has up to 255 printable characters.');
 }

@@ -30,7 +30,7 @@ function read(content: string, flags: InputFlags = FLAGS) {
 
 test('the chosen columns are settings and no data, and an empty cell sets nothing', () => {
   const rows = String.raw`a,10.0.0.5,5254.0000.0013,Ann,Red,boot\web.yaml
-b,10.0.0.5,n/a,,,boot
+b,10.0.0.5,n/a,—,-,boot
 c,,${MAC}@green,,blue,`;
   const { hosts, ...others } = read(HEADER + rows, { ...FLAGS, network: 'lan' });
   expect(hosts).toEqual({
@@ -79,6 +79,12 @@ test.for<[string, InputFlags]>([
   expect(read(table, flags).hosts).toEqual({ a: { macs: [MAC] } });
 });
 
+test('tenants that differ only in their spelling get a warning', () => {
+  expect(read(`${HEADER}a,10.0.0.5,,ann,,\nb,10.0.0.6,,Ann.,,\nc,10.0.0.7,,bob,,`).warnings).toEqual([
+    expect.stringContaining('t.csv:3: "Ann." and "ann" are two tenants'),
+  ]);
+});
+
 test('rows of one name in two networks are one machine only if they have one tenant', () => {
   const table = `${HEADER}a,10.0.0.5,,ann,red,\na,10.0.0.6,,ann,blue,`;
   expect(read(table).hosts).toMatchObject({ a: { addresses: ['10.0.0.5@red', '10.0.0.6@blue'] } });
@@ -91,6 +97,7 @@ test.for<[string, string, InputFlags?]>([
   [`a,${MAC},,,,`, 'choose its column with --mac-column'],
   ['a,10.0.0.5,,,VM Network,', '"vm network" is invalid. A network has'],
   [`a,10.0.0.5,,${'t'.repeat(256)},,`, 'A tenant has up to 255'],
+  ['a,10.0.0.5,,〃,,', 'instead of a ditto mark'],
   ['a,10.0.0.5,,,,missing.yaml', 'Cannot read'],
   ['a,10.0.0.5,,,,#cloud-config', 'not its content'],
   ['a,10.0.0.5,,,,../tables-secret', 'in that of the table'],
