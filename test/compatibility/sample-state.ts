@@ -68,8 +68,10 @@ export async function writeSample(node: Node): Promise<string | null> {
   if ((await manage(node, 'GET', '/v1/cluster/invitations')).status === 200)
     await write('POST', '/v1/cluster/invitations', { uses: null, expires: null });
   if ((await manage(node, 'GET', LAST_BACKUP)).status === 200) await recordBackup(node);
-  if ((await manage(node, 'GET', '/v1/gateways')).status === 200)
+  if ((await manage(node, 'GET', '/v1/gateways')).status === 200) {
     await write('PUT', `/v1/gateways/${CLIENT}`, { networks: ['red'], publicKey: GATEWAY_KEY });
+    await write('PUT', '/v1/networks/held', { holdUnregistered: true });
+  }
   return (json(created) as { token: string }).token;
 }
 

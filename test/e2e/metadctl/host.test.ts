@@ -171,6 +171,10 @@ test('host edit changes several hosts in one write, after a question, and one un
     expect(await edit(words), words).toMatchObject({ code, output: expect.stringContaining(message) });
   expect(await withFiles()).toEqual([]);
 
+  const large = join(cluster.scratch('several'), 'large.sh');
+  writeFileSync(large, `#!${'a'.repeat(3 << 20)}`);
+  expect((await edit(`--prefix app- --yes --cloud-init ${large}`)).output).toContain('; select fewer hosts');
+
   const before = await cluster.version(1);
   expect(await edit('--prefix app- --of-tenant shop --yes')).toMatchObject({ code: 0 });
   expect([await withFiles(), await cluster.version(1)]).toEqual([['app-1', 'app-2'], before + 1]);
@@ -182,7 +186,7 @@ test('host edit changes several hosts in one write, after a question, and one un
 
 test("a table sets tenants, networks, MAC addresses and boot files, and takes no other tenant's host", async () => {
   const folder = cluster.scratch('table');
-  writeFileSync(join(folder, 'web.yaml'), '#cloud-config\n');
+  writeFileSync(join(folder, 'web.yaml'), 'packages: [nginx]\n');
   const apply = (rows: string, ...more: string[]) => {
     writeFileSync(join(folder, 'vms.csv'), `Name,IP,MAC,Tenant,Network,Boot\n${rows}`);
     const columns =
@@ -193,7 +197,9 @@ test("a table sets tenants, networks, MAC addresses and boot files, and takes no
   await hosts.put('vm-a', { addresses: ['10.5.0.1@red'], cloudInit: { 'meta-data': 'region: a' } });
   const rows =
     'vm-a,10.5.0.1,52-54-00-00-05-01,ann,red,web.yaml\nvm-b,,52:54:00:00:05:01,bob,blue,web.yaml\n';
-  expect(await apply(rows)).toMatchObject({ code: 0 });
+  expect((await apply(rows)).output.match(/web\.yaml: user-data: the file has no first line/g)).toHaveLength(
+    1,
+  );
   expect((await hosts.page({ prefix: 'vm-' })).items).toMatchObject([
     {
       addresses: ['10.5.0.1@red'],

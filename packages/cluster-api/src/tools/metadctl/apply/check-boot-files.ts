@@ -35,7 +35,9 @@ export function checkBootFiles({ hosts, locations }: DesiredState, { parts }: Pl
   // The node may put the host's name before a warning, and a response header has only the start of a long warning. So
   // both wordings are compared, and only by their start.
   const starts = new Set(nodeWordings.map((text) => text.slice(0, COMPARED_CHARACTERS)));
-  return { refusals, warnings, covers: (warning) => starts.has(warning.slice(0, COMPARED_CHARACTERS)) };
+  const covers = (warning: string) => starts.has(warning.slice(0, COMPARED_CHARACTERS));
+  // The hosts of a table may share a file.
+  return { refusals: [...new Set(refusals)], warnings: [...new Set(warnings)], covers };
 }
 
 const COMPARED_CHARACTERS = 300;

@@ -14,7 +14,13 @@ import { planBoot, withSeedKey } from './cloud-init.ts';
 import { type SelectedHost, selectExistingHost } from './find-host.ts';
 import { REMOVE_RULE } from './grant-flags.ts';
 import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
-import { expectShareable, type HostFilter, planTogether, selectSeveral } from './several-hosts.ts';
+import {
+  adviseOnSize,
+  expectShareable,
+  type HostFilter,
+  planTogether,
+  selectSeveral,
+} from './several-hosts.ts';
 import { addressesToReach, warningsOfUnreached } from './unreached-networks.ts';
 
 interface EditFlags extends HostFlags, HostFilter {
@@ -62,7 +68,8 @@ export function editCommand(options: ProgramOptions): Command {
           only === undefined
             ? planTogether(await selectSeveral(texts, flags, session), planOne)
             : planOne(await selectExistingHost(only, session));
-        return writeRetrying(plan, flags, session);
+        const writing = writeRetrying(plan, flags, session);
+        return only === undefined ? writing.catch(adviseOnSize) : writing;
       });
     });
 }

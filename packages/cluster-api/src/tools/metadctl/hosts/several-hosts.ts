@@ -1,7 +1,7 @@
 import { type Host, hostOf } from '../../shared/hosts/host.ts';
 import { printable } from '../../shared/text.ts';
 import type { BootFiles } from '../framework/boot-files.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 import { needsUpgrade, nullBelowLevel3 } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import type { PlannedWrite } from '../framework/write.ts';
@@ -83,6 +83,12 @@ async function findMatching(
   } while (cursor !== null);
   if (hosts.length > 0) return hosts;
   throw new CommandError('no host matches; metadctl host list shows all hosts', EXIT.notFound);
+}
+
+/** Adds advice to the node's refusal of a write that is too large, and throws it. */
+export function adviseOnSize(error: unknown): never {
+  if (error instanceof Error && statusOf(error) === 413) error.message += `; ${ADVICE}`;
+  throw error;
 }
 
 function tooMany(): CommandError {
