@@ -1,4 +1,6 @@
-import { describe, expect, test } from 'vitest';
+import { generateKeyPairSync } from 'node:crypto';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { TestGateway, writeManageCertificate } from '../e2e/security/test-gateway.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { NEEDS_CHROMIUM } from './chromium.ts';
 import { TOKEN, useStage } from './stage.ts';
@@ -95,5 +97,32 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     await cluster.kill9(9);
     await direct.sees('This node does not answer');
     expect(await direct.page.getByText(/all tests pass|1 of 1|^leader$|Invite a learner/).count()).toBe(0);
+  });
+
+  test('makes a host of a NIC that has asked through a gateway', async () => {
+    const tls = await writeManageCertificate(cluster.scratch('tls'));
+    const { ports } = await cluster.add(8, ...tls.flags);
+    await cluster.start(8);
+    const client = cluster.client([8]);
+    const { publicKey, privateKey } = generateKeyPairSync('ed25519');
+    const key = { networks: ['lan'], publicKey: String(publicKey.export({ type: 'spki', format: 'pem' })) };
+    await waitUntil(() => client.gateways.add('hv1', key), 'the feature level');
+    await client.data.merge('/nodes/b-web-2/role', 'web');
+    const gateway = await TestGateway.withKey(privateKey);
+    onTestFinished(() => gateway.hangUp());
+    const headers = { 'X-Metad-Gateway-Vm': encodeURIComponent('<b>web (2)') };
+    const ask = () =>
+      gateway.ask(ports.manage, { nic: '52:54:00:00:00:13@lan', path: '/self/node/role', headers });
+    expect(await ask()).toMatchObject({ status: 404 });
+
+    const direct = await stage.openTab(`http://127.0.0.1:${ports.manage}`);
+    await direct.go('#/guests');
+    await direct.sees('<b>web (2) on hv1');
+    await direct.link('Make it a host: 52:54:00:00:00:13@lan').click();
+    await direct.button('Review changes').click();
+    await direct.submit('Add the host');
+    expect(await ask()).toMatchObject({ status: 200, text: 'web', host: 'b-web-2' });
+    await direct.go('#/hosts?state=served&network=lan');
+    await direct.shows(direct.rows('Hosts').locator('th'), ['b-web-2']);
   });
 });

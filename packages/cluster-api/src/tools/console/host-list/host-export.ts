@@ -1,3 +1,4 @@
+import { allNetworksOf } from '@metad/kv-store/internal/host-model';
 import type { MetadManageClient, RosterHost } from '@metad/metad-api/client';
 import { orderOf, sortKeyOf } from '@metad/metad-api/internal/host-order';
 import { csvLine } from '../../shared/spreadsheet-cells.ts';
@@ -18,7 +19,7 @@ const COLUMNS: Readonly<Record<string, (host: RosterHost) => string>> = {
   reason: ({ standing: guestStatus }) => (guestStatus ? explainGuestStatus(guestStatus) : ''),
   last_read: ({ standing: guestStatus }) => guestStatus?.asked ?? '',
   addresses: ({ addresses }) => addresses.join(' '),
-  networks: ({ networks }) => networks.join(' '),
+  networks: (host) => allNetworksOf(host).join(' '),
   tenant: ({ tenant = '' }) => tenant,
   instance_id: ({ instanceId }) => instanceId,
   boot_files: ({ files }) => files.join(' '),

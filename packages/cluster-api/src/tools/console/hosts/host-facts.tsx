@@ -1,3 +1,4 @@
+import { allNetworksOf } from '@metad/kv-store/internal/host-model';
 import type { HostReport, ManagedHost } from '@metad/metad-api/client';
 import type { Grant } from '../../shared/grant.ts';
 import { Badge, Card, Facts } from '../parts/layout.tsx';
@@ -17,18 +18,15 @@ function lines(texts: readonly string[]) {
 }
 
 /** The host's addresses and settings. The audiences and JWT claims are those of its identity tokens. */
-export function Details({
-  host: { addresses, macs = [], networks, instanceId, tenant, session, identity },
-}: {
-  readonly host: ManagedHost;
-}) {
+export function Details({ host }: { readonly host: ManagedHost }) {
+  const { addresses, macs = [], instanceId, tenant, session, identity } = host;
   return (
     <Card title="Details">
       <Facts
         rows={[
           ['Addresses', lines(addresses)],
           ['MAC addresses', lines(macs)],
-          ['Networks', lines(networks)],
+          ['Networks', lines(allNetworksOf(host))],
           ['Instance id', lines([instanceId])],
           ['Tenant', tenant && lines([tenant])],
           ['Session tokens', session],
