@@ -2,7 +2,7 @@ import { subnetOf } from './ip-address.ts';
 import { type Checked, ok, type Problem, refuse, tooManyRequests, unavailable } from './problem.ts';
 
 /**
- * A budget account: the party whose share of a `Budget` a request or a connection uses. The manual calls it "claimant".
+ * A budget account: the party whose share of a `Budget` a request or a connection uses.
  */
 export interface BudgetAccount {
   /** The client's address, or its IPv6 network: see `subnetOf`. Outside the default network, `@NETWORK` follows. */
