@@ -34,7 +34,11 @@ case $name in
         setsid metad --config /etc/metad/metad.yaml --listen 127.0.0.1:0 >> /etc/metad.log 2>&1 < /dev/null &
         echo $! > /etc/metad.pid ;;
     esac ;;
-  metad-gateway) [ "$1" != setup ] || { cp "$2" /etc/gateway.yaml; echo 'the gateway runs'; } ;;
+  metad-gateway)
+    [ "$1" = setup ] || exit 0
+    mkdir -p /etc/metad-gateway
+    sed "s/network: [^,}]*/&, bridge: $4/" "$2" > /etc/metad-gateway/gateway.yaml
+    echo 'the gateway runs' ;;
   metad) exec "$NODE" "$SOURCE/packages/cluster-api/bin/metad.js" "$@" ;;
   metadctl) exec "$NODE" --import "$SOURCE/test/e2e/setup/crash.mjs" "$SOURCE/packages/cluster-api/bin/metadctl.js" "$@" ;;
 esac

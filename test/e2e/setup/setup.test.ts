@@ -14,8 +14,8 @@ test(
     expect(await lab.ok(ONE, 'metadctl setup --bridge br0')).toMatch(
       /with 1 voter\nthe gateway runs\n+Console: https:\/\/10\.0\.0\.1:9611\/console\/.*MAC@lan/s,
     );
-    expect(lab.read(ONE, 'etc/gateway.yaml')).toMatch(
-      /nodes: \["https:\/\/10\.0\.0\.1:9611"\].*"lan", bridge: "br0"/s,
+    expect(lab.read(ONE, 'etc/metad-gateway/gateway.yaml')).toMatch(
+      /nodes: \["https:\/\/10\.0\.0\.1:9611"\].*"lan" , bridge: br0/s,
     );
     expect(await lab.ok(ONE, 'metadctl init --add 10.0.0.2 --ssh root')).toContain('node 2 votes');
     expect(lab.read(ONE, 'home/.config/metadctl.yaml')).toContain(
@@ -65,6 +65,11 @@ test('setup completes after a crash at each of its steps, with one key for the g
   expect((await lab.run(ONE, 'metadctl setup --bridge other')).output).toContain(
     'is for another bridge or network',
   );
+  const installed = '/etc/metad-gateway/gateway.yaml';
+  await lab.ok(ONE, `echo '# mine' >> ${installed}; metadctl setup --bridge br0; grep mine ${installed}`);
+  expect(
+    (await lab.run(ONE, 'rm /etc/metad/pki/*.gateway.yaml; metadctl setup --bridge br0')).output,
+  ).toContain('has a gateway already');
 });
 
 test('setup explains a mistake, and succeeds once it is corrected', LONG, async () => {

@@ -1,6 +1,6 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { conflict } from '../framework/command-error.ts';
 import { type Context, ContextFile } from '../framework/context-file.ts';
 import type { RecordedNode } from '../setup/cluster-record.ts';
 import type { KeyDirectory } from './key-directory.ts';
@@ -28,10 +28,9 @@ export class ClusterContext {
     const existing = contexts.get(this.name);
     if (existing === undefined || this.#isOwn(existing)) return;
     const same = existing.token_file && `For its cluster, use the keys in ${dirname(existing.token_file)}. `;
-    throw new CommandError(
+    throw conflict(
       `the context ${this.name} exists, and does not use the keys in ${keys.path}. ${same ?? ''}` +
         'For another cluster, choose a name with --context',
-      EXIT.conflict,
     );
   }
 
@@ -45,10 +44,9 @@ export class ClusterContext {
     for (const [name, context] of new ContextFile().contexts) {
       const known = nodes.find((node) => endpointsOf(context).includes(endpointOf(node)));
       if (known === undefined || this.#isOwn(context)) continue;
-      throw new CommandError(
+      throw conflict(
         `${known.address} is a node of the context ${name}, which does not use the keys in ${this.#keys.path}. ` +
           `If that cluster is gone for good, run metadctl context remove ${name}`,
-        EXIT.conflict,
       );
     }
   }

@@ -1,18 +1,12 @@
 import type { ClusterStatus } from '@metad/metad-api/client';
 import { parseDialAddress } from '../../../common/values/address.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
 import { type ClusterRecord, type RecordedNode, readRecord } from '../setup/cluster-record.ts';
 import type { ClusterContext } from './cluster-context.ts';
-import { type Access, askEach, isStatus } from './form-cluster.ts';
+import { type Access, askEach, isStatus, type Plan } from './form-cluster.ts';
 import { endpointOf } from './node-settings.ts';
 
 // Decides which node each address is. Changes nothing.
-
-export interface Plan {
-  readonly record: ClusterRecord;
-  /** The nodes that the command line names. */
-  readonly nodes: readonly RecordedNode[];
-}
 
 type Sources = Access & { readonly context: ClusterContext };
 
@@ -31,9 +25,10 @@ export async function planCluster(addresses: readonly string[], sources: Sources
   const record = member === undefined ? planned : updated(planned, member);
   const known = member === undefined ? record.nodes : membersOf(member);
   const nodes = known.filter(({ address }) => addresses.includes(address));
+  const plan = { record, nodes, wasReady: planned.cluster !== undefined, hasMember: member !== undefined };
   const unknown = addresses.filter((address) => !nodes.some((node) => node.address === address));
   if (record.cluster !== undefined) {
-    if (unknown.length === 0) return { record, nodes };
+    if (unknown.length === 0) return plan;
     throw conflict(
       `the cluster has no node at ${unknown.join(', ')}; to add one, run metadctl init --add ${unknown.join(' ')}`,
     );
@@ -44,7 +39,7 @@ export async function planCluster(addresses: readonly string[], sources: Sources
         'If no machine has been set up yet, you may remove this directory and its context, and begin again',
     );
   context.refuseKnownMachines(nodes);
-  return { record, nodes };
+  return plan;
 }
 
 /** Plans further nodes for a cluster that runs. It may have been set up by hand. */
@@ -65,6 +60,8 @@ export async function planAdditions(addresses: readonly string[], sources: Sourc
   return {
     record: { ...record, nodes: known },
     nodes: known.filter(({ address }) => addresses.includes(address)),
+    wasReady: true,
+    hasMember: true,
   };
 }
 
@@ -92,8 +89,4 @@ function membersOf({ membership_config, invited }: ClusterStatus): RecordedNode[
     const address = parseDialAddress(addr)?.host;
     return address === undefined || invited?.[id] !== undefined ? [] : [{ id: Number(id), address }];
   });
-}
-
-function conflict(text: string): CommandError {
-  return new CommandError(text, EXIT.conflict);
 }

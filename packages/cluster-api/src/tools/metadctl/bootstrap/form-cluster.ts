@@ -1,7 +1,7 @@
 import type { ClusterStatus } from '@metad/metad-api/client';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
 import { type ProgramOptions, withConnection } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
 import type { ClusterRecord, RecordedNode } from '../setup/cluster-record.ts';
@@ -16,6 +16,16 @@ const PATIENCE_MS = 30_000;
 export interface Access {
   readonly keys: KeyDirectory;
   readonly options: ProgramOptions;
+}
+
+export interface Plan {
+  readonly record: ClusterRecord;
+  /** The nodes that the command line names. */
+  readonly nodes: readonly RecordedNode[];
+  /** Whether an earlier run has seen the cluster. Otherwise an empty node may still be joining it. */
+  readonly wasReady: boolean;
+  /** Whether a member of the cluster answered before the machines were set up. */
+  readonly hasMember: boolean;
 }
 
 export function connectionTo(endpoints: readonly string[], keys: KeyDirectory) {
@@ -73,23 +83,23 @@ export function findSilence(
   for (const [at, { id, address }] of nodes.entries()) {
     const answer = answers[at] ?? '';
     if (!isStatus(answer)) return `node ${id} does not answer: ${answer}`;
-    if (answer.id !== id)
-      throw new CommandError(`${address} runs node ${answer.id}, not node ${id}`, EXIT.conflict);
+    if (answer.id !== id) throw conflict(`${address} runs node ${answer.id}, not node ${id}`);
   }
   return null;
 }
 
 /** Founds the cluster unless there has been one, and waits until it serves. Returns the record with its id. */
 export async function formCluster(
-  nodes: readonly RecordedNode[],
-  record: ClusterRecord,
+  { nodes, record, wasReady, hasMember }: Plan,
   access: Access,
 ): Promise<ClusterRecord> {
   const { keys, options } = access;
   const before = await waitForNodes(nodes, access);
-  if (record.cluster !== undefined) refuseEmptyNodes(nodes, before);
+  const empty = nodes.filter((_, at) => before[at]?.cluster === null);
+  if (wasReady && empty[0] !== undefined)
+    throw hasMember || empty.length < nodes.length ? emptyNode(empty[0]) : noSecondCluster();
   let latest = record;
-  if (before.every(({ cluster }) => cluster === null)) {
+  if (record.cluster === undefined && empty.length === nodes.length) {
     const instances = before.map(instanceOf).sort();
     if (record.founded_on !== undefined && record.founded_on.join() !== instances.join())
       throw noSecondCluster();
@@ -100,7 +110,7 @@ export async function formCluster(
   const [status] = await waitForNodes(
     nodes,
     access,
-    (statuses) => findUnready(statuses) ?? (record.cluster === undefined ? findLowLevel(statuses) : null),
+    (statuses) => findUnready(statuses) ?? (wasReady ? null : findLowLevel(statuses)),
   );
   latest = { ...latest, cluster: status?.cluster ?? undefined };
   keys.save(latest);
@@ -134,10 +144,7 @@ function findUnready(statuses: readonly ClusterStatus[]): string | null {
   if (empty !== undefined)
     return printable(`node ${empty.id} has no cluster: ${empty.waits_for ?? 'it waits for the others'}`);
   if (new Set(statuses.map(({ cluster }) => cluster)).size > 1)
-    throw new CommandError(
-      'the nodes belong to different clusters; run metadctl check health',
-      EXIT.conflict,
-    );
+    throw conflict('the nodes belong to different clusters; run metadctl check health');
   const leaderless = statuses.find(({ current_leader }) => current_leader === null);
   return leaderless === undefined ? null : `node ${leaderless.id} has no leader`;
 }
@@ -151,22 +158,16 @@ function findLowLevel(statuses: readonly ClusterStatus[]): string | null {
 }
 
 /** An empty node may only lack its mount, so the operator decides. */
-function refuseEmptyNodes(nodes: readonly RecordedNode[], statuses: readonly ClusterStatus[]): void {
-  const empty = nodes.filter((_, at) => statuses[at]?.cluster === null);
-  const [first] = empty;
-  if (first === undefined) return;
-  const replace = `metadctl member replace ${first.id} ${first.id} ${clusterAddressOf(first)}`;
-  if (empty.length === nodes.length) throw noSecondCluster(`If other voters have the data, run ${replace}. `);
-  throw new CommandError(
-    `node ${first.id} has an empty data directory. Check whether its disk is mounted. If the data is lost, run ${replace}`,
-    EXIT.conflict,
+function emptyNode(node: RecordedNode): CommandError {
+  return conflict(
+    `node ${node.id} has an empty data directory. Check whether its disk is mounted. ` +
+      `If the data is lost, run metadctl member replace ${node.id} ${node.id} ${clusterAddressOf(node)}`,
   );
 }
 
-function noSecondCluster(advice = ''): CommandError {
-  return new CommandError(
-    'a cluster was founded with these keys before, but the data directories are empty. Check whether the disks are mounted. ' +
-      `${advice}If all data is lost, restore a backup. To begin again with no data, run metadctl found`,
-    EXIT.conflict,
+function noSecondCluster(): CommandError {
+  return conflict(
+    'a cluster was founded with these keys before, but no node with its data answers. Check whether all nodes run, and ' +
+      'their disks are mounted. If all data is lost, restore a backup. To begin again with no data, run metadctl found',
   );
 }

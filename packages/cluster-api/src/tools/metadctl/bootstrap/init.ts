@@ -5,13 +5,14 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import { type ProgramOptions, withConnection } from '../framework/manage-command.ts';
 import type { RecordedNode } from '../setup/cluster-record.ts';
 import { ClusterContext, directoryOfContext } from './cluster-context.ts';
-import { type Plan, planAdditions, planCluster } from './cluster-plan.ts';
+import { planAdditions, planCluster } from './cluster-plan.ts';
 import {
   type Access,
   askEach,
   connectionTo,
   findSilence,
   formCluster,
+  type Plan,
   waitForNodes,
 } from './form-cluster.ts';
 import type { Installer } from './installer.ts';
@@ -73,7 +74,7 @@ export async function makeCluster(
 ): Promise<readonly RecordedNode[] | null> {
   const plan = await planCluster(addresses, job);
   if (!(await startNodes(plan, job))) return null;
-  const record = await formCluster(plan.nodes, plan.record, job);
+  const record = await formCluster(plan, job);
   for (const node of plan.nodes) await job.keys.makeNodeFile(node, record);
   return plan.nodes;
 }

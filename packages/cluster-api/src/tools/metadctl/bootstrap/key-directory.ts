@@ -8,7 +8,7 @@ import type { Credentials } from '../../../common/certificates/sign.ts';
 import { writeDurably } from '../../../common/files/text-file.ts';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, conflict } from '../framework/command-error.ts';
 import { AUTHORITY_DAYS, DEFAULT_DAYS } from '../setup/cert.ts';
 import { filesOf, readAuthority } from '../setup/cert-files.ts';
 import { type ClusterRecord, type RecordedNode, writeRecord } from '../setup/cluster-record.ts';
@@ -126,10 +126,9 @@ export class KeyDirectory {
       throw new CommandError(`cannot use ${join(this.path, name)}: ${reasonOf(error)}`);
     }
     if (isIP(address) === 0 ? certificate.checkHost(address) : certificate.checkIP(address)) return;
-    throw new CommandError(
+    throw conflict(
       `${join(this.path, name)} is not for ${address}; to replace it, run ` +
         `metadctl cert node --dir ${this.path} --id ${id} --address ${address} --force`,
-      EXIT.conflict,
     );
   }
 

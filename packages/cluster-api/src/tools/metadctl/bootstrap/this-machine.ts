@@ -7,7 +7,7 @@ import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { formatAddress, type ListenAddress, parseAddress } from '../../../common/values/address.ts';
 import { parseConfigFile, readTokenFile } from '../../../server/for-tools.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
 import { waitUntil } from '../framework/progress.ts';
 import { writeIfMissing } from './new-file.ts';
 import { MAX_NODE_FILE_BYTES, type NodeFile } from './node-file.ts';
@@ -151,10 +151,6 @@ function differingFiles(files: NodeFile['files']): string[] {
     .map(([name, text]) => ({ path: join(SETTINGS_DIR, name), text }))
     .filter(({ path, text }) => existsSync(path) && readUserText(path, MAX_NODE_FILE_BYTES) !== text)
     .map(({ path }) => path);
-}
-
-function conflict(text: string): CommandError {
-  return new CommandError(text, EXIT.conflict);
 }
 
 /** Returns a cause, and the start of the advice. */

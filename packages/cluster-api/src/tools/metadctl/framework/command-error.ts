@@ -20,6 +20,11 @@ export class CommandError extends Error {
   }
 }
 
+/** The command would replace or contradict something that exists. */
+export function conflict(message: string): CommandError {
+  return new CommandError(message, EXIT.conflict);
+}
+
 export function nothingAt(path: string): CommandError {
   return new CommandError(`there is nothing at ${path}`, EXIT.notFound);
 }
