@@ -17,8 +17,8 @@ export function manPages(version: string): Map<string, string> {
     body: string,
     others: readonly string[],
   ): void => {
-    const head = `.TH ${name.toUpperCase()} ${section} "" "metad ${version}"\n.SH NAME\n${name} \\- ${escaped(summary)}`;
-    const foot = `.SH SEE ALSO\n.ad l\n.nh\n${others.join(',\n')}\n.PP\nThe manual is in /usr/lib/metad/docs.`;
+    const head = `.TH ${name.toUpperCase()} ${section} "" "metad ${version}"\n.ad l\n.nh\n.SH NAME\n${name} \\- ${escaped(summary)}`;
+    const foot = `.SH SEE ALSO\n${others.join(',\n')}\n.PP\nThe manual is in /usr/lib/metad/docs.`;
     pages.set(`${name}.${section}`, `${head}\n${body}\n${foot}\n`);
   };
   const links = commands.map((command) => `metadctl-${command.name()}(1)`);
