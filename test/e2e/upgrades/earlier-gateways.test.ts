@@ -60,7 +60,9 @@ test('a node of 0.5.0 never answers a gateway, and serves it after its upgrade',
     headers: { 'X-Metad-Gateway-Vm': 'web' },
   });
   expect(answer).toMatchObject({ nic: NIC });
+  expect((await manage.networks.page()).items).toMatchObject([{ name: 'lan', holdUnregistered: true }]);
   for (const [line, shown] of [
+    [`export ${join(files, 'exported')}`, ''],
     ['requests --unknown', NIC],
     ['token list', 'NAME'],
   ] as const) {

@@ -187,5 +187,6 @@ export const RANGES: Collection<ManagedRange, RangeListOptions> = {
 
 export const NETWORKS: Collection<ManagedNetwork, PageOptions> = {
   name: 'networks',
+  filtersOf: () => ({ hold: 'true' }),
   isItem: (item): item is ManagedNetwork => isRecord(item) && typeof item.name === 'string',
 };

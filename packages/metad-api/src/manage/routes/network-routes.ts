@@ -14,7 +14,15 @@ import type { PortApp, PortContext, Result } from '../../routing/context.ts';
 import { findOtherName } from '../../routing/invalid.ts';
 import { FEW_VALUES } from '../../routing/json-shape.ts';
 import { respond } from '../../routing/respond.ts';
-import { jsonBody, needs, queryOf, response, type ShapeOf, wholeNumber } from '../../routing/schemas.ts';
+import {
+  jsonBody,
+  needs,
+  queryOf,
+  response,
+  type ShapeOf,
+  SWITCH,
+  wholeNumber,
+} from '../../routing/schemas.ts';
 import { keyCommands } from '../../sessions/policy.ts';
 import { nextTurn, type Steps } from '../../steps.ts';
 import {
@@ -49,6 +57,8 @@ const PAGE_QUERY = z.object({
   ...READ_QUERY,
   limit: wholeNumber({ min: 1, max: 1000 }, 'expected 1 to 1000 networks').optional(),
   cursor: z.string().regex(NETWORK_NAME, 'expected the cursor of the page before').optional(),
+  // The `export` of metadctl 0.5.0 refuses a setting that it does not know.
+  hold: SWITCH.describe('Also show the setting `holdUnregistered`'),
 });
 
 /** `/v1/networks`: the settings of networks (named address spaces). A network needs no settings to have addresses. */
@@ -72,24 +82,32 @@ function listRoute(app: PortApp, parts: ManageParts): void {
   addRoute(app, route, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
-    const { limit = 100, cursor = '' } = c.req.valid('query');
-    return answerDocument(c, parts.trees, `networks ${limit} ${cursor}`, (view) =>
-      readPage(view, cursor, limit),
+    const { limit = 100, cursor = '', hold } = c.req.valid('query');
+    return answerDocument(c, parts.trees, `networks ${limit} ${cursor} ${hold}`, (view) =>
+      readPage(view, { after: cursor, limit, showsHold: hold === 'true' }),
     );
   });
 }
 
-function* readPage(view: StateView, after: string, limit: number): Steps<Checked<Document>> {
+function* readPage(
+  view: StateView,
+  {
+    after,
+    limit,
+    showsHold,
+  }: { readonly after: string; readonly limit: number; readonly showsHold: boolean },
+): Steps<Checked<Document>> {
   const names = view.registry().names('network', { after, limit: limit + 1 });
   const networks: Document[] = [];
   for (const name of names.slice(0, limit))
-    if (networks.push(networkDocument(name, readNetwork(view, name))) % RECORDS_PER_STEP === 0) yield;
+    if (networks.push(networkDocument(name, readNetwork(view, name), showsHold)) % RECORDS_PER_STEP === 0)
+      yield;
   return ok(record({ networks, cursor: names.length > limit ? (names[limit - 1] ?? null) : null }));
 }
 
-function networkDocument(name: string, network: Network | undefined): Document {
+function networkDocument(name: string, network: Network | undefined, showsHold = true): Document {
   const { holdUnregistered, ...others } = network ?? {};
-  return record({ name, ...others, ...(holdUnregistered && { holdUnregistered }) });
+  return record({ name, ...others, ...(showsHold && holdUnregistered && { holdUnregistered }) });
 }
 
 function showRoute(app: PortApp, parts: ManageParts): void {
