@@ -159,6 +159,10 @@ test('the record of a backup keeps its bytes, and needs level 5', () => {
 test.for([
   [{ type: 'recordBackupPlace', place: 'p', value: 'v', isScheduled: true }, '94a0a090919432a170a17601'],
   [{ type: 'retireBackupPlace', place: 'p' }, '94a0a090919233a170'],
+  [
+    { type: 'putHost', name: 'a', creates: true, takesOver: false, macs: ['52:54:00:00:00:13'] },
+    '94a0a090919e20a16101009090909090909090909191b135323a35343a30303a30303a30303a3133',
+  ],
 ] as const)('%o keeps its bytes', ([command, hex]) => {
   const bytes = Buffer.from(encodeCommand(writeOf([command])));
   expect([bytes[0], bytes.toString('hex', 17)]).toEqual([8, hex]);
