@@ -20,8 +20,11 @@ export type Job =
     }
   /** Takes bytes on a port. */
   | { readonly type: 'sink' }
-  /** Prints how many bytes a sink takes each second. */
+  /** Sends to a sink, and prints the throughput. */
   | { readonly type: 'stream'; readonly to: string; readonly seconds: number };
+
+/** In gigabits. */
+export type Throughput = Readonly<Record<'perSecond' | 'perCpuSecond', number>>;
 
 const SINK_PORT = 5001;
 /** Both proxies limit a guest to 500 requests a second. */
@@ -73,20 +76,22 @@ async function reads({ addresses, rounds, keeps }: Extract<Job, { type: 'reads' 
   return times.map((list) => list.toSorted((a, b) => a - b)[list.length >> 1] ?? 0);
 }
 
-async function stream({ to, seconds }: Extract<Job, { type: 'stream' }>): Promise<number> {
+/** A veth delivers a frame within the sender's call. So its processor time covers the rules, whatever else is running. */
+async function stream({ to, seconds }: Extract<Job, { type: 'stream' }>): Promise<Throughput> {
   const socket = connect({ host: to, port: SINK_PORT });
   const chunk = Buffer.alloc(2 ** 20);
-  const started = performance.now();
+  const [started, cpu] = [performance.now(), process.cpuUsage()];
   while (performance.now() - started < 1000 * seconds) if (!socket.write(chunk)) await once(socket, 'drain');
-  const rate = (1000 * socket.bytesWritten) / (performance.now() - started);
+  const { user, system } = process.cpuUsage(cpu);
+  const [gigabits, ms] = [(8 * socket.bytesWritten) / 1e9, performance.now() - started];
   socket.end();
-  return rate;
+  return { perSecond: gigabits / (ms / 1e3), perCpuSecond: gigabits / ((user + system) / 1e6) };
 }
 
 const job: Job = JSON.parse(process.argv[2] ?? '');
 if (job.type === 'first') console.log(await first(job));
 if (job.type === 'reads') console.log(JSON.stringify(await reads(job)));
-if (job.type === 'stream') console.log(await stream(job));
+if (job.type === 'stream') console.log(JSON.stringify(await stream(job)));
 if (job.type === 'sink') createServer((socket) => socket.resume()).listen(SINK_PORT);
 if (job.type === 'polls') {
   for (const address of job.addresses) {

@@ -4,7 +4,7 @@ import { Hypervisor, MANAGE, METADATA_PORT, whyNoHypervisor } from '../../e2e/ga
 import { ROOT } from '../../parts.ts';
 import { median, until } from '../cells.mjs';
 import type { SuiteOptions } from '../fleet/comparison.ts';
-import type { Job } from '../programs/gateway-load.ts';
+import type { Job, Throughput } from '../programs/gateway-load.ts';
 import { digits, printTable } from '../report.mjs';
 
 // Everything runs in the namespaces of one hypervisor, with one node. The guests share the namespace `guests`, where each
@@ -80,8 +80,8 @@ async function printOtherTraffic(hypervisor: Hypervisor, { seconds, passes }: Su
     ([name, segments]) => ({
       name,
       segments,
-      with: [] as number[],
-      without: [] as number[],
+      with: [] as Throughput[],
+      without: [] as Throughput[],
     }),
   );
   for (let pass = 0; pass < passes; pass += 1) {
@@ -92,19 +92,27 @@ async function printOtherTraffic(hypervisor: Hypervisor, { seconds, passes }: Su
         const rate = await hypervisor.run(
           `ip -n from link set eth0 gso_max_segs ${kind.segments}; ${stream}`,
         );
-        kind[side].push((8 * Number(rate)) / 1e9);
+        kind[side].push(JSON.parse(rate));
       }
     }
     await hypervisor.stopService('run');
     await hypervisor.run('metad-gateway uninstall');
   }
   await hypervisor.run('destroy from tap-from; destroy to tap-to');
+  const units = { perSecond: 'Gbit/s', perCpuSecond: "Gbit per second of the sender's CPU" };
   printTable(
-    ['TCP between two VMs', 'Gbit/s without', 'with the gateway', 'ratio'],
-    kinds.map((kind) => {
-      const [before, after] = [median(kind.without), median(kind.with)];
-      return [kind.name, digits(before, 2), digits(after, 2), digits(after / before, 2)];
-    }),
+    ['TCP between two VMs', 'without', 'with the gateway', 'ratio'],
+    kinds.flatMap((kind) =>
+      (['perSecond', 'perCpuSecond'] as const).map((unit) => {
+        const [before, after] = [kind.without, kind.with].map((all) => median(all.map((one) => one[unit])));
+        return [
+          `${kind.name}, ${units[unit]}`,
+          digits(before, 2),
+          digits(after, 2),
+          digits(after / before, 2),
+        ];
+      }),
+    ),
   );
 }
 
