@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { waitUntil } from '../harness/wait-until.ts';
 import { APT_INSTALL } from './debian.ts';
 import { commandsIn } from './document.ts';
 import {
@@ -12,6 +11,7 @@ import {
   Lan,
   NODES,
   OPERATOR,
+  ROUTER,
 } from './hypervisor.ts';
 import { Machines } from './machines.ts';
 import { RELEASE, ROOT, sh } from './shell.ts';
@@ -20,6 +20,7 @@ import { RELEASE, ROOT, sh } from './shell.ts';
 
 const PAGE = 'docs/guide/install.md';
 const BOOT = 'docs/guide/boot-a-vm.md';
+const MAC = '52:54:00:00:00:13';
 const SPARE = ['10.0.0.4', '10.0.0.5'];
 
 const script = (page: string, ...headings: string[]): string =>
@@ -146,13 +147,12 @@ describe('with a hypervisor', { timeout: 3 * BOOT_LIMIT_MS }, () => {
   }
 
   async function expectBootedVm(lan: Lan): Promise<void> {
-    const read = async (): Promise<string> =>
-      lan.remotely(
-        `-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null debian@${await lan.leaseOf('52:54:00:00:00:13')}`,
-        'sh',
-        'cat /etc/shop.env',
-      );
-    expect(await waitUntil(read, 'the file from the user-data', BOOT_LIMIT_MS)).toContain('WORKERS=4');
+    // The loops run on the machines: entering one again and again would take the processor from the emulated VM.
+    const until = (command: string): string =>
+      `timeout ${(2 * BOOT_LIMIT_MS) / 1000} sh -c 'until ${command}; do sleep 5; done'`;
+    await lan.onMachine(ROUTER, until(`grep ${MAC} /var/lib/misc/dnsmasq.leases`));
+    const ssh = `ssh -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null debian@${await lan.leaseOf(MAC)}`;
+    expect(await lan.operate(until(`${ssh} cat /etc/shop.env`))).toContain('WORKERS=4');
   }
 
   test('one machine boots a VM, and grows into three voters', async () => {
