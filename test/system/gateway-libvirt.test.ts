@@ -31,6 +31,8 @@ let lan: Lan;
 const operate = (commands: string): Promise<string> => lan.operate(commands);
 const onHypervisor = (script: string): Promise<string> => lan.onHypervisor(script);
 const status = (): Promise<string> => onHypervisor('metad-gateway status');
+const untilAllAreCurrent = (): Promise<boolean> =>
+  waitUntil(async () => (await status()).match(/ is current$/gm)?.length === NODES.length, 'all nodes');
 const untilServed = (guest: string, name: string): Promise<boolean> =>
   waitUntil(async () => (await onHypervisor(`ask ${guest}`)) === name, `the data of ${name}`);
 
@@ -72,7 +74,7 @@ async function expectAgentToFollow(host: string, readFile: () => Promise<string>
     await lan.onMachine(node, 'systemctl kill --signal KILL metad; systemctl stop metad');
     await expectChange(`without-${node}`);
     await lan.onMachine(node, 'systemctl start metad');
-    await waitUntil(async () => (await status()).match(/ is current$/gm)?.length === 3, 'three nodes');
+    await untilAllAreCurrent();
   }
   await onHypervisor('systemctl restart metad-gateway');
   await expectChange('restarted');
@@ -117,14 +119,15 @@ describe('the gateway under libvirt', skipFor(missingGo), () => {
     expect(await operate('metadctl requests --unknown')).toMatch(/52:54:00:00:00:14@lan.*web-4/);
     await operate(`
       metadctl host add web-4 52:54:00:00:00:14@lan --cloud-init user-data --session required
+      metadctl put /nodes/web-4/role streamed
       metadctl network set lan --reports true`);
     const script = `
       get() { on web-4 curl -sS --fail-with-body -H "X-aws-ec2-metadata-token: $token" "\${@:2}" http://169.254.169.254$1; }
       token=$(get /latest/api/token -0 -X PUT -H Host: -H 'X-aws-ec2-metadata-token-ttl-seconds: 60')
       get /phone-home -d instance_id=$(get //latest/meta-data/instance-id) -d hostname=reported
-      get /latest/api/token -X PUT -H 'X-aws-ec2-metadata-token-ttl-seconds: 60' -H 'X-Forwarded-For: 10.0.0.13' -o /dev/null -w '%{http_code}\n' || true
-      get /self/node/cloud-init -N -H 'Accept: text/event-stream' --max-time 3 | grep -o WORKERS=4`;
-    expect(await waitUntil(() => onHypervisor(script), 'the host')).toBe('403\nWORKERS=4\n');
+      get /latest/api/token -X PUT -H 'X-aws-ec2-metadata-token-ttl-seconds: 60' -H 'X-Forwarded-For: 10.0.0.13' -o /dev/null -w '%{http_code}\\n' || true
+      get /self/node/role -N -H 'Accept: text/event-stream' --max-time 3 | grep -o streamed`;
+    expect(await waitUntil(() => onHypervisor(script), 'the host')).toBe('403\nstreamed\n');
     expect(await operate('metadctl host wait web-4')).toMatch(/hostname: +reported$/m);
     await operate('metadctl host edit web-4 --session off');
   });
@@ -138,6 +141,19 @@ describe('the gateway under libvirt', skipFor(missingGo), () => {
     await untilStatus(/^vnet\d+ +paused .* tap0 had this MAC address in lan first$/m);
     await onHypervisor('virsh destroy paused');
     await waitUntil(async () => !(await status()).includes('paused'), 'the end of its ports');
+  });
+
+  test('fails no read while each node in turn hangs', async () => {
+    for (const node of NODES) {
+      await lan.onMachine(node, 'systemctl kill --signal STOP metad');
+      expect(await onHypervisor('ask web-4 --max-time 60')).toBe('web-4');
+      await waitUntil(
+        async () => (await status()).includes(`${node}:9611 is down: does not answer`),
+        'the probe',
+      );
+      await lan.onMachine(node, 'systemctl kill --signal CONT metad');
+      await untilAllAreCurrent();
+    }
   });
 
   test("keeps a namespace's agent current through crashes", async () => {
