@@ -75,5 +75,5 @@ function divide(patterns: Patterns): Parts {
 export const PARTS = {
   all: divide(FOR_EACH_CHANGE),
   long: divide(LONG),
-  system: new Map(find('test/system/*.test.ts').map((file) => [basename(file, '.test.ts'), [file]])),
+  system: new Map(find('test/system/**/*.test.ts').map((file) => [basename(file, '.test.ts'), [file]])),
 } satisfies Record<string, Parts>;

@@ -6,7 +6,7 @@ const TIMEOUT_MS = 20 * 60_000;
 export default defineConfig({
   root: new URL('../..', import.meta.url).pathname,
   test: {
-    include: ['test/system/*.test.ts'],
+    include: ['test/system/**/*.test.ts'],
     globalSetup: './test/build-programs.ts',
     testTimeout: TIMEOUT_MS,
     hookTimeout: TIMEOUT_MS,

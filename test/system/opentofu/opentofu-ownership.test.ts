@@ -1,10 +1,10 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test, vi } from 'vitest';
-import { whyNoReleases } from '../e2e/upgrades/earlier-releases.ts';
-import { useCluster } from '../harness/cluster.ts';
-import { json, send, versionOf } from '../harness/http.ts';
-import { skipFor } from '../skips.ts';
+import { whyNoReleases } from '../../e2e/upgrades/earlier-releases.ts';
+import { useCluster } from '../../harness/cluster.ts';
+import { json, send, versionOf } from '../../harness/http.ts';
+import { skipFor } from '../../skips.ts';
 import {
   host,
   installEarlierProvider,
@@ -12,7 +12,7 @@ import {
   missingTofu,
   resource,
   Workspace,
-} from './opentofu/workspace.ts';
+} from './workspace.ts';
 
 // What a configuration owns, and what it leaves to others. `opentofu-refactor` has random cases.
 
@@ -254,7 +254,10 @@ describe('the provider', skipFor(missingTofu), () => {
     await tofu.expectEmptyPlan();
     tofu.write(all(2));
     expect(await tofu.apply()).toContain('0 added, 5 changed, 0 destroyed');
-    expect(await read('/v1/hosts/leased')).toMatchObject({ addresses: ['10.5.0.2@old'], macs: ['52:54:00:00:05:02@old'] });
+    expect(await read('/v1/hosts/leased')).toMatchObject({
+      addresses: ['10.5.0.2@old'],
+      macs: ['52:54:00:00:05:02@old'],
+    });
     await tofu.expectEmptyPlan();
 
     const held = resource('metad_network', 'name = "lan"\nhold_unregistered = true', 'lan');

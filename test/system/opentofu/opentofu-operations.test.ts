@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test, vi } from 'vitest';
-import { buildRelease, RELEASES, whyNoReleases } from '../e2e/upgrades/earlier-releases.ts';
-import { type Cluster, useCluster } from '../harness/cluster.ts';
-import { json, versionOf } from '../harness/http.ts';
-import { metadctlOk } from '../harness/metadctl.ts';
-import { METAD } from '../harness/script-process.ts';
-import { waitUntil } from '../harness/wait-until.ts';
-import { skipFor } from '../skips.ts';
-import { relay } from './opentofu/relay.ts';
-import { host, installProvider, missingTofu, resource, Workspace } from './opentofu/workspace.ts';
+import { buildRelease, RELEASES, whyNoReleases } from '../../e2e/upgrades/earlier-releases.ts';
+import { type Cluster, useCluster } from '../../harness/cluster.ts';
+import { json, versionOf } from '../../harness/http.ts';
+import { metadctlOk } from '../../harness/metadctl.ts';
+import { METAD } from '../../harness/script-process.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+import { skipFor } from '../../skips.ts';
+import { relay } from './relay.ts';
+import { host, installProvider, missingTofu, resource, Workspace } from './workspace.ts';
 
 // The provider beside what else happens to a cluster: an undo, a second operator, a restore and an upgrade.
 

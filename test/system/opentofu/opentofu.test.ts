@@ -2,17 +2,17 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { PROVIDER_SOURCE } from '../../release/provider.ts';
-import { VERSION } from '../../release/workspace.mjs';
-import { useCluster } from '../harness/cluster.ts';
-import { json, send, versionOf } from '../harness/http.ts';
-import { waitUntil } from '../harness/wait-until.ts';
-import { skipFor } from '../skips.ts';
-import { install } from './debian.ts';
-import { HOST_KEY, runPage } from './opentofu/page.ts';
-import { relay } from './opentofu/relay.ts';
-import { host, installProvider, missingTofu, resource, Workspace } from './opentofu/workspace.ts';
-import { RELEASE, sh } from './shell.ts';
+import { PROVIDER_SOURCE } from '../../../release/provider.ts';
+import { VERSION } from '../../../release/workspace.mjs';
+import { useCluster } from '../../harness/cluster.ts';
+import { json, send, versionOf } from '../../harness/http.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+import { skipFor } from '../../skips.ts';
+import { install } from '../debian.ts';
+import { RELEASE, sh } from '../shell.ts';
+import { HOST_KEY, runPage } from './page.ts';
+import { relay } from './relay.ts';
+import { host, installProvider, missingTofu, resource, Workspace } from './workspace.ts';
 
 // The real `tofu` with the released provider. It finds that in a filesystem mirror, and asks no registry.
 

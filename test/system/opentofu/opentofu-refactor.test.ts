@@ -2,10 +2,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Random } from '@metad/raft-core/simulation';
 import { beforeAll, describe, expect, test, vi } from 'vitest';
-import { seeds } from '../effort.ts';
-import { useCluster } from '../harness/cluster.ts';
-import { json, versionOf } from '../harness/http.ts';
-import { skipFor } from '../skips.ts';
+import { seeds } from '../../effort.ts';
+import { useCluster } from '../../harness/cluster.ts';
+import { json, versionOf } from '../../harness/http.ts';
+import { skipFor } from '../../skips.ts';
 import {
   addressOf,
   type Contents,
@@ -16,9 +16,9 @@ import {
   numbersIn,
   type Resource,
   textOf,
-} from './opentofu/model.ts';
-import { refactor, Step } from './opentofu/refactorings.ts';
-import { installProvider, missingTofu, Workspace } from './opentofu/workspace.ts';
+} from './model.ts';
+import { refactor, Step } from './refactorings.ts';
+import { installProvider, missingTofu, Workspace } from './workspace.ts';
 
 // Random refactorings of one configuration, with the real `tofu`, beside DHCP leases and the data of others.
 

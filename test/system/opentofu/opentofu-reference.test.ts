@@ -1,13 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { MODULE } from '../../release/go.ts';
-import { PROVIDER_SOURCE } from '../../release/provider.ts';
-import { readTexts, SCHEMA_COMMAND } from '../../release/provider-reference.ts';
-import { useCluster } from '../harness/cluster.ts';
-import { GO_LIMIT_MS, runGo } from '../harness/go.ts';
-import { skipFor } from '../skips.ts';
-import { installProvider, missingTofu, Workspace } from './opentofu/workspace.ts';
+import { MODULE } from '../../../release/go.ts';
+import { PROVIDER_SOURCE } from '../../../release/provider.ts';
+import { readTexts, SCHEMA_COMMAND } from '../../../release/provider-reference.ts';
+import { useCluster } from '../../harness/cluster.ts';
+import { GO_LIMIT_MS, runGo } from '../../harness/go.ts';
+import { skipFor } from '../../skips.ts';
+import { installProvider, missingTofu, Workspace } from './workspace.ts';
 
 // The schema and the examples in the provider's reference, as OpenTofu sees them.
 

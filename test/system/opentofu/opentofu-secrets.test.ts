@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test, vi } from 'vitest';
-import { useCluster } from '../harness/cluster.ts';
-import { json } from '../harness/http.ts';
-import { skipFor } from '../skips.ts';
-import { host, installProvider, missingTofu, resource, Workspace } from './opentofu/workspace.ts';
+import { useCluster } from '../../harness/cluster.ts';
+import { json } from '../../harness/http.ts';
+import { skipFor } from '../../skips.ts';
+import { host, installProvider, missingTofu, resource, Workspace } from './workspace.ts';
 
 // The provider prints no sensitive or write-only value. Each test reads all that `tofu` prints, and the provider's most detailed log.
 
