@@ -150,7 +150,7 @@ export const SETTINGS = z.object({
     addressRanges().nullable(),
     '<addresses>',
     null,
-    'Proxies whose X-Forwarded-For header is trusted, such as 10.0.0.2,10.0.9.0/28. Default: proxies on this machine',
+    'Proxies whose X-Forwarded-For header is trusted, such as 10.0.0.2,10.0.9.0/28. Default: loopback addresses',
   ),
   neutron_secret: secret(clients)(
     token().nullable(),

@@ -161,7 +161,7 @@ function foundingRoutes(app: PortApp, run: RunTask): void {
     path: '/found',
     operationId: 'found',
     tags: ['members'],
-    summary: 'Let the members in initial_cluster found their cluster. Leave out the members in "without"',
+    summary: 'Let the members in initial_cluster found their cluster. ?without=3,4 leaves these members out',
     ...needs(['membership']),
     request: { query: queryOf(z.object({ without: WITHOUT })) },
     responses: { 200: response('Allowed. They found it as soon as all of them answer', ACCEPTED) },
