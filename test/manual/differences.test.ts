@@ -74,7 +74,7 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
     ['errors-rule-duplicate-path', 'errors-rule-mode-minus-one'],
   ],
   'an exact rule beside a rule with *: does not': [['rules-exact-sibling-does-not-lift-a-wildcard']],
-  'hosts or subs on a write that has no use for it: 400': [
+  'the parameter hosts or subs on a write that does not use it: 400': [
     async () => {
       expect((await manage('DELETE', '/v1/mapping?hosts=10.0.0.1')).status).toBe(400);
       expect((await manage('DELETE', '/v1/rule?subs=10.0.0.1')).status).toBe(400);
