@@ -60,7 +60,7 @@ jobs:
       - name: Trust the checkout, which belongs to another user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Install the programs that Debian lacks
-        if: contains(fromJSON('["agents", "helm", "helm-values", "opentofu", "opentofu-operations", "vault"]'), matrix.part)
+        if: startsWith(matrix.part, 'opentofu') || contains(fromJSON('["agents", "helm", "helm-values", "vault"]'), matrix.part)
         uses: mamba-org/setup-micromamba@v2
         with:
           environment-name: tools

@@ -7,5 +7,5 @@ export async function needs(...programs: readonly string[]): Promise<ReturnType<
     'for name; do command -v $name > /dev/null || echo -n "$name "; done',
     ...programs,
   );
-  return skipFor(missing === '' ? null : `not on the PATH, but in conda-forge: ${missing.trim()}`);
+  return skipFor(missing === '' ? null : `not on the PATH (see test/README.md): ${missing.trim()}`);
 }
