@@ -6,7 +6,8 @@ terraform {
 }
 
 provider "libvirt" {
-  uri = "qemu+ssh://root@10.0.0.21/system"
+  # sshcmd runs your ssh, with its settings and known hosts.
+  uri = "qemu+sshcmd://root@10.0.0.21/system"
 }
 
 resource "libvirt_domain" "web" {

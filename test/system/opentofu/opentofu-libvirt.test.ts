@@ -34,7 +34,7 @@ test('one apply registers a host, boots its VM, and prints the keys that the VM 
   await lan.operate(`cat > libvirt/vm.tf << 'END'\n${emulated(await lan.operate('cat libvirt/vm.tf'))}END`);
 
   const inExample = (commands: string): Promise<string> =>
-    lan.operate(`cd libvirt; export TF_CLI_ARGS_apply=-auto-approve\n${commands}`);
+    lan.operate(`cd libvirt; export TF_CLI_ARGS=-no-color TF_CLI_ARGS_apply=-auto-approve\n${commands}`);
   await inExample(commandsIn(`${EXAMPLE}/README.md`).join(''));
 
   const login = `-o BatchMode=yes -o HostKeyAlias=web-3 -o StrictHostKeyChecking=yes -o UserKnownHostsFile=known_hosts`;
