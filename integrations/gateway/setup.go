@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,7 +50,12 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 		return fmt.Errorf("can't look up the hosts of the running VMs: %w", err)
 	}
 	losers := printPlan(out, ports)
-	for _, warning := range warnings(t, c.Networks) {
+	found := warnings(t, c.Networks)
+	// A missing or damaged file has nothing to keep.
+	if installed, err := config.Load(config.DefaultPath); err == nil {
+		found = append(found, succeed(c, installed)...)
+	}
+	for _, warning := range found {
 		fmt.Fprintf(out, "Warning: %s.\n", warning)
 	}
 	if options.DryRun {
@@ -67,6 +73,24 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 	}
 	fmt.Fprintf(out, "Installed %s, and started the gateway. `metad-gateway status` lists its ports.\n", config.DefaultPath)
 	return nil
+}
+
+// succeed lets a file replace the installed one. `metadctl gateway add` knows nothing of the operator's edits, so it
+// keeps the address of the metrics, and returns a warning for each node and network that is lost.
+func succeed(c, installed *config.Config) (losses []string) {
+	c.MetricsListen = cmp.Or(c.MetricsListen, installed.MetricsListen)
+	for _, node := range installed.Nodes {
+		if !slices.Contains(c.Nodes, node) {
+			losses = append(losses, "the new file lacks the node "+node+", which the installed one has")
+		}
+	}
+	for _, network := range installed.Networks {
+		if !slices.Contains(c.Networks, network) {
+			losses = append(losses, fmt.Sprintf("the new file lacks the network %s on %s, which the installed one has",
+				network.Name, cmp.Or(network.Place(), "no bridge")))
+		}
+	}
+	return losses
 }
 
 // chooseBridges fills in a missing bridge, and checks that all exist.
@@ -146,7 +170,8 @@ func printPlan(out io.Writer, ports []Port) (losers []Port) {
 
 func install(c *config.Config) error {
 	if !hasSystemd() {
-		return errors.New("this machine does not run systemd; start `metad-gateway guard` and `metad-gateway run` by its own means")
+		return errors.New("this machine does not run systemd, so nothing is installed; copy the file to " + config.DefaultPath +
+			", with a bridge for each network, and let your init system run `metad-gateway guard` and `metad-gateway run`")
 	}
 	text, err := c.Marshal()
 	if err != nil {

@@ -44,6 +44,21 @@ func TestSetupChoosesABridge(t *testing.T) {
 	}
 }
 
+func TestANewFileKeepsTheMetricsAndNamesWhatItLacks(t *testing.T) {
+	lan, red := config.Network{Name: "lan", Bridge: "br0"}, config.Network{Name: "red", Bridge: "br1", VLAN: 20}
+	installed := &config.Config{Nodes: []string{"a", "b"}, Networks: []config.Network{lan, red}, MetricsListen: ":9612"}
+	next := &config.Config{Nodes: []string{"a", "c"}, Networks: []config.Network{lan}}
+	losses := succeed(next, installed)
+	if next.MetricsListen != ":9612" || len(losses) != 2 ||
+		!strings.Contains(losses[0], "the node b,") || !strings.Contains(losses[1], "the network red on br1:20,") {
+		t.Fatalf("got %q, %q", next.MetricsListen, losses)
+	}
+	next.MetricsListen = ":9613"
+	if succeed(next, installed); next.MetricsListen != ":9613" {
+		t.Fatalf("got %q", next.MetricsListen)
+	}
+}
+
 func TestTheNameOfAVMCannotControlTheTerminal(t *testing.T) {
 	var out strings.Builder
 	Status{Ports: []Port{{NIC: discovery.NIC{VM: "a\x1b[2J\n\tb", State: discovery.Served}}}}.Print(&out, time.Now())

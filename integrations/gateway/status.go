@@ -28,8 +28,10 @@ const (
 
 // Status is the output of `status -o json`.
 type Status struct {
-	Name     string              `json:"name"`
-	Version  string              `json:"version"`
+	Name    string `json:"name"`
+	Version string `json:"version"`
+	// Key is the fingerprint, as in `metadctl gateway list`.
+	Key      string              `json:"key"`
 	Networks []config.Network    `json:"networks"`
 	Nodes    []relay.NodeState   `json:"nodes"`
 	Guard    datapath.GuardState `json:"guard"`
@@ -54,8 +56,8 @@ type Answer struct {
 }
 
 func (g *gateway) status() Status {
-	status := Status{Name: g.config.Name, Version: g.Version, Networks: g.config.Networks, Nodes: g.relay.Nodes(),
-		Guard: g.guard.State(), Ports: []Port{}, Warnings: warnings(g.topology, g.config.Networks)}
+	status := Status{Name: g.config.Name, Version: g.Version, Key: g.relay.Fingerprint, Networks: g.config.Networks,
+		Nodes: g.relay.Nodes(), Guard: g.guard.State(), Ports: []Port{}, Warnings: warnings(g.topology, g.config.Networks)}
 	for _, nic := range g.ports.nics {
 		port := Port{NIC: nic}
 		if open := g.ports.open[nic.Index]; open != nil {
@@ -125,7 +127,7 @@ func (s Status) Print(w io.Writer, now time.Time) {
 		guard = "in place; put back after `nft flush ruleset`"
 	}
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	printRow(table, "gateway:", s.Name+", version "+s.Version)
+	printRow(table, "gateway:", fmt.Sprintf("%s, key %.12s, version %s", s.Name, s.Key, s.Version))
 	for _, network := range s.Networks {
 		printRow(table, "network:", network.Name+" on "+cmp.Or(network.Place(), "no bridge"))
 	}

@@ -6,14 +6,16 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"net"
 	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"metad/integrations/gateway"
 	"metad/integrations/gateway/config"
 	"metad/integrations/gateway/discovery"
 	"metad/integrations/gateway/relay"
+	"metad/integrations/gateway/topology"
 )
 
 const maxVMNameBytes = 128
@@ -55,6 +57,7 @@ func serve(in *invocation) error {
 	if err != nil {
 		return err
 	}
+	outliveHangups(options.Log)
 	return gateway.Run(in.ctx, c, nodes, options)
 }
 
@@ -63,7 +66,9 @@ func guard(in *invocation) error {
 	if _, err := in.parse(""); err != nil {
 		return err
 	}
-	return gateway.RunGuard(in.ctx, *path, in.options())
+	options := in.options()
+	outliveHangups(options.Log)
+	return gateway.RunGuard(in.ctx, *path, options)
 }
 
 func setup(in *invocation) error {
@@ -142,11 +147,14 @@ func attach(in *invocation) (err error) {
 	if a.Network != "" && !config.IsNetworkName(a.Network) {
 		return usagef("--network: %q is not the name of a network", a.Network)
 	}
-	index, err := indexOf(a.Tap)
+	device, err := findDevice(a.Tap)
 	if err != nil {
 		return err
 	}
-	if err := discovery.Attach(in.folders.Run, index, a); err != nil {
+	if !device.IsTapOrVeth() {
+		return usagef("%s is neither a tap nor a veth; every machine behind it would get this NIC's data", a.Tap)
+	}
+	if err := discovery.Attach(in.folders.Run, device.Index, a); err != nil {
 		return err
 	}
 	status, err := gateway.Sync(in.ctx, in.folders.Run)
@@ -174,11 +182,11 @@ func detach(in *invocation) error {
 	if err != nil {
 		return err
 	}
-	index, err := indexOf(tap)
+	device, err := findDevice(tap)
 	if err != nil {
 		return err
 	}
-	if err := discovery.Detach(in.folders.Run, index); errors.Is(err, fs.ErrNotExist) {
+	if err := discovery.Detach(in.folders.Run, device.Index); errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%s is not attached", tap)
 	} else if err != nil {
 		return err
@@ -190,10 +198,25 @@ func detach(in *invocation) error {
 	return nil
 }
 
-func indexOf(tap string) (int, error) {
-	device, err := net.InterfaceByName(tap)
+func findDevice(name string) (topology.Link, error) {
+	t, err := topology.Read()
 	if err != nil {
-		return 0, fmt.Errorf("this machine has no network device %q", tap)
+		return topology.Link{}, err
 	}
-	return device.Index, nil
+	device, exists := t.ByName(name)
+	if !exists {
+		return device, fmt.Errorf("this machine has no network device %q", name)
+	}
+	return device, nil
+}
+
+// outliveHangups keeps a service running after SIGHUP, which operators send to make metad and its agent reload.
+func outliveHangups(log *slog.Logger) {
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	go func() {
+		for range hangups {
+			log.Warn("ignored SIGHUP; restart metad-gateway to apply a changed file")
+		}
+	}()
 }

@@ -39,7 +39,7 @@ Usage:
       List the nodes, and each port with its VM, its host and its last answer.
 
   metad-gateway attach TAP --mac MAC [--vm NAME] [--network NETWORK]
-      Serve a tap of a hypervisor other than libvirt and Proxmox, until the tap is deleted.
+      Serve a tap of a hypervisor other than libvirt and Proxmox, until the tap is deleted or renamed.
       --mac       MAC address of the VM's NIC
       --vm        Name of the VM, shown in status and in the request log
       --network   Network of a tap that is on none of the gateway's bridges

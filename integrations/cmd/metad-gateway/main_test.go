@@ -12,7 +12,7 @@ func TestWrongArgumentsAreRefused(t *testing.T) {
 		"start":                              `unknown command "start"`,
 		"setup":                              "setup needs one FILE",
 		"setup /nonexistent --dry-run":       "no such file",
-		"run --config /dev/null":             "/dev/null: nodes, networks and key are required",
+		"run --config /dev/null":             "/dev/null: the file has no nodes",
 		"status --wide":                      "not defined: -wide",
 		"status -o yaml":                     `"yaml" is neither text nor json`,
 		"status tap0":                        `takes no argument, but got "tap0"`,

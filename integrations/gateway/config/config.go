@@ -2,12 +2,15 @@
 package config
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
 	"regexp"
+	"strconv"
+	"strings"
 
 	"go.yaml.in/yaml/v2"
 )
@@ -68,19 +71,45 @@ func Parse(text []byte) (*Config, error) {
 		return nil, fmt.Errorf("the file is larger than %d bytes", maxFileBytes)
 	}
 	var c Config
-	if err := yaml.UnmarshalStrict(text, &c); err != nil {
-		return nil, err
+	decoder := yaml.NewDecoder(bytes.NewReader(text))
+	decoder.SetStrict(true)
+	if err := decoder.Decode(&c); err != nil && err != io.EOF {
+		return nil, withoutGoTypes(err)
+	}
+	var next any
+	if err := decoder.Decode(&next); err != io.EOF && (err != nil || next != nil) {
+		return nil, errors.New("the file has a second YAML document; a hypervisor has one gateway, which can have several networks")
 	}
 	return &c, c.Check()
 }
 
+var goTypes = strings.NewReplacer(
+	"not found in type config.Config", "is unknown", "not found in type config.Network", "is unknown",
+	"already set in type config.Config", "is there twice", "already set in type config.Network", "is there twice",
+	"cannot unmarshal", "cannot turn", "[]string", "a list", "[]config.Network", "a list",
+	"config.Network", "a mapping", "config.Config", "a mapping")
+
+func withoutGoTypes(err error) error {
+	if mistakes, ok := errors.AsType[*yaml.TypeError](err); ok {
+		return errors.New(goTypes.Replace(mistakes.Errors[0]))
+	}
+	return err
+}
+
 // Check returns the first mistake.
 func (c *Config) Check() error {
-	if len(c.Nodes) == 0 || len(c.Networks) == 0 || c.Key == "" {
-		return errors.New("nodes, networks and key are required; `metadctl gateway add` writes such a file")
+	const incomplete = "the file has no %s; `metadctl gateway add` writes a complete one"
+	switch {
+	case len(c.Nodes) == 0:
+		return fmt.Errorf(incomplete, "nodes")
+	case len(c.Networks) == 0:
+		return fmt.Errorf(incomplete, "networks")
+	case c.Key == "":
+		return fmt.Errorf(incomplete, "key")
 	}
 	if c.MetricsListen != "" {
-		if _, _, err := net.SplitHostPort(c.MetricsListen); err != nil {
+		_, port, _ := net.SplitHostPort(c.MetricsListen)
+		if _, err := strconv.ParseUint(port, 10, 16); err != nil {
 			return fmt.Errorf("metrics_listen: %q is not an address such as 127.0.0.1:9612", c.MetricsListen)
 		}
 	}

@@ -25,8 +25,12 @@ func TestAFileSurvivesBeingWrittenAgain(t *testing.T) {
 
 func TestMistakesAreNamed(t *testing.T) {
 	for rest, want := range map[string]string{
-		"": "networks and key are required",
-		"networks: [{network: lan, bridge: br0, vlan_id: 20}]":              "vlan_id not found",
+		"":                                      "the file has no networks",
+		"networks: lan":                         "`lan` into a list",
+		"networks: [{network: lan}]\nname: hv2": "line 7: field name is there twice",
+		"networks: [{network: lan}]\n---\nname: hv2":                        "a second YAML document",
+		"networks: [{network: lan}]\nmetrics_listen: ':96120'":              `metrics_listen: ":96120"`,
+		"networks: [{network: lan, bridge: br0, vlan_id: 20}]":              "vlan_id is unknown",
 		"networks: [{network: lan, bridge: br0, vlan: 4095}]":               "vlan 4095 of lan",
 		"networks: [{network: 'a@b'}]":                                      `"a@b" is not the name of a network`,
 		"networks: [{network: lan, bridge: 'br0:20'}]":                      `"br0:20" is not the name of a bridge`,
@@ -37,5 +41,12 @@ func TestMistakesAreNamed(t *testing.T) {
 		if _, err := Parse([]byte(head + rest)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
+	}
+}
+
+func TestAFileFromAnotherEditorIsRead(t *testing.T) {
+	text := "\ufeff---\n" + head + "networks: [{network: lan}]\n---\n"
+	if c, err := Parse([]byte(strings.ReplaceAll(text, "\n", "\r\n"))); err != nil || c.Key != "first\nsecond\n" {
+		t.Fatalf("got %+v, %v", c, err)
 	}
 }

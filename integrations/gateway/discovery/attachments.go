@@ -86,6 +86,15 @@ func (a *attachments) identify(nic *NIC, networks []config.Network) bool {
 	return true
 }
 
+// explainRename names a device that has the index of an attachment, but another name.
+func (a *attachments) explainRename(nic *NIC) bool {
+	before := a.files[attachmentFile(nic.Index)].value.Tap
+	if before != "" {
+		nic.Refuse("it was attached as %s; after a rename, run `metad-gateway attach` again", before)
+	}
+	return before != ""
+}
+
 // prune asks the kernel again, because a tap can be made and attached after the topology was read.
 func (a *attachments) prune() error {
 	if len(a.unused) == 0 {

@@ -87,6 +87,9 @@ func (d *Discovery) Find(t *topology.Topology, now time.Time) []NIC {
 		case d.attached.identify(&nic, d.networks):
 		case identifyByLibvirt(&nic, link, byTap[link.Name]):
 		case d.proxmox.identify(&nic, place, now):
+		case d.attached.explainRename(&nic):
+			nics = append(nics, nic)
+			continue
 		case link.Kind == "tuntap" && nic.Network != "":
 			nic.Refuse("neither libvirt nor Proxmox names this tap; for another hypervisor, use `metad-gateway attach`")
 		default:

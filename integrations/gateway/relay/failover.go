@@ -3,8 +3,8 @@ package relay
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 )
 
@@ -12,7 +12,7 @@ import (
 // stale response or a node's 503 only if no other node promises a better one.
 func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 	var best *response
-	var problems []string
+	var problems failures
 	var tried nodeSet
 	for ctx.Err() == nil {
 		// A long poll may have taken minutes, so each step looks at the present health.
@@ -27,7 +27,7 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 		n := p.relay.nodes[index]
 		got, err := p.ask(ctx, n, r)
 		if err != nil {
-			problems = append(problems, fmt.Sprintf("%s: %v", n.url, err))
+			problems = append(problems, failure{n.url, err.Error()})
 			if !r.isRepeatable && !isWithoutEffect(err) {
 				break
 			}
@@ -45,9 +45,29 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 		}
 	}
 	if best == nil {
-		return nil, errors.New(strings.Join(problems, "; "))
+		return nil, problems
 	}
 	return best, nil
+}
+
+type failure struct{ url, reason string }
+
+// failures are those of the nodes that a request has tried.
+type failures []failure
+
+// Error states each reason once, because the nodes usually fail alike.
+func (f failures) Error() string {
+	urls := map[string][]string{}
+	for _, one := range f {
+		urls[one.reason] = append(urls[one.reason], one.url)
+	}
+	var parts []string
+	for reason, list := range urls {
+		slices.Sort(list)
+		parts = append(parts, strings.Join(list, ", ")+": "+reason)
+	}
+	slices.Sort(parts)
+	return strings.Join(parts, "; ")
 }
 
 // ask returns only a response that confirms the NIC.

@@ -110,7 +110,16 @@ func TestTheBestResponseIsRelayedIfNoneIsGood(t *testing.T) {
 	g.send(get("/")).expect(503, "busy")
 	nodes[0].crash()
 	g.send(get("/")).expect(503, unavailable)
-	contains(t, g.Last().Problem, nodes[2].URL+": refuses the gateway: unknown key")
+	contains(t, g.Last().Problem, nodes[2].URL+": unknown key")
+}
+
+func TestAReasonThatNodesShareIsStatedOnce(t *testing.T) {
+	a, b, r := twoNodes(t)
+	a.onAll(unknownKey)
+	b.onAll(unknownKey)
+	g := openGuest(t, r, web)
+	g.send(get("/")).expect(503, unavailable)
+	equal(t, g.Last().Problem, min(a.URL, b.URL)+", "+max(a.URL, b.URL)+": unknown key")
 }
 
 func TestWithoutAQuorumOneStaleNodeIsAsked(t *testing.T) {

@@ -155,6 +155,9 @@ func (n *node) dial(ctx context.Context, timeout time.Duration) (*nodeConn, erro
 		if remote, ok := errors.AsType[*net.OpError](err); ok && remote.Err.Error() == tls.AlertError(120).Error() {
 			return nil, errNoGateways
 		}
+		if errors.Is(err, io.EOF) {
+			return nil, errors.New("closed the connection; `metadctl status` shows whether it is a member that serves")
+		}
 		return nil, err
 	}
 	conn := &nodeConn{Conn: dialed.(*tls.Conn)}

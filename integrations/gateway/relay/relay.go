@@ -15,6 +15,7 @@ import (
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -61,6 +62,9 @@ func (n NIC) String() string {
 
 // Relay serves any number of ports. It is safe for concurrent use.
 type Relay struct {
+	// Fingerprint is the SHA-256 of the public key (SPKI) in hex, by which the nodes know the gateway.
+	Fingerprint string
+
 	nodes  []*node
 	log    *slog.Logger
 	limits limits
@@ -74,11 +78,16 @@ func New(config Config) (*Relay, error) {
 	if len(config.Nodes) == 0 || len(config.Nodes) > maxNodes {
 		return nil, fmt.Errorf("nodes: must list 1 to %d URLs, but has %d", maxNodes, len(config.Nodes))
 	}
-	secure, err := tlsConfig(config)
+	certificate, err := selfSigned(config.Key)
+	if err != nil {
+		return nil, fmt.Errorf("key: %w", err)
+	}
+	secure, err := tlsConfig(certificate, config.CA)
 	if err != nil {
 		return nil, err
 	}
 	r := &Relay{log: config.Log, limits: defaultLimits, metrics: newMetrics()}
+	r.Fingerprint = fmt.Sprintf("%x", sha256.Sum256(certificate.Leaf.RawSubjectPublicKeyInfo))
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
 	}
@@ -108,20 +117,16 @@ func (r *Relay) Run(ctx context.Context) {
 	group.Wait()
 }
 
-func tlsConfig(config Config) (*tls.Config, error) {
-	certificate, err := selfSigned(config.Key)
-	if err != nil {
-		return nil, fmt.Errorf("key: %w", err)
-	}
+func tlsConfig(certificate *tls.Certificate, ca []byte) (*tls.Config, error) {
 	secure := &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		NextProtos: []string{protocol},
 		// With `Certificates`, Go would withhold it from a node that names its own authorities.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return certificate, nil },
 	}
-	if len(config.CA) > 0 {
+	if len(ca) > 0 {
 		secure.RootCAs = x509.NewCertPool()
-		if !secure.RootCAs.AppendCertsFromPEM(config.CA) {
+		if !secure.RootCAs.AppendCertsFromPEM(ca) {
 			return nil, errors.New("ca: has no certificate in PEM format")
 		}
 	}
@@ -146,5 +151,9 @@ func selfSigned(text []byte) (*tls.Certificate, error) {
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, err
+	if err != nil {
+		return nil, err
+	}
+	leaf, err := x509.ParseCertificate(der)
+	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, err
 }

@@ -67,6 +67,6 @@ func TestAskPrefersACurrentNode(t *testing.T) {
 	nodes[2].onProbe(reset)
 	equal(t, ask(nil), "{hv1 [lan] false } <nil>")
 	nodes[1].onProbe(plain(200, "<html>"))
-	contains(t, ask(nil), nodes[0].URL+": refuses the gateway: unknown [0m key")
+	contains(t, ask(nil), nodes[0].URL+": unknown [0m key")
 	contains(t, ask(nil), nodes[1].URL+": serves no gateways")
 }

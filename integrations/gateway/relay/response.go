@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -85,7 +86,7 @@ type denial struct{ error }
 // rejection describes a response that the gateway can't use.
 func (r *response) rejection() error {
 	if r.StatusCode == http.StatusUnauthorized || r.StatusCode == http.StatusForbidden {
-		return denial{fmt.Errorf("refuses the gateway: %s", printable(string(r.start())))}
+		return denial{errors.New(printable(string(r.start())))}
 	}
 	if r.StatusCode == http.StatusServiceUnavailable {
 		// It has no room for the connection, and has not looked at the request.

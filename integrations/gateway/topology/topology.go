@@ -28,6 +28,11 @@ type Link struct {
 	PVID  int
 }
 
+// IsTapOrVeth is false for the devices that never lead to just one guest, such as a bridge or the machine's own NIC.
+func (l Link) IsTapOrVeth() bool {
+	return l.Kind == "tuntap" || l.Kind == "veth"
+}
+
 // VLANRange includes both ends.
 type VLANRange struct{ First, Last int }
 

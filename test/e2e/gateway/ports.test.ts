@@ -245,6 +245,22 @@ describe('the gateway', skipFor(whyNoHypervisor()), () => {
     expect((await hypervisor.ports()).map(({ tap }) => tap)).not.toContain('fc0');
   });
 
+  test('attach refuses a device with many machines behind it', async () => {
+    for (const device of ['lo', 'br0'])
+      expect(await outputOf(`metad-gateway attach ${device} --mac ${NEW} --network lan`)).toMatch(
+        /neither a tap nor a veth.*\nexit code 2/,
+      );
+    expect((await hypervisor.ports()).filter(({ mac }) => mac === NEW)).toEqual([]);
+  });
+
+  test('status names the key as the nodes do, also after SIGHUP', async () => {
+    await run('kill -HUP $(< /run/run.pid)');
+    await waitUntil(() => run('grep "ignored SIGHUP" /run/run.log'), 'the warning');
+    const listed = await run(`curl -sf -H 'Accept: application/json' ${MANAGE}/v1/gateways`);
+    const [{ fingerprint }] = JSON.parse(listed).gateways;
+    expect(await run('metad-gateway status')).toContain(`hv1, key ${fingerprint.slice(0, 12)}, `);
+  });
+
   test('replaces a wire that somebody has deleted', async () => {
     await run('for wire in $(ip -brief link | grep -o "^mdgw[0-9]*"); do ip link delete $wire; done');
     expect(await waitUntil(() => run('ask web --connect-timeout 1'), 'a new wire')).toBe('web');
