@@ -1,5 +1,5 @@
 import { allAddressesOf, allNetworksOf } from '@metad/kv-store/internal';
-import type { ManagedHost } from '@metad/metad-api/client';
+import type { ManagedHost, ManagedNetwork } from '@metad/metad-api/client';
 import { expect } from 'vitest';
 import { ADDRESSES, GUARDED } from './random-commands.ts';
 import type { Site } from './site.ts';
@@ -29,8 +29,12 @@ export const GUARDED_VALUE = 'the-guarded-value';
 
 export async function look(site: Site): Promise<Sight> {
   const texts = new Map<string, string>();
+  const held: string[] = [];
   for (const address of ADDRESSES) {
-    const parts = ['/nodes', '/roles', '/self', '/latest/user-data'].map((path) => site.read(address, path));
+    const boot = await site.ask(address, '/latest/user-data');
+    if (boot.status === 503) held.push(address);
+    const parts = ['/nodes', '/roles', '/self'].map((path) => site.read(address, path));
+    if (boot.ok) parts.push(boot.text());
     texts.set(address, (await Promise.all(parts)).join('\n'));
   }
   // The rules of the model are the same for both kinds of addresses.
@@ -40,7 +44,18 @@ export async function look(site: Site): Promise<Sight> {
     networks: allNetworksOf(host),
     differs: { ...host.differs, ...host.macsDiffer },
   }));
+  expect(held, 'held').toEqual(await addressesToHold(site, hosts));
   return { hosts, texts };
+}
+
+/** A booting machine must wait exactly if it has no host, and its network holds unregistered guests. */
+async function addressesToHold(site: Site, hosts: Sight['hosts']): Promise<string[]> {
+  const networks: ManagedNetwork[] = (await site.manage('/v1/networks?hold=true')).networks;
+  return ADDRESSES.filter(
+    (address) =>
+      networks.some(({ name, holdUnregistered }) => holdUnregistered && name === networkOf(address)) &&
+      !hosts.some((host) => host.addresses.includes(address)),
+  );
 }
 
 const networkOf = (address: string): string => address.split('@')[1] ?? '';

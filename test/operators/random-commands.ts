@@ -126,6 +126,15 @@ export const commands: fc.Arbitrary<Command[]> = weighted(
   [2, single('apply', definition, '--yes', one('', '--take-over'))],
   [2, single('range set', range, fc.oneof(grant, one('--forbid /')))],
   [1, single('range remove', range)],
+  [
+    2,
+    single(
+      'network set',
+      network,
+      one('--hold_unregistered', '--hold_unregistered', '--reports'),
+      one('true', 'false'),
+    ),
+  ],
   [4, single('put', password, 'SECRET')],
   [1, single('put', one('/sites/a/ntp', '/roles/web/ntp'), 'SECRET')],
   [1, single('delete', password)],

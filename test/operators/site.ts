@@ -66,12 +66,16 @@ export class Site {
     return join(this.folderWith('fleet.json', JSON.stringify(definition)), 'fleet.json');
   }
 
-  /** What the machine with this address reads; null for a refusal. */
-  async read(address: string, path: string): Promise<string | null> {
+  async ask(address: string, path: string): Promise<Response> {
     const sent = isMacClient(address)
       ? { client: address }
       : { client: '127.0.0.1', headers: headersOf(address) };
-    const response = await this.node.metadata(path, sent);
+    return await this.node.metadata(path, sent);
+  }
+
+  /** What the machine with this address reads; null for a refusal. */
+  async read(address: string, path: string): Promise<string | null> {
+    const response = await this.ask(address, path);
     return response.ok ? await response.text() : null;
   }
 

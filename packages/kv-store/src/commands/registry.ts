@@ -230,7 +230,7 @@ export type RegistryCommand =
   | { readonly type: 'setNextGrant'; readonly name: string; readonly network: string; readonly grant: Grant }
   /** Null removes the range. */
   | { readonly type: 'setRange'; readonly name: string; readonly grant: Grant | null }
-  /** The state does not interpret the value. An empty one removes the record. */
+  /** An empty value removes the record. The state interprets only `holdUnregistered`: see `networkRecord`. */
   | { readonly type: 'setNetwork'; readonly name: string; readonly value: string }
   /**
    * Sets all these settings, unless one of them exists. The values may be random, so a retry of the write may have

@@ -1,5 +1,5 @@
 import { HOLD_LEVEL } from '@metad/kv-store/internal';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { RequestReport } from '../../src/http/observer.ts';
 import { ADDRESS, PROXY, TenantNode, viaProxy } from '../support/tenant-node.ts';
 import type { NodeParts, Sent } from '../support/test-node.ts';
@@ -114,4 +114,18 @@ test('the setting needs its level, is shown only if true, and survives a write t
   await put({ holdUnregistered: false });
   expect(await get()).toMatchObject({ reports: false });
   expect(await get()).not.toHaveProperty('holdUnregistered');
+});
+
+test.each([true, false])('a write that omits the setting keeps a concurrent change to %s', async (holds) => {
+  const node = await holdingNode();
+  const path = '/v1/networks/red';
+  await node.write('PUT', path, { holdUnregistered: !holds });
+  const propose = node.replica.propose.bind(node.replica);
+  vi.spyOn(node.replica, 'propose').mockImplementationOnce(async (command) => {
+    await node.write('PUT', path, { holdUnregistered: holds });
+    return await propose(command);
+  });
+  await node.write('PUT', path, { reports: true });
+  const { reports, holdUnregistered = false } = Object(await (await node.manage('GET', path)).json());
+  expect([reports, holdUnregistered]).toEqual([true, holds]);
 });

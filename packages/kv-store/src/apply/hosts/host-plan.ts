@@ -28,6 +28,7 @@ import {
 import type { SettingsTable } from '../settings/settings-table.ts';
 import type { HostEdits } from './host-edits.ts';
 import { findGuardedHost, needsAdmin } from './identity-guard.ts';
+import { networkRecord } from './network-record.ts';
 import { leftNetworks, nextGrants, sortedGrant, withParts } from './next-grants.ts';
 import { PlannedGrants } from './planned-grants.ts';
 
@@ -99,7 +100,11 @@ export class HostPlan {
         records.record('range', command.name, command.grant && JSON.stringify(sortedGrant(command.grant)));
         return null;
       case 'setNetwork':
-        records.record('network', command.name, command.value || null);
+        records.record(
+          'network',
+          command.name,
+          networkRecord(command.value, records.get('network', command.name)),
+        );
         return null;
       case 'initSettings':
         if (command.settings.every(([name]) => this.#setting(name) === ''))

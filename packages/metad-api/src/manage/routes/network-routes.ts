@@ -173,7 +173,7 @@ function writeRoutes(app: PortApp, parts: ManageParts): void {
     const command = {
       type: 'setNetwork',
       name: name.value,
-      value: network ? storedForm(network, parts.networks.get(name.value)) : '',
+      value: network ? parts.feed.read((view) => commandValue(network, view)) : '',
     } as const;
     const sessionKeyCommands = network?.session ? keyCommands(parts.sessions.policy) : [];
     return write(
@@ -196,10 +196,9 @@ function writeRoutes(app: PortApp, parts: ManageParts): void {
     addRoute(app, route, (c) => set(c, c.req.valid('header'), null, route !== remove));
 }
 
-/** Keeps `holdUnregistered` if the body omits it: a program of release 0.5.0 replaces only the settings that it knows. */
-function storedForm({ holdUnregistered, ...others }: Network, before: Network | undefined): string {
-  const holds = holdUnregistered ?? before?.holdUnregistered;
-  return JSON.stringify({ ...others, ...(holds && { holdUnregistered: true }) });
+/** Below its level, `holdUnregistered` can only be false, and an older node would store that. */
+function commandValue({ holdUnregistered, ...others }: Network, view: StateView): string {
+  return JSON.stringify({ ...others, ...(view.featureLevel() >= HOLD_LEVEL && { holdUnregistered }) });
 }
 
 function findHoldLevelProblem(view: StateView): Problem | null {
