@@ -6,6 +6,7 @@ import { isList, isRecord } from './documents.ts';
  * The causes for which the metadata port refuses a guest.
  * - `tokenMissing`, `tokenInvalid`: a session token is required, and the request has none, or an invalid one.
  * - `proxy`, `neutron`: the proxy (or OpenStack's) through which the guest was served is no longer accepted.
+ * - `gateway`: the key of the gateway through which the guest asks is revoked, or has expired.
  * - `noAccess`: the guest's mapping and rules allow nothing that it reads.
  * - `noBootFiles`: the guest asks for boot files, its host has none, and it is served nothing else.
  * - `unregistered`: the guest has lost its mapping and rules, and has no host.
@@ -22,6 +23,7 @@ export const REFUSAL_CAUSES = [
   'unavailable',
   'overloaded',
   'noBootFiles',
+  'gateway',
 ] as const;
 export type RefusalCause = (typeof REFUSAL_CAUSES)[number];
 

@@ -62,6 +62,12 @@ const FORWARDED: Problem = {
     'a forwarded request gets no session token; ask without a proxy, or start the nodes with --xff and name the proxy in --trusted_proxies',
 };
 
+/** No setting of the nodes helps here: a gateway trusts no proxy in a guest. */
+const FORWARDED_BY_GUEST: Problem = {
+  reason: 'forbidden',
+  message: 'a forwarded request gets no session token; ask without a proxy',
+};
+
 /** Why a permit has ended. `handover`: the guest has lost the address, or the request now identifies another client. */
 export type PermitEnd = 'tokenNeeded' | 'handover';
 
@@ -250,7 +256,8 @@ export class Sessions {
     const seconds = /^\d{1,5}$/.test(ttl) ? Number(ttl) : 0;
     if (name === undefined || seconds < 1 || seconds > MAX_TTL_SECONDS) return refuse(INVALID_TTL);
     const { client } = caller;
-    if (client === null || !this.#parts.callers.isFromClientItself(request, caller)) return refuse(FORWARDED);
+    if (client === null || !this.#parts.callers.isFromClientItself(request, caller))
+      return refuse(caller.via === 'gateway' ? FORWARDED_BY_GUEST : FORWARDED);
     const subject = subjectOf(client, this.#parts.owners.get(client));
     const body = makeToken(key, { client: subject, expiresAt: this.now() + seconds * 1000 });
     const headers = { [name]: String(seconds), 'Cache-Control': 'no-store' };

@@ -143,3 +143,38 @@ test('a NIC counts as served, and as refused once it lacks a session token', asy
   node.clock.advance(60_000);
   expect(await node.get('/v1/guests')).toMatchObject({ networks: [{ served: 0, refused: 1 }] });
 });
+
+test.each([
+  ['revoked', (node: GatewayNode) => node.write('DELETE', '/v1/gateways/hv1')],
+  ['expired', (node: GatewayNode) => (node.replica.now += 3_600_000)],
+])('a NIC counts as refused for as long as its gateway probes with a key that is %s', async (_, endKey) => {
+  const node = await GatewayNode.open();
+  const old = '52:54:00:00:00:14@red';
+  await node.write('PUT', '/v1/hosts/old', { addresses: [], macs: [old], data: { name: 'old' } });
+  await node.relay(NAME, { headers: { 'X-Metad-Gateway-Nic': old } });
+  node.clock.advance(3_600_000);
+  await node.relay(NAME);
+  await endKey(node);
+  const countsAfter = async (ms: number, probes: number) => {
+    for (let count = 0; count < probes; count += 1) {
+      node.clock.advance(ms / probes);
+      expect(await node.relay('/', PROBE)).toMatch(/^401 /);
+    }
+    if (probes === 0) node.clock.advance(ms);
+    return await node.get('/v1/guests');
+  };
+  // The hypervisor may have a new key already.
+  expect(await countsAfter(60_000, 0)).toMatchObject({ networks: [{ served: 1, refused: 0 }] });
+  const lockedOut = { networks: [{ served: 0, refused: 1, causes: [{ cause: 'gateway', count: 1 }] }] };
+  expect(await countsAfter(40_000, 2)).toMatchObject(lockedOut);
+  expect(await countsAfter(700_000, 28)).toMatchObject(lockedOut);
+  expect(JSON.stringify(await countsAfter(60_000, 0))).not.toContain('gateway');
+});
+
+test('a guest that forwards a request for a session token is not told to change the nodes', async () => {
+  const node = await GatewayNode.open();
+  const headers = { 'X-Metad-Gateway-Forwarded': '1', 'X-aws-ec2-metadata-token-ttl-seconds': '60' };
+  expect(await node.relay('/latest/api/token', { method: 'PUT', headers })).toMatch(
+    /^403 .*without a proxy\s*$/,
+  );
+});

@@ -40,6 +40,11 @@ const CAUSES: Readonly<
     remedy: (network) =>
       `check that the network ${network} has neutron, and that all nodes have the right neutron_secret. metadctl requests --unknown says which is wrong`,
   },
+  gateway: {
+    reason: 'the key of their gateway is revoked, or has expired',
+    remedy: () =>
+      'install a new file from metadctl gateway add on the hypervisor. metadctl requests --unknown shows its address',
+  },
   noAccess: {
     reason: 'their mappings and rules do not allow what they read',
     remedy: () => `find the change with metadctl history, and undo it. ${SEE_REQUESTS}`,

@@ -73,6 +73,13 @@ export function readGuestPage(text: string): { guests: GuestRow[]; next: number 
   return { guests, next: page.next };
 }
 
+interface RowStatus extends GuestStatus {
+  readonly emptyBoot: Refusal | null;
+  readonly hasFailed: boolean;
+  /** See `KnownGateways.refusedAt`. Gateways need a feature level at which all members know that cause. */
+  readonly gatewayRefusedAt?: number;
+}
+
 /** The rows of one answer. */
 class Page {
   readonly #guests: WirePage['guests'] = [];
@@ -83,14 +90,13 @@ class Page {
   }
 
   /** Adds a row, unless the node has neither served nor refused the address. */
-  add(
-    client: string,
-    status: GuestStatus & { readonly emptyBoot: Refusal | null; readonly hasFailed: boolean },
-    now: number,
-  ): void {
-    const { servedAt, refusal } = status;
-    const refusedAt = refusal?.lastingAt(now) ?? NEVER;
-    const cause = refusal !== null && refusedAt !== NEVER && refusedAt >= servedAt ? refusal.cause : null;
+  add(client: string, status: RowStatus, now: number): void {
+    const { servedAt, refusal, gatewayRefusedAt = NEVER } = status;
+    const [lastCause, refusedAt] =
+      gatewayRefusedAt === NEVER
+        ? [refusal?.cause ?? null, refusal?.lastingAt(now) ?? NEVER]
+        : (['gateway', gatewayRefusedAt] as const);
+    const cause = refusedAt !== NEVER && refusedAt >= servedAt ? lastCause : null;
     const emptyBootAt = status.emptyBoot?.lastingAt(now) ?? NEVER;
     if (cause === null && servedAt === NEVER && emptyBootAt === NEVER) return;
     if (cause === 'noBootFiles') this.#boots.push([this.#guests.length, null]);
@@ -122,7 +128,12 @@ export function* listGuests(from: number, log: RequestLog, statuses: GuestStatus
     const now = log.now();
     if (record?.category.type === 'registered') {
       const { refusal, emptyBoot, hasFailed } = record;
-      page.add(client, { servedAt: record.lastServed(now), refusal, emptyBoot, hasFailed }, now);
+      const gatewayRefusedAt = statuses.gateways.refusedAt(record, now);
+      page.add(
+        client,
+        { servedAt: record.lastServed(now), refusal, emptyBoot, hasFailed, gatewayRefusedAt },
+        now,
+      );
     } else if (record?.category.type === 'range' && record.hasFailed) {
       // The guests of a range come and go, so one that has stopped asking is left out.
       const isAsking = !record.isSilentSince(now - RECENT_MS);

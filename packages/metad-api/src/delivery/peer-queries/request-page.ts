@@ -256,7 +256,7 @@ class Page {
       ),
     };
     if (machine !== undefined) record.machine = machine;
-    if (source.place !== null) record.place = source.place;
+    if (source.place !== null) record.place = { gateway: source.place.gateway, vm: source.place.vm };
     if (source.since > 0) record.since = source.since;
     if (this.#isDetailed) addClaimNotes(record, entries, now);
     if (source.forgotten !== null) {

@@ -217,8 +217,8 @@ export class ClientRecord implements GuestStatus {
   refusal: Refusal | null = null;
   /** Its requests for boot files that it lacks. They are apart from `refusal`, because served guests probe for them too. */
   emptyBoot: Refusal | null = null;
-  /** As of its last request. Null for a client that is no NIC. */
-  place: NicPlace | null = null;
+  /** As of its last request. Null for a client that is no NIC. `key` is the fingerprint of the gateway's key. */
+  place: (NicPlace & { readonly key: string }) | null = null;
 
   constructor(
     client: string,

@@ -9,6 +9,7 @@ import { isSourcePath } from '../../view/cloud-init.ts';
 import { SELF } from '../../view/mapping.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { ClientRecord, Denial, PathEntry } from './client-record.ts';
+import { KnownGateways } from './known-gateways.ts';
 import { KnownProxies } from './known-proxies.ts';
 import { findDenial, isBootFile } from './reasons.ts';
 import { type GuestStatus, NEVER, RECENT_MS, Refusal } from './refusal.ts';
@@ -56,6 +57,7 @@ export interface Unregistered extends GuestStatus {
  * in the client's record. `GuestStates` combines the statuses of all members.
  */
 export class GuestStatusTracker {
+  readonly gateways = new KnownGateways();
   readonly #log: RequestLog;
   readonly #feed: ChangeFeed;
   readonly #profiles: ClientProfiles;

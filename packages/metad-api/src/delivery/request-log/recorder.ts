@@ -107,7 +107,12 @@ export class Recorder {
     else if (bookmark.entry instanceof PathEntry && bookmark.entry.mayRepeat) {
       bookmark.entry.repeat(version, this.#log.now(), tracked.sameSince);
       if (noteTokenAndProxy(bookmark.entry, tracked)) this.#parts.statuses.noteProxy(tracked);
-      if (tracked.caller?.via === 'gateway') notePlace(this.#log.peek(this.#nameOf(tracked)), tracked.caller);
+      if (tracked.caller?.via === 'gateway')
+        this.#parts.statuses.gateways.notePlace(
+          this.#log.peek(this.#nameOf(tracked)),
+          tracked.caller,
+          request.gatewayKey,
+        );
       if (this.#parts.onAccess !== undefined)
         this.#logAccess(tracked, { kind: 'read', status, version, reason: null });
     } else {
@@ -159,7 +164,9 @@ export class Recorder {
   noteMalformed(request: MalformedRequest, requestId: string): void {
     const { peerAddress, network, gatewayKey, status } = request;
     const reason = shortened(request.reason);
-    const { callers, feed, onAccess } = this.#parts;
+    const { callers, feed, statuses, onAccess } = this.#parts;
+    if (gatewayKey !== undefined && status === STATUS_OF.unauthorized)
+      statuses.gateways.noteRefused(gatewayKey, this.#log.now());
     const peer = callers.peer(peerAddress, network);
     const isRelayed =
       gatewayKey !== undefined || (network === undefined && callers.isProxy(peerAddress ?? ''));
@@ -233,7 +240,8 @@ export class Recorder {
     const entry = record && this.#log.entryFor(record, tracked.request.method, path);
     if (record === null || entry === null) return null;
     noteTokenAndProxy(entry, tracked);
-    if (tracked.caller?.via === 'gateway') notePlace(record, tracked.caller);
+    if (tracked.caller?.via === 'gateway')
+      this.#parts.statuses.gateways.notePlace(record, tracked.caller, tracked.request.gatewayKey);
     record.endRepeat(entry);
     entry.count += 1;
     entry.time = this.#log.now();
@@ -316,12 +324,6 @@ function noteTokenAndProxy(entry: PathEntry, { request, caller }: TrackedRequest
   if (isNewProxy) entry.proxy = proxy;
   entry.hasToken = hasToken(request);
   return isNewProxy;
-}
-
-/** A VM may be renamed, or move to another hypervisor. */
-function notePlace(record: ClientRecord | undefined, { gateway, vm }: Caller): void {
-  if (record === undefined || gateway === undefined) return;
-  if (record.place?.gateway !== gateway || record.place.vm !== vm) record.place = { gateway, vm };
 }
 
 /** Whether the client now has the state of its path at the version of the answer. A 404 shows a deletion. */

@@ -3,7 +3,7 @@ import type { RefusalCause } from '../../client/delivery-guests.ts';
 /** A guest counts as served or refused for this long after its last request. */
 export const RECENT_MS = 10 * 60_000;
 /** A refusal counts once the guest has had this long to get a session token, or to ask another node. */
-const GRACE_MS = 5000;
+export const GRACE_MS = 5000;
 /**
  * An invalid token is routine, so a guest that does not keep sending it has this long to get a new one. It is also how
  * long an address counts as refused after it has lost its mapping and rules and has stopped asking.

@@ -18,6 +18,7 @@ export const REASONS: Readonly<Record<RefusalCause, string>> = {
   tokenInvalid: 'the session token has expired, or is that of another host',
   proxy: 'the proxy is no longer one of the network',
   neutron: "OpenStack's proxy is no longer accepted",
+  gateway: "the gateway's key is revoked, or has expired",
   noAccess: 'the mapping and rules allow nothing that is read',
   noBootFiles: 'this host has no boot files',
   unregistered: 'the address had no mapping or rules',
