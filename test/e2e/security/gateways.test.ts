@@ -282,7 +282,10 @@ test('revoking an old key ends its open requests on every node without an answer
   const kept = next.ask(port(), poll);
   await untilWaiting(2);
   await untilWaiting(2, LEARNER);
-  expect(await ctl('gateway', 'remove', 'hv2', '--keep_newest')).toMatchObject({ code: 0 });
+  const removal = await ctl('gateway', 'remove', 'hv2', '--keep_newest');
+  const [, key] = /^hv2 +(\w{12}) /m.exec((await ctl('gateway', 'list')).output) ?? [];
+  expect(removal).toMatchObject({ code: 0, output: expect.stringContaining(`only the key ${key};`) });
+  expect(await ctl('gateway', 'add', 'hv2', '--network', 'red', '--out', '-')).toMatchObject({ code: 2 });
   expect((await ended).map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected']);
   for (const node of [VOTER, LEARNER]) {
     old.hangUp();

@@ -18,6 +18,8 @@ interface ReviewedWrite {
 }
 
 const MAX_WARNINGS = 5;
+/** The MAC addresses that no gateway serves: those with an odd first byte, and zero. */
+const NO_NIC = /^(?:.[13579bdf](?::[\da-f]{2}){5}|00(?::00){5})(?:@|$)/;
 
 /** Whether `reviewHosts` has anything to do. */
 export function isReviewed({ type }: { readonly type: string }): boolean {
@@ -48,6 +50,12 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
     if (warnings.length < MAX_WARNINGS)
       warnings.push(...warningsOfLostMode(view, operation, presentAddresses));
     if (operation.type === 'releaseAddress') continue;
+    const named = operation.type === 'putHost' ? (operation.macs ?? []) : [operation.address];
+    const unusable = named.find((one) => NO_NIC.test(one) && !presentAddresses.includes(one));
+    if (unusable !== undefined && warnings.length < MAX_WARNINGS)
+      warnings.push(
+        `no NIC can have ${unusable}, which is a multicast MAC address or zero; check its first byte`,
+      );
     if (operation.type === 'putHost' && operation.session !== undefined) modes.set(name, operation.session);
     const addresses =
       operation.type === 'putHost' ? (operation.addresses ?? presentAddresses) : [operation.address];

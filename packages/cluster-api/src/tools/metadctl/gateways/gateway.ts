@@ -50,7 +50,7 @@ function addCommand(options: ProgramOptions): Command {
       'A network that it may ask for: NETWORK, NETWORK=BRIDGE or NETWORK=BRIDGE:VLAN. Can be repeated',
       addNetwork,
     )
-    .option('--out <path>', 'File to write. Default: NAME.gateway.yaml')
+    .option('--out <path>', 'File to write. Default: NAME.gateway.yaml', parseFile)
     .option('--nodes <urls>', 'Manage ports that the gateway uses, separated by commas. Default: --endpoints')
     .option('--expires <when>', 'A date such as 2027-01-31, or a time from now such as 90d. Default: never')
     .addHelpText('after', ADD_EXAMPLE)
@@ -107,16 +107,27 @@ function removeCommand(options: ProgramOptions): Command {
       withClient(command, options, async ({ client, signal, show }) => {
         await client.gateways.remove(name, { signal, keep: keeps && 'newest' });
         const text = keeps
-          ? `revoked the older keys of the gateway ${name}`
+          ? describeKept(name, await client.gateways.list({ signal }))
           : `removed the gateway ${name}; the VMs behind it get no more metadata`;
         show({ name }, { table: () => text, value: () => name });
       }),
     );
 }
 
+/** Names the key, because the hypervisor is cut off if it has another one. */
+function describeKept(name: string, keys: readonly ManagedGateway[]): string {
+  const kept = keys.filter((key) => key.name === name).map(shortKey);
+  return `the gateway ${name} now has only the key ${kept.join(', ')}; check that metad-gateway status shows it`;
+}
+
 function parseName(text: string): string {
   if (GATEWAY_NAME.test(text)) return text;
   throw new InvalidArgumentError('A name has up to 64 letters, digits, ".", "_" and "-".');
+}
+
+function parseFile(text: string): string {
+  if (text !== '-') return text;
+  throw new InvalidArgumentError('Expected a file: the private key is never printed.');
 }
 
 const MAX_VLAN = 4094;
@@ -181,7 +192,12 @@ function describeAdded({ name, networks, file, expires, createdNetworks }: Added
 
 const SHOWN_KEY_DIGITS = 12;
 
-function cellsOf({ name, fingerprint, created, expires, networks }: ManagedGateway): string[] {
+function shortKey({ fingerprint }: ManagedGateway): string {
+  return fingerprint.slice(0, SHOWN_KEY_DIGITS);
+}
+
+function cellsOf(key: ManagedGateway): string[] {
+  const { name, created, expires, networks } = key;
   const end = expires === null ? 'never' : shortTime(expires);
-  return [name, fingerprint.slice(0, SHOWN_KEY_DIGITS), shortTime(created), end, networks.join(' ')];
+  return [name, shortKey(key), shortTime(created), end, networks.join(' ')];
 }
