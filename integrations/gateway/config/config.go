@@ -74,7 +74,7 @@ func Parse(text []byte) (*Config, error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	decoder.SetStrict(true)
 	if err := decoder.Decode(&c); err != nil && err != io.EOF {
-		return nil, withoutGoTypes(err)
+		return nil, withoutContent(err)
 	}
 	var next any
 	if err := decoder.Decode(&next); err != io.EOF && (err != nil || next != nil) {
@@ -83,17 +83,32 @@ func Parse(text []byte) (*Config, error) {
 	return &c, c.Check()
 }
 
-var goTypes = strings.NewReplacer(
-	"not found in type config.Config", "is unknown", "not found in type config.Network", "is unknown",
-	"already set in type config.Config", "is there twice", "already set in type config.Network", "is there twice",
-	"cannot unmarshal", "cannot turn", "[]string", "a list", "[]config.Network", "a list",
-	"config.Network", "a mapping", "config.Config", "a mapping")
+var lineNumber = regexp.MustCompile(`^yaml: (?:unmarshal errors:\s+)?(line \d+: )?`)
 
-func withoutGoTypes(err error) error {
+// withoutContent replaces an error of the YAML library, which quotes the file. A wrong file may be a token or a key.
+func withoutContent(err error) error {
+	reason := "this is not valid YAML"
 	if mistakes, ok := errors.AsType[*yaml.TypeError](err); ok {
-		return errors.New(goTypes.Replace(mistakes.Errors[0]))
+		switch first := mistakes.Errors[0]; {
+		case strings.HasSuffix(first, "not found in type config.Network"):
+			reason = "a network has only the members network, bridge and vlan"
+		case strings.HasSuffix(first, "not found in type config.Config"):
+			reason = "the file has only the members name, nodes, networks, metrics_listen, ca and key"
+		case strings.Contains(first, "already set in type"):
+			reason = "this member is there twice"
+		case strings.HasSuffix(first, "into config.Config"):
+			reason = "this is not a gateway's file"
+		case strings.Contains(first, "into []"):
+			reason = "expected a list"
+		default:
+			reason = "a value has the wrong type"
+		}
 	}
-	return err
+	var line string
+	if match := lineNumber.FindStringSubmatch(err.Error()); match != nil {
+		line = match[1]
+	}
+	return fmt.Errorf("%s%s; `metadctl gateway add` writes a valid file", line, reason)
 }
 
 // Check returns the first mistake.

@@ -26,11 +26,11 @@ func TestAFileSurvivesBeingWrittenAgain(t *testing.T) {
 func TestMistakesAreNamed(t *testing.T) {
 	for rest, want := range map[string]string{
 		"":                                      "the file has no networks",
-		"networks: lan":                         "`lan` into a list",
-		"networks: [{network: lan}]\nname: hv2": "line 7: field name is there twice",
+		"networks: lan":                         "line 6: expected a list",
+		"networks: [{network: lan}]\nname: hv2": "line 7: this member is there twice",
 		"networks: [{network: lan}]\n---\nname: hv2":                        "a second YAML document",
 		"networks: [{network: lan}]\nmetrics_listen: ':96120'":              `metrics_listen: ":96120"`,
-		"networks: [{network: lan, bridge: br0, vlan_id: 20}]":              "vlan_id is unknown",
+		"networks: [{network: lan, bridge: br0, vlan_id: 20}]":              "line 6: a network has only the members",
 		"networks: [{network: lan, bridge: br0, vlan: 4095}]":               "vlan 4095 of lan",
 		"networks: [{network: 'a@b'}]":                                      `"a@b" is not the name of a network`,
 		"networks: [{network: lan, bridge: 'br0:20'}]":                      `"br0:20" is not the name of a bridge`,
@@ -48,5 +48,14 @@ func TestAFileFromAnotherEditorIsRead(t *testing.T) {
 	text := "\ufeff---\n" + head + "networks: [{network: lan}]\n---\n"
 	if c, err := Parse([]byte(strings.ReplaceAll(text, "\n", "\r\n"))); err != nil || c.Key != "first\nsecond\n" {
 		t.Fatalf("got %+v, %v", c, err)
+	}
+}
+
+func TestAWrongFileIsNotQuoted(t *testing.T) {
+	for _, text := range []string{"s3cret", "s3cret: 1", "*s3cret", "nodes: s3cret", "[s3cret]: 1", "name: !!int s3cret",
+		"networks: [{s3cret: 1}]", "networks: [{vlan: s3cret}]", "name: 's3cret", "name: a\n---\n*s3cret"} {
+		if _, err := Parse([]byte(text)); err == nil || strings.Contains(err.Error(), "s3c") {
+			t.Errorf("%q: got %v", text, err)
+		}
 	}
 }
