@@ -18,6 +18,7 @@ case $name in
     [ ! -e /etc/asks-for-password ] || { echo 'sudo: a password is required' >&2; exit 1; }
     shift; exec "$@" ;;
   runuser) shift 3; exec "$@" ;;
+  dpkg-deb) tail -n 1 "$2" ;;
   apt-get)
     mkdir -p /etc/metad
     cp "$SOURCE/release/debian/metad.yaml" /etc/metad/

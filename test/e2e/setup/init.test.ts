@@ -50,7 +50,9 @@ node-2.key metad:metad 600
 test('init writes nothing if a machine is not ready', NEEDS_ROOT, async () => {
   const lab = await Lab.open();
   await lab.ok('10.0.0.2', 'touch /etc/asks-for-password');
+  await lab.ok(OPERATOR, 'sed s/metad/metad-gateway/ metad.deb > ../gateway.deb');
   const faults = {
+    '10.0.0.1 --ssh root --package ../gateway.deb': /--package is metad-gateway, not metad/,
     '10.0.0.33 --ssh root': /10\.0\.0\.33: ssh: connect.*\nMake sure that "ssh root@10\.0\.0\.33" works/,
     '10.0.0.2 --ssh admin': /a password is required\nadmin needs sudo without a password/,
     '10.0.0.1 --ssh root': /10\.0\.0\.1 lacks the Debian package/,
@@ -117,6 +119,9 @@ test('init founds no second cluster, whatever is lost', LONG, async () => {
   expect(await lab.run(OPERATOR, init)).toEqual(
     refusal(/node 3 has an empty data.* member replace 3 3 10\.0\.0\.3:21001/),
   );
+  expect(await lab.run(OPERATOR, 'metadctl init --add 10.0.0.3')).toEqual(
+    refusal(/node 3 has an empty data/),
+  );
   await lab.ok(OPERATOR, 'metadctl member replace 3 3 10.0.0.3:21001 && metadctl member remove 3');
   expect(await lab.run(OPERATOR, init)).toEqual(refusal(/no node at 10\.0\.0\.3; .* init --add 10\.0\.0\.3/));
   await lab.ok(OPERATOR, 'metadctl init --add 10.0.0.3 --ssh root');
@@ -134,6 +139,24 @@ test('init founds no second cluster, whatever is lost', LONG, async () => {
   expect(await lab.run(OPERATOR, anew)).toEqual(refusal(/was founded with these keys before/));
   expect(await lab.run(OPERATOR, `rm pki/cluster.json; ${anew}`)).toEqual(
     refusal(/has the tokens of an existing cluster/),
+  );
+});
+
+test('two runs at once make one cluster, and each failure says what to do', LONG, async () => {
+  const lab = await Lab.open('10.0.0.1', '10.0.0.2');
+  const init = 'metadctl init 10.0.0.1 --ssh root';
+  const [first, second] = await Promise.all([lab.ok(OPERATOR, init), lab.ok(OPERATOR, init)]);
+  expect(first).toContain(/the cluster \S+ is ready/.exec(second)?.[0]);
+  expect((await lab.run('10.0.0.1', 'metadctl status')).output).toContain('Run metadctl where you ran init');
+
+  const add = 'metadctl init --add 10.0.0.2 --ssh root';
+  await lab.ok(OPERATOR, 'metadctl init --add 10.0.0.2');
+  await lab.ok(OPERATOR, `sed -i 's/^  id: 2/&\\n  listen: 10.0.0.1:9611/' pki/setup-2.yaml`);
+  expect((await lab.run(OPERATOR, add)).output).toContain('set "listen" in "settings" of pki/setup-2.yaml');
+  // For the leader, another port is like a firewall.
+  await lab.ok(OPERATOR, `sed -i '/ listen: /d; s/:21001/:21002/' pki/setup-2.yaml`);
+  expect(await lab.run(OPERATOR, add)).toEqual(
+    refusal(/new nodes run, but .*\nYou must reach .* each other on 21001/, 5),
   );
 });
 

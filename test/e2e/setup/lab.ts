@@ -15,7 +15,7 @@ export const NEEDS_ROOT = {
 };
 export const OPERATOR = '10.0.0.9';
 const MACHINES = ['10.0.0.1', '10.0.0.2', '10.0.0.3', OPERATOR];
-const FAKES = 'on ssh sudo runuser apt-get systemctl metad-gateway metad metadctl'.split(' ');
+const FAKES = 'on ssh sudo runuser dpkg-deb apt-get systemctl metad-gateway metad metadctl'.split(' ');
 
 /** Only 10.0.0.1 is on an interface that leads anywhere. The shell stays, and reaps the nodes. */
 const NETWORK = `
@@ -69,7 +69,7 @@ export class Lab {
     writeFileSync(this.path(machine, 'etc/passwd'), 'root:x:0:0::/root:/bin/sh\n');
     writeFileSync(this.path(machine, 'etc/group'), 'root:x:0:\n');
     writeFileSync(this.path(machine, 'etc/hosts'), '10.0.0.1 one.example\n');
-    writeFileSync(this.path(machine, 'home/metad.deb'), '!<arch>\ndebian-binary');
+    writeFileSync(this.path(machine, 'home/metad.deb'), '!<arch>\ndebian-binary\nmetad');
   }
 
   path(...names: readonly string[]): string {

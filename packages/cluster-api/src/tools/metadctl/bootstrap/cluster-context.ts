@@ -39,6 +39,15 @@ export class ClusterContext {
     return endpointsOf(new ContextFile().contexts.get(this.name));
   }
 
+  /** Throws a CommandError if the context has outlived its keys. New keys in their place would fit no node. */
+  refuseLostKeys(): void {
+    if (this.endpoints.length === 0 || existsSync(this.#keys.tokenFile)) return;
+    throw conflict(
+      `the context ${this.name} needs ${this.#keys.tokenFile}, which is missing. Restore that directory from your backup. ` +
+        `If the cluster is gone for good, run metadctl context remove ${this.name}`,
+    );
+  }
+
   /** Throws a CommandError if a context says that one of these machines has another cluster, even one that lost its disks. */
   refuseKnownMachines(nodes: readonly RecordedNode[]): void {
     for (const [name, context] of new ContextFile().contexts) {

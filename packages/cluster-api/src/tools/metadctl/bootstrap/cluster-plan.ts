@@ -13,6 +13,7 @@ type Sources = Access & { readonly context: ClusterContext };
 /** Plans a new cluster, or the repetition of an earlier `init`. */
 export async function planCluster(addresses: readonly string[], sources: Sources): Promise<Plan> {
   const { keys, context } = sources;
+  context.refuseLostKeys();
   const saved = readRecord(keys.path);
   // The record is written before any key, so these tokens are not from `init`.
   if (saved === null && keys.hasTokens)
@@ -43,8 +44,12 @@ export async function planCluster(addresses: readonly string[], sources: Sources
 }
 
 /** Plans further nodes for a cluster that runs. It may have been set up by hand. */
-export async function planAdditions(addresses: readonly string[], sources: Sources): Promise<Plan> {
-  const { keys } = sources;
+export async function planAdditions(
+  addresses: readonly string[],
+  sources: Sources,
+): Promise<Plan & { readonly voters: readonly number[] }> {
+  const { keys, context } = sources;
+  context.refuseLostKeys();
   if (!keys.hasTokens)
     throw new CommandError(`${keys.path} has no keys of a cluster; name their directory with --dir`);
   const saved = readRecord(keys.path) ?? { nodes: [] };
@@ -62,6 +67,7 @@ export async function planAdditions(addresses: readonly string[], sources: Sourc
     nodes: known.filter(({ address }) => addresses.includes(address)),
     wasReady: true,
     hasMember: true,
+    voters: member.membership_config.membership.configs.flat(),
   };
 }
 

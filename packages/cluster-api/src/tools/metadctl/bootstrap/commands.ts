@@ -77,6 +77,11 @@ function addAddress(raw: string, earlier: readonly string[] = []): readonly stri
 
 /** A node on loopback could never grow, and would found a new cluster whenever its data directory is empty. */
 function nodeAddress(raw: string): string {
+  if (raw.includes('@'))
+    throw new InvalidArgumentError('expected only the address; name the user with --ssh');
+  // A pattern after --package can match several files, and their names are valid host names.
+  if (raw.endsWith('.deb'))
+    throw new InvalidArgumentError('expected an address; --package takes one file, metad_VERSION_ARCH.deb');
   const host = hostAddress(raw.trim());
   if (!isLoopback({ host, port: 0 })) return host;
   throw new InvalidArgumentError('expected an address that other machines can reach');

@@ -12,6 +12,8 @@ import { clusterAddressOf, endpointOf } from './node-settings.ts';
 
 const ANSWER_TIMEOUT_MS = 5_000;
 const PATIENCE_MS = 30_000;
+const OPEN_PORTS =
+  'You must reach the nodes on port 9611, and they each other on 21001. Then run this command again.';
 
 export interface Access {
   readonly keys: KeyDirectory;
@@ -62,14 +64,14 @@ export async function waitForNodes(
     {
       signal: access.options.interruption(),
       patienceMs: PATIENCE_MS,
-      giveUp: (obstacle) =>
-        new CommandError(
-          `${obstacle}\nYou must reach the nodes on port 9611, and they each other on 21001. Then run this command again.`,
-          EXIT.unavailable,
-        ),
+      giveUp: (obstacle) => unreachable(obstacle),
     },
   );
   return answers.filter(isStatus);
+}
+
+export function unreachable(reason: string): CommandError {
+  return new CommandError(`${reason}\n${OPEN_PORTS}`, EXIT.unavailable);
 }
 
 export function isStatus(answer: ClusterStatus | string): answer is ClusterStatus {
@@ -158,7 +160,7 @@ function findLowLevel(statuses: readonly ClusterStatus[]): string | null {
 }
 
 /** An empty node may only lack its mount, so the operator decides. */
-function emptyNode(node: RecordedNode): CommandError {
+export function emptyNode(node: RecordedNode): CommandError {
   return conflict(
     `node ${node.id} has an empty data directory. Check whether its disk is mounted. ` +
       `If the data is lost, run metadctl member replace ${node.id} ${node.id} ${clusterAddressOf(node)}`,

@@ -6,13 +6,16 @@ import { type ProgramOptions, withConnection } from '../framework/manage-command
 import type { RecordedNode } from '../setup/cluster-record.ts';
 import { ClusterContext, directoryOfContext } from './cluster-context.ts';
 import { planAdditions, planCluster } from './cluster-plan.ts';
+import { withLock } from './directory-lock.ts';
 import {
   type Access,
   askEach,
   connectionTo,
+  emptyNode,
   findSilence,
   formCluster,
   type Plan,
+  unreachable,
   waitForNodes,
 } from './form-cluster.ts';
 import type { Installer } from './installer.ts';
@@ -47,24 +50,28 @@ export async function init(
   if (flags.package !== undefined && flags.ssh === undefined)
     throw new CommandError('--package needs --ssh', EXIT.usage);
   const { print } = options;
+  const signal = options.interruption();
+  const keys = new KeyDirectory(
+    resolve(flags.dir ?? (flags.add && directoryOfContext(flags.context)) ?? 'pki'),
+  );
   const installer =
     flags.ssh === undefined
       ? null
       : new SshInstaller({
           user: flags.ssh,
           packageFile: flags.package,
-          signal: options.interruption(),
+          fileOf: (node) => shown(keys.fileOf(node)),
+          signal,
           print,
         });
-  const keys = new KeyDirectory(
-    resolve(flags.dir ?? (flags.add && directoryOfContext(flags.context)) ?? 'pki'),
-  );
-  const job = { keys, options, installer, context: new ClusterContext(keys, flags.context) };
-  if (flags.add) return await addNodes(addresses, job);
-  const [first] = (await makeCluster(addresses, job)) ?? [];
-  if (first === undefined) return;
-  print(describeAccess(first, job));
-  print('Next, for each hypervisor: metadctl gateway add NAME --network lan=BRIDGE');
+  await withLock(keys.path, signal, async () => {
+    const job = { keys, options, installer, context: new ClusterContext(keys, flags.context) };
+    if (flags.add) return await addNodes(addresses, job);
+    const [first] = (await makeCluster(addresses, job)) ?? [];
+    if (first === undefined) return;
+    print(describeAccess(first, job));
+    print('Next, for each hypervisor: metadctl gateway add NAME --network lan=BRIDGE');
+  });
 }
 
 /** Returns the nodes when their cluster serves, or null if the operator must set up the machines first. */
@@ -83,11 +90,16 @@ async function addNodes(addresses: readonly string[], job: Job): Promise<void> {
   const { keys, context, options } = job;
   const plan = await planAdditions(addresses, job);
   if (!(await startNodes(plan, job))) return;
-  await waitForNodes(plan.nodes, job);
+  const statuses = await waitForNodes(plan.nodes, job);
+  const wiped = plan.nodes.find(({ id }, at) => plan.voters.includes(id) && statuses[at]?.cluster === null);
+  if (wiped !== undefined) throw emptyNode(wiped);
   await withConnection(connectionTo(context.endpoints, keys), options, async (session) => {
     const changes = new MemberChanges(session);
     for (const node of plan.nodes)
       await changes.add({ id: node.id, address: clusterAddressOf(node), votes: true });
+  }).catch((error: unknown) => {
+    if (!(error instanceof CommandError) || error.exitCode !== EXIT.unavailable) throw error;
+    throw unreachable(`the new nodes run, but the cluster can't add them: ${error.message}`);
   });
   await context.include(plan.nodes);
   options.print(

@@ -1,3 +1,4 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { dump, load, YAMLException } from 'js-yaml';
 import { z } from 'zod';
 import { nameOfFile, readUserText } from '../../../common/files/user-file.ts';
@@ -6,6 +7,9 @@ import { CommandError } from '../framework/command-error.ts';
 // The one file that a machine needs to become a node. `init` writes it, and `setup` installs it.
 
 export const MAX_NODE_FILE_BYTES = 1024 * 1024;
+
+/** How `setup -` calls its file in messages. `init --ssh` puts the real name there. */
+export const NAME_OF_STDIN = "the node's file";
 
 /** `setup` runs as root, so a file must not choose other paths. */
 const FILE_NAME = /^(ca\.crt|(cluster|manage)-token|node-\d+\.(crt|key))$/;
@@ -38,5 +42,27 @@ export function readNodeFile(path: string): NodeFile {
     const line = error instanceof YAMLException ? error.mark?.line : undefined;
     const fault = line === undefined ? 'is not the file of a node' : `has invalid YAML in line ${line + 1}`;
     throw new CommandError(`${nameOfFile(path)} ${fault}; expected a setup-ID.yaml from metadctl init`);
+  }
+}
+
+/**
+ * Like {@link readNodeFile}, but refuses a file that was cut off, which is often still valid YAML. `setup` never replaces a
+ * key, so a broken one would stay. The node's key is the end of the file.
+ */
+export function readWholeNodeFile(path: string): NodeFile {
+  const file = readNodeFile(path);
+  if (hasKeyOfCertificate(file)) return file;
+  throw new CommandError(
+    `${nameOfFile(path)} is cut off or damaged: it lacks the key of the node's certificate. Copy it again`,
+  );
+}
+
+function hasKeyOfCertificate({ files }: NodeFile): boolean {
+  const ending = (end: string): string =>
+    Object.entries(files).find(([name]) => name.startsWith('node-') && name.endsWith(end))?.[1] ?? '';
+  try {
+    return new X509Certificate(ending('.crt')).checkPrivateKey(createPrivateKey(ending('.key')));
+  } catch {
+    return false;
   }
 }

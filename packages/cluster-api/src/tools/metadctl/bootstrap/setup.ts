@@ -3,10 +3,11 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ProgramOptions } from '../framework/manage-command.ts';
 import { readRecord } from '../setup/cluster-record.ts';
 import { ClusterContext } from './cluster-context.ts';
+import { withLock } from './directory-lock.ts';
 import { describeAccess, makeCluster } from './init.ts';
 import type { Installer } from './installer.ts';
 import { KeyDirectory } from './key-directory.ts';
-import { readNodeFile } from './node-file.ts';
+import { NAME_OF_STDIN, readWholeNodeFile } from './node-file.ts';
 import { SETTINGS_DIR } from './node-settings.ts';
 import { findOwnAddress } from './own-address.ts';
 import { checkGateway, installGateway } from './own-gateway.ts';
@@ -17,6 +18,8 @@ import {
   installNode,
   refuseUsedMachine,
 } from './this-machine.ts';
+
+const OWN_KEYS = join(SETTINGS_DIR, 'pki');
 
 export interface SetupFlags {
   readonly dry_run?: true;
@@ -37,13 +40,21 @@ export async function setup(
   if (path !== undefined && other !== undefined) throw usage(`--${other} is only for setup without a file`);
   if (path === undefined && isDryRun) throw usage('--dry_run needs the file of a node');
   if (flags.network !== undefined && flags.bridge === undefined) throw usage('--network needs --bridge');
-  if (path === undefined) return await setUpAlone(flags, options);
-  const file = readNodeFile(path);
+  if (path === undefined) {
+    const signal = options.interruption();
+    // The locks have the order of `init --add`, which takes that of the keys before it runs `setup`.
+    return await withLock(OWN_KEYS, signal, () =>
+      withLock(SETTINGS_DIR, signal, () => setUpAlone(flags, options)),
+    );
+  }
+  const file = readWholeNodeFile(path);
   const signal = options.interruption();
   await expectPackage(signal);
-  await checkMachine(file, signal, path === '-' ? "the node's file" : path);
-  if (isDryRun) options.print('this machine can become the node; nothing was changed');
-  else await installNode(file, signal, options.print);
+  await withLock(SETTINGS_DIR, signal, async () => {
+    await checkMachine(file, signal, path === '-' ? NAME_OF_STDIN : path);
+    if (isDryRun) options.print('this machine can become the node; nothing was changed');
+    else await installNode(file, signal, options.print);
+  });
 }
 
 /** Does what `init` does, for a cluster of only this machine. So the node has TLS and tokens, and `init --add` can grow it. */
@@ -52,7 +63,9 @@ async function setUpAlone(flags: SetupFlags, options: ProgramOptions): Promise<v
   const { print } = options;
   const signal = options.interruption();
   await expectPackage(signal);
-  const keys = new KeyDirectory(join(SETTINGS_DIR, 'pki'));
+  const keys = new KeyDirectory(OWN_KEYS);
+  const context = new ClusterContext(keys, flags.context);
+  context.refuseLostKeys();
   const record = readRecord(keys.path);
   if (record === null) refuseUsedMachine();
   const address =
@@ -62,7 +75,7 @@ async function setUpAlone(flags: SetupFlags, options: ProgramOptions): Promise<v
     check: (node, file) => checkMachine(file, signal, keys.fileOf(node)),
     install: (_, file) => installNode(file, signal, print),
   };
-  const job = { keys, options, installer, context: new ClusterContext(keys, flags.context) };
+  const job = { keys, options, installer, context };
   if (bridge !== undefined) await checkGateway({ bridge, network }, job);
   await makeCluster([address], job);
   if (bridge !== undefined) await installGateway({ bridge, network }, job);

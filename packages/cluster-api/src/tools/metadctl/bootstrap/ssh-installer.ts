@@ -4,7 +4,7 @@ import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { RecordedNode } from '../setup/cluster-record.ts';
 import type { Installer } from './installer.ts';
-import { formatNodeFile, type NodeFile } from './node-file.ts';
+import { formatNodeFile, NAME_OF_STDIN, type NodeFile } from './node-file.ts';
 import { type Ended, reasonIn, run } from './run-program.ts';
 
 const MAX_PACKAGE_BYTES = 256 * 1024 * 1024;
@@ -32,6 +32,8 @@ function installScript(checksum: string): string {
     'cd $dir',
     'cat > metad.deb',
     `echo "${checksum}  metad.deb" | sha256sum --check --quiet`,
+    'name=$(dpkg-deb --field metad.deb Package)',
+    '[ "$name" = metad ] || { echo "--package is $name, not metad; pass metad_VERSION_ARCH.deb" >&2; exit 1; }',
     `{ ${install} || { apt-get update; ${install}; }; } > log 2>&1 || { tail -n 10 log >&2; exit 1; }`,
   ].join('; ');
 }
@@ -40,6 +42,8 @@ export interface SshOptions {
   readonly user: string;
   /** The path of the Debian package. */
   readonly packageFile: string | undefined;
+  /** The path of a node's file, for messages. */
+  readonly fileOf: (node: RecordedNode) => string;
   readonly signal: AbortSignal;
   readonly print: (text: string) => void;
 }
@@ -95,7 +99,10 @@ export class SshInstaller implements Installer {
     const ended = await this.#ssh(node, script, input);
     if (ended.code === 0) return ended.stdout;
     const code = ended.code === EXIT.conflict ? EXIT.conflict : EXIT.failed;
-    throw new CommandError(`${node.address}: ${reasonIn(ended).replace(/^metadctl: /m, '')}`, code);
+    const reason = reasonIn(ended)
+      .replace(/^metadctl: /m, '')
+      .replaceAll(NAME_OF_STDIN, () => this.#options.fileOf(node));
+    throw new CommandError(`${node.address}: ${reason}`, code);
   }
 
   #ssh({ address }: RecordedNode, script: string, input?: string | Buffer): Promise<Ended> {

@@ -59,10 +59,10 @@ export async function checkMachine(file: NodeFile, signal: AbortSignal, name: st
   for (const port of ['listen_cluster', 'listen_manage', 'listen'] as const) {
     const address = addressIn(settings, port);
     const fault = address && (await findListenFault(address));
-    if (address && fault)
-      throw new CommandError(
-        `the node can't listen on ${formatAddress(address)}: ${fault} "${port}" in ${place}`,
-      );
+    if (!address || !fault) continue;
+    // `init` looks for the nodes at the addresses and ports that it has written, so these two must stay.
+    const change = port === 'listen' || present !== null ? `set "${port}" in ${place}` : null;
+    throw new CommandError(`the node can't listen on ${formatAddress(address)}: ${explain(fault, change)}`);
   }
 }
 
@@ -142,7 +142,7 @@ function refuseOtherNode(file: NodeFile, wanted: Settings): void {
   if (found.length === 0) return;
   throw conflict(
     `this machine has the keys, settings or data of another node: ${found.join(', ')}. ` +
-      'If you no longer need that node, stop it and move these away',
+      'If you still need that node, use the keys of its cluster, or another machine. If not, stop it and move these away',
   );
 }
 
@@ -153,17 +153,20 @@ function differingFiles(files: NodeFile['files']): string[] {
     .map(({ path }) => path);
 }
 
-/** Returns a cause, and the start of the advice. */
-async function findListenFault({ host, port }: ListenAddress): Promise<string | null> {
+function explain(fault: NodeJS.ErrnoException, change: string | null): string {
+  if (fault.code === 'EADDRINUSE')
+    return `another program uses this port. Stop it${change ? `, or ${change}` : ''}`;
+  const cause = fault.code === 'EADDRNOTAVAIL' ? 'this machine has no such address' : reasonOf(fault);
+  if (change !== null) return `${cause}; ${change}`;
+  return `${cause}. Use the file of this machine. If it is behind NAT, give metadctl init a host name for it`;
+}
+
+async function findListenFault({ host, port }: ListenAddress): Promise<NodeJS.ErrnoException | null> {
   const server = createServer((socket) => socket.destroy()).listen(port, host ?? undefined);
   try {
     await once(server, 'listening');
   } catch (error) {
-    const code = error instanceof Error && 'code' in error ? error.code : null;
-    if (code === 'EADDRINUSE') return 'another program uses this port. Stop it, or set';
-    if (code === 'EADDRNOTAVAIL')
-      return 'this machine has no such address. Use the file of this machine, or correct';
-    return `${reasonOf(error)}. Correct`;
+    return error instanceof Error ? error : new Error(reasonOf(error));
   }
   await once(server.close(), 'close');
   return null;

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { parseConfigFile } from '../../../../src/server/config/file.ts';
-import { readNodeFile } from '../../../../src/tools/metadctl/bootstrap/node-file.ts';
+import { readNodeFile, readWholeNodeFile } from '../../../../src/tools/metadctl/bootstrap/node-file.ts';
 import { runCommandLine } from '../../../../src/tools/metadctl/command-line.ts';
 
 // The part of `init` that needs no machine. While it has a node's file to write, it asks no node.
@@ -81,6 +81,36 @@ test('a second run keeps the keys and added settings, and copies a renewed certi
   });
 });
 
+test('of two runs at once, the second sees what the first has made', async () => {
+  const [first, second] = await Promise.all([run('init 192.0.2.1'), run('init 192.0.2.2')]);
+  expect([first.code, second.code]).toEqual([0, 4]);
+  expect(second.output).toContain('is for a cluster of 192.0.2.1;');
+});
+
+test('init makes no new keys in the place of lost ones, until their context is removed', async () => {
+  await run('init 192.0.2.1');
+  rmSync(at(''), { recursive: true });
+  for (const line of ['init 192.0.2.1', 'init --add 192.0.2.2'])
+    expect(await run(line)).toEqual({
+      code: 4,
+      output: expect.stringMatching(/from your backup.* metadctl context remove prod/),
+    });
+  expect(existsSync(at(''))).toBe(false);
+  rmSync(join(home, 'contexts'));
+  expect((await run('init 192.0.2.1')).code).toBe(0);
+});
+
+test("a node's file is refused wherever it is cut off, but not for the habits of Windows", async () => {
+  await run('init 192.0.2.1');
+  const [text, file] = [read('setup-1.yaml'), join(home, 'file')];
+  for (let length = text.length - 2; length >= 0; length -= 7) {
+    writeFileSync(file, text.slice(0, length));
+    expect(() => readWholeNodeFile(file)).toThrow(/is cut off|expected a setup-ID/);
+  }
+  writeFileSync(file, `\ufeff${text.replaceAll('\n', '\r\n')}`);
+  expect(readWholeNodeFile(file)).toEqual(readNodeFile(at('setup-1.yaml')));
+});
+
 test('init uses an authority that exists, and refuses a certificate for another address', async () => {
   await run('cert ca --name Ours');
   await run('cert node --id 2 --address 192.0.2.77');
@@ -91,6 +121,11 @@ test('init uses an authority that exists, and refuses a certificate for another 
 test.each([
   ['init 192.0.2.1 192.0.2.1', 'expected each machine once'],
   ['init 192.0.2.1:9611', 'without ports'],
+  ['init root@192.0.2.1', 'name the user with --ssh'],
+  [
+    'init 192.0.2.1 --ssh root --package metad-gateway_1_amd64.deb metad_1_amd64.deb',
+    '--package takes one file',
+  ],
   ['init localhost', 'that other machines can reach'],
   ['init a b c d e f g h i j', 'at most 9 voters'],
   ['init 192.0.2.1 --ssh=-F', 'expected the name of a user'],
