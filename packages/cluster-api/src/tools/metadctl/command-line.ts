@@ -6,7 +6,7 @@ import { reasonOf } from '../../common/process/reason.ts';
 import { CommandError, EXIT } from './framework/command-error.ts';
 import type { ProgramOptions } from './framework/manage-command.ts';
 import { withoutControls } from './framework/output.ts';
-import { withOwnNames, withOwnVerb } from './habits.ts';
+import { splitLeadingOptions, withOptions, withOwnNames, withOwnVerb } from './habits.ts';
 import { buildProgram } from './program.ts';
 
 /** Runs one `metadctl` command, and returns its exit code: see {@link EXIT}. Prints expected errors, and throws others. */
@@ -17,11 +17,13 @@ export async function runCommandLine(typed: readonly string[], options: ProgramO
     return signal;
   };
   try {
-    const args = withOwnNames(typed);
+    const [leading, rest] = splitLeadingOptions(typed);
+    const args = withOwnNames(rest);
     const program = buildProgram({ ...options, interruption }, args[0]);
     const end = args.indexOf('--');
     const flags = end === -1 ? args : args.slice(0, end);
-    const words = [...withOwnVerb(program, flags).map(withUnderscores), ...args.slice(flags.length)];
+    const understood = withOptions(program, withOwnVerb(program, flags), leading);
+    const words = [...understood.map(withUnderscores), ...args.slice(flags.length)];
     await program.parseAsync(words, { from: 'user' });
     return EXIT.done;
   } catch (error) {

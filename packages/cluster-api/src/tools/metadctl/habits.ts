@@ -11,6 +11,7 @@ const ALIASES: Readonly<Record<string, string>> = {
   'cluster health': 'check health',
   'endpoint status': 'status',
   'cluster status': 'status',
+  'cluster-info': 'status',
   'member list': 'status',
   'member ls': 'status',
   members: 'status',
@@ -46,8 +47,33 @@ const HINTS: Readonly<Record<string, string>> = {
   role: CREDENTIALS,
   auth: CREDENTIALS,
   login: 'to save a connection, run metadctl context add NAME',
+  lease: 'values do not expire; to remove one, run metadctl delete PATH',
+  txn: 'to make several changes at once, run metadctl apply FILE',
+  describe: 'to see a host, run metadctl host show NAME',
+  logs: "to see what guests have asked, run metadctl requests; for a node's log, run journalctl --unit metad there",
+  reset: 'to take a node out of its cluster, run metadctl member remove ID',
+  'config use-context': 'to choose a saved connection, run metadctl context use NAME',
   config: 'to see the saved connections, run metadctl context list',
 };
+
+const WHOLE_BRANCH = 'in get, delete and watch, a path always includes all that is below it';
+const OUTPUT = 'to choose the form of the output, pass -o json, yaml or value';
+
+/** By the option, with underscores. */
+const OPTION_HINTS: ReadonlyMap<string, string> = new Map([
+  ['--prefix', WHOLE_BRANCH],
+  ['--recursive', WHOLE_BRANCH],
+  ['--keys_only', 'to see only the names, run metadctl list PATH'],
+  ['--rev', 'to see earlier values, run metadctl history PATH'],
+  ['--print_value_only', OUTPUT],
+  ['--write_out', OUTPUT],
+  ['-w', OUTPUT],
+  ['--cacert', 'to name the authority, pass --ca FILE'],
+  ['-f', 'a file is an argument, as in metadctl apply FILE'],
+]);
+
+/** The common options, which etcdctl and kubectl also take before the command. */
+const COMMON_OPTION = /^(?:--insecure|(-o|--(?:context|endpoints|token[_-]file|ca|cert|key|output))(=.*)?)$/s;
 
 /** Verbs of a group such as `host`, with those that they stand for. */
 const VERBS: ReadonlyMap<string, string> = new Map([
@@ -62,9 +88,46 @@ const VERBS: ReadonlyMap<string, string> = new Map([
   ['inspect', 'show'],
 ]);
 
+/** Returns the arguments in two parts: the common options before the command, and the rest. */
+export function splitLeadingOptions(args: readonly string[]): [readonly string[], readonly string[]] {
+  let end = 0;
+  for (;;) {
+    const [word, name, value] = COMMON_OPTION.exec(args[end] ?? '') ?? [];
+    if (word === undefined) return [args.slice(0, end), args.slice(end)];
+    end += name !== undefined && value === undefined ? 2 : 1;
+  }
+}
+
+/** Puts options directly behind the command. At the end of the line, they could become the value of another option. */
+export function withOptions(
+  program: Command,
+  args: readonly string[],
+  options: readonly string[],
+): readonly string[] {
+  let depth = 0;
+  for (let command: Command | undefined = program; ; depth++) {
+    const word = args[depth] ?? '';
+    command = command.commands.find((one) => one.name() === word || one.aliases().includes(word));
+    if (command === undefined) break;
+  }
+  // Without a command nothing runs, and the error should be about that.
+  return depth === 0 ? args : args.toSpliced(depth, 0, ...options);
+}
+
+/** Replaces commander's guess for an unknown option with the hint, if there is one. */
+export function withOptionHint(error: string): string {
+  const [start, name = ''] = /^error: unknown option '([^'=]+)[^']*'/.exec(error) ?? [];
+  const hint = OPTION_HINTS.get(name);
+  return hint === undefined ? error : `${start}; ${hint}\n`;
+}
+
 /** Replaces an alias at the start of a command line. Throws a CommandError with the hint for a command that has one. */
 export function withOwnNames(args: readonly string[]): readonly string[] {
   if (args[0] === 'help') return [...withOwnNames(helpTopic(args.slice(1))), '--help'];
+  const [verb = '', noun, name = '-'] = args;
+  // These commands take one path. So with a name behind it, `host` is not that path.
+  if (noun === 'host' && !name.startsWith('-') && ['get', 'edit', 'delete'].includes(verb))
+    throw new CommandError(`the noun comes first: metadctl host ${VERBS.get(verb) ?? verb} NAME`, EXIT.usage);
   for (const length of [2, 1]) {
     const typed = args.slice(0, length).join(' ');
     if (Object.hasOwn(HINTS, typed))

@@ -20,6 +20,7 @@ import { addDeprecatedCommands } from './deprecated-commands.ts';
 import { COMMON_OPTIONS, type ProgramOptions } from './framework/manage-command.ts';
 import { withoutControls } from './framework/output.ts';
 import { gatewayCommand } from './gateways/gateway.ts';
+import { withOptionHint } from './habits.ts';
 import { explainCommand } from './hosts/explain.ts';
 import { hostCommand } from './hosts/host-command.ts';
 import { identityCommand } from './identity/identity.ts';
@@ -72,7 +73,7 @@ export function buildProgram(options: ProgramOptions, wanted = ''): Command {
     .configureHelp({ groupItems })
     .configureOutput({
       outputError: (text, write) =>
-        write(withoutControls(withoutSecrets(text)).replace(/^error: /, 'metadctl: ')),
+        write(withoutControls(withoutSecrets(withOptionHint(text))).replace(/^error: /, 'metadctl: ')),
     })
     .exitOverride();
 

@@ -1,7 +1,13 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { runCommandLine } from '../../../src/tools/metadctl/command-line.ts';
-import { withOwnNames, withOwnVerb } from '../../../src/tools/metadctl/habits.ts';
+import {
+  splitLeadingOptions,
+  withOptions,
+  withOwnNames,
+  withOwnVerb,
+} from '../../../src/tools/metadctl/habits.ts';
 import { buildProgram } from '../../../src/tools/metadctl/program.ts';
+import { complete } from '../../../src/tools/metadctl/setup/completion-candidates.ts';
 
 const OPTIONS = { print: () => undefined, interruption: () => AbortSignal.abort() };
 const program = buildProgram(OPTIONS);
@@ -9,7 +15,8 @@ const program = buildProgram(OPTIONS);
 afterEach(() => vi.restoreAllMocks());
 
 function understood(line: string): string {
-  return withOwnVerb(program, withOwnNames(line.split(' '))).join(' ');
+  const [leading, rest] = splitLeadingOptions(line.split(' '));
+  return withOptions(program, withOwnVerb(program, withOwnNames(rest)), leading).join(' ');
 }
 
 async function run(line: string): Promise<{ code: number; output: string }> {
@@ -30,6 +37,12 @@ test.each([
   ['hosts ls', 'host list'],
   ['member delete 3', 'member remove 3'],
   ['token add ci', 'token create ci'],
+  ['--context lab member list', 'status --context lab'],
+  [
+    '--insecure --endpoints=a:1 -o json host rm web-1',
+    'host remove --insecure --endpoints=a:1 -o json web-1',
+  ],
+  ['--context get rm /a --context', 'rm --context get /a --context'],
   ['help host rm', 'host remove --help'],
   ['host help add', 'host add --help'],
   ['help delete /a --context', 'delete /a --help'],
@@ -37,12 +50,23 @@ test.each([
   expect(understood(typed)).toBe(meant);
 });
 
-test.each(['get rm', 'put help ls', 'constructor', 'snapshot --insecure', 'token rm ci'])(
-  '%s stays as it is',
-  (line) => {
-    expect(understood(line)).toBe(line);
-  },
-);
+test.each([
+  'get rm',
+  'get host',
+  'get host --as web-1',
+  'put host web-1',
+  'put help ls',
+  'constructor',
+  'snapshot --insecure',
+  'token rm ci',
+])('%s stays as it is', (line) => {
+  expect(understood(line)).toBe(line);
+});
+
+test('the value of an option before the command is completed, and is not taken for a command', async () => {
+  expect(await complete(program, ['-o', 'y'])).toEqual(['yaml']);
+  expect(await complete(program, ['--context', 'host', 'sta'])).toEqual(['status']);
+});
 
 test('no habit hides a command', () => {
   const lines = program.commands.flatMap((group) => [
@@ -58,6 +82,13 @@ test.each([
   ['version', 0, /^metadctl \d+\.\d+\.\d+\n$/],
   ['snapshot save now.db', 2, /^metadctl: unknown command 'snapshot save'; .* metadctl backup FILE\n$/],
   ['bootstrap', 2, /metadctl init ADDRESS.*metadctl found/],
+  ['lease grant 5', 2, /values do not expire/],
+  ['delete host web-1', 2, /metadctl host remove NAME\n$/],
+  ['get /a --prefix', 2, /^metadctl: unknown option '--prefix'; .* all that is below it\n$/],
+  ['get /a --cacert=ca.crt', 2, /pass --ca FILE\n$/],
+  ['get /a --keys-only', 2, /metadctl list PATH\n$/],
+  ['--endpoints ftp://a get /a', 2, /--endpoints: expected HOST:PORT/],
+  ['--context lab stauts', 2, /unknown command 'stauts'/],
   ['del /a', 2, /with all that is below it, run metadctl delete PATH/],
 ])('%s ends with %i', async (line, code, output) => {
   expect(await run(line)).toEqual({ code, output: expect.stringMatching(output) });

@@ -84,6 +84,8 @@ const ONE_ATTEMPT = { firstBackoffMs: 86_400_000, maxBackoffMs: 86_400_000 };
 /** The heading in the help above the options that most commands share. */
 export const COMMON_OPTIONS = 'Common options:';
 const DEFAULT_ENDPOINTS = 'http://127.0.0.1:9611';
+const NO_CLUSTER_CHOSEN =
+  'That is the default address. Run metadctl where you ran init or setup, and as the same user, or see metadctl context add.';
 
 /** Makes a command that uses the manage port. Its options can also be given as METADCTL_ variables. */
 export function manageCommand(name: string, description: string): Command {
@@ -124,7 +126,15 @@ export async function withClient<T>(
   act: (session: ManageSession) => Promise<T>,
 ): Promise<T> {
   const { output }: ManageFlags = command.opts();
-  return await withConnection({ ...connectionFlagsOf(command), output }, options, act);
+  const flags = connectionFlagsOf(command);
+  try {
+    return await withConnection({ ...flags, output }, options, act);
+  } catch (error) {
+    const isGuess =
+      flags.endpoints === DEFAULT_ENDPOINTS && command.getOptionValueSource('endpoints') === 'default';
+    if (!isGuess || !(error instanceof CommandError) || error.exitCode !== EXIT.unavailable) throw error;
+    throw new CommandError(`${error.message}\n${NO_CLUSTER_CHOSEN}`, error.exitCode);
+  }
 }
 
 /** Like {@link withClient}, for a command that works out the connection by itself. */

@@ -62,7 +62,9 @@ function locate(program: Command, words: readonly string[]): Position {
     if (pendingOption !== null) {
       pendingOption = null;
     } else if (word.startsWith('-') && word !== '-') {
-      const option = command.options.find(({ long, short }) => word === long || word === short);
+      // The common options may also come before the command.
+      const { options } = command === program ? manageCommand('any', '') : command;
+      const option = options.find(({ long, short }) => word === long || word === short);
       pendingOption = option?.required ? option : null;
     } else {
       const next = command.commands.find((one) => one.name() === word || one.aliases().includes(word));
