@@ -14,6 +14,7 @@ export { settingOfCertificate } from './credentials/credential.ts';
 export { fingerprintOf, gatewayKeysIn, restoredGatewayKeys } from './credentials/gateway-keys.ts';
 export { credentialsIn } from './credentials/stored-credentials.ts';
 export { admitWrite } from './credentials/write-admission.ts';
+export { isBootFile } from './delivery/request-log/reasons.ts';
 export { readDuration, readQuantity, readSeconds } from './duration.ts';
 export { readRange } from './hosts/range.ts';
 export { isStoredReport } from './hosts/report-body.ts';

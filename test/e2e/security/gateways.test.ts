@@ -230,7 +230,10 @@ test('an unregistered NIC is listed with its VM, its gateway and the command tha
   expect(
     requests.filter(({ identified }) => identified).sort((a, b) => a.address.localeCompare(b.address)),
   ).toMatchObject(Object.entries(vms).map(([address, vm]) => ({ address, vm, gateway: 'hv1' })));
+  await hv1.ask(port(LEARNER), { nic: '52:54:00:00:01:05@red', path: '/nocloud/meta-data' });
   const { output } = await ctl('requests', '--unknown');
+  // Without boot files, a VM that waits would start unconfigured.
+  expect(output).toContain('host add vm-525400000105 52:54:00:00:01:05@red --cloud-init FILE\n');
   expect(output).toMatch(/01:01@red .* web-3 on hv1 .*no host has this MAC address\n/);
   expect(output).toContain("Bob's $(box)\\u{1b}[2J on hv1");
   expect(output).toContain('\n  metadctl host add web-3 52:54:00:00:01:01@red\n');

@@ -7,9 +7,9 @@ import type { Tone } from '../parts/layout.tsx';
 /** The colour of each state, and a text that follows a number of hosts. */
 export const STATES: Readonly<Record<StateFilter, { readonly tone: Tone; readonly meaning: string }>> = {
   served: { tone: 'good', meaning: 'got an answer in the last 10 minutes' },
-  refused: { tone: 'bad', meaning: 'were turned away at their last read' },
-  silent: { tone: 'plain', meaning: 'have not asked in the last 10 minutes' },
-  failed: { tone: 'warn', meaning: 'say that they could not apply a change' },
+  refused: { tone: 'bad', meaning: 'got an error at the last read' },
+  silent: { tone: 'plain', meaning: 'did not ask in the last 10 minutes' },
+  failed: { tone: 'warn', meaning: 'could not apply a change' },
 };
 
 /** Why a guest is refused. */

@@ -110,6 +110,17 @@ function Form({ address, like: linkedLike, name: linkedName }: AddHostParameters
           checked={takesOver}
           onChange={(next) => setDraft({ ...form, takesOver: next })}
         />
+        {(mayAccess(scopes, 'write', bootPathOf(name)) || userData !== '') && (
+          <Field
+            label="user-data"
+            placeholder="#cloud-config"
+            hint="The boot file for cloud-init. Without it, a VM that waits for this host starts unconfigured."
+            rows={6}
+            keepsCarriageReturns
+            limit={MAX_FILE_CHARACTERS}
+            {...bind('userData')}
+          />
+        )}
         <div class="columns even">
           <Field
             label="Like the host"
@@ -146,17 +157,6 @@ function Form({ address, like: linkedLike, name: linkedName }: AddHostParameters
             {...bind('forbidden')}
           />
         </PathCompletion>
-        {(mayAccess(scopes, 'write', bootPathOf(name)) || userData !== '') && (
-          <Field
-            label="user-data"
-            placeholder="#cloud-config"
-            hint="Optional. The boot file for cloud-init."
-            rows={6}
-            keepsCarriageReturns
-            limit={MAX_FILE_CHARACTERS}
-            {...bind('userData')}
-          />
-        )}
       </FormCard>
       <Card title="It will get">
         <div class="padded">

@@ -1,6 +1,6 @@
 import { isMacClient } from '@metad/kv-store/internal/host-model';
 import type { GuestRequest } from '@metad/metad-api/client';
-import { addressOf, canonicalClient } from '@metad/metad-api/internal';
+import { addressOf, canonicalClient, isBootFile } from '@metad/metad-api/internal';
 import { hostNameFor } from '../../shared/hosts/vm-names.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
@@ -16,11 +16,15 @@ export async function suggestHosts(
   const nics = requests.filter(({ address }) => canonicalClient(address) === address && isMacClient(address));
   const suggested = new Set<string>();
   const lines: string[] = [];
-  for (const { address, vm = '' } of nics) {
+  for (const { address, path, vm = '' } of nics) {
     const name = hostNameFor(vm) ?? `vm-${addressOf(address).replaceAll(':', '')}`;
     const { found } = await client.hosts.get(name, { consistency: 'local', signal });
     const condition = found ? 'the existing host' : suggested.has(name) ? 'the same VM as above' : null;
-    lines.push(`  ${condition ? `# only if it is ${condition}: ` : ''}metadctl host add ${name} ${address}`);
+    // A host without boot files ends the wait of a VM that boots, and the VM would start unconfigured.
+    const boot = isBootFile(path) && !found ? ' --cloud-init FILE' : '';
+    lines.push(
+      `  ${condition ? `# only if it is ${condition}: ` : ''}metadctl host add ${name} ${address}${boot}`,
+    );
     suggested.add(name);
   }
   return lines.length === 0 ? [] : ['', 'To make a VM a host, which may then read /nodes/NAME:', ...lines];
