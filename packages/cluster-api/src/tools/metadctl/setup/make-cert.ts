@@ -1,4 +1,5 @@
 import type { X509Certificate } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import type { NodeId } from '@metad/raft-core';
 import { issueAuthority, issueClient, issueNode } from '../../../common/certificates/issue.ts';
 import type { Credentials } from '../../../common/certificates/sign.ts';
@@ -47,7 +48,13 @@ export async function makeAuthority(flags: AuthorityFlags, print: Print): Promis
 export async function makeNode(flags: NodeFlags, print: Print): Promise<void> {
   const authority = readAuthority(flags.dir);
   const node = await issueNode(authority, { id: flags.id, addresses: flags.address, days: flags.days });
-  const files = save(node, `node-${flags.id}`, { authority, flags, print });
+  const name = `node-${flags.id}`;
+  const isRenewal = existsSync(filesOf(flags.dir, name).certificate);
+  const files = save(node, name, { authority, flags, print });
+  if (isRenewal) {
+    print(`Put both files in place of the old ones on node ${flags.id}. It loads them without a restart.`);
+    return;
+  }
   print(`In metad.yaml of node ${flags.id}, with the paths on its machine:
   tls_cert: ${files.certificate}
   tls_key: ${files.key}
