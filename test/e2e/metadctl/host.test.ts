@@ -1,10 +1,13 @@
+import { execFile } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { json } from '../../harness/http.ts';
 import { metadctlWith, type Ran } from '../../harness/metadctl.ts';
+import { METADCTL, testEnvironment } from '../../harness/script-process.ts';
 
 // An operator adds a host, looks at it, changes it and removes it.
 
@@ -166,6 +169,7 @@ test('host edit changes several hosts in one write, after a question, and one un
     ['app-1 --prefix app-', 2, 'either'],
     ['--tenant shop', 2, '--of-tenant'],
     ['--prefix=', 2, 'empty'],
+    ['--prefix app- --prefix store', 2, 'only once'],
     ['--of-tenant other', 3, 'no host matches'],
   ] as const)
     expect(await edit(words), words).toMatchObject({ code, output: expect.stringContaining(message) });
@@ -173,7 +177,9 @@ test('host edit changes several hosts in one write, after a question, and one un
 
   const large = join(cluster.scratch('several'), 'large.sh');
   writeFileSync(large, `#!${'a'.repeat(3 << 20)}`);
-  expect((await edit(`--prefix app- --yes --cloud-init ${large}`)).output).toContain('; select fewer hosts');
+  expect((await run('host', 'edit', '--prefix', 'app-', '--yes', '--cloud-init', large)).output).toContain(
+    '; select fewer hosts',
+  );
 
   const before = await cluster.version(1);
   expect(await edit('--prefix app- --of-tenant shop --yes')).toMatchObject({ code: 0 });
@@ -216,4 +222,86 @@ test("a table sets tenants, networks, MAC addresses and boot files, and takes no
   const moved = rows.replace('ann', 'cid');
   expect((await apply(moved)).output).toContain('vms.csv:2: vm-a belongs to the tenant ann');
   expect(await apply(moved, '--take-over')).toMatchObject({ code: 0 });
+});
+
+test('--cloud-init takes several files, each as the boot file that it is named after', async () => {
+  const { hosts } = cluster.client();
+  const folder = cluster.scratch('named');
+  const flagFor = (name: string, text: string) => {
+    writeFileSync(join(folder, name), text);
+    return ['--cloud-init', join(folder, name)];
+  };
+  const [userData, vendorData] = [flagFor('a.sh', '#!/bin/a'), flagFor('vendor-data.yaml', '#!/bin/v')];
+  expect(await run('host', 'add', 'named', '10.6.0.1', ...userData, ...vendorData)).toMatchObject({
+    code: 0,
+  });
+  expect(await hosts.file('named', 'user-data')).toMatchObject({ value: Buffer.from('#!/bin/a') });
+  expect(await hosts.file('named', 'vendor-data')).toMatchObject({ value: Buffer.from('#!/bin/v') });
+  expect(await run('host', 'edit', 'named', ...userData, ...flagFor('b.sh', '#!/bin/b'))).toEqual({
+    code: 2,
+    output: expect.stringContaining('b.sh would both be the user-data'),
+  });
+
+  flagFor('meta-data', 'region: a');
+  const withFolder = ['host', 'edit', 'named', '--cloud-init', folder];
+  expect((await run(...withFolder, '--dry-run')).output).toContain('has no user-data, so the host loses');
+  expect((await run(...withFolder, ...userData)).output).not.toContain('has no user-data');
+  expect(await hosts.get('named')).toMatchObject({ value: { files: ['meta-data', 'user-data'] } });
+});
+
+test.for(['-', '<(cat)'])('--cloud-init reads the pipe %s', async (source) => {
+  const script = `echo "#!/bin/$0" | { "$@" --cloud-init ${source}; }`;
+  const command = [process.execPath, METADCTL, 'host', 'add', 'piped', '--network', 'pipes'];
+  await promisify(execFile)('bash', ['-c', script, source, ...command, ...cluster.endpoints(1)], {
+    env: testEnvironment({}),
+  });
+  expect(await cluster.client().hosts.file('piped', 'user-data')).toMatchObject({
+    value: Buffer.from(`#!/bin/${source}\n`),
+  });
+});
+
+test('shared boot files get a warning about one host name', async () => {
+  for (const name of ['many-1', 'many-2']) await cluster.client().hosts.put(name, { addresses: [] });
+  const folder = cluster.scratch('shared');
+  writeFileSync(join(folder, 'meta-data'), 'local-hostname: web');
+  const { output } = await run('host', 'edit', '--prefix', 'many-', '--cloud-init', folder, '--yes');
+  expect(output).toContain('gives all these guests one host name');
+});
+
+test('a table without addresses changes existing hosts, and adds none', async () => {
+  const { hosts } = cluster.client();
+  await hosts.put('listed', { addresses: ['10.7.0.1@red'] });
+  const folder = cluster.scratch('boot-table');
+  writeFileSync(join(folder, 'a.sh'), '#!/bin/a');
+  const apply = (rows: string) => {
+    writeFileSync(join(folder, 'boot.csv'), `Name,Boot\n${rows}`);
+    return run('apply', join(folder, 'boot.csv'), '--cloud-init-column', 'Boot', '--yes');
+  };
+  expect((await apply('listed,a.sh\nlistde,a.sh')).output).toContain('boot.csv:3: there is no host listde');
+  expect(await apply('listed,a.sh')).toEqual({ code: 0, output: expect.not.stringContaining('warning') });
+  expect(await hosts.get('listed')).toMatchObject({
+    value: { addresses: ['10.7.0.1@red'], files: ['user-data'] },
+  });
+});
+
+test('a new host without boot files gets a warning where VMs wait for their registration', async () => {
+  await cluster.client().networks.put('held', { holdUnregistered: true });
+  const folder = cluster.scratch('held');
+  writeFileSync(join(folder, 'a.sh'), '#!/bin/a');
+  writeFileSync(join(folder, 'vms.csv'), 'Name,IP,Boot\nh-1,10.8.0.1,a.sh\nh-2,10.8.0.2,\nh-3,10.8.0.3,');
+  const add = async (...args: string[]) => (await run('host', 'add', 'h-1', ...args, '--dry-run')).output;
+  expect(await add('10.8.0.1@held')).toContain('h-1 has no boot files, so a VM that waits');
+  expect(await add('10.8.0.1@held', '--cloud-init', join(folder, 'a.sh'))).not.toContain('no boot files');
+  expect(await add('10.8.0.1@red')).not.toContain('no boot files');
+  const flags = ['--network', 'held', '--cloud-init-column', 'Boot', '--dry-run'];
+  expect((await run('apply', join(folder, 'vms.csv'), ...flags)).output).toContain(
+    'h-2 and 1 more host have no boot files',
+  );
+});
+
+test('a plan of several writes does not claim the reach of one of them', async () => {
+  const table = join(cluster.scratch('large'), 'large.csv');
+  const rows = Array.from({ length: 1100 }, (_, i) => `large-${i},10.9.${i >> 7}.${i & 127}`);
+  writeFileSync(table, ['Name,IP', ...rows].join('\n'));
+  expect((await run('apply', table, '--dry-run')).output).toContain('\nThis reaches at least ');
 });

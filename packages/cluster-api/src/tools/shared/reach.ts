@@ -7,14 +7,14 @@ function counted(count: number, noun: string, nouns = `${noun}s`): string {
   return `${count.toLocaleString('en')} ${count === 1 ? noun : nouns}`;
 }
 
-/** A sentence on the hosts, addresses and ranges that a write reaches. */
-export function describeReach({ hosts, addresses, ranges, exact }: Reach): string {
+/** A sentence on the hosts, addresses and ranges that a write reaches. `hedge` comes before counts that are not exact. */
+export function describeReach({ hosts, addresses, ranges, exact }: Reach, hedge = 'about'): string {
   const parts = [
     counted(hosts, 'host'),
     ...(addresses > 0 ? [counted(addresses, 'address without a host', 'addresses without a host')] : []),
     ...(ranges > 0 ? [counted(ranges, 'range')] : []),
   ];
-  return `This reaches ${exact ? '' : 'about '}${new Intl.ListFormat('en').format(parts)}.`;
+  return `This reaches ${exact ? '' : `${hedge} `}${new Intl.ListFormat('en').format(parts)}.`;
 }
 
 /**

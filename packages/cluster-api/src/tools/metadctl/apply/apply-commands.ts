@@ -72,10 +72,13 @@ export function applyCommand(options: ProgramOptions): Command {
       'Start each name with this column of a table, such as the tenant (repeatable)',
       collect(String),
     )
-    .option('--fix_names', 'Make valid host names of those in a table: "Mail server" becomes Mail-server')
+    .option(
+      '--fix_names',
+      'Make the names of hosts and networks in a table valid: "Mail server" becomes Mail-server',
+    )
     .option(
       '--address_column <heading>',
-      'Column of a table with IP addresses, or "none" with --mac-column (repeatable)',
+      'Column of a table with IP addresses, or "none" (repeatable)',
       collect(String),
     )
     .option('--mac_column <heading>', 'Column of a table with MAC addresses (repeatable)', collect(String))

@@ -105,8 +105,9 @@ export async function apply(
   const { columnNotes, fixedNames } = desired;
   const describe = () => [...describeTables(desired, flags), describePlan(plan, changes, flags)].join('\n');
   if (session.output === 'table' && changes.length > 0) session.print(describe());
+  // The reach of several writes is that of the largest one.
   if (session.output === 'table' && reachReport.reach !== undefined)
-    session.print(formatReachReport(reachReport));
+    session.print(formatReachReport(reachReport, plan.parts.length > 1 ? 'at least' : 'about'));
   warnOf(plan.warnings, session);
   warnOf(previewWarnings, session);
   const willWrite = changes.length > 0 && !flags.dry_run;

@@ -101,6 +101,9 @@ export class HostPlanner {
           stepOf(PHASE.removal, planChange({ before: this.#addressAsHost(address), addressGrants: [] })),
         );
       }
+    for (const name of this.#desired.mustExist)
+      if (!this.#actual.hosts.has(name))
+        this.#refuse(name, `there is no host ${name}, and a table without addresses adds none`);
     for (const [name, host] of hosts) {
       const step = this.#isUnchanged(name, host) ? null : this.#planHost(name, host);
       this.#checkTenant(name, host);

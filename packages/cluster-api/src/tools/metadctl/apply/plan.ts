@@ -7,6 +7,7 @@ import { type DesiredState, mergeGrant } from '../desired-state/desired-state.ts
 import { changedNetwork } from '../desired-state/setting-schemas.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
+import { warningsOfEmptyBoot } from '../hosts/held-networks.ts';
 import { warningsOfUnreached } from '../hosts/unreached-networks.ts';
 import { type ActualState, readActualState, rootsOf } from './actual-state.ts';
 import { planData } from './plan-data.ts';
@@ -113,10 +114,18 @@ export async function makePlan(
     const settings = networks.get(networkNameOf(address));
     return isMacClient(address) || !(settings?.neutron || settings?.proxies?.length);
   });
+  const bare = [...desired.tableHosts].flatMap((name) => {
+    const { addresses = [], macs = [], cloudInit } = hosts.get(name) ?? {};
+    return cloudInit || actual.hosts.has(name) ? [] : { name, addresses: [...addresses, ...macs] };
+  });
   return {
     version: actual.version,
     parts: [...written, ...batches, ...removed],
-    warnings: [...planner.warnings, ...(await warningsOfUnreached(toReach, session))],
+    warnings: [
+      ...planner.warnings,
+      ...(await warningsOfUnreached(toReach, session)),
+      ...(await warningsOfEmptyBoot(bare, 'name the files in a column, with --cloud-init-column', session)),
+    ],
   };
 }
 

@@ -109,6 +109,15 @@ export function candidatesIn(headings: readonly string[], flags: ColumnFlags) {
   };
 }
 
+/** Whether the flags ask for something that a table can set without any address: it then changes existing hosts. */
+export function needsNoAddresses(headings: readonly string[], flags: ColumnFlags): boolean {
+  const { address_column: addresses = [], tenant_column: tenant, cloud_init_column: cloudInit } = flags;
+  return (
+    (addresses.includes('none') && flags.mac_column === undefined) ||
+    [tenant, cloudInit].some((one) => one !== undefined && positionOf(headings, one) >= 0)
+  );
+}
+
 /** Returns the first column whose heading suggests this setting, if there is one. */
 export function suggestedFor(flag: SettingFlag, headings: readonly string[]): number | undefined {
   return matching(headings, SETTINGS[flag])[0];
@@ -164,7 +173,7 @@ class ColumnChooser {
     ].map((one) => (one === undefined ? undefined : this.#chosen(one)));
     const settings = [...macs, tenant, network, cloudInit].filter((at) => at >= 0);
     const addresses =
-      address_column?.flatMap((one) => (one === 'none' && macs.length > 0 ? [] : this.#chosen(one))) ??
+      address_column?.flatMap((one) => (one === 'none' ? [] : this.#chosen(one))) ??
       this.#findAddresses(macs);
     const data =
       data_column?.flatMap((one) => (one === 'none' ? [] : this.#chosen(one))) ??
@@ -271,6 +280,7 @@ class ColumnChooser {
       const found = this.#all.filter((at) => this.#hasAddresses(at));
       const hint = found.length === 0 ? '' : `, although there are some in ${this.#list(found)}`;
       const mac = suggestedFor('mac_column', this.#headings);
+      if (found.length === 0 && mac === undefined && needsNoAddresses(this.#headings, this.#flags)) return [];
       const other = mac === undefined ? '' : `, or ${flagFor('mac_column', this.#headings, mac)}`;
       this.#fail(
         `found no heading for addresses among ${this.#list(this.#all)}${hint}; choose with --address-column HEADING${other}`,

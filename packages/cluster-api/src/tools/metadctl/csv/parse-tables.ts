@@ -2,7 +2,7 @@ import { CsvError, parse } from 'csv-parse/sync';
 import { FileError } from '../../../common/files/file-error.ts';
 import { isHostName } from '../framework/argument-parsers.ts';
 import { addressTexts, cellText, hasAddress, hasMac, keyOf } from './cells.ts';
-import { type ColumnFlags, candidatesIn, type Row, type Table } from './columns.ts';
+import { type ColumnFlags, candidatesIn, needsNoAddresses, type Row, type Table } from './columns.ts';
 
 // Parses the CSV that spreadsheets and inventory tools export. It detects the delimiter, skips title lines above the
 // header, and accepts several tables in one file.
@@ -112,7 +112,8 @@ function firstRecord(text: string, delimiter: string): string[] {
 
 function isHeader(cells: readonly string[], flags: ColumnFlags): boolean {
   const { names, addresses, macs } = candidatesIn(cells, flags);
-  return names.length > 0 && addresses.length + macs.length > 0 && !cells.some((cell) => hasAddress(cell));
+  const hasColumns = addresses.length + macs.length > 0 || needsNoAddresses(cells, flags);
+  return names.length > 0 && hasColumns && !cells.some((cell) => hasAddress(cell));
 }
 
 function countFilled(cells: readonly string[]): number {

@@ -1,3 +1,4 @@
+import { NETWORK_NAME } from '@metad/metad-api/internal';
 import { isHostName } from '../framework/argument-parsers.ts';
 import { type Columns, type Row, textAt } from './columns.ts';
 
@@ -33,11 +34,22 @@ export function machineOf(row: NamedRow): string {
  */
 export function fixName(text: string): string {
   if (isHostName(text)) return text;
-  const fixed = text
+  const fixed = hyphenated(text);
+  return isHostName(fixed) ? fixed : text;
+}
+
+/** Like `fixName`, for the name of a network in lower case. */
+export function fixNetwork(text: string): string {
+  if (NETWORK_NAME.test(text)) return text;
+  const fixed = hyphenated(text);
+  return NETWORK_NAME.test(fixed) ? fixed : text;
+}
+
+function hyphenated(text: string): string {
+  return text
     .normalize('NFKD')
     .replace(/[\p{M}\p{Cf}]/gu, '')
     .split(/[^\p{L}\p{N}_.]+/u)
     .filter((word) => word !== '')
     .join('-');
-  return isHostName(fixed) ? fixed : text;
 }

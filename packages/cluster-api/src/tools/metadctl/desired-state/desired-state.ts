@@ -55,6 +55,8 @@ export class DesiredState {
   readonly columnNotes: string[] = [];
   /** The hosts that come from a table, which identifies a machine only by its name. */
   readonly tableHosts = new Set<string>();
+  /** The hosts of a table without a column for addresses. It creates none, so a misspelled name is an error. */
+  readonly mustExist = new Set<string>();
   /** By name: the hosts that were merged from several rows, which could be different machines. */
   readonly merges = new Map<string, { readonly warning: string; readonly differOnlyInAddresses: boolean }>();
   /** Lines to print with the plan: the names that `--fix-names` has changed. */

@@ -28,9 +28,10 @@ import { parseTables } from '../csv/parse-tables.ts';
 import { findRepetitions, type Repetition } from '../csv/repeated-names.ts';
 import { fixName, machineOf, type NamedRow, namePartsOf } from '../csv/row-names.ts';
 import { isHostName, parseListedHostName } from '../framework/argument-parsers.ts';
+import { type BootFiles, hostNameIn, instanceIdIn } from '../framework/boot-files.ts';
 import { CLOUD_INIT, type DesiredState } from './desired-state.ts';
 import { parseName } from './read-sections.ts';
-import { networkText, type RowSettings, RowSettingsReader } from './row-settings.ts';
+import { type RowSettings, RowSettingsReader } from './row-settings.ts';
 
 export interface TableFlags extends ColumnFlags {
   /**
@@ -115,6 +116,8 @@ class RowReader {
   #keys: readonly string[] = [];
   /** By the letters and digits of a tenant: its first spelling. */
   readonly #tenants = new Map<string, string>();
+  /** By instance id or host name in a meta-data file: the first host that gets it. */
+  readonly #firstUsers = new Map<string, string>();
   #bootBytes = 0;
 
   constructor(
@@ -127,7 +130,7 @@ class RowReader {
     this.#file = file;
     this.#flags = flags;
     this.#repetitions = repetitions;
-    this.#settings = new RowSettingsReader(file);
+    this.#settings = new RowSettingsReader(file, { fixesNames: flags.fix_names === true });
   }
 
   begin({ line, cells }: Row, columns: Columns): void {
@@ -161,6 +164,8 @@ class RowReader {
     const earlier = this.#hosts.get(name);
     this.#hosts.set(name, host);
     if (earlier === undefined) this.#noteRenameAndMerge(row);
+    if (hasAddressColumn(row.columns)) this.#desired.mustExist.delete(name);
+    else if (earlier === undefined) this.#desired.mustExist.add(name);
     this.#addData(name, row);
   }
 
@@ -197,7 +202,8 @@ class RowReader {
   #check(row: NamedRow, texts: readonly AddressText[]): ListedHost | null {
     const { line, cells, name, columns } = row;
     const where = locationOf(this.#file, line);
-    if (cells.length <= Math.max(columns.name, Math.min(...columns.addresses, ...columns.macs)))
+    const firstAddress = hasAddressColumn(columns) ? Math.min(...columns.addresses, ...columns.macs) : 0;
+    if (cells.length <= Math.max(columns.name, firstAddress))
       this.#fail(line, 'this row has fewer cells than the header; fill or remove it');
     const withoutHeading = cells.findIndex((cell, at) => !this.#keys[at] && cell.trim() !== '');
     if (withoutHeading >= 0 && (withoutHeading >= this.#keys.length || this.#flags.data_column === undefined))
@@ -235,7 +241,7 @@ class RowReader {
     return {
       line: earlier?.line ?? line,
       addresses,
-      network: earlier?.network ?? networkText(row),
+      network: earlier?.network ?? this.#settings.networkOf(row),
       tenant: earlier?.tenant ?? tenant,
       bootFiles: earlier?.bootFiles ?? bootFiles,
     };
@@ -271,7 +277,7 @@ class RowReader {
 
   #addressTexts(row: NamedRow): AddressText[] {
     const { cells, columns, header } = row;
-    const network = networkText(row) ?? this.#flags.network;
+    const network = this.#settings.networkOf(row) ?? this.#flags.network;
     return [...columns.addresses, ...columns.macs].flatMap((at) =>
       addressTexts(cells[at]).map((written) => ({
         text: network === undefined || written.includes('@') ? written : `${written}@${network}`,
@@ -316,7 +322,7 @@ class RowReader {
       this.#addHost(name, { ...host, addresses });
       this.#desired.tableHosts.add(name);
       locations.note(`hosts/${name}`, locationOf(file, line));
-      if (addresses.length > 0) continue;
+      if (addresses.length > 0 || this.#desired.mustExist.has(name)) continue;
       if (listed.length === 0 && /^(?:totals?|sum|count)$/i.test(name))
         this.#fail(line, `"${name}" has no address, and looks like a summary; remove the row`);
       this.#warn(
@@ -324,6 +330,9 @@ class RowReader {
         `${file}:${line}: ${name} has no address ${listed.length > 0 ? 'of its own ' : ''}in the table`,
       );
     }
+    for (const [network, { written, where }] of this.#settings.networks)
+      if (network !== written)
+        this.#desired.fixedNames.push(`${where}: ${JSON.stringify(written)} becomes the network ${network}`);
     for (const [kind, count] of this.#warningCounts)
       if (count > MAX_WARNINGS)
         warnings.push(`${file}: … and ${(count - MAX_WARNINGS).toLocaleString('en')} more rows that ${kind}`);
@@ -341,6 +350,7 @@ class RowReader {
     });
     if (tenant !== undefined) this.#checkSpelling(tenant, line);
     if (bootFiles === undefined) return;
+    this.#checkSharedMetaData(name, bootFiles, line);
     warnings.push(...bootFiles.warnings.filter((one) => !warnings.includes(one)));
     for (const [file, { length }] of bootFiles.content) {
       locations.note(`${CLOUD_INIT}/${name}/${file}`, () => bootFiles.source);
@@ -348,6 +358,28 @@ class RowReader {
     }
     if (this.#bootBytes > MAX_BOOT_BYTES)
       this.#fail(line, 'the hosts of a table can have 1 GiB of boot files; split it');
+  }
+
+  /** A meta-data file may have an instance id and a host name, which are meant for a single machine. */
+  #checkSharedMetaData(name: string, { source, content }: BootFiles, line: number): void {
+    const otherUserOf = (kind: string, value: string | null): string | null => {
+      if (value === null) return null;
+      const first = this.#firstUsers.get(`${kind} ${value}`) ?? name;
+      this.#firstUsers.set(`${kind} ${value}`, first);
+      return first === name ? null : first;
+    };
+    const sameId = otherUserOf('id', instanceIdIn(content));
+    if (sameId !== null)
+      this.#fail(
+        line,
+        `the meta-data of ${source} gives ${name} the instance-id of ${sameId}; remove that line`,
+      );
+    const sameName = otherUserOf('name', hostNameIn(content));
+    if (sameName !== null)
+      this.#warn(
+        'share a host name',
+        `${this.#file}:${line}: the meta-data of ${source} gives the guests ${sameName} and ${name} one host name; without it, each gets the name of its host`,
+      );
   }
 
   #checkSpelling(tenant: string, line: number): void {
@@ -371,6 +403,10 @@ class RowReader {
   #fail(line: number, cause: string): never {
     throw new FileError(`${this.#file}:${line}: ${cause}`);
   }
+}
+
+function hasAddressColumn({ addresses, macs }: Columns): boolean {
+  return addresses.length + macs.length > 0;
 }
 
 function describeColumns(headings: readonly string[], columns: Columns): string {

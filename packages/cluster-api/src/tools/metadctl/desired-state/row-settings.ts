@@ -1,10 +1,10 @@
-import { realpathSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { DITTO } from '../csv/cells.ts';
 import { textAt } from '../csv/columns.ts';
-import type { NamedRow } from '../csv/row-names.ts';
+import { fixNetwork, type NamedRow } from '../csv/row-names.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
 import { type BootFiles, readBootFiles } from '../framework/boot-files.ts';
 import { CommandError } from '../framework/command-error.ts';
@@ -24,32 +24,54 @@ function settingText(row: NamedRow, at: number): string {
   return textAt(row, at).replace(PLACEHOLDER, '');
 }
 
-/** Returns the network in the row's cell, which may be invalid. Undefined without one. */
-export function networkText(row: NamedRow): string | undefined {
-  // People capitalize names in a spreadsheet, and the name of a network has no capitals.
-  return settingText(row, row.columns.network).toLowerCase() || undefined;
+/** People capitalize names in a spreadsheet, and the name of a network has no capitals. */
+function writtenNetwork(row: NamedRow): string {
+  return settingText(row, row.columns.network).toLowerCase();
 }
 
 /** Reads the settings in the rows of one file. */
 export class RowSettingsReader {
+  /** By network: the text of the first cell that names it, and that cell's location. */
+  readonly networks = new Map<string, { readonly written: string; readonly where: string }>();
   readonly #folder: string;
+  readonly #fixesNames: boolean;
   /** By the text of the cell. Many rows name the same files. */
   readonly #bootFiles = new Map<string, BootFiles>();
 
   /** For standard input, `file` has no folder, so the paths in its cells start at the working directory. */
-  constructor(file: string) {
+  constructor(file: string, { fixesNames }: { readonly fixesNames: boolean }) {
     this.#folder = dirname(file);
+    this.#fixesNames = fixesNames;
+  }
+
+  /** Returns the network in the row's cell, which may be invalid. Undefined without one. */
+  networkOf(row: NamedRow): string | undefined {
+    const written = writtenNetwork(row);
+    return (this.#fixesNames ? fixNetwork(written) : written) || undefined;
   }
 
   /** Throws a FileError if a cell is invalid, also that of the network. */
   read(row: NamedRow, where: () => string): RowSettings {
     const parse = <T>(parser: (text: string) => T, text: string | undefined) =>
       text ? parseName(parser, text, where) : undefined;
-    parse(parseNetwork, networkText(row));
+    parse((text) => this.#checkNetwork(text, where), writtenNetwork(row));
     return {
       tenant: parse(parseTenant, settingText(row, row.columns.tenant)),
       bootFiles: parse((text) => this.#readBootFiles(text), settingText(row, row.columns.cloudInit)),
     };
+  }
+
+  /** Two networks must not become one, because their tenants may have the same addresses. */
+  #checkNetwork(written: string, where: () => string): void {
+    const network = fixNetwork(written);
+    if (network !== written && !this.#fixesNames)
+      throw new InvalidArgumentError(`With --fix-names, this network becomes ${network}.`);
+    const first = this.networks.get(parseNetwork(network)) ?? { written, where: where() };
+    this.networks.set(network, first);
+    if (first.written !== written)
+      throw new InvalidArgumentError(
+        `It would be the network ${network}, like ${JSON.stringify(first.written)} in ${first.where}; rename one.`,
+      );
   }
 
   #readBootFiles(text: string): BootFiles {
@@ -70,6 +92,7 @@ export class RowSettingsReader {
 
   /** Other people fill in a spreadsheet. They must not make a guest receive any file of the operator's machine. */
   #expectNearby(path: string): void {
+    if (!existsSync(path)) throw new InvalidArgumentError(`There is no file or folder ${resolve(path)}.`);
     let real: string;
     try {
       real = realpathSync(path);

@@ -1,9 +1,11 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
 import type { BootFile } from '@metad/metad-api/client';
+import { readMetaData } from '@metad/metad-api/internal';
+import { readUserBytes } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
-import { CommandError } from './command-error.ts';
+import { CommandError, EXIT } from './command-error.ts';
 
 // Reads the boot files, such as user-data, that `--cloud-init` or a cell of a table names.
 
@@ -11,7 +13,7 @@ import { CommandError } from './command-error.ts';
 const MAX_FILE_BYTES = 64 * 1024 * 1024;
 
 export interface BootFiles {
-  /** The folder or the file that the user has named. */
+  /** The folder or the files that the user has named. */
   readonly source: string;
   /** A folder replaces all boot files of a host. A single file leaves the others, which may have its SSH keys. */
   readonly isSingleFile: boolean;
@@ -20,23 +22,78 @@ export interface BootFiles {
 }
 
 /**
- * Reads the boot files in a folder, or a single file. That is the user-data, unless it has the name of another boot
- * file. Throws a CommandError.
+ * Reads all values of `--cloud-init`. Single files add to each other and to the last folder. Unlike a cell of a table,
+ * the flag may name a pipe, or standard input as `-`. Throws a CommandError or a FileError.
  */
+export function readFlaggedBootFiles(sources: readonly string[] = []): BootFiles | null {
+  const all = sources.map((one) => (isPipe(one) ? singleFile(one, readUserBytes(one)) : readBootFiles(one)));
+  const folder = all.findLast(({ isSingleFile }) => !isSingleFile);
+  const singles = all.filter(({ isSingleFile }) => isSingleFile);
+  for (const [name, [first, second]] of Map.groupBy(singles, ({ source }) => bootFileFor(source)))
+    if (second !== undefined)
+      throw new CommandError(
+        `--cloud-init: ${first?.source} and ${second.source} would both be the ${name}; keep one`,
+        EXIT.usage,
+      );
+  const used = folder === undefined ? singles : [folder, ...singles];
+  if (used.length === 0) return null;
+  return {
+    source: used.map(({ source }) => source).join(' with '),
+    isSingleFile: folder === undefined,
+    content: new Map(used.flatMap(({ content }) => [...content])),
+    warnings: used.flatMap(({ warnings }) => warnings),
+  };
+}
+
+/** Reads the boot files in a folder, or a single file. Throws a CommandError. */
 export function readBootFiles(source: string): BootFiles {
   if (source === '') throw new CommandError('expected a file or a folder for cloud-init, not an empty name');
   if (isFolder(source)) return readFolder(source);
   const bytes = readFile(source);
   if (bytes === null) throw new CommandError(`there is no file or folder ${source}`);
-  const name = BOOT_FILES.find((one) => one === basename(source)) ?? 'user-data';
-  return { source, isSingleFile: true, content: new Map([[name, bytes]]), warnings: [] };
+  return singleFile(source, bytes);
+}
+
+/** Returns the instance id in the meta-data among these files, if it has one. */
+export function instanceIdIn(files: ReadonlyMap<BootFile, Uint8Array>): string | null {
+  const read = readMetaData(Buffer.from(files.get('meta-data') ?? []));
+  return read.type === 'ok' ? read.value.instanceId : null;
+}
+
+/** Returns the host name that the meta-data among these files gives a guest, if it has one. */
+export function hostNameIn(files: ReadonlyMap<BootFile, Uint8Array>): string | null {
+  const read = readMetaData(Buffer.from(files.get('meta-data') ?? []));
+  if (read.type !== 'ok') return null;
+  const name = read.value.fields.get('local-hostname') ?? read.value.fields.get('hostname');
+  return typeof name === 'string' ? name : null;
+}
+
+function singleFile(source: string, bytes: Buffer): BootFiles {
+  return { source, isSingleFile: true, content: new Map([[bootFileFor(source), bytes]]), warnings: [] };
+}
+
+/** A single file is the user-data, unless it is named after another boot file, as `network-config.yaml` is. */
+function bootFileFor(source: string): BootFile {
+  return BOOT_FILES.find((one) => stemOf(one) === stemOf(basename(source))) ?? 'user-data';
+}
+
+function stemOf(name: string): string {
+  return name.toLowerCase().replace(/\..*|[-_ ]/g, '');
 }
 
 function isFolder(path: string): boolean {
+  return statOf(path)?.isDirectory() === true;
+}
+
+function isPipe(path: string): boolean {
+  return path === '-' || statOf(path)?.isFIFO() === true;
+}
+
+function statOf(path: string): Stats | null {
   try {
-    return statSync(path).isDirectory();
+    return statSync(path);
   } catch {
-    return false; // The attempt to read it as a file reports the error.
+    return null; // The attempt to read it as a file reports the error.
   }
 }
 
@@ -54,7 +111,6 @@ function readFolder(folder: string): BootFiles {
 
 /** Names the files that were probably meant as a missing boot file, such as `user-data.yaml`. */
 function misnamedIn(folder: string, content: BootFiles['content']): string[] {
-  const stemOf = (name: string) => name.toLowerCase().replace(/\..*|[-_ ]/g, '');
   const missing = new Map(
     BOOT_FILES.filter((name) => !content.has(name)).map((name) => [stemOf(name), name]),
   );

@@ -25,9 +25,9 @@ export function reachReportOf(preview: ReachReport | null | undefined): ReachRep
 }
 
 /** Formats the gains and losses of access, and then the counts in `reach`. Empty if neither is known. */
-export function formatReachReport(reachReport: ReachReport): string {
+export function formatReachReport(reachReport: ReachReport, hedge?: string): string {
   const { reach } = reachReport;
-  return [...effectLines(reachReport), ...(reach ? [describeReach(reach)] : [])].join('\n');
+  return [...effectLines(reachReport), ...(reach ? [describeReach(reach, hedge)] : [])].join('\n');
 }
 
 export function effectLines({ effects = [], effectsTruncated }: ReachReport): string[] {

@@ -3,14 +3,14 @@ import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { dataPathOf } from '@metad/kv-store/internal/host-model';
 import type { BatchPatch, BootFile, ManagedHost, MetadataTree, MetadataValue } from '@metad/metad-api/client';
-import { readMetaData, translateNetwork } from '@metad/metad-api/internal';
+import { translateNetwork } from '@metad/metad-api/internal';
 import { bootFileSubject, differencesBetween } from '../../shared/differences.ts';
 import type { Grant } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
 import { exists, type Host } from '../../shared/hosts/host.ts';
 import type { BootChange } from '../../shared/hosts/host-changes.ts';
 import { targetOf } from '../../shared/values.ts';
-import type { BootFiles } from '../framework/boot-files.ts';
+import { type BootFiles, instanceIdIn } from '../framework/boot-files.ts';
 import { CommandError } from '../framework/command-error.ts';
 import { parseContent } from '../framework/document-file.ts';
 import { needsUpgrade } from '../framework/feature-level.ts';
@@ -84,12 +84,19 @@ export async function planBoot(
   return {
     ...change,
     differences: [...change.differences, ...differencesBetween(seed, new Map(), inSeed)],
-    warnings: files.warnings,
+    warnings: [...files.warnings, ...warningsOfLostUserData(stored, files)],
     operations: [...change.operations, ...(state.found ? [{ delete: target }] : [])],
   };
 }
 
 type StoredFiles = ReadonlyMap<BootFile, Uint8Array>;
+
+function warningsOfLostUserData(stored: StoredFiles, { source, content, isSingleFile }: BootFiles): string[] {
+  if (isSingleFile || content.has('user-data') || !stored.has('user-data')) return [];
+  return [
+    `${source} has no user-data, so the host loses its own; to keep the other boot files, name a file instead of its folder`,
+  ];
+}
 
 /**
  * Plans the write of a host's boot files. The API replaces them all, so the others are sent again with a single file.
@@ -119,12 +126,6 @@ export function planBootFiles(
 function keepInstanceId({ name, instanceId }: ManagedHost, kept: StoredFiles): BatchPatch[] {
   if ((instanceIdIn(kept) ?? instanceId) === instanceId) return [];
   return [{ patch: targetOf('/v1/hosts', `/${name}`), value: { instanceId } }];
-}
-
-/** Returns the instance id in the meta-data among these files, if it has one. */
-export function instanceIdIn(files: StoredFiles): string | null {
-  const read = readMetaData(Buffer.from(files.get('meta-data') ?? []));
-  return read.type === 'ok' ? read.value.instanceId : null;
 }
 
 async function readStoredFiles({ record }: Host, { client, signal }: ManageSession): Promise<StoredFiles> {

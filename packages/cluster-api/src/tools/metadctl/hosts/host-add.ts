@@ -6,12 +6,13 @@ import { firstGrant, grantsDiffer, type Host, waitingNetworks } from '../../shar
 import { planChange } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { collect, parseAddress, parseHostName } from '../framework/argument-parsers.ts';
-import { type BootFiles, readBootFiles } from '../framework/boot-files.ts';
+import { type BootFiles, readFlaggedBootFiles } from '../framework/boot-files.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/write.ts';
 import { planBoot, withSeedKey } from './cloud-init.ts';
 import { readHost } from './find-host.ts';
+import { warningsOfEmptyBoot } from './held-networks.ts';
 import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
 import { addressesToReach, warningsOfUnreached } from './unreached-networks.ts';
 
@@ -38,7 +39,7 @@ export function addCommand(options: ProgramOptions): Command {
     (name: string, addresses: readonly string[], flags: HostFlags, command: Command) => {
       if (addresses.length === 0 && flags.network === undefined)
         throw new CommandError('give an address, or --network if a DHCP hook binds one later', EXIT.usage);
-      const files = flags.cloud_init === undefined ? null : readBootFiles(flags.cloud_init);
+      const files = readFlaggedBootFiles(flags.cloud_init);
       const addition = { name, addresses, flags, files };
       return withClient(command, options, (session) =>
         writeRetrying(() => planAddition(addition, session), flags, session),
@@ -86,9 +87,11 @@ async function planAddition(
     boot: await planBoot(before, { files, instanceId: flags.instance_id }, session),
   });
   const all = addressGrants.map(({ address }) => address);
+  const bare = before.record === null && files === null ? [{ name, addresses }] : [];
   const warnings = [
     ...(plan.warnings ?? []),
     ...(await warningsOfUnreached(addressesToReach(newAddresses, all), session)),
+    ...(await warningsOfEmptyBoot(bare, 'pass --cloud-init already to host add', session)),
   ];
   if (grantsDiffer(addressGrants))
     warnings.push(

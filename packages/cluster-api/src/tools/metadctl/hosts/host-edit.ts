@@ -6,7 +6,7 @@ import { type AddressGrant, grantsDiffer, networksAfterMove } from '../../shared
 import { planChange } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { parseAddress } from '../framework/argument-parsers.ts';
-import { type BootFiles, readBootFiles } from '../framework/boot-files.ts';
+import { type BootFiles, readFlaggedBootFiles } from '../framework/boot-files.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/write.ts';
@@ -53,7 +53,7 @@ export function editCommand(options: ProgramOptions): Command {
     .option('--like <address>', 'Copy the mapping and the rules from this address of the host', parseAddress)
     .addHelpText('after', EDIT_NOTES)
     .action((texts: readonly string[], flags: EditFlags, command: Command) => {
-      const files = flags.cloud_init === undefined ? null : readBootFiles(flags.cloud_init);
+      const files = readFlaggedBootFiles(flags.cloud_init);
       const hasFilter = (flags.prefix ?? flags.of_tenant) !== undefined;
       if (hasFilter === texts.length > 0)
         throw new CommandError(
@@ -66,7 +66,7 @@ export function editCommand(options: ProgramOptions): Command {
         const planOne = (host: SelectedHost) => planEdit(host, { flags, files }, session);
         const plan = async () =>
           only === undefined
-            ? planTogether(await selectSeveral(texts, flags, session), planOne)
+            ? planTogether(await selectSeveral(texts, flags, session), planOne, files)
             : planOne(await selectExistingHost(only, session));
         const writing = writeRetrying(plan, flags, session);
         return only === undefined ? writing.catch(adviseOnSize) : writing;
@@ -75,7 +75,8 @@ export function editCommand(options: ProgramOptions): Command {
 }
 
 /** Refuses an empty filter, because an unset variable in a script must not select all hosts. */
-function parseFilter(text: string): string {
+function parseFilter(text: string, earlier: string | undefined): string {
+  if (earlier !== undefined) throw new InvalidArgumentError('Give this option only once.');
   if (text !== '') return text;
   throw new InvalidArgumentError('Expected a text that is not empty.');
 }

@@ -15,7 +15,7 @@ import { addGrantOptions, hasLayers } from './grant-flags.ts';
 
 /** The options that `host add` and `host edit` share. */
 export interface HostFlags extends WriteFlags, GrantFlags {
-  readonly cloud_init?: string;
+  readonly cloud_init?: readonly string[];
   readonly instance_id?: string;
   readonly tenant?: string;
   readonly session?: SessionMode | 'default';
@@ -41,7 +41,11 @@ export function sessionOption(): Option {
 
 export function addHostOptions(command: Command): Command {
   return addGrantOptions(command)
-    .option('--cloud_init <file|folder>', 'Its user-data, or a folder that replaces all its boot files')
+    .option(
+      '--cloud_init <file|folder>',
+      'Its user-data or another boot file, or a folder that replaces them all; - is standard input (repeatable)',
+      collect(String),
+    )
     .option(
       '--instance_id <id>',
       'The instance-id for cloud-init and OpenStack. A new host gets a random one',

@@ -1,11 +1,10 @@
 import { type Host, hostOf } from '../../shared/hosts/host.ts';
 import { printable } from '../../shared/text.ts';
-import type { BootFiles } from '../framework/boot-files.ts';
+import { type BootFiles, hostNameIn, instanceIdIn } from '../framework/boot-files.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 import { needsUpgrade, nullBelowLevel3 } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import type { PlannedWrite } from '../framework/write.ts';
-import { instanceIdIn } from './cloud-init.ts';
 import { type SelectedHost, selectExistingHost } from './find-host.ts';
 
 // Selects several hosts for `host edit`, and joins their changes into one write, which one undo reverses.
@@ -99,9 +98,14 @@ function tooMany(): CommandError {
 export async function planTogether(
   hosts: readonly SelectedHost[],
   planOne: (host: SelectedHost) => Promise<PlannedWrite>,
+  files: BootFiles | null,
 ): Promise<PlannedWrite> {
   const plans: PlannedWrite[] = [];
   const warnings = new Set<string>();
+  if (files !== null && hosts.length > 1 && hostNameIn(files.content) !== null)
+    warnings.add(
+      `the meta-data of ${files.source} gives all these guests one host name; without it, each gets the name of its host`,
+    );
   let [operations, bytes] = [0, 0];
   for (const host of hosts) {
     const plan = await planOne(host);

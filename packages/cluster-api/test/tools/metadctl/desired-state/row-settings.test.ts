@@ -12,6 +12,10 @@ writeFileSync(join(root, 'tables-secret'), 'secret');
 symlinkSync(join(root, 'tables-secret'), join(folder, 'link'));
 writeFileSync(join(folder, 'boot', 'web.yaml'), '#!/bin/web');
 writeFileSync(join(folder, 'boot', 'meta-data'), '');
+for (const [name, text] of Object.entries({ id: 'instance-id: i-1', named: 'local-hostname: web' })) {
+  mkdirSync(join(folder, name));
+  writeFileSync(join(folder, name, 'meta-data'), text);
+}
 
 const FLAGS = {
   mac_column: ['MAC'],
@@ -79,6 +83,39 @@ test.for<[string, InputFlags]>([
   expect(read(table, flags).hosts).toEqual({ a: { macs: [MAC] } });
 });
 
+test('a MAC address of zeros is an empty cell', () => {
+  expect(read(`${HEADER}a,10.0.0.5,00:00:00:00:00:00,,,`).hosts).toEqual({ a: { addresses: ['10.0.0.5'] } });
+});
+
+test('--fix-names makes the names of networks valid, and says so', () => {
+  writeFileSync(join(folder, 't.csv'), `${HEADER}a,,${MAC},,VM Network,\nb,10.0.0.5,,,vm network,`);
+  const { hosts, fixedNames } = readDesiredState(join(folder, 't.csv'), { ...FLAGS, fix_names: true });
+  expect([...hosts.values()]).toMatchObject([
+    { macs: [`${MAC}@vm-network`] },
+    { addresses: ['10.0.0.5@vm-network'] },
+  ]);
+  expect(fixedNames).toEqual([
+    expect.stringContaining('t.csv:2: "vm network" becomes the network vm-network'),
+  ]);
+});
+
+test('a table without addresses gives boot files, but no addresses may be overlooked', () => {
+  const flags = { cloud_init_column: 'Boot' };
+  expect(read('My VMs\nName;Boot\na;boot/web.yaml', flags)).toMatchObject({
+    hosts: { a: { cloudInit: new Map([['user-data', Buffer.from('#!/bin/web')]]) } },
+    warnings: [],
+  });
+  expect(read('Name,Zone\na,b', { address_column: ['none'] }).data).toEqual(['/nodes/a/zone']);
+  expect(() => read('Name,Mgmt,Boot\na,10.0.0.5,boot', flags)).toThrow('there are some in "Mgmt"');
+  expect(() => read(`Name,MAC,Boot\na,${MAC},boot`, flags)).toThrow('or --mac-column "MAC"');
+});
+
+test('guests that would share a host name get a warning', () => {
+  expect(read(`${HEADER}a,10.0.0.5,,,,named\nb,10.0.0.6,,,,named`).warnings).toEqual([
+    expect.stringContaining('gives the guests a and b one host name'),
+  ]);
+});
+
 test('tenants that differ only in their spelling get a warning', () => {
   expect(read(`${HEADER}a,10.0.0.5,,ann,,\nb,10.0.0.6,,Ann.,,\nc,10.0.0.7,,bob,,`).warnings).toEqual([
     expect.stringContaining('t.csv:3: "Ann." and "ann" are two tenants'),
@@ -95,10 +132,17 @@ test.for<[string, string, InputFlags?]>([
   ['a,,10.0.0.5,,,', '"10.0.0.5" is invalid. Expected a MAC address'],
   ['a,,5.254E+11,,,', 'Expected a MAC address'],
   [`a,${MAC},,,,`, 'choose its column with --mac-column'],
-  ['a,10.0.0.5,,,VM Network,', '"vm network" is invalid. A network has'],
+  ['a,10.0.0.5,,,VM Network,', '"vm network" is invalid. With --fix-names, this network becomes vm-network'],
+  ['a,10.0.0.5,,,сеть,', 'A network has', { ...FLAGS, fix_names: true }],
+  [
+    'a,10.0.0.5,,,dv 1,\nb,10.0.0.6,,,dv|1,',
+    'the network dv-1, like "dv 1" in',
+    { ...FLAGS, fix_names: true },
+  ],
+  ['a,10.0.0.5,,,,id\nb,10.0.0.6,,,,id/meta-data', 'gives b the instance-id of a'],
   [`a,10.0.0.5,,${'t'.repeat(256)},,`, 'A tenant has up to 255'],
   ['a,10.0.0.5,,〃,,', 'instead of a ditto mark'],
-  ['a,10.0.0.5,,,,missing.yaml', 'Cannot read'],
+  ['a,10.0.0.5,,,,missing.yaml', 'There is no file or folder'],
   ['a,10.0.0.5,,,,#cloud-config', 'not its content'],
   ['a,10.0.0.5,,,,../tables-secret', 'in that of the table'],
   ['a,10.0.0.5,,,,link', 'in that of the table'],

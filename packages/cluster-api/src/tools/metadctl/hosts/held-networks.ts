@@ -1,0 +1,48 @@
+import { networkNameOf } from '@metad/kv-store/internal';
+import { plural, printable } from '../../shared/text.ts';
+import { statusOf } from '../framework/command-error.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+
+/** A new host that gets no boot files. */
+export interface BareHost {
+  readonly name: string;
+  readonly addresses: readonly string[];
+}
+
+/**
+ * Warns of the hosts that are in a network with `holdUnregistered`. A VM waits there only until it has a host, so boot
+ * files that follow in a second write come too late. `remedy` says how to write both at once.
+ */
+export async function warningsOfEmptyBoot(
+  hosts: readonly BareHost[],
+  remedy: string,
+  session: ManageSession,
+): Promise<string[]> {
+  if (hosts.every(({ addresses }) => addresses.length === 0)) return [];
+  const holding = await readHoldingNetworks(session);
+  const [first, ...others] = hosts.filter(({ addresses }) =>
+    addresses.some((address) => holding.has(networkNameOf(address))),
+  );
+  if (first === undefined) return [];
+  const subject =
+    others.length === 0
+      ? `${first.name} has`
+      : `${first.name} and ${plural(others.length, 'more host')} have`;
+  return [
+    printable(
+      `${subject} no boot files, so a VM that waits for its registration now boots without user-data; ${remedy}`,
+    ),
+  ];
+}
+
+async function readHoldingNetworks({ client, signal }: ManageSession): Promise<Set<string>> {
+  const holding = new Set<string>();
+  try {
+    for await (const { name, holdUnregistered } of client.networks.list({ signal }))
+      if (holdUnregistered) holding.add(name);
+  } catch (error) {
+    // A credential may allow the write without this list (403). Below feature level 3 there is no such list.
+    if (![403, 404, 409].includes(Number(statusOf(error)))) throw error;
+  }
+  return holding;
+}
