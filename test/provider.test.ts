@@ -27,7 +27,9 @@ describe("the provider's Go code", { ...skipFor(missingGo), timeout: GO_LIMIT_MS
   test('adds no module to the agent, or to what `npm test` compiles', async () => {
     expect(OTHER_PACKAGES).toContain(AGENT_PACKAGE);
     const imported = await runGo('go', 'list', '-deps', '-test', ...OTHER_PACKAGES);
-    expect(imported).not.toMatch(/hashicorp|grpc|^golang\.org\/x\/|integrations\/provider/m);
+    // The gateway makes its system calls with x/sys.
+    expect(imported).not.toMatch(/hashicorp|grpc|^golang\.org\/x\/(?!sys\/)|integrations\/provider/m);
+    expect(await runGo('go', 'list', '-deps', AGENT_PACKAGE)).not.toMatch(/^golang\.org\/x\//m);
   });
 });
 

@@ -185,7 +185,7 @@ test('the plan shows the names that it makes', async () => {
   const apply = `apply ${table} --name-prefix-column tenant --fix-names --yes`;
   expect(await site.must(apply)).toContain('hosts.csv:2: "Red\\u{9b} Ltd-db" becomes Red-Ltd-db\n');
   expect(await site.read('10.3.0.5', '/self/node/tenant')).toBe('blue');
-  expect(await site.must(apply)).toBe('Nothing to change.\n');
+  expect(await site.must(apply)).toMatch(/^.*add --tenant-column "Tenant"\nNothing to change.\n$/);
 });
 
 test('two tenants load inventories with the same addresses', async () => {

@@ -1,10 +1,10 @@
 // Everything that the tools may import from the server. Otherwise they reach a node only through its HTTP APIs.
 
+// `setup` reads a node's settings as the node would.
+export { parseConfigFile } from './config/file.ts';
 // Flags that mean the same in metadctl as in metad.
 export { readTokenFile } from './config/secrets.ts';
 export { SETTINGS } from './config/settings.ts';
-// `setup` reads a node's settings as the node would.
-export { parseConfigFile } from './config/file.ts';
 // `restore` and `verify` work on a data directory, without a running node.
 export {
   ONE_RESTORE_ADVICE,
