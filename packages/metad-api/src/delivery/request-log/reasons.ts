@@ -18,7 +18,8 @@ import type { Denial } from './client-record.ts';
 export const HANDOVER = 'the address or the name of the sender changed during the request';
 
 /** The reason for the 503 of `holdUnregistered`. The guest is told this one. */
-export const HELD_GUEST = 'no host has this address yet, and its network holds unregistered guests back';
+export const HELD_GUEST =
+  'no host had this address at the time, and its network holds unregistered guests back';
 
 const NO_BOOT_FILES = 'this host has no boot files';
 const RANGE_WITHOUT_BOOT = 'no host has this address, and a range serves no boot files';
