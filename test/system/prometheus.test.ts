@@ -158,7 +158,10 @@ describe('Prometheus', () => {
   });
 
   test('has data for each panel of the dashboard', async () => {
-    const { data, hosts } = cluster.client([1], { token: TOKEN });
+    const manage = cluster.client([1], { token: TOKEN });
+    const { data, hosts } = manage;
+    // The nodes of tests compare their data only on request.
+    await manage.cluster.compare();
     // Some panels need guests that were served and are now refused.
     for (const [name, address] of GUESTS) await hosts.put(name, { addresses: [address], data: { name } });
     await readAsGuests();
