@@ -190,6 +190,8 @@ async function play(
   const readAgain = async (byKey: boolean): Promise<void> => {
     // After a restart, only recent requests can prove that nothing is missing.
     if (hasRestarted) node.clock.advance(61_000);
+    // Claims on different nodes are ordered by their ages. With equal ages, the order of the nodes' answers would decide.
+    else if (byClaims) node.clock.advance(5000);
     // A path with claims needs its own.
     const isSplit = byKey && !byClaims;
     const paths = new Set(guests.got.flatMap(({ path }) => (isSplit && path === '/self' ? KEYS : path)));
