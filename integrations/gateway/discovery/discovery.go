@@ -30,6 +30,7 @@ type NIC struct {
 	Index int    `json:"-"`
 	Tap   string `json:"tap,omitempty"`
 	VM    string `json:"vm,omitempty"`
+	SMBIOS
 	// MAC is in lower case, with colons.
 	MAC     string `json:"mac,omitempty"`
 	Network string `json:"network,omitempty"`

@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"cmp"
 	"encoding/xml"
 	"errors"
 	"maps"
@@ -24,6 +25,33 @@ type domain struct {
 	PID        int               `xml:"pid,attr"`
 	Name       string            `xml:"domain>name"`
 	Interfaces []domainInterface `xml:"domain>devices>interface"`
+	UUID       string            `xml:"domain>uuid"`
+	// If it is set, the guest sees it in place of UUID.
+	HardwareUUID string `xml:"domain>hwuuid"`
+	SMBIOS       struct {
+		Mode string `xml:"mode,attr"`
+	} `xml:"domain>os>smbios"`
+	System []struct {
+		Name  string `xml:"name,attr"`
+		Value string `xml:",chardata"`
+	} `xml:"domain>sysinfo>system>entry"`
+	QEMUArguments []struct {
+		Value string `xml:"value,attr"`
+	} `xml:"domain>commandline>arg"`
+}
+
+func (d domain) smbios() SMBIOS {
+	s := SMBIOS{IsKnown: d.SMBIOS.Mode != "host"}
+	for _, entry := range d.System {
+		if d.SMBIOS.Mode == "sysinfo" {
+			s.set(entry.Name, entry.Value)
+		}
+	}
+	for _, argument := range d.QEMUArguments {
+		s.IsKnown = s.IsKnown && !strings.HasSuffix(argument.Value, "-smbios")
+	}
+	s.set("uuid", cmp.Or(d.HardwareUUID, d.UUID))
+	return s
 }
 
 type domainInterface struct {
@@ -44,6 +72,7 @@ type domainInterface struct {
 // claim is a domain's statement that a tap is one of its NICs.
 type claim struct {
 	vm, mac string
+	smbios  SMBIOS
 	// libvirt has made the tap, and has given it the NIC's address with another first byte.
 	isManaged bool
 }
@@ -75,7 +104,7 @@ func (l *libvirt) read() (byTap map[string][]claim, withoutTap []NIC) {
 				kind = i.Actual.Type
 			}
 			if i.Target.Device != "" && kind != "vhostuser" {
-				byTap[i.Target.Device] = append(byTap[i.Target.Device], claim{file.value.Name, i.MAC.Address, i.Target.Managed != "no"})
+				byTap[i.Target.Device] = append(byTap[i.Target.Device], claim{file.value.Name, i.MAC.Address, file.value.smbios(), i.Target.Managed != "no"})
 				continue
 			}
 			nic := NIC{VM: file.value.Name, Source: "libvirt"}
@@ -97,7 +126,7 @@ func identifyByLibvirt(nic *NIC, link topology.Link, claims []claim) bool {
 		return true
 	}
 	mac, err := ParseMAC(claims[0].mac)
-	nic.VM, nic.MAC = claims[0].vm, mac
+	nic.VM, nic.MAC, nic.SMBIOS = claims[0].vm, mac, claims[0].smbios
 	if err != nil {
 		nic.Refuse("%v", err)
 	} else if claims[0].isManaged && !strings.HasSuffix(link.MAC, mac[2:]) {

@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -22,6 +24,8 @@ const proxmoxSettleTime = 10 * time.Second
 
 // A VM's NIC is tapIDiN, and a container's is vethIDiN.
 var proxmoxPort = regexp.MustCompile(`^(tap|veth)(\d+)i(\d+)$`)
+
+var proxmoxBase64 = regexp.MustCompile(`(?i)^base64=(1|on|yes|true)$`)
 
 type proxmox struct {
 	folder string
@@ -38,6 +42,7 @@ type proxmoxTap struct {
 type proxmoxNIC struct {
 	vm, mac, bridge string
 	tag             int
+	smbios          SMBIOS
 }
 
 func (p *proxmox) forgetAllBut(t *topology.Topology) {
@@ -76,7 +81,7 @@ func (p *proxmox) identify(nic *NIC, place topology.Place, now time.Time) bool {
 		nic.Refuse("%v", tap.err)
 		return true
 	}
-	nic.VM, nic.MAC = tap.nic.vm, tap.nic.mac
+	nic.VM, nic.MAC, nic.SMBIOS = tap.nic.vm, tap.nic.mac, tap.nic.smbios
 	// On its way to a VLAN, a port is in the bridge's default VLAN for a moment.
 	if !place.Is(tap.nic.bridge, tap.nic.tag) {
 		nic.Refuse("it is on %s, but Proxmox has it on %s", place, config.Network{Bridge: tap.nic.bridge, VLAN: tap.nic.tag}.Place())
@@ -103,7 +108,7 @@ func (p *proxmox) read(id, number string) (proxmoxNIC, error) {
 }
 
 func parseProxmoxNIC(text, id, key string) (proxmoxNIC, error) {
-	nic := proxmoxNIC{vm: id}
+	nic := proxmoxNIC{vm: id, smbios: SMBIOS{IsKnown: true}}
 	for line := range strings.Lines(text) {
 		// Snapshots and pending changes follow in sections.
 		if strings.HasPrefix(line, "[") {
@@ -112,6 +117,10 @@ func parseProxmoxNIC(text, id, key string) (proxmoxNIC, error) {
 		switch name, value, _ := strings.Cut(line, ":"); name {
 		case "name":
 			nic.vm = strings.TrimSpace(value)
+		case "smbios1":
+			nic.setSMBIOS(strings.TrimSpace(value))
+		case "args":
+			nic.smbios.IsKnown = !strings.Contains(value, "-smbios")
 		case key:
 			nic.setOptions(strings.TrimSpace(value))
 		}
@@ -135,5 +144,19 @@ func (n *proxmoxNIC) setOptions(options string) {
 				n.mac = mac
 			}
 		}
+	}
+}
+
+// setSMBIOS reads a value such as uuid=…,base64=1,product=T3BlblN0YWNrIE5vdmE=. The UUID is never encoded.
+func (n *proxmoxNIC) setSMBIOS(value string) {
+	options := strings.Split(value, ",")
+	isEncoded := slices.ContainsFunc(options, proxmoxBase64.MatchString)
+	for _, option := range options {
+		name, text, _ := strings.Cut(option, "=")
+		if isEncoded && name != "uuid" {
+			decoded, _ := base64.RawStdEncoding.DecodeString(strings.TrimRight(text, "="))
+			text = string(decoded)
+		}
+		n.smbios.set(name, text)
 	}
 }

@@ -14,7 +14,7 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 	var best *response
 	var problems failures
 	var tried nodeSet
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && (tried == 0 || !r.isLate()) {
 		// A long poll may have taken minutes, so each step looks at the present health.
 		index, health := p.relay.healthiest(p.firstNode, tried)
 		if index < 0 || best != nil && health <= best.worth() {

@@ -23,6 +23,8 @@ import (
 // Only a failing test takes this long.
 const never = time.Minute
 
+const uuid = "7c9e6679-7425-40de-944b-e07fc1f90ae7"
+
 var web = NIC{MAC: "52:54:00:00:00:13", Network: "lan", VM: "web-3"}
 
 // fakeNode is the manage port of a node. By default it is current, and answers a guest with its own name.
@@ -190,6 +192,7 @@ func newRelay(t testing.TB, nodes ...*fakeNode) *Relay {
 	}
 	l := &r.limits
 	l.requestTimeout, l.writeTimeout, l.dialTimeout, l.responseTimeout, l.probeTimeout = never, never, never, never, never
+	l.bootTimeout, l.noCloudTimeout = never, 2*never
 	l.probeInterval = 5 * time.Millisecond
 	return r
 }

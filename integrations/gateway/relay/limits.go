@@ -20,6 +20,8 @@ type limits struct {
 	// Longer than the highest max_wait_timeout.
 	holdTimeout                 time.Duration
 	probeInterval, probeTimeout time.Duration
+	// For the answer to a boot request. boot.go has the reasons.
+	bootTimeout, noCloudTimeout time.Duration
 }
 
 var defaultLimits = limits{
@@ -28,6 +30,7 @@ var defaultLimits = limits{
 	requestTimeout: 10 * time.Second, idleTimeout: 75 * time.Second, writeTimeout: 30 * time.Second,
 	dialTimeout: 5 * time.Second, responseTimeout: 30 * time.Second, holdTimeout: 62 * time.Minute,
 	probeInterval: time.Second, probeTimeout: 3 * time.Second,
+	bootTimeout: 8 * time.Second, noCloudTimeout: 30 * time.Second,
 }
 
 const (
@@ -95,6 +98,7 @@ func (l guestListener) Accept() (net.Conn, error) {
 			}
 			return guest, nil
 		}
+		p.relay.metrics.countResponse(tooManyConnections.status, tooManyConnections.reason)
 		p.noteRefusal(tooManyConnections)
 		text := tooManyConnections.text + "\n"
 		fmt.Fprintf(guest, "HTTP/1.1 429 Too Many Requests\r\nConnection: close\r\nRetry-After: 1\r\n"+

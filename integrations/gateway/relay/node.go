@@ -47,6 +47,8 @@ type node struct {
 	state        atomic.Pointer[nodeState]
 	// Asks for a probe before its time.
 	wake chan struct{}
+	// Whether a report is on its way.
+	isReporting atomic.Bool
 
 	mutex sync.Mutex
 	// The oldest first.
@@ -114,7 +116,7 @@ func (n *node) send(ctx context.Context, r *request, l *limits, payer *bucket) (
 			}
 		}
 	}
-	conn, err := n.dial(ctx, l.dialTimeout)
+	conn, err := n.dial(ctx, r.within(l.dialTimeout))
 	if payer != nil && !errors.Is(err, syscall.ECONNREFUSED) {
 		payer.charge(handshakeCost)
 	}
@@ -130,7 +132,7 @@ func (n *node) sendOver(ctx context.Context, conn *nodeConn, r *request, l *limi
 	if r.isHeld {
 		timeout = l.holdTimeout
 	}
-	conn.SetDeadline(time.Now().Add(timeout))
+	conn.SetDeadline(time.Now().Add(r.within(timeout)))
 	_, err := conn.Write(r.wire)
 	if err == nil {
 		conn.source.N = maxResponseHeadBytes

@@ -100,17 +100,16 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 	if request.isHeld {
 		defer context.AfterFunc(incoming.Context(), cancel)()
 	}
-	response, err := p.forward(ctx, request)
+	response, err := p.answer(ctx, incoming, request)
 	if err != nil {
 		if ctx.Err() != nil {
 			panic(http.ErrAbortHandler)
 		}
-		refused := noNode
-		refused.detail = err.Error()
-		p.refuse(w, refused)
+		p.refuse(w, noNode.because(err))
 		return
 	}
 	defer response.close()
+	p.relay.metrics.countResponse(response.StatusCode, "")
 	p.noteResponse(response)
 	if err := response.copyTo(w); err != nil {
 		// A regular end would pass off a part of the body as the whole.
@@ -139,7 +138,13 @@ var (
 	noNode             = refusal{status: 503, reason: "no_node", text: "the metadata service is unavailable; try again"}
 )
 
+func (r refusal) because(err error) refusal {
+	r.detail = err.Error()
+	return r
+}
+
 func (p *Port) refuse(w http.ResponseWriter, r refusal) {
+	p.relay.metrics.countResponse(r.status, r.reason)
 	p.noteRefusal(r)
 	switch r.status {
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
@@ -151,14 +156,12 @@ func (p *Port) refuse(w http.ResponseWriter, r refusal) {
 }
 
 func (p *Port) noteResponse(r *response) {
-	p.relay.metrics.countResponse(r.StatusCode, "")
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	p.last = Answer{Time: time.Now(), Status: r.StatusCode, Host: r.host()}
 }
 
 func (p *Port) noteRefusal(r refusal) {
-	p.relay.metrics.countResponse(r.status, r.reason)
 	problem, now := r.text, time.Now()
 	if r.detail != "" {
 		problem = r.detail

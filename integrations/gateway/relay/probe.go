@@ -53,6 +53,8 @@ type Status struct {
 	Current bool `json:"current"`
 	// The host that has the NIC. Empty if there is none.
 	Host string `json:"host"`
+	// The node lacks the report that the probe has named.
+	WantsVMs bool `json:"wantsVms"`
 }
 
 // Nodes returns the nodes in the order of the settings.
@@ -85,7 +87,7 @@ func (r *Relay) Ask(ctx context.Context, nic *NIC) (Status, error) {
 	results := make(chan result, len(r.nodes))
 	for _, n := range r.nodes {
 		go func() {
-			status, _, err := r.askNode(ctx, n, nic)
+			status, _, err := r.askNode(ctx, n, statusRequest(nic, nil))
 			if err != nil {
 				err = fmt.Errorf("%s: %w", n.url, err)
 			}
@@ -110,10 +112,10 @@ func (r *Relay) Ask(ctx context.Context, nic *NIC) (Status, error) {
 	return *fallback, nil
 }
 
-func (r *Relay) askNode(ctx context.Context, n *node, nic *NIC) (status Status, isDraining bool, err error) {
+func (r *Relay) askNode(ctx context.Context, n *node, question *request) (status Status, isDraining bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, r.limits.probeTimeout)
 	defer cancel()
-	got, err := n.exchange(ctx, statusRequest(nic), &r.limits, nil)
+	got, err := n.exchange(ctx, question, &r.limits, nil)
 	if err != nil {
 		return Status{}, false, err
 	}
@@ -129,7 +131,11 @@ func (r *Relay) askNode(ctx context.Context, n *node, nic *NIC) (status Status, 
 }
 
 func (r *Relay) probe(ctx context.Context, n *node) *nodeState {
-	status, isDraining, err := r.askNode(ctx, n, nil)
+	vms := r.report.Load()
+	status, isDraining, err := r.askNode(ctx, n, statusRequest(nil, vms))
+	if status.WantsVMs && vms != nil {
+		r.sendReport(ctx, n, vms)
+	}
 	switch {
 	case errors.As(err, new(denial)) || errors.Is(err, errNoGateways):
 		return &nodeState{refusing, err.Error()}

@@ -2,7 +2,7 @@
 //
 // A request takes this way:
 //
-//	limits.go → port.go → request.go → failover.go → node.go → response.go
+//	limits.go → port.go → request.go → boot.go → failover.go → node.go → response.go
 //
 // Three rules span these files:
 //   - The listener decides who a guest is. No byte of a request reaches a node unparsed, because guests share the
@@ -51,8 +51,8 @@ type NIC struct {
 	// Lower case, with colons.
 	MAC     string
 	Network string
-	// May be empty.
-	VM string
+	// The name and the UUID of its VM. Both may be empty.
+	VM, UUID string
 }
 
 // String returns the name by which the nodes know the NIC.
@@ -71,6 +71,8 @@ type Relay struct {
 	// Connections of guests beyond those that each port has for certain.
 	sharedConnections atomic.Int64
 	metrics           *metrics
+	// Nil until SetVMs.
+	report atomic.Pointer[vmReport]
 }
 
 // New checks the settings. It opens no connection.

@@ -62,10 +62,10 @@ func TestAskPrefersACurrentNode(t *testing.T) {
 	ask := func(nic *NIC) string { return fmt.Sprint(r.Ask(t.Context(), nic)) }
 	nodes[0].onProbe(plain(401, "unknown\x1b[0m key\n"))
 	nodes[1].onProbe(status(false))
-	equal(t, ask(&web), "{hv1 [lan] true web-3} <nil>")
-	equal(t, ask(&db), "{hv1 [lan] true } <nil>")
+	equal(t, ask(&web), "{hv1 [lan] true web-3 false} <nil>")
+	equal(t, ask(&db), "{hv1 [lan] true  false} <nil>")
 	nodes[2].onProbe(reset)
-	equal(t, ask(nil), "{hv1 [lan] false } <nil>")
+	equal(t, ask(nil), "{hv1 [lan] false  false} <nil>")
 	nodes[1].onProbe(plain(200, "<html>"))
 	contains(t, ask(nil), nodes[0].URL+": unknown [0m key")
 	contains(t, ask(nil), nodes[1].URL+": serves no gateways")

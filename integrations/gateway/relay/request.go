@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 )
 
 const (
@@ -14,6 +15,8 @@ const (
 	nicHeader       = gatewayPrefix + "Nic"
 	addressHeader   = gatewayPrefix + "Address"
 	vmHeader        = gatewayPrefix + "Vm"
+	uuidHeader      = gatewayPrefix + "Uuid"
+	reportHeader    = gatewayPrefix + "Vms"
 	forwardedHeader = gatewayPrefix + "Forwarded"
 	queryHeader     = gatewayPrefix + "Query"
 	hostHeader      = gatewayPrefix + "Host"
@@ -30,6 +33,21 @@ type request struct {
 	isHeld bool
 	// Whether a second node may get it although the first may have acted on it.
 	isRepeatable bool
+	// No node is waited for beyond this time, unless it is zero.
+	deadline time.Time
+}
+
+// within shortens a time limit to what is left until the deadline.
+func (r *request) within(limit time.Duration) time.Duration {
+	if r.deadline.IsZero() {
+		return limit
+	}
+	// To a dialer, zero means no limit.
+	return max(min(limit, time.Until(r.deadline)), time.Nanosecond)
+}
+
+func (r *request) isLate() bool {
+	return !r.deadline.IsZero() && !time.Now().Before(r.deadline)
 }
 
 // readRequest reads the guest's whole request, so that a slow guest takes no connection of a node, and writes it anew.
@@ -134,9 +152,12 @@ func namesSender(name string) bool {
 		strings.HasPrefix(name, "X-Instance-Id") || strings.Contains(name, "_")
 }
 
-// statusRequest asks a node about the gateway itself, and about a NIC unless that is nil.
-func statusRequest(nic *NIC) *request {
+// statusRequest asks a node about the gateway itself, and about a NIC and a report unless they are nil.
+func statusRequest(nic *NIC, vms *vmReport) *request {
 	wire := appendHeader(beginHead(http.MethodGet, "/"), queryHeader, "status")
+	if vms != nil {
+		wire = appendHeader(wire, reportHeader, vms.digest)
+	}
 	if nic != nil {
 		wire = appendNIC(wire, *nic)
 	}
@@ -150,11 +171,18 @@ func beginHead(method, target string) []byte {
 
 func appendNIC(wire []byte, nic NIC) []byte {
 	wire = appendHeader(wire, nicHeader, nic.header())
+	if nic.UUID != "" {
+		wire = appendHeader(wire, uuidHeader, url.PathEscape(nic.UUID))
+	}
 	if nic.VM == "" {
 		return wire
 	}
-	name := strings.ToValidUTF8(nic.VM[:min(len(nic.VM), maxVMBytes)], "")
-	return appendHeader(wire, vmHeader, url.PathEscape(name))
+	return appendHeader(wire, vmHeader, url.PathEscape(shortened(nic.VM)))
+}
+
+// shortened makes a text of the hypervisor's users acceptable to the nodes.
+func shortened(text string) string {
+	return strings.ToValidUTF8(text[:min(len(text), maxVMBytes)], "")
 }
 
 // header leaves a valid NIC unchanged. No other can end the line.

@@ -40,11 +40,11 @@ func TestRequestsArriveUnchanged(t *testing.T) {
 
 func TestOnlyThePortNamesTheGuest(t *testing.T) {
 	n := startNode(t, "a", protocol)
-	g := openGuest(t, newRelay(t, n), NIC{web.MAC, "lan", "wéb 3\r\nX: " + strings.Repeat("é", 100)})
+	g := openGuest(t, newRelay(t, n), NIC{web.MAC, "lan", "wéb 3\r\nX: " + strings.Repeat("é", 100), uuid})
 	const other = "52:54:00:00:00:14@lan"
 	forged := []string{"Connection: X-Metad-Gateway-Nic, X-Metad-Gateway-Forwarded, X-Forwarded-For, Upgrade", "Upgrade: h2c", "Trailer: X-Metad-Gateway-Nic"}
 	for name := range strings.FieldsSeq(`x-metad-gateway-nic X-METAD-GATEWAY-NIC X_Metad_Gateway_Nic X-Metad-Gateway_Nic X-Metad-Gateway-Query
-		X-Metad-Gateway-Address X-Metad-Gateway-Vm X-Metad-Gateway-Forwarded X-Forwarded-For X_Forwarded_For Forwarded X-Metad-Network
+		X-Metad-Gateway-Address X-Metad-Gateway-Vm X-Metad-Gateway-Uuid X-Metad-Gateway-Vms X-Metad-Gateway-Forwarded X-Forwarded-For X_Forwarded_For Forwarded X-Metad-Network
 		X-Instance-ID X-Instance-ID-Signature X-Tenant-ID Proxy-Authorization`) {
 		forged = append(forged, name+": "+other)
 	}
@@ -52,7 +52,7 @@ func TestOnlyThePortNamesTheGuest(t *testing.T) {
 	seen := n.requests()[0]
 	want := http.Header{
 		nicHeader: {web.String()}, addressHeader: {"127.0.0.1"}, forwardedHeader: {"1"}, "Content-Length": {"0"},
-		vmHeader: {"w%C3%A9b%203%0D%0AX:%20" + strings.Repeat("%C3%A9", 58)},
+		vmHeader: {"w%C3%A9b%203%0D%0AX:%20" + strings.Repeat("%C3%A9", 58)}, uuidHeader: {uuid},
 	}
 	if !maps.EqualFunc(seen.Header, want, slices.Equal) || len(seen.Trailer) > 0 {
 		t.Errorf("the node got %v and the trailers %v", seen.Header, seen.Trailer)

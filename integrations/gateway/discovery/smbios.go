@@ -1,0 +1,34 @@
+package discovery
+
+import (
+	"regexp"
+	"strings"
+)
+
+// SMBIOS is what a VM's firmware tells its guest. cloud-init chooses its data source by it.
+type SMBIOS struct {
+	// IsKnown is false if the hypervisor's files don't settle the other fields, as with QEMU's own option -smbios.
+	IsKnown bool `json:"-"`
+	// UUID is in lower case. It is empty if the VM has none.
+	UUID    string `json:"uuid,omitempty"`
+	Product string `json:"product,omitempty"`
+	// NoCloud tells whether the serial number selects that data source. The number itself may hold a secret.
+	NoCloud bool `json:"-"`
+}
+
+var uuidForm = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+
+// set takes one field of the table "System Information", by the name that libvirt and Proxmox share.
+func (s *SMBIOS) set(name, value string) {
+	switch value = strings.TrimSpace(value); name {
+	case "uuid":
+		// For a guest, a UUID of all zeros or all ones means none.
+		if uuid := strings.ToLower(value); uuidForm.MatchString(uuid) && strings.Trim(uuid, "0-") != "" && strings.Trim(uuid, "f-") != "" {
+			s.UUID = uuid
+		}
+	case "product":
+		s.Product = value
+	case "serial":
+		s.NoCloud = strings.Contains(" "+value, " ds=nocloud")
+	}
+}
