@@ -1,5 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { guideVm, VM_UUID } from '../../packages/metad-api/test/support/test-gateway.ts';
 import { TestGateway, writeManageCertificate } from '../e2e/security/test-gateway.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { NEEDS_CHROMIUM } from './chromium.ts';
@@ -110,7 +111,11 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     await client.data.merge('/nodes/b-web-2/role', 'web');
     const gateway = await TestGateway.withKey(privateKey);
     onTestFinished(() => gateway.hangUp());
-    const headers = { 'X-Metad-Gateway-Vm': encodeURIComponent('<b>web (2)') };
+    await client.networks.put('lan', { holdUnregistered: true });
+    const headers = {
+      'X-Metad-Gateway-Vm': encodeURIComponent('<b>web (2)'),
+      'X-Metad-Gateway-Uuid': VM_UUID,
+    };
     const ask = () =>
       gateway.ask(ports.manage, { nic: '52:54:00:00:00:13@lan', path: '/self/node/role', headers });
     expect(await ask()).toMatchObject({ status: 404 });
@@ -120,9 +125,22 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     await direct.sees('<b>web (2) on hv1');
     await direct.link('Make it a host: 52:54:00:00:00:13@lan').click();
     await direct.button('Review changes').click();
+    await direct.sees('b-web-2 has no boot files, so a VM that waits');
     await direct.submit('Add the host');
+    expect(await client.hosts.get('b-web-2')).toMatchObject({ value: { instanceId: VM_UUID } });
     expect(await ask()).toMatchObject({ status: 200, text: 'web', host: 'b-web-2' });
     await direct.go('#/hosts?state=served&network=lan');
     await direct.shows(direct.rows('Hosts').locator('th'), ['b-web-2']);
+
+    const smbios = { product: '<i>PC', noCloud: true };
+    await gateway.ask(ports.manage, {
+      method: 'POST',
+      headers: { 'X-Metad-Gateway-Query': 'vms' },
+      body: JSON.stringify({ vms: [guideVm('52:54:00:00:00:13@lan', { smbios })] }),
+    });
+    await direct.go('#/hosts/b-web-2');
+    await direct.sees('Its reboots depend on the cluster');
+    await direct.sees('To protect it, remove that serial number');
+    await direct.sees('<i>PC');
   });
 });

@@ -214,6 +214,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     callers,
     observer,
     recorder,
+    vmReports: deliveryTracker.vmReports,
     maxRecords,
   });
   const manage = createManageApp({

@@ -1,6 +1,7 @@
 import type { ClaimStep } from './claim.ts';
 import type { SilentNode } from './delivery.ts';
 import type { RefusalCause } from './delivery-guests.ts';
+import type { HostVm, RebootState } from './delivery-vms.ts';
 import type { ManagedHost } from './managed-hosts.ts';
 import type { PageOptions } from './managed-records.ts';
 
@@ -47,6 +48,8 @@ export interface HostStanding {
 export interface RosterHost extends ManagedHost {
   /** The status of the host. Null while the node is still waiting for the first answers of the members. */
   readonly standing: HostStanding | null;
+  /** Absent unless a gateway reports a running VM with one of its MAC addresses. */
+  readonly vm?: HostVm;
 }
 
 /** The filters and the order of the host list. */
@@ -59,6 +62,8 @@ export interface RosterOptions extends PageOptions {
   readonly network?: string | undefined;
   readonly tenant?: string | undefined;
   readonly state?: StateFilter | undefined;
+  /** A host without `vm` is `unknown`. A node of release 0.6.0 ignores this filter. */
+  readonly reboot?: RebootState | undefined;
   /** Default: `name`. */
   readonly sort?: RosterSort | undefined;
   readonly descending?: boolean | undefined;

@@ -87,6 +87,8 @@ export interface GuestRequest {
   readonly gateway?: string;
   /** The name that the gateway has given for its VM. Any text, and not always a valid name of a host. */
   readonly vm?: string;
+  /** The UUID of that VM. As the instance id of its host, it lets cloud-init reboot without the cluster. */
+  readonly uuid?: string;
   readonly method: string;
   /** Any text that the guest chose. A long one is cut, and ends with `…`. */
   readonly path: string;

@@ -33,6 +33,7 @@ export type {
   StateCounts,
   StateFilter,
 } from './delivery-states.ts';
+export type { HostVm, RebootState } from './delivery-vms.ts';
 export type {
   AccessRule,
   Batch,

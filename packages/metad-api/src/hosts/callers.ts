@@ -40,6 +40,8 @@ export interface Caller {
   readonly guestAddress?: string;
   /** Only behind a gateway: the hypervisor's name for the VM. It is users' text. */
   readonly vm?: string;
+  /** Only behind a gateway: the UUID of the VM. */
+  readonly uuid?: string;
   /**
    * Set if a write can make the same request identify another client. `networks`: a write to the settings of a network
    * can do that. `instance`: so can a write that changes a host's instance id.

@@ -2,7 +2,14 @@ import type { StateView, Version } from '@metad/kv-store';
 import { type GatewayKey, gatewayKeyAt, gatewayKeysIn, hasExpired } from '../credentials/gateway-keys.ts';
 import type { Sender } from '../http/api-request.ts';
 import { inNetwork, NETWORK_NAME } from '../http/client-name.ts';
-import { GUEST_ADDRESS_HEADER, MAX_VM_NAME_BYTES, NIC_HEADER, VM_HEADER } from '../http/gateway-protocol.ts';
+import {
+  GUEST_ADDRESS_HEADER,
+  MAX_VM_NAME_BYTES,
+  NIC_HEADER,
+  UUID,
+  UUID_HEADER,
+  VM_HEADER,
+} from '../http/gateway-protocol.ts';
 import { canonicalAddress } from '../http/ip-address.ts';
 import { badRequest, type Checked, ok, refuse } from '../http/problem.ts';
 import type { Feed } from './record-cache.ts';
@@ -21,6 +28,7 @@ interface NamedNic {
   readonly gateway: string;
   readonly guestAddress?: string;
   readonly vm?: string;
+  readonly uuid?: string;
 }
 
 /** The gateways in the state of this node. A gateway runs on a hypervisor, and names each guest by its NIC. */
@@ -54,17 +62,17 @@ export class Gateways {
   findNic(request: Sender, fingerprint: string): Checked<NamedNic> {
     const key = this.check(fingerprint);
     if (key.type === 'problem') return key;
-    const { name: gateway, networks } = key.value;
-    const [, mac, network = ''] = NIC.exec(request.header(NIC_HEADER) ?? '') ?? [];
-    if (mac === undefined || !NETWORK_NAME.test(network)) return NO_NIC;
-    if (!networks.includes(network)) {
-      const message = `the gateway ${gateway} may not ask for the network ${network}; make a new file with metadctl gateway add`;
-      return refuse({ reason: 'forbidden', message });
-    }
+    const client = readNic(request.header(NIC_HEADER) ?? '', key.value);
+    if (client.type === 'problem') return client;
     const guestAddress = canonicalAddress(request.header(GUEST_ADDRESS_HEADER) ?? '');
     const vm = readVmName(request.header(VM_HEADER) ?? '');
-    const notes = { ...(guestAddress !== null && { guestAddress }), ...(vm !== '' && { vm }) };
-    return ok({ client: inNetwork(mac, network), gateway, ...notes });
+    const uuid = request.header(UUID_HEADER) ?? '';
+    const notes = {
+      ...(guestAddress !== null && { guestAddress }),
+      ...(vm !== '' && { vm }),
+      ...(UUID.test(uuid) && { uuid }),
+    };
+    return ok({ client: client.value, gateway: key.value.name, ...notes });
   }
 
   /** Whether a gateway with a valid key may name NICs of this network. It reads all keys. */
@@ -81,6 +89,15 @@ export class Gateways {
     if (key !== null) this.#found.set(fingerprint, key);
     return key;
   }
+}
+
+/** Returns the name of the client for a gateway's `MAC@NETWORK`, if its key allows that network. */
+export function readNic(text: string, { name, networks }: GatewayKey): Checked<string> {
+  const [, mac, network = ''] = NIC.exec(text) ?? [];
+  if (mac === undefined || !NETWORK_NAME.test(network)) return NO_NIC;
+  if (networks.includes(network)) return ok(inNetwork(mac, network));
+  const message = `the gateway ${name} may not ask for the network ${network}; make a new file with metadctl gateway add`;
+  return refuse({ reason: 'forbidden', message });
 }
 
 /** Returns '' for a name that is malformed or too long. The name is only for operators, so the guest is still served. */

@@ -11,9 +11,13 @@ export const NIC_HEADER = 'x-metad-gateway-nic';
 export const GUEST_ADDRESS_HEADER = 'x-metad-gateway-address';
 /** The name of the VM, percent-encoded. */
 export const VM_HEADER = 'x-metad-gateway-vm';
+/** The UUID of the VM, in lower case. */
+export const UUID_HEADER = 'x-metad-gateway-uuid';
+/** The digest of the gateway's report of its running VMs. A node that lacks it answers the probe with `wantsVms`. */
+export const REPORT_HEADER = 'x-metad-gateway-vms';
 /** Present if the guest sent `X-Forwarded-For`. */
 export const GUEST_FORWARDED_HEADER = 'x-metad-gateway-forwarded';
-/** Marks a gateway's own request. The only value is `status`. */
+/** Marks a gateway's own request: `status` for a probe, or `vms` for the POST of its report. */
 export const QUERY_HEADER = 'x-metad-gateway-query';
 /** In an answer: the name of the host that has the NIC, percent-encoded. */
 export const HOST_HEADER = 'x-metad-gateway-host';
@@ -21,6 +25,8 @@ export const HOST_HEADER = 'x-metad-gateway-host';
 export const GATEWAY_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 export const EXPECTED_GATEWAY =
   'expected the name of a gateway: up to 64 letters, digits, ".", "_" and "-", the first a letter or digit';
+
+export const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/;
 
 /** Maximum length of a VM's name in UTF-8. */
 export const MAX_VM_NAME_BYTES = 128;

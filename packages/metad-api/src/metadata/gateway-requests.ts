@@ -1,12 +1,15 @@
 import type { Recorder } from '../delivery/request-log/recorder.ts';
+import { MAX_REPORT_BYTES, readReport, type VmReports } from '../delivery/vms/vm-reports.ts';
 import type { Callers } from '../hosts/callers.ts';
 import type { Gateways } from '../hosts/gateways.ts';
 import { RecordCache } from '../hosts/record-cache.ts';
 import { type Answer, answerOf, CONNECTION_RESET, withFields } from '../http/answer.ts';
 import type { ApiRequest, EventSink, ResponseWriter } from '../http/api-request.ts';
-import { HOST_HEADER, NIC_HEADER, QUERY_HEADER } from '../http/gateway-protocol.ts';
+import { HOST_HEADER, NIC_HEADER, QUERY_HEADER, REPORT_HEADER } from '../http/gateway-protocol.ts';
 import type { Observer } from '../http/observer.ts';
 import { badRequest, type Checked, ok, refuse, STATUS_OF } from '../http/problem.ts';
+import { readBody } from '../http/read-body.ts';
+import type { Transfers } from '../http/transfers.ts';
 import type { Freshness } from '../read/freshness.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { MetadataApi } from './metadata-api.ts';
@@ -15,7 +18,7 @@ import { errorAnswer } from './reply.ts';
 /** The name in metrics of a gateway's probes, and of its requests that are for no guest. */
 const GATEWAY_ROUTE = 'gateway';
 
-const UNKNOWN_QUERY = badRequest('X-Metad-Gateway-Query: expected "status"');
+const UNKNOWN_QUERY = badRequest('X-Metad-Gateway-Query: expected "status", or "vms" in a POST');
 
 interface RequestParts {
   readonly metadata: MetadataApi;
@@ -25,6 +28,8 @@ interface RequestParts {
   readonly feed: ChangeFeed;
   readonly observer: Observer;
   readonly recorder: Recorder;
+  readonly vmReports: VmReports;
+  readonly transfers: Transfers;
   readonly maxRecords: number;
 }
 
@@ -49,26 +54,35 @@ export class GatewayRequests {
 
   /** Answers one request of a connection that has proved the key `fingerprint`. Never throws. */
   handle(request: ApiRequest, writer: ResponseWriter, fingerprint: string): void {
-    const { metadata, callers, observer } = this.#parts;
+    const { metadata, callers } = this.#parts;
     try {
       const client = request.header(QUERY_HEADER) === undefined ? callers.identify(request).client : null;
-      if (client === null) this.#answerGateway(request, writer, fingerprint);
-      else metadata.handle(request, this.#confirming(request, writer, client));
+      if (client !== null) metadata.handle(request, this.#confirming(request, writer, client));
+      else
+        this.#answerGateway(request, writer, fingerprint).catch((error) =>
+          this.#fail(request, writer, error),
+        );
     } catch (error) {
-      const exchange = observer.begin('metadata', request.method);
-      exchange.fail(error);
-      exchange.end(GATEWAY_ROUTE, STATUS_OF.internal);
-      writer.answer(CONNECTION_RESET, exchange.requestId);
+      this.#fail(request, writer, error);
     }
   }
 
-  /** Answers a request that is for no guest: a probe, or one that is refused. */
-  #answerGateway(request: ApiRequest, writer: ResponseWriter, fingerprint: string): void {
+  #fail(request: ApiRequest, writer: ResponseWriter, error: unknown): void {
+    const exchange = this.#parts.observer.begin('metadata', request.method);
+    exchange.fail(error);
+    exchange.end(GATEWAY_ROUTE, STATUS_OF.internal);
+    writer.answer(CONNECTION_RESET, exchange.requestId);
+  }
+
+  /** Answers a request that is for no guest: a probe, a report, or one that is refused. */
+  async #answerGateway(request: ApiRequest, writer: ResponseWriter, fingerprint: string): Promise<void> {
     const { observer, freshness, recorder } = this.#parts;
     const exchange = observer.begin('metadata', request.method);
     // A node that can't serve may not know the key either. The gateway must try another node.
-    const status =
-      freshness.findProblem() === null ? this.#status(request, fingerprint) : ok(CONNECTION_RESET);
+    const isReport = request.method === 'POST' && request.header(QUERY_HEADER) === 'vms';
+    const respond = () =>
+      isReport ? this.#takeReport(request, fingerprint) : this.#status(request, fingerprint);
+    const status = freshness.findProblem() === null ? await respond() : ok(CONNECTION_RESET);
     const answer = status.type === 'ok' ? status.value : errorAnswer(status.problem, null);
     if (status.type === 'problem') {
       const refusal = { status: answer.status, reason: status.problem.message };
@@ -82,7 +96,7 @@ export class GatewayRequests {
   }
 
   #status(request: ApiRequest, fingerprint: string): Checked<Answer> {
-    const { freshness, gateways } = this.#parts;
+    const { freshness, gateways, vmReports } = this.#parts;
     const key = gateways.check(fingerprint);
     if (key.type === 'problem') return key;
     const query = request.header(QUERY_HEADER);
@@ -93,9 +107,22 @@ export class GatewayRequests {
     const { name, networks } = key.value;
     const current = !freshness.isStale && !freshness.isLastState && !freshness.isStopping;
     const host = nic && { host: this.#hosts.get(nic.value.client) };
-    const body = JSON.stringify({ name, networks, current, ...host });
-    const answer = answerOf({ form: { format: 'json', pretty: false }, body, version: null });
+    const digest = request.header(REPORT_HEADER);
+    const wantsVms = digest !== undefined && !vmReports.maybeConfirm(senderOf(request), digest);
+    const answer = jsonAnswer({ name, networks, current, ...host, ...(wantsVms && { wantsVms }) });
     return ok(nic === null ? answer : withFields(answer, this.#confirmation(request, nic.value.client)));
+  }
+
+  async #takeReport(request: ApiRequest, fingerprint: string): Promise<Checked<Answer>> {
+    const { gateways, transfers, vmReports } = this.#parts;
+    const key = gateways.check(fingerprint);
+    if (key.type === 'problem') return key;
+    const [sender, digest = ''] = [senderOf(request), request.header(REPORT_HEADER)];
+    const body = await readBody(request, { maxBytes: MAX_REPORT_BYTES, budget: transfers.received });
+    const vms = body.type === 'ok' ? readReport(body.value, key.value) : body;
+    if (vms.type === 'problem') return vms;
+    vmReports.put(sender, { digest, vms: vms.value });
+    return ok(jsonAnswer({}));
   }
 
   #confirmation(request: ApiRequest, client: string): string[] {
@@ -119,6 +146,15 @@ export class GatewayRequests {
         guarded(writer.open([...fields, ...this.#confirmation(request, client)], requestId), isAllowed),
     };
   }
+}
+
+/** With the address, two hypervisors that were given the same file don't replace each other's report. */
+function senderOf({ gatewayKey, peerAddress }: ApiRequest): string {
+  return `${gatewayKey} ${peerAddress}`;
+}
+
+function jsonAnswer(document: object): Answer {
+  return answerOf({ form: { format: 'json', pretty: false }, body: JSON.stringify(document), version: null });
 }
 
 function nicField(request: ApiRequest): string[] {

@@ -2,7 +2,9 @@ import type { ContentCommand } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { storedGatewayKey } from '../../src/credentials/gateway-keys.ts';
 import { addressOf } from '../../src/http/client-name.ts';
-import { NIC_HEADER } from '../../src/http/gateway-protocol.ts';
+import { NIC_HEADER, QUERY_HEADER, REPORT_HEADER } from '../../src/http/gateway-protocol.ts';
+import type { MetadApps } from '../../src/metad-apps.ts';
+import { listening } from './listening.ts';
 
 // In tests, a request whose `client` is a MAC address arrives on the connection of this gateway.
 
@@ -16,4 +18,29 @@ export function addGateway(...networks: string[]): ContentCommand {
 
 export function nicHeaders(client: string): Record<string, string> {
   return { [NIC_HEADER]: `${addressOf(client)}@${networkNameOf(client)}` };
+}
+
+export const VM_UUID = '7c9e6679-7425-40de-944b-e07fc1f90ae7';
+
+/** A VM as the guide makes it, in the form of a gateway's report. */
+export function guideVm(nic: string, more: object = {}): object {
+  return { nic, name: 'vm', uuid: VM_UUID, smbios: { product: 'OpenStack Nova', noCloud: false }, ...more };
+}
+
+/** The gateway's own requests to one node. */
+export async function connectGateway(apps: MetadApps, key = GATEWAY_KEY) {
+  const { server, port } = await listening(apps.metadataListener);
+  server.prependListener('connection', (socket) => apps.admitGateway(socket, key));
+  const send = (query: string, digest: string, init: RequestInit = {}) =>
+    fetch(`http://127.0.0.1:${port}/`, {
+      ...init,
+      headers: { [QUERY_HEADER]: query, [REPORT_HEADER]: digest },
+    });
+  return {
+    /** Returns the status of the answer. */
+    report: async (vms: unknown, digest = 'a') =>
+      (await send('vms', digest, { method: 'POST', body: JSON.stringify({ vms }) })).status,
+    /** Returns whether the node asks for the report. */
+    probe: async (digest = 'a') => 'wantsVms' in ((await (await send('status', digest)).json()) as object),
+  };
 }

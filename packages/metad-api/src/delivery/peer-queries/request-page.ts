@@ -1,8 +1,9 @@
 import { z } from 'zod';
 import { CLAIM_STEPS, claimedVersion } from '../../client/claim.ts';
 import { itemsOf } from '../../compact-set.ts';
-import { MAX_VM_NAME_BYTES } from '../../http/gateway-protocol.ts';
+import { MAX_VM_NAME_BYTES, UUID } from '../../http/gateway-protocol.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
+import { parseWithSchema } from '../parse-json.ts';
 import {
   type Claims,
   type ClientRecord,
@@ -14,7 +15,6 @@ import { REQUEST_LIMITS } from '../request-log/quota.ts';
 import { HELD_GUEST } from '../request-log/reasons.ts';
 import { MAX_TEXT_CHARACTERS } from '../request-log/recorder.ts';
 import type { RequestLog } from '../request-log/request-log.ts';
-import { parseWithSchema } from './parse-json.ts';
 import { COUNT, MACHINE, MAX_LATEST, NAME, type RequestQuery } from './peer-query.ts';
 
 // Each node logs only the requests that it has served, so it asks the other members for theirs: a *peer query*. This
@@ -103,7 +103,13 @@ const RECORD = z.object({
   /** The requests that have claims and are open, although no open one has made a claim. */
   openWithoutClaim: z.array(COUNT).max(REQUEST_LIMITS.maxPaths).optional(),
   /** Only for a NIC: see `NicPlace`. */
-  place: z.object({ gateway: NAME, vm: z.string().max(MAX_VM_NAME_BYTES).optional() }).optional(),
+  place: z
+    .object({
+      gateway: NAME,
+      vm: z.string().max(MAX_VM_NAME_BYTES).optional(),
+      uuid: z.string().regex(UUID).optional(),
+    })
+    .optional(),
 });
 export type WireRecord = z.output<typeof RECORD>;
 
@@ -256,7 +262,8 @@ class Page {
       ),
     };
     if (machine !== undefined) record.machine = machine;
-    if (source.place !== null) record.place = { gateway: source.place.gateway, vm: source.place.vm };
+    if (source.place !== null)
+      record.place = { gateway: source.place.gateway, vm: source.place.vm, uuid: source.place.uuid };
     if (source.since > 0) record.since = source.since;
     if (this.#isDetailed) addClaimNotes(record, entries, now);
     if (source.forgotten !== null) {

@@ -180,10 +180,11 @@ export interface ClientCategory {
   readonly group: string;
 }
 
-/** Where a NIC is: its gateway, and the hypervisor's name for its VM. */
+/** Where a NIC is: its gateway, and the name and the UUID of its VM. */
 export interface NicPlace {
   readonly gateway: string;
   readonly vm?: string | undefined;
+  readonly uuid?: string | undefined;
 }
 
 /** The latest requests of one client. */

@@ -16,10 +16,10 @@ export class KnownGateways {
   readonly #refusals = new Map<string, { since: number; last: number }>();
 
   /** Notes where a NIC is. A VM may be renamed, or move to another hypervisor. */
-  notePlace(record: ClientRecord | undefined, { gateway, vm }: Caller, key: string | undefined): void {
+  notePlace(record: ClientRecord | undefined, { gateway, vm, uuid }: Caller, key: string | undefined): void {
     if (record === undefined || gateway === undefined || key === undefined) return;
-    if (record.place?.key === key && record.place.vm === vm) return;
-    record.place = { gateway, vm, key };
+    if (record.place?.key === key && record.place.vm === vm && record.place.uuid === uuid) return;
+    record.place = { gateway, vm, uuid, key };
     if (!this.#refusals.has(key)) this.#refusals.set(key, { since: NEVER, last: -Infinity });
   }
 

@@ -4,6 +4,7 @@ import { finishWithin, inTurns, MAX_STEPS_AT_ONCE, StepMeter, type Steps } from 
 import type { ManageParts } from '../base/common.ts';
 import { isAdministrative } from '../base/permissions.ts';
 import type { Warning } from '../base/warning-list.ts';
+import { type BootChange, warningsOfBootedGuests } from '../hosts/booted-guests.ts';
 import { warningsOfFiles } from '../hosts/file-warnings.ts';
 import { hasHandover } from '../isolation/new-machines.ts';
 import { warningsOf } from './warnings.ts';
@@ -33,10 +34,12 @@ export async function reviewWrite(
     readonly access: readonly AccessChange[];
     /** The warnings that were found before the write was proposed. */
     readonly warnings: readonly string[];
+    readonly bootChanges: readonly BootChange[];
     readonly mayReadRules: boolean;
   },
-  { isolationWarnings, feed }: ManageParts,
+  parts: ManageParts,
 ): Promise<WriteReview> {
+  const { isolationWarnings, feed } = parts;
   const { operations, access, mayReadRules } = write;
   if (!isAdministrative(operations)) return { warnings: write.warnings, isUndoBlocked: false };
   const isolation = access.length === 0 ? [] : await inTurns(isolationWarnings.describe(access, operations));
@@ -44,6 +47,7 @@ export async function reviewWrite(
     warnings: [
       ...(mayReadRules || isolation.length === 0 ? isolation : [SHOWS_MORE]),
       ...write.warnings,
+      ...(await warningsOfBootedGuests(write.bootChanges, mayReadRules, parts)),
       ...warningsOf(operations),
       ...(await warningsOfFiles(operations)),
     ],

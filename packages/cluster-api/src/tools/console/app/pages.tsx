@@ -116,10 +116,11 @@ export function Page({ route: given }: { readonly route: Route }) {
     case 'addHost':
       return (
         <AddHostPage
-          key={LINKS.addHost(route.address, route.like, route.name)}
+          key={LINKS.addHost(route.address, route.like, route.name, route.uuid)}
           address={route.address}
           like={route.like}
           name={route.name}
+          uuid={route.uuid}
         />
       );
     case 'networks':

@@ -1,4 +1,5 @@
-import type { HostStanding } from '@metad/metad-api/client';
+import type { HostStanding, HostVm, RosterHost } from '@metad/metad-api/client';
+import { REBOOT_RISK } from '../../shared/hosts/reboots.ts';
 import { Badge } from '../parts/layout.tsx';
 import { Notice } from '../parts/notice.tsx';
 import { shortened } from '../parts/text.tsx';
@@ -7,15 +8,15 @@ import { useRead } from '../state/use-read.ts';
 import { REQUESTS_REFRESH_MS } from './requests.tsx';
 import { explainGuestStatus, STATES } from './states.ts';
 
-/** Reads the status that the host list gives a host. Null while it is not known. */
-export function useHostStatus(name: string): HostStanding | null {
+/** Reads a host's row of the host list, with its status and its VM. Null while it is not known. */
+export function useListedHost(name: string): RosterHost | null {
   const { client } = useSession();
   const read = useRead(name, (options) => client.fleet.roster({ ...options, name }), {
     everyMs: REQUESTS_REFRESH_MS,
   });
   const hosts = read.error === undefined ? read.value?.hosts : undefined;
   // A node of release 0.5.0 ignores the filter.
-  return hosts?.find((host) => host.name === name)?.standing ?? null;
+  return hosts?.find((host) => host.name === name) ?? null;
 }
 
 export function StateBadges({ of }: { readonly of: HostStanding }) {
@@ -39,6 +40,19 @@ export function StatusNotice({ of }: { readonly of: HostStanding }) {
       <p>
         <bdi>{shortened(explainGuestStatus(of))}</bdi>
       </p>
+    </Notice>
+  );
+}
+
+/** Warns of a VM whose reboot depends on the cluster, and says how to protect it. */
+export function RebootNotice({ of }: { readonly of: HostVm }) {
+  if (of.reboot !== 'at-risk') return null;
+  return (
+    <Notice tone="warn" title="Its reboots depend on the cluster">
+      <p>
+        The reason is that {of.cause}. So {REBOOT_RISK}.
+      </p>
+      <p>To protect it, {of.remedy}.</p>
     </Notice>
   );
 }

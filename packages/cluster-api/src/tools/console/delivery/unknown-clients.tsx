@@ -51,7 +51,7 @@ export function UnknownClients() {
  * has the names of its VM and its gateway.
  */
 function UnknownClientRow({
-  request: { address, identified, time, path, reason, vm, gateway },
+  request: { address, identified, time, path, reason, vm, uuid, gateway },
 }: {
   readonly request: GuestRequest;
 }) {
@@ -88,7 +88,7 @@ function UnknownClientRow({
         {identified && !mayAdd && <span class="muted">it needs a host</span>}
         {identified && mayAdd && (
           <a
-            href={LINKS.addHost(address, '', hostNameFor(vm ?? '') ?? '')}
+            href={LINKS.addHost(address, '', hostNameFor(vm ?? '') ?? '', uuid)}
             aria-label={`Make it a host: ${address}`}
           >
             Make it a host

@@ -22,13 +22,13 @@ import { ADDRESSES_HINT, TAKE_OVER } from './addresses.ts';
 import { firstUserData } from './boot-plans.ts';
 import { initialGrantOf, planHost } from './host-plans.ts';
 
-const BLANK = { name: '', addresses: '', like: '', keys: '', forbidden: '', userData: '' };
+const BLANK = { name: '', addresses: '', instanceId: '', like: '', keys: '', forbidden: '', userData: '' };
 /**
  * The unsaved form. `like` names a host to copy. Until the user types a tenant, the form shows the tenant of that host.
  */
 type Draft = typeof BLANK & { readonly takesOver?: boolean; readonly tenant?: string };
 
-type AddHostParameters = Readonly<Record<'address' | 'like' | 'name', string>>;
+type AddHostParameters = Readonly<Record<'address' | 'like' | 'name' | 'uuid', string>>;
 
 /**
  * The page that adds a host (the record of a VM), like `metadctl host add`. Its parameters come from the link, and
@@ -44,10 +44,17 @@ export function AddHostPage(given: AddHostParameters) {
   );
 }
 
-function Form({ address, like: linkedLike, name: linkedName }: AddHostParameters) {
+function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostParameters) {
   const { client, scopes } = useSession();
   const [draft, setDraft] = useDraft<Draft>(`new host ${address} ${linkedLike}`.trim());
-  const form: Draft = { ...BLANK, name: linkedName, addresses: address, like: linkedLike, ...draft };
+  const form: Draft = {
+    ...BLANK,
+    name: linkedName,
+    addresses: address,
+    like: linkedLike,
+    instanceId: uuid,
+    ...draft,
+  };
   const bind = (field: keyof typeof BLANK) => ({
     value: form[field],
     onInput: (text: string) => setDraft({ ...form, [field]: text }),
@@ -67,7 +74,12 @@ function Form({ address, like: linkedLike, name: linkedName }: AddHostParameters
     .slice(0, MAX_LIST_CHARACTERS)
     .split('\n')
     .flatMap((line) => line.trim() || []);
-  const newHost = { like, tenant: tenant.trim(), forbiddenPaths: paths.map(canonicalPath) };
+  const newHost = {
+    like,
+    tenant: tenant.trim(),
+    instanceId: form.instanceId.trim(),
+    forbiddenPaths: paths.map(canonicalPath),
+  };
   const boot = userData === '' ? null : firstUserData(name, userData);
   const leave = (link: string): void => {
     setDraft(null);
@@ -121,11 +133,17 @@ function Form({ address, like: linkedLike, name: linkedName }: AddHostParameters
             {...bind('userData')}
           />
         )}
+        <Field
+          label="Instance id"
+          hint="Optional. With the UUID of the VM, cloud-init can reboot without the cluster."
+          limit={MAX_NAME_CHARACTERS}
+          {...bind('instanceId')}
+        />
         <div class="columns even">
           <Field
             label="Like the host"
             placeholder="web-1"
-            hint="Optional. It gets the mapping, rules, tenant and session mode of that host."
+            hint="Optional. It gets the mapping, rules, tenant and session mode of that host, but no boot files."
             fault={like !== '' && original === null ? 'There is no host with this name.' : null}
             limit={MAX_NAME_CHARACTERS}
             {...bind('like')}

@@ -1,6 +1,7 @@
 import { allNetworksOf } from '@metad/kv-store/internal/host-model';
-import type { HostReport, ManagedHost } from '@metad/metad-api/client';
+import type { HostReport, ManagedHost, RosterHost } from '@metad/metad-api/client';
 import type { Grant } from '../../shared/grant.ts';
+import { describeReboot } from '../../shared/hosts/reboots.ts';
 import { Badge, Card, Facts } from '../parts/layout.tsx';
 import { useEmptyTargets } from '../parts/path-hints.tsx';
 import { DataLink, shortened, Text, Time } from '../parts/text.tsx';
@@ -18,8 +19,15 @@ function lines(texts: readonly string[]) {
 }
 
 /** The host's addresses and settings. The audiences and JWT claims are those of its identity tokens. */
-export function Details({ host }: { readonly host: ManagedHost }) {
+export function Details({
+  host,
+  listed,
+}: {
+  readonly host: ManagedHost;
+  readonly listed: RosterHost | null;
+}) {
   const { addresses, macs = [], instanceId, tenant, session, identity } = host;
+  const vm = listed?.vm;
   return (
     <Card title="Details">
       <Facts
@@ -28,6 +36,10 @@ export function Details({ host }: { readonly host: ManagedHost }) {
           ['MAC addresses', lines(macs)],
           ['Networks', lines(allNetworksOf(host))],
           ['Instance id', lines([instanceId])],
+          ['VM', vm && lines([`${vm.name} on ${vm.gateway}`])],
+          ['UUID', vm?.uuid],
+          ['SMBIOS product', vm?.product && lines([vm.product])],
+          ['Reboot', listed && (vm || host.files.length > 0) && describeReboot(vm)],
           ['Tenant', tenant && lines([tenant])],
           ['Session tokens', session],
           ['Audiences', lines(identity?.audiences ?? [])],

@@ -1,10 +1,10 @@
 import { allAddressesOf } from '@metad/kv-store/internal/host-model';
-import type { HostReport, ManagedHost } from '@metad/metad-api/client';
+import type { HostReport, ManagedHost, RosterHost } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { allowedOutsideSelf } from '../../shared/explanation.ts';
 import { grantOfAddress } from '../../shared/hosts/host.ts';
-import { StateBadges, StatusNotice, useHostStatus } from '../delivery/host-status.tsx';
+import { RebootNotice, StateBadges, StatusNotice, useListedHost } from '../delivery/host-status.tsx';
 import { Requests } from '../delivery/requests.tsx';
 import { HistoryList } from '../history/history-list.tsx';
 import { Select } from '../parts/controls.tsx';
@@ -39,7 +39,8 @@ export function HostPage({ name, path }: { readonly name: string; readonly path:
     ]);
     return { host, report: report.found ? report.value : null };
   });
-  const status = useHostStatus(name);
+  const listed = useListedHost(name);
+  const status = listed?.standing;
   const [draft, setDraft] = useHostDraft(name);
   const [fileDraft, setFileDraft] = useFileDraft(name);
   const [isRemoving, setRemoving] = useState(false);
@@ -76,12 +77,13 @@ export function HostPage({ name, path }: { readonly name: string; readonly path:
         {read.value?.report && <ReportBadge report={read.value.report} />}
       </PageHead>
       {status && <StatusNotice of={status} />}
+      {listed?.vm && <RebootNotice of={listed.vm} />}
       {draft && <HostEditor name={name} draft={draft} onChange={setDraft} />}
       <Loaded read={read}>
         {({ host, report }) => (
           <>
             {host.found ? (
-              <Host host={host.value} version={host.version} report={report} path={path}>
+              <Host host={host.value} version={host.version} report={report} listed={listed} path={path}>
                 {(address) =>
                   fileEditor || <BootFiles host={host.value} address={address} onEdit={setFileDraft} />
                 }
@@ -135,12 +137,14 @@ function Host({
   host,
   version,
   report,
+  listed,
   path,
   children: bootFilesAt,
 }: {
   readonly host: ManagedHost;
   readonly version: number;
   readonly report: HostReport | null;
+  readonly listed: RosterHost | null;
   readonly path: string;
   readonly children: (address: string | undefined) => ComponentChildren;
 }) {
@@ -194,7 +198,7 @@ function Host({
           {report && <Report report={report} />}
         </div>
         <div class="stack">
-          <Details host={host} />
+          <Details host={host} listed={listed} />
           <Mapping grant={grant} />
           <Rules {...rules} />
         </div>

@@ -8,6 +8,7 @@ import {
 import type { ManagedHost } from '@metad/metad-api/client';
 import { fromStored, type Grant, grantForNewAddress, grantOf } from '../../shared/grant.ts';
 import { editGrant, type MappingKeyEdit } from '../../shared/grant-edit.ts';
+import { warningsOfEmptyBoot } from '../../shared/hosts/held-networks.ts';
 import {
   type AddressGrant,
   exists,
@@ -45,6 +46,8 @@ export interface NewHostOptions {
   readonly like: string;
   /** Empty for none. */
   readonly tenant: string;
+  /** Empty for a random one. */
+  readonly instanceId: string;
   /** The paths of the data that the host must not read. Each gets a forbidding rule. */
   readonly forbiddenPaths: readonly string[];
 }
@@ -126,9 +129,16 @@ export async function planHost(change: HostEdit, context: PlanContext): Promise<
   const networks =
     keptNetworks &&
     [...new Set([...keptNetworks, ...addressGrants.map(({ address }) => networkNameOf(address))])].sort();
-  const settings = { networks, tenant: newHost?.tenant || undefined, session: template?.record.session };
+  const settings = {
+    networks,
+    instanceId: newHost?.instanceId || undefined,
+    tenant: newHost?.tenant || undefined,
+    session: template?.record.session,
+  };
   const plan = planChange({ before, addressGrants, edit, initialGrant, owners, boot, settings });
+  const bare = isNew && boot === null ? [{ name, addresses: [...owners.keys()] }] : [];
   const warnings = [
+    ...(await warningsOfEmptyBoot(bare, 'enter its user-data in the form', context)),
     ...conflictWarnings(change, before, addressGrants),
     ...(await newNetworkWarnings([...owners.keys()], context)),
     ...(grantsDiffer(addressGrants) ? [`The addresses of ${name} differ in their mappings or rules.`] : []),

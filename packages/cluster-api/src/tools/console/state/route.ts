@@ -31,7 +31,13 @@ export type Route =
   /** `cursors` has the cursor of each page after the first, up to the shown one. */
   | { readonly type: 'hosts'; readonly filter: HostFilter; readonly cursors: readonly string[] }
   /** These prefill the form. `like` names a host to copy. */
-  | { readonly type: 'addHost'; readonly address: string; readonly like: string; readonly name: string }
+  | {
+      readonly type: 'addHost';
+      readonly address: string;
+      readonly like: string;
+      readonly name: string;
+      readonly uuid: string;
+    }
   /** For a host and a client, `path` is the path that the page explains. */
   | { readonly type: 'host'; readonly name: string; readonly path: string }
   | { readonly type: 'client'; readonly address: string; readonly path: string }
@@ -55,7 +61,8 @@ export const LINKS = {
   guests: '#/guests',
   cluster: '#/cluster',
   networks: '#/networks',
-  addHost: (address = '', like = '', name = '') => withQuery('#/add-host', { address, like, name }),
+  addHost: (address = '', like = '', name = '', uuid = '') =>
+    withQuery('#/add-host', { address, like, name, uuid }),
   history: ({ kind, name, author }: Partial<HistoryFilter> = {}) =>
     withQuery('#/history', { kind: kind === 'all' ? '' : kind, name, author }),
   version: (version: number) => `#/history/${version}`,
@@ -93,7 +100,13 @@ export function routeOf(fragment: string): Route {
   if (page === 'hosts') return { type: 'host', name, path };
   if (page === 'clients' && name !== '') return { type: 'client', address: name, path };
   if (page === 'add-host')
-    return { type: 'addHost', address: given('address'), like: given('like'), name: given('name') };
+    return {
+      type: 'addHost',
+      address: given('address'),
+      like: given('like'),
+      name: given('name'),
+      uuid: given('uuid'),
+    };
   if (page === 'history' && /^[1-9]\d{0,14}$/.test(name)) return { type: 'version', version: Number(name) };
   if (page === 'history' && name === '') {
     const kind = HISTORY_KINDS.find((one) => one === given('kind')) ?? 'all';

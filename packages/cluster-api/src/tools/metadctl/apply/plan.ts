@@ -2,12 +2,12 @@ import { dataPathOf, isMacClient, networkNameOf } from '@metad/kv-store/internal
 import type { BatchCondition, NetworkSettings, WritePreview, WriteResult } from '@metad/metad-api/client';
 import { type Difference, networkDifferences } from '../../shared/differences.ts';
 import { grantOf, NO_GRANT } from '../../shared/grant.ts';
+import { warningsOfEmptyBoot } from '../../shared/hosts/held-networks.ts';
 import { planRange } from '../../shared/hosts/range-changes.ts';
 import { type DesiredState, mergeGrant } from '../desired-state/desired-state.ts';
 import { changedNetwork } from '../desired-state/setting-schemas.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
-import { warningsOfEmptyBoot } from '../hosts/held-networks.ts';
 import { warningsOfUnreached } from '../hosts/unreached-networks.ts';
 import { type ActualState, readActualState, rootsOf } from './actual-state.ts';
 import { planData } from './plan-data.ts';

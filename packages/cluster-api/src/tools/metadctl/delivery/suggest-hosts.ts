@@ -2,7 +2,10 @@ import { isMacClient } from '@metad/kv-store/internal/host-model';
 import type { GuestRequest } from '@metad/metad-api/client';
 import { addressOf, canonicalClient, isBootFile } from '@metad/metad-api/internal';
 import { hostNameFor } from '../../shared/hosts/vm-names.ts';
+import { printable, shellWord } from '../../shared/text.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
+
+const REBOOT = 'Then reboot a VM that has stopped waiting for its boot files, as Debian 12 does.';
 
 /**
  * Returns the lines that show how to make hosts of the unknown NICs. A VM's owner may choose its name, and `host add`
@@ -16,16 +19,25 @@ export async function suggestHosts(
   const nics = requests.filter(({ address }) => canonicalClient(address) === address && isMacClient(address));
   const suggested = new Set<string>();
   const lines: string[] = [];
-  for (const { address, path, vm = '' } of nics) {
+  for (const { address, path, vm = '', uuid } of nics) {
     const name = hostNameFor(vm) ?? `vm-${addressOf(address).replaceAll(':', '')}`;
-    const { found } = await client.hosts.get(name, { consistency: 'local', signal });
+    const options = { consistency: 'local', signal } as const;
+    const { found } = await client.hosts.get(name, options);
     const condition = found ? 'the existing host' : suggested.has(name) ? 'the same VM as above' : null;
+    // An existing host keeps its instance id, and the VM's owner may have copied that of another host.
+    const getsUuid =
+      !found &&
+      uuid !== undefined &&
+      (await client.hosts.page({ instanceId: uuid, pageSize: 1, ...options })).items.length === 0;
+    const id = getsUuid ? ` --instance-id ${shellWord(printable(uuid))}` : '';
     // A host without boot files ends the wait of a VM that boots, and the VM would start unconfigured.
     const boot = isBootFile(path) && !found ? ' --cloud-init FILE' : '';
     lines.push(
-      `  ${condition ? `# only if it is ${condition}: ` : ''}metadctl host add ${name} ${address}${boot}`,
+      `  ${condition ? `# only if it is ${condition}: ` : ''}metadctl host add ${name} ${address}${id}${boot}`,
     );
     suggested.add(name);
   }
-  return lines.length === 0 ? [] : ['', 'To make a VM a host, which may then read /nodes/NAME:', ...lines];
+  if (lines.length === 0) return [];
+  const reboot = nics.some(({ path }) => isBootFile(path)) ? [REBOOT] : [];
+  return ['', 'To make a VM a host, which may then read /nodes/NAME:', ...lines, ...reboot];
 }

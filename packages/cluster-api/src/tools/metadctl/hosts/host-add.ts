@@ -2,6 +2,7 @@ import { defaultGrantWithRule, networkNameOf } from '@metad/kv-store/internal/ho
 import type { Command } from 'commander';
 import { fromStored, type Grant, grantForNewAddress, isEmpty } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
+import { warningsOfEmptyBoot } from '../../shared/hosts/held-networks.ts';
 import { firstGrant, grantsDiffer, type Host, waitingNetworks } from '../../shared/hosts/host.ts';
 import { planChange } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
@@ -12,7 +13,6 @@ import { type ManageSession, type ProgramOptions, withClient } from '../framewor
 import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/write.ts';
 import { planBoot, withSeedKey } from './cloud-init.ts';
 import { readHost } from './find-host.ts';
-import { warningsOfEmptyBoot } from './held-networks.ts';
 import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
 import { addressesToReach, warningsOfUnreached } from './unreached-networks.ts';
 

@@ -1,7 +1,7 @@
 import { canonicalPath } from '@metad/kv-store';
 import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
-import type { StateFilter } from '@metad/metad-api/client';
-import { STATE_FILTERS } from '@metad/metad-api/internal';
+import type { RebootState, StateFilter } from '@metad/metad-api/client';
+import { REBOOT_STATES, STATE_FILTERS } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { grantOf } from '../../shared/grant.ts';
 import { type AddressGrant, firstGrant, type Host, hostOf, nameIn } from '../../shared/hosts/host.ts';
@@ -35,6 +35,7 @@ interface ListFlags {
   readonly instance_id?: string;
   readonly tenant?: string;
   readonly state?: StateFilter;
+  readonly reboot?: RebootState;
   readonly limit?: number;
   readonly cursor?: ListPosition;
   readonly format?: 'csv' | 'ansible';
@@ -60,6 +61,12 @@ export function listCommand(options: ProgramOptions): Command {
     .option('--tenant <id>', 'Only hosts of this tenant')
     .addOption(
       new Option('--state <state>', 'Only hosts whose guest is in this state').choices(STATE_FILTERS),
+    )
+    .addOption(
+      new Option(
+        '--reboot <state>',
+        'Only hosts whose VM can, or cannot, reboot without the cluster',
+      ).choices(REBOOT_STATES),
     )
     .option('--limit <number>', 'Maximum number of hosts', parseLimit)
     .option('--cursor <cursor>', 'Continue a list that --limit has ended', parsePosition)
@@ -90,6 +97,10 @@ async function listHosts(flags: ListFlags, session: ManageSession): Promise<void
     position = page.next;
   }
   printer.end();
+  if (flags.reboot === 'at-risk' && position === null)
+    process.stderr.write(
+      'This leaves out stopped VMs, and others that no gateway reports: see --reboot unknown.\n',
+    );
   if (position !== null && left <= 0)
     process.stderr.write(`For more, add --cursor ${position.list}.${printable(position.cursor ?? '')}\n`);
 }
@@ -110,8 +121,13 @@ async function printerFor(flags: ListFlags, session: ManageSession) {
   if (column !== undefined) throw new CommandError('--column needs --format', EXIT.usage);
   const listing = new Listing(session, ['NAME', 'ADDRESS', ...GRANT_HEADINGS]);
   const isFiltered =
-    (flags.prefix ?? network ?? flags.instance_id ?? flags.tenant ?? flags.state ?? flags.cursor) !==
-    undefined;
+    (flags.prefix ??
+      network ??
+      flags.instance_id ??
+      flags.tenant ??
+      flags.state ??
+      flags.reboot ??
+      flags.cursor) !== undefined;
   return {
     add: (hosts: readonly Host[]) => listing.add(hosts.flatMap((host) => entriesOf(host, flags))),
     end: () =>
@@ -129,7 +145,7 @@ async function readPage(
 ): Promise<HostPage> {
   const { client, signal } = session;
   const { prefix, network, instance_id: instanceId } = flags;
-  if ((flags.tenant ?? flags.state) !== undefined)
+  if ((flags.tenant ?? flags.state ?? flags.reboot) !== undefined)
     return await readPageWithStates(cursor, pageSize, flags, session);
   if (list === 'clients') {
     const page = await client.clients.page({ macs: true, cursor, pageSize, signal });
@@ -151,20 +167,31 @@ async function readPage(
   return { hosts, next: listsAddressesWithoutHost ? { list: 'clients', cursor: null } : null };
 }
 
-/** Reads a page of the host list, which has the filters by tenant and state, but none by prefix or instance id. */
+/** Reads a page of the host list, which has the filters by tenant, state and reboot, but none by prefix or instance id. */
 async function readPageWithStates(
   cursor: string | null,
   pageSize: number,
-  { prefix = '', instance_id: instanceId, network, tenant, state }: ListFlags,
+  { prefix = '', instance_id: instanceId, network, tenant, state, reboot }: ListFlags,
   { client, signal, warn }: ManageSession,
 ): Promise<HostPage> {
   const search = instanceId ?? (prefix || undefined);
-  const page = await client.fleet.roster({ search, network, tenant, state, cursor, pageSize, signal });
+  const page = await client.fleet.roster({
+    search,
+    network,
+    tenant,
+    state,
+    reboot,
+    cursor,
+    pageSize,
+    signal,
+  });
   if (state !== undefined && cursor === null && page.silent.length > 0)
     warn('some nodes have not answered, so the state of their guests may be wrong; see metadctl status');
   return {
     hosts: page.hosts
       .filter((host) => host.name.startsWith(prefix) && (instanceId ?? host.instanceId) === host.instanceId)
+      // A node of release 0.6.0 ignores that filter.
+      .filter(({ vm }) => reboot === undefined || reboot === (vm?.reboot ?? 'unknown'))
       .map((host) => hostOf(host, client.version)),
     next: page.cursor === null ? null : { list: 'hosts', cursor: page.cursor },
   };

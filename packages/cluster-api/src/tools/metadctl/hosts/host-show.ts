@@ -1,8 +1,10 @@
 import { allNetworksOf } from '@metad/kv-store/internal';
+import type { HostVm } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { releasedGrantsOf } from '../../shared/grant.ts';
 import { type AddressGrant, firstGrant, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
 import { identityFields } from '../../shared/hosts/host-changes.ts';
+import { describeReboot, REBOOT_RISK } from '../../shared/hosts/reboots.ts';
 import { printable } from '../../shared/text.ts';
 import {
   type ManageSession,
@@ -23,15 +25,20 @@ export function showCommand(options: ProgramOptions): Command {
       withClient(command, options, async (session) => {
         const { host, addressGrants } = await selectExistingHost(text, session);
         const warnings = await readWarnings(host, session);
-        const last = await readLastRequest(host, session);
+        const [last, vm] = await Promise.all([readLastRequest(host, session), readVm(host, session)]);
+        const risk = vm?.reboot === 'at-risk' ? [`${REBOOT_RISK}; ${vm.remedy}`] : [];
         const documents = documentsOf(host, addressGrants).map((one) => ({
           ...one,
           ...(last && { lastRequest: last.request }),
+          ...(vm && { vm }),
           ...(warnings.length > 0 && { warnings }),
         }));
         session.show(documents, {
           table: () =>
-            [formatHost(host, last), ...warnings.map((one) => `warning: ${printable(one)}`)].join('\n'),
+            [
+              formatHost(host, { last, vm }),
+              ...[...warnings, ...risk].map((one) => `warning: ${printable(one)}`),
+            ].join('\n'),
           value: () => addressGrants.map(({ address }) => address).join('\n'),
         });
       }),
@@ -46,6 +53,19 @@ async function readWarnings({ record }: Host, { client, signal }: ManageSession)
   if (record === null || record.files.length === 0) return [];
   const state = await client.hosts.get(record.name, { signal });
   return (state.found && state.value.warnings) || [];
+}
+
+/** Reads the running VM of a host. Undefined if no gateway reports one. */
+async function readVm({ record }: Host, { client, signal }: ManageSession): Promise<HostVm | undefined> {
+  if (record?.macs === undefined) return undefined;
+  const { hosts } = await client.fleet.roster({ name: record.name, signal });
+  return hosts[0]?.vm;
+}
+
+/** What the nodes have seen of a host's guest. */
+interface Seen {
+  readonly last: LastRequest | null;
+  readonly vm: HostVm | undefined;
 }
 
 /**
@@ -76,7 +96,7 @@ export function documentsOf(host: Host, addressGrants: readonly AddressGrant[]):
   return addressGrants.map((one) => ({ name, address: one.address, ...shownGrant(one), ...recordFields }));
 }
 
-function formatHost(host: Host, last: LastRequest | null): string {
+function formatHost(host: Host, seen: Seen): string {
   const { addressGrants } = host;
   const name = printable(host.name ?? '-');
   const title = `${name}  ${addressGrants.map(({ address }) => address).join(' ') || '(no address)'}`;
@@ -88,10 +108,10 @@ function formatHost(host: Host, last: LastRequest | null): string {
     ...formatGrant(grant),
   ]);
   if (!grantsDiffer(addressGrants))
-    return [title, ...formatGrant(firstGrant(host)), ...formatRecord(host, last), ...next].join('\n');
+    return [title, ...formatGrant(firstGrant(host)), ...formatRecord(host, seen), ...next].join('\n');
   return [
     title,
-    ...formatRecord(host, last),
+    ...formatRecord(host, seen),
     ...addressGrants.flatMap((one) => ['', one.address, ...formatGrant(one)]),
     ...next,
     '',
@@ -99,7 +119,7 @@ function formatHost(host: Host, last: LastRequest | null): string {
   ].join('\n');
 }
 
-function formatRecord({ record }: Host, last: LastRequest | null): string[] {
+function formatRecord({ record }: Host, { last, vm }: Seen): string[] {
   const lastAsked = last === null ? '' : formatLastRequest(last);
   if (record === null) return lastAsked === '' ? [] : [`  last asked:  ${printable(lastAsked)}`];
   const { id, instanceId, tenant = '', session = '', files } = record;
@@ -114,6 +134,10 @@ function formatRecord({ record }: Host, last: LastRequest | null): string[] {
     claims: claims.join(' '),
     networks: networks.join() === 'default' ? '' : networks.join(' '),
     'boot files': files.join(' '),
+    vm: vm ? `${vm.name} on ${vm.gateway}` : '',
+    uuid: vm?.uuid ?? '',
+    product: vm?.product ?? '',
+    reboot: vm || files.length > 0 ? describeReboot(vm) : '',
     'last asked': lastAsked,
   }).filter(([, value]) => value !== '');
   return [formatTable(rows.map(([label, value]) => [`  ${label}:`, printable(value)]))];

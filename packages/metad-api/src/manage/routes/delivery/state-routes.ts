@@ -13,12 +13,18 @@ import {
   STATE_FILTERS,
   type StateCounts,
 } from '../../../client/delivery-states.ts';
+import { type HostVm, REBOOT_STATES } from '../../../client/delivery-vms.ts';
 import type { ManagedHost } from '../../../client/managed-hosts.ts';
-import { parseWithSchema } from '../../../delivery/peer-queries/parse-json.ts';
-import type { GuestStates } from '../../../delivery/states/guest-states.ts';
-import { findRows, type HostListQuery, needsStates } from '../../../delivery/states/host-page.ts';
+import { parseWithSchema } from '../../../delivery/parse-json.ts';
+import {
+  findRows,
+  type HostFacts,
+  type HostListQuery,
+  needsStates,
+} from '../../../delivery/states/host-page.ts';
 import { addressesIn } from '../../../delivery/states/host-scan.ts';
 import { MAX_TENANTS } from '../../../delivery/states/state-counts.ts';
+import { vmOfHost } from '../../../delivery/vms/reboots.ts';
 import { MAX_NETWORKS } from '../../../hosts/networks.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../http/client-name.ts';
 import { type Checked, ok } from '../../../http/problem.ts';
@@ -102,6 +108,16 @@ const HOST_STATUS = z.object({
     .nullable(),
 } satisfies ShapeOf<HostStanding>);
 
+const HOST_VM = z.object({
+  gateway: z.string(),
+  name: z.string().describe("The hypervisor's name for it. Any text"),
+  uuid: z.string().nullable(),
+  product: z.string().nullable().describe('The SMBIOS product. Any text'),
+  reboot: z.enum(REBOOT_STATES).describe('Whether a cloud-init guest can reboot without the cluster'),
+  cause: z.string().nullable().describe('Why it is at risk'),
+  remedy: z.string().nullable(),
+} satisfies ShapeOf<HostVm>);
+
 /** The fields that the host list adds to a host. The others are those of `HOST`, which is declared with `/v1/hosts`. */
 type AddedToHost = Omit<RosterHost, keyof ManagedHost>;
 type PageOfAdded = Omit<RosterPage, 'hosts'> & { readonly hosts: readonly AddedToHost[] };
@@ -126,6 +142,7 @@ const HOST_LIST = createRoute({
         network: z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional(),
         tenant: TEXT.optional(),
         state: oneOf(STATE_FILTERS),
+        reboot: oneOf(REBOOT_STATES),
         sort: oneOf(HOST_LIST_SORTS),
         order: oneOf(['asc', 'desc']),
         natural: SWITCH.describe('Compare the numbers in names by their value'),
@@ -150,6 +167,7 @@ const HOST_LIST = createRoute({
             hosts: z.array(
               HOST.extend({
                 standing: HOST_STATUS.nullable().describe('Null until the first survey has ended'),
+                vm: HOST_VM.optional().describe('Its running VM, if a gateway reports one'),
               } satisfies ShapeOf<AddedToHost>),
             ),
             cursor: z.string().nullable(),
@@ -180,7 +198,7 @@ export function stateRoutes(app: PortApp, parts: ManageParts): void {
   addRoute(app, HOST_LIST, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
-    const { name, search, network, tenant, state, sort, order, natural, limit, cursor } =
+    const { name, search, network, tenant, state, reboot, sort, order, natural, limit, cursor } =
       c.req.valid('query');
     const after = cursor === undefined ? null : parseWithSchema(SORT_KEY, nameIn(cursor));
     const query: HostListQuery = {
@@ -189,15 +207,19 @@ export function stateRoutes(app: PortApp, parts: ManageParts): void {
       network,
       tenant,
       state,
+      reboot,
       sort,
       descending: order === 'desc',
       natural: natural === 'true',
       after,
       limit: pageSize(limit),
     };
-    const states = await (needsStates(query) ? stateReports.states.any() : stateReports.states.atOnce());
+    const [states, findVms] = await Promise.all([
+      needsStates(query) ? stateReports.states.any() : stateReports.states.atOnce(),
+      stateReports.vmFinder({ waits: (name ?? reboot) !== undefined }),
+    ]);
     const page = await scans.run(c.var.http, function* ({ view, version }) {
-      const document = yield* readHostListPage(view, query, states);
+      const document = yield* readHostListPage(view, query, { states, findVms });
       if (document.type === 'problem') return document;
       const headers = { 'Cache-Control': 'no-store' };
       return ok(documentAnswer(document.value, c.var.form, { version, headers }));
@@ -206,13 +228,13 @@ export function stateRoutes(app: PortApp, parts: ManageParts): void {
   });
 }
 
-/** Builds a page of the host list. `states` is null while the members have not answered yet. */
 function* readHostListPage(
   view: StateView,
   query: HostListQuery,
-  states: GuestStates | null,
+  facts: HostFacts,
 ): Steps<Checked<Document>> {
-  const { rows, total } = yield* findRows(view, query, states);
+  const { states, findVms } = facts;
+  const { rows, total } = yield* findRows(view, query, facts);
   const reader = new HostReader(view);
   const hosts: Document[] = [];
   for (const { sortKey, host: stored } of rows) {
@@ -220,9 +242,9 @@ function* readHostListPage(
     const host = yield* reader.host(sortKey[1]);
     if (host.type === 'problem') return host;
     const standing = states?.formatStatus(states.statusOf(addressesIn(stored, query.network))) ?? null;
-    hosts.push(
-      new Map([...(host.value as ReadonlyMap<string, Document>), ['standing', documentOf(standing)]]),
-    );
+    const vm = vmOfHost(view, sortKey[1], stored, findVms);
+    const row = new Map(host.value as ReadonlyMap<string, Document>).set('standing', documentOf(standing));
+    hosts.push(vm === null ? row : row.set('vm', documentOf(vm)));
   }
   const cursor =
     hosts.length < rows.length ? cursorOf(JSON.stringify(rows[hosts.length - 1]?.sortKey)) : null;

@@ -1,7 +1,11 @@
-import { networkNameOf } from '@metad/kv-store/internal';
-import { plural, printable } from '../../shared/text.ts';
-import { statusOf } from '../framework/command-error.ts';
-import type { ManageSession } from '../framework/manage-command.ts';
+import { networkNameOf } from '@metad/kv-store/internal/host-model';
+import type { MetadError, MetadManageClient } from '@metad/metad-api/client';
+import { plural, printable } from '../text.ts';
+
+interface Session {
+  readonly client: MetadManageClient;
+  readonly signal: AbortSignal;
+}
 
 /** A new host that gets no boot files. */
 export interface BareHost {
@@ -16,7 +20,7 @@ export interface BareHost {
 export async function warningsOfEmptyBoot(
   hosts: readonly BareHost[],
   remedy: string,
-  session: ManageSession,
+  session: Session,
 ): Promise<string[]> {
   if (hosts.every(({ addresses }) => addresses.length === 0)) return [];
   const holding = await readHoldingNetworks(session);
@@ -35,14 +39,14 @@ export async function warningsOfEmptyBoot(
   ];
 }
 
-async function readHoldingNetworks({ client, signal }: ManageSession): Promise<Set<string>> {
+async function readHoldingNetworks({ client, signal }: Session): Promise<Set<string>> {
   const holding = new Set<string>();
   try {
     for await (const { name, holdUnregistered } of client.networks.list({ signal }))
       if (holdUnregistered) holding.add(name);
   } catch (error) {
     // A credential may allow the write without this list (403). Below feature level 3 there is no such list.
-    if (![403, 404, 409].includes(Number(statusOf(error)))) throw error;
+    if (![403, 404, 409].includes(Number((error as Partial<MetadError>).status))) throw error;
   }
   return holding;
 }

@@ -1,0 +1,119 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Operations, StateView, Version } from '@metad/kv-store';
+import { isMacClient, type PutHost } from '@metad/kv-store/internal';
+import { isBootFile } from '../../delivery/request-log/reasons.ts';
+import { describeVm, hasBootFiles } from '../../delivery/vms/reboots.ts';
+import type { Vm } from '../../delivery/vms/vm-reports.ts';
+import { UUID } from '../../http/gateway-protocol.ts';
+import type { ManageParts } from '../base/common.ts';
+
+// Tells the writer of boot files what a guest that already runs will make of them.
+
+/** A write does not wait longer for the request logs of other members. */
+const PEER_PATIENCE_MS = 500;
+
+/** A host whose boot files or instance id a write changes. */
+export interface BootChange {
+  readonly name: string;
+  readonly addresses: readonly string[];
+  /** The instance id after the write. Empty for the random one of a new host. */
+  readonly instanceId: string;
+  /** Null if the host gets its first boot files. */
+  readonly before: { readonly instanceId: string; readonly born: Version } | null;
+}
+
+export function mayChangeBoot(operation: Operations[number]): boolean {
+  return operation.type === 'putHost' && (operation.files ?? operation.instanceId) !== undefined;
+}
+
+/** Compares a write with the state before it. */
+export function findBootChanges(view: StateView, operations: Operations): BootChange[] {
+  const writes = new Map<string, Pick<PutHost, 'files' | 'instanceId' | 'macs'>>();
+  for (const one of operations) {
+    if (one.type !== 'putHost') continue;
+    const earlier = writes.get(one.name);
+    const { files = earlier?.files, instanceId = earlier?.instanceId, macs = earlier?.macs } = one;
+    if ((files ?? instanceId) !== undefined) writes.set(one.name, { files, instanceId, macs });
+  }
+  const registry = view.registry();
+  return [...writes].flatMap(([name, { files, instanceId: given, macs }]): BootChange | [] => {
+    const host = registry.host(name);
+    const present = host === undefined ? '' : registry.instanceIdOf(host);
+    const instanceId = given ?? present;
+    if (host === undefined || !hasBootFiles(view, name, host)) {
+      const addresses = macs ?? host?.addresses.filter(isMacClient) ?? [];
+      return files?.length && addresses.length > 0 ? { name, addresses, instanceId, before: null } : [];
+    }
+    const keepsFiles =
+      files === undefined ||
+      (files.length === registry.files(name).length &&
+        files.every(([file, base64]) => registry.row('file', `${name}/${file}`)?.value === base64));
+    if (keepsFiles && instanceId === present) return [];
+    return { name, addresses: host.addresses, instanceId, before: { instanceId: present, born: host.born } };
+  });
+}
+
+/** Returns each warning once, with the first host that it concerns. `mayReadVms`: the sender may see the host list. */
+export async function warningsOfBootedGuests(
+  changes: readonly BootChange[],
+  mayReadVms: boolean,
+  parts: ManageParts,
+): Promise<string[]> {
+  if (changes.length === 0) return [];
+  const findVms = await parts.stateReports.vmFinder({ waits: false });
+  const vmsOf = ({ addresses }: BootChange) => addresses.flatMap((address) => [...findVms(address)]);
+  const unreported = changes.filter((one) => one.before !== null && vmsOf(one).length === 0);
+  const unbooted = await findUnbooted(unreported, parts);
+  const found = changes.flatMap((change) => {
+    const texts = unbooted.includes(change) ? [] : describe(change, vmsOf(change), mayReadVms);
+    return texts.map((text) => ({ text, name: change.name }));
+  });
+  return [...Map.groupBy(found, ({ text }) => text)].slice(0, MAX_WARNINGS).map(([text, hosts]) => {
+    const others = hosts.length > 1 ? ` and ${hosts.length - 1} more` : '';
+    return `${JSON.stringify(hosts[0]?.name)}${others}: ${text}`;
+  });
+}
+
+const MAX_WARNINGS = 4;
+const IS_RUNNING =
+  'the VM is already running, and may have stopped waiting, as Debian 12 does; reboot it, unless it fetches its boot files within a minute';
+const IGNORES_CHANGE =
+  'a guest that has booted does not apply this change; to set it up anew, with new SSH host keys, run cloud-init clean --reboot in it';
+const SETS_ITSELF_UP =
+  'with this instance id, a guest that has booted sets itself up anew at its next boot, with new SSH host keys';
+
+function describe({ instanceId, before }: BootChange, vms: readonly Vm[], mayReadVms: boolean): string[] {
+  if (before === null) {
+    if (vms.length === 0 || !mayReadVms) return [];
+    const risk = vms.map((vm) => describeVm(vm, instanceId)).find(({ reboot }) => reboot === 'at-risk');
+    return risk === undefined
+      ? [IS_RUNNING]
+      : [IS_RUNNING, `a reboot of cloud-init depends on the cluster, because ${risk.cause}; ${risk.remedy}`];
+  }
+  // A guest that reboots without the cluster never learns of another instance id either.
+  const neverAsks =
+    vms.length === 0
+      ? UUID.test(before.instanceId.toLowerCase())
+      : vms.every((vm) => describeVm(vm, before.instanceId).reboot === 'safe');
+  return [instanceId === before.instanceId || neverAsks ? IGNORES_CHANGE : SETS_ITSELF_UP];
+}
+
+/** Returns the hosts of which the request logs prove that no guest has got their boot files. */
+async function findUnbooted(changes: BootChange[], { deliveryTracker }: ManageParts): Promise<BootChange[]> {
+  if (changes.length === 0) return [];
+  const logs = deliveryTracker.clusterRequests();
+  const asking = logs.ofClients(changes.flatMap(({ addresses }) => addresses));
+  const seen = await Promise.race([asking, sleep(PEER_PATIENCE_MS, null, { ref: false })]);
+  if (seen === null || logs.unresponsiveNodes().length > 0) return [];
+  return changes.filter(({ addresses, before }) => {
+    const clients = addresses.flatMap((address) => seen.get(address) ?? []);
+    const evidence = [
+      ...logs.nodes.flatMap(({ loss }) => loss ?? []),
+      ...clients.flatMap(({ forgotten }) => forgotten),
+      ...clients.flatMap(({ requests }) =>
+        requests.filter((one) => one.status === 200 && isBootFile(one.path)),
+      ),
+    ];
+    return evidence.every(({ version }) => version < (before?.born ?? 0));
+  });
+}
