@@ -184,7 +184,7 @@ describe('the gateway under libvirt', skipFor(missingGo), () => {
         BOOT_LIMIT_MS,
       );
       expect(JSON.parse(result).v1).toMatchObject({
-        datasource: expect.stringContaining('NoCloudNet'),
+        datasource: expect.stringContaining('OpenStack'),
         errors: [],
       });
       expect(await inGuest('hostname; cat /etc/shop.env')).toBe('web-3\nWORKERS=4');

@@ -74,9 +74,9 @@ END`,
   }
 
   /** Gives libvirt the image `debian.qcow2`. The hypervisor must still be switched off. */
-  async addCloudImage(): Promise<void> {
+  async addCloudImage(suite = 'trixie'): Promise<void> {
     await install('e2fsprogs');
-    const guest = await debianRoot('trixie', CLOUD_IMAGE);
+    const guest = await debianRoot(suite, CLOUD_IMAGE);
     await sh(`
       cd ${this.#machines.rootOf(HYPERVISOR)}${IMAGES}
       cp ${guest}/vmlinuz ${guest}/initrd.img .
@@ -91,11 +91,15 @@ END`,
   }
 
   /** Starts the router, with a DHCP server that gives any machine an address from 10.0.0.100 on. */
-  async serveDhcp(): Promise<void> {
+  async serveDhcp(options = ''): Promise<void> {
     await this.#machines.run(ROUTER, `systemctl mask libvirtd; ${APT_INSTALL} dnsmasq-base`);
     this.#machines.start(ROUTER);
     const dnsmasq = 'dnsmasq --keep-in-foreground --port=0 --no-ping --dhcp-range=10.0.0.100,10.0.0.199';
-    await waitUntil(() => this.onMachine(ROUTER, `systemd-run ${dnsmasq}`), 'the router', BOOT_LIMIT_MS);
+    await waitUntil(
+      () => this.onMachine(ROUTER, `systemd-run ${dnsmasq} ${options}`),
+      'the router',
+      BOOT_LIMIT_MS,
+    );
   }
 
   /** The address that the router has given to a NIC. Rejects if there is none. */

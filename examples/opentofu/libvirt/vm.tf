@@ -28,7 +28,8 @@ resource "libvirt_domain" "web" {
 
   sys_info = [{
     smbios = {
-      system = { entry = [{ name = "serial", value = "ds=nocloud-net;s=http://169.254.169.254/nocloud/" }] }
+      # This provider can't set a domain's uuid, but libvirt takes it from here.
+      system = { entry = [{ name = "product", value = "OpenStack Nova" }, { name = "uuid", value = local.uuid }] }
     }
   }]
 

@@ -8,11 +8,14 @@ variable "ssh_key" {
 
 locals {
   mac = "52:54:00:00:00:13"
+  # With its UUID as the instance id, the VM reboots without the cluster. `uuidgen` prints a new one.
+  uuid = "7c9e6679-7425-40de-944b-e07fc1f90ae7"
 }
 
 resource "metad_host" "web" {
-  name = "web-3"
-  macs = ["${local.mac}@lan"]
+  name        = "web-3"
+  macs        = ["${local.mac}@lan"]
+  instance_id = local.uuid
   boot_files = {
     user-data = "#cloud-config\n${yamlencode({
       ssh_authorized_keys = [var.ssh_key]

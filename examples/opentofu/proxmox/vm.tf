@@ -26,6 +26,7 @@ resource "proxmox_virtual_environment_vm" "web" {
   }
 
   smbios {
-    serial = "ds=nocloud-net;s=http://169.254.169.254/nocloud/"
+    product = "OpenStack Nova"
+    uuid    = local.uuid
   }
 }

@@ -40,6 +40,7 @@ test('one apply registers a host, boots its VM, and prints the keys that the VM 
   const login = `-o BatchMode=yes -o HostKeyAlias=web-3 -o StrictHostKeyChecking=yes -o UserKnownHostsFile=known_hosts`;
   await inExample('tofu output -raw known_hosts > known_hosts');
   expect(await inExample(`ssh ${login} debian@${await lan.leaseOf(MAC)} hostname`)).toBe('web-3\n');
+  expect(await inExample('metadctl host show web-3')).toMatch(/^ +reboot: +safe/m);
 
   const key = '-var "ssh_key=$(cat ~/.ssh/id_ed25519.pub)"';
   await inExample(`tofu plan -detailed-exitcode ${key}; tofu destroy -auto-approve ${key}`);

@@ -1,0 +1,4 @@
+import { describe } from 'vitest';
+import { testGuideReboots } from './reboots.ts';
+
+describe("the guide's VM with Debian trixie", () => testGuideReboots('trixie'));
