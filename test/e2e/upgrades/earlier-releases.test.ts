@@ -5,6 +5,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
 import { BACKUP_PLACES_LEVEL, BACKUPS_LEVEL, PEER_QUERY_LEVEL } from '@metad/kv-store/internal';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { PACKAGE_VERSION } from '../../../packages/cluster-api/src/common/process/program.ts';
 import { isLong, isShortPass } from '../../effort.ts';
 import { untilHighestLevel } from '../../faults/feature-level.ts';
 import { agreedState, Cluster } from '../../harness/cluster.ts';
@@ -256,9 +257,9 @@ test.for(releases)(
     }
     expect(await levels()).toEqual([level, level, level]);
     const status = await metadctlOk('status', '--wait', ...cluster.endpoints(1));
-    expect(
-      status.split('\n').filter((line) => /^\d/.test(line) && line.includes(` ${release} `)),
-    ).toHaveLength(2);
+    expect(status.split('\n').filter((line) => /^\d/.test(line))).toEqual(
+      [PACKAGE_VERSION, release, release].map((one) => expect.stringContaining(` ${one} `)),
+    );
     await checkMemberStatuses();
     const folder = cluster.scratch('backups');
     await backUpEarly(folder, release);

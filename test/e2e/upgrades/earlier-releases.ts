@@ -12,6 +12,7 @@ export const RELEASES = {
   '0.3.0': { commit: 'e5cd3ab', level: 3 },
   '0.4.0': { commit: '5256d8d', level: 4 },
   '0.5.0': { commit: 'e3d82be', level: 5 },
+  '0.6.0': { commit: '50edf59', level: 6 },
 } as const;
 export type Release = keyof typeof RELEASES;
 
