@@ -147,7 +147,7 @@ async function followRollouts(release: Release): Promise<void> {
     expect(await countsAt(id, missed)).toMatchObject({ delivered: 0, behind: 2, unknown: 0 });
     expect(await guestsAt(id)).toMatchObject({ networks: [{ served: 2, refused: 0 }], silent: [] });
   }
-  // The guest of the new node was failing before. The old node must read that node's page all the same.
+  // Both guests were failing before. Release 0.5.0 does not know that, but must read the new node's page all the same.
   const fail = (at: number) =>
     Promise.all(
       hosts.map((address, i) =>
@@ -158,13 +158,18 @@ async function followRollouts(release: Release): Promise<void> {
   const last = await change('85');
   await fail(last);
   const gate = (id: number) => ['rollout', `${last}`, '--applied', '--wait', ...cluster.endpoints(id)];
-  expect((await metadctl(...gate(1))).output).toContain('2 failed (1 failing before), 0 delivered');
-  expect((await metadctl(...gate(2))).output).toContain('2 failed, 0 delivered');
+  const [atNew, atOld, verdict] =
+    release === '0.5.0'
+      ? ['2 failed (1 failing before)', '2 failed', 'failed on web-1 at the step check']
+      : [
+          '2 failed (2 failing before)',
+          '2 failed (2 failing before)',
+          'failing before it: web-0 at the step',
+        ];
+  expect((await metadctl(...gate(1))).output).toContain(`${atNew}, 0 delivered`);
+  expect((await metadctl(...gate(2))).output).toContain(`${atOld}, 0 delivered`);
   const older = new ScriptProcess(buildMetadctl(release), gate(1));
-  expect([(await older.exited).code, older.log]).toEqual([
-    1,
-    expect.stringContaining('failed on web-1 at the step check'),
-  ]);
+  expect([(await older.exited).code, older.log]).toEqual([1, expect.stringContaining(verdict)]);
 }
 
 /** Node 1 is new, and node 2 is old. The cluster records their backups from level 5 on, and by place from 6 on. */
