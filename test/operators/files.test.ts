@@ -330,3 +330,49 @@ test('brackets over lines without indentation are read, in meta-data from featur
   expect((await earlier.run(command)).output).toContain('needs feature level 4');
   expect(await earlier.manage('/v1/hosts/app')).toBeNull();
 });
+
+const NETPLAN = 'version: 2\nethernets: {eth0: {dhcp4: true}}\n';
+const NOVA = '{"links": [], "networks": []}';
+
+test.for([
+  ['networkdata', NETPLAN, 'network-config'],
+  ['networkData', '"network":\n  "version": 2\n', 'network-config'],
+  ['network-data.yaml', NETPLAN, 'network-config'],
+  ['networkdata.json', '{"version": 2, "ethernets": {}}', 'network-config'],
+  ['networkdata', NOVA, 'network_data.json'],
+  ['network-data.json', NOVA.slice(0, -1), 'network_data.json'],
+  ['network-data.json', '', 'network_data.json'],
+] as const)('a boot file %s with %j is the %s', async ([name, content, meant]) => {
+  const site = await Site.open();
+  const folder = folderOf(site, {
+    [name]: content,
+    'user-data': '#!/bin/sh\n',
+    'hosts.csv': `name,ip,boot\nb,10.0.0.2,${name}`,
+  });
+  await site.must(
+    `host add a 10.0.0.1 --cloud-init ${join(folder, name)}`,
+    `apply ${join(folder, 'hosts.csv')} --cloud-init-column boot --yes`,
+  );
+  for (const host of ['a', 'b']) expect((await site.manage(`/v1/hosts/${host}`)).files).toEqual([meant]);
+  for (const line of [
+    `host add c 10.0.0.3 --cloud-init ${folder}`,
+    `apply ${folderOf(site, { [`cloud-init/a/${name}`]: content })} --yes`,
+    `apply ${site.fileWith({ hosts: { a: { cloudInit: { [name]: content } } } })} --yes`,
+  ])
+    expect((await site.run(line)).output, line).toContain(`; rename it to ${meant}`);
+});
+
+test('networkdata goes with network_data.json, but not with network-config', async () => {
+  const site = await Site.open();
+  const folder = folderOf(site, {
+    networkdata: NETPLAN,
+    'network-config': NETPLAN,
+    'network_data.json': NOVA,
+    'network-data/': '',
+  });
+  const add = (other: string) =>
+    `host add a 10.0.0.1 --cloud-init ${folder}/networkdata --cloud-init ${folder}/${other}`;
+  await site.must(add('network_data.json'));
+  expect((await site.run(add('network-config'))).output).toContain('would both be the network-config');
+  expect(await site.must(`host edit a --cloud-init ${folder}`)).not.toContain('is ignored');
+});

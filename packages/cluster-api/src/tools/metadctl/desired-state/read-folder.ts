@@ -5,6 +5,7 @@ import type { BootFile } from '@metad/metad-api/client';
 import { FileError } from '../../../common/files/file-error.ts';
 import { readUserBytes, readUserText } from '../../../common/files/user-file.ts';
 import { parseTree } from '../../shared/files/parse-tree.ts';
+import { bootFileNamed } from '../framework/boot-files.ts';
 import { CLOUD_INIT, DesiredState } from './desired-state.ts';
 import { EXTENSION, isKnownName, listFolder, TABLE, UNFINISHED } from './list-folder.ts';
 import { addData, addItem, addSection, SECTIONS } from './read-sections.ts';
@@ -26,8 +27,11 @@ export function readFolder(folder: string, flags: TableFlags): DesiredState {
     const [top = '', host = '', name] = names;
     if (top === CLOUD_INIT) {
       const bootFile = BOOT_FILES.find((one) => one === name && names.length === 3);
-      if (bootFile === undefined)
-        throw new FileError(`${file}: expected ${CLOUD_INIT}/HOST/ with ${BOOT_FILES.join(', ')}`);
+      if (bootFile === undefined) {
+        const meant = names.length === 3 && bootFileNamed(name ?? '', () => readUserBytes(file));
+        const advice = meant ? `; rename it to ${meant}` : '';
+        throw new FileError(`${file}: expected ${CLOUD_INIT}/HOST/ with ${BOOT_FILES.join(', ')}${advice}`);
+      }
       const content = readUserBytes(file);
       bytes += content.length;
       bootFiles.set(host, (bootFiles.get(host) ?? new Map()).set(bootFile, content));

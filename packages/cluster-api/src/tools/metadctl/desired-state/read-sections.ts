@@ -13,6 +13,7 @@ import {
   parseNetwork,
   parseRange,
 } from '../framework/argument-parsers.ts';
+import { bootFileNamed } from '../framework/boot-files.ts';
 import { CLOUD_INIT, type DesiredState, type PartialGrant } from './desired-state.ts';
 import { HOST_SETTINGS, listOf, NETWORK_SETTINGS } from './setting-schemas.ts';
 
@@ -42,7 +43,10 @@ const HOST = objectWith({
   macs: listOf(z.string('expected a MAC address'), 256),
   ...GRANT_FIELDS,
   ...HOST_SETTINGS,
-  cloudInit: objectWith(Object.fromEntries(BOOT_FILES.map((name) => [name, BOOT_FILE_CONTENT]))),
+  cloudInit: objectWith(
+    Object.fromEntries(BOOT_FILES.map((name) => [name, BOOT_FILE_CONTENT])),
+    bootFileNamed,
+  ),
   data: UNCHECKED_TREE,
 });
 const GRANT = objectWith(GRANT_FIELDS);
@@ -81,11 +85,15 @@ const ADDRESS_PARSERS = {
 };
 
 /** Returns the schema of an object whose fields are all optional. It refuses unknown keys, and takes '' for `{}`. */
-function objectWith<Shape extends z.ZodRawShape>(shape: Shape) {
+function objectWith<Shape extends z.ZodRawShape>(shape: Shape, meantBy?: typeof bootFileNamed) {
   const expected = `expected ${Object.keys(shape).join(', ')}`;
   const fields = z.strictObject(shape, {
-    error: (issue) =>
-      issue.code === 'unrecognized_keys' ? `unknown key; ${expected}` : `${expected} as keys`,
+    error: (issue) => {
+      if (issue.code !== 'unrecognized_keys') return `${expected} as keys`;
+      const [key = ''] = issue.keys;
+      const meant = meantBy?.(key, () => issue.input?.[key]);
+      return `unknown key; ${meant ? `rename it to ${meant}` : expected}`;
+    },
   });
   return z.preprocess((tree) => (tree === '' ? {} : tree), fields.partial());
 }

@@ -29,7 +29,7 @@ export function readFlaggedBootFiles(sources: readonly string[] = []): BootFiles
   const all = sources.map((one) => (isPipe(one) ? singleFile(one, readUserBytes(one)) : readBootFiles(one)));
   const folder = all.findLast(({ isSingleFile }) => !isSingleFile);
   const singles = all.filter(({ isSingleFile }) => isSingleFile);
-  for (const [name, [first, second]] of Map.groupBy(singles, ({ source }) => bootFileFor(source)))
+  for (const [name, [first, second]] of Map.groupBy(singles, ({ content }) => [...content.keys()][0]))
     if (second !== undefined)
       throw new CommandError(
         `--cloud-init: ${first?.source} and ${second.source} would both be the ${name}; keep one`,
@@ -69,12 +69,22 @@ export function hostNameIn(files: ReadonlyMap<BootFile, Uint8Array>): string | n
 }
 
 function singleFile(source: string, bytes: Buffer): BootFiles {
-  return { source, isSingleFile: true, content: new Map([[bootFileFor(source), bytes]]), warnings: [] };
+  const name = bootFileNamed(basename(source), () => bytes) ?? 'user-data';
+  return { source, isSingleFile: true, content: new Map([[name, bytes]]), warnings: [] };
 }
 
-/** A single file is the user-data, unless it is named after another boot file, as `network-config.yaml` is. */
-function bootFileFor(source: string): BootFile {
-  return BOOT_FILES.find((one) => stemOf(one) === stemOf(basename(source))) ?? 'user-data';
+/**
+ * Returns the boot file that a file is named after, as `network-config.yaml` is. KubeVirt and Harvester say `networkdata`
+ * for network-config, so the content decides among the names that resemble OpenStack's `network_data.json`. It is not
+ * parsed, so that a file with a syntax error gets the warnings of its own format.
+ */
+export function bootFileNamed(name: string, read: () => unknown): BootFile | undefined {
+  const named = BOOT_FILES.find((one) => stemOf(one) === stemOf(name));
+  if (named !== 'network_data.json' || name === named) return named;
+  const text = String(read());
+  const isOpenStack =
+    /"links"\s*:/.test(text) || (/\.json$/i.test(name) && !/"(?:version|config)"\s*:/.test(text));
+  return isOpenStack ? named : 'network-config';
 }
 
 function stemOf(name: string): string {
@@ -111,13 +121,20 @@ function readFolder(folder: string): BootFiles {
 
 /** Names the files that were probably meant as a missing boot file, such as `user-data.yaml`. */
 function misnamedIn(folder: string, content: BootFiles['content']): string[] {
-  const missing = new Map(
-    BOOT_FILES.filter((name) => !content.has(name)).map((name) => [stemOf(name), name]),
-  );
   return readdirSync(folder).flatMap((name) => {
-    const meant = missing.get(stemOf(name));
-    return meant === undefined ? [] : `${join(folder, name)} is ignored; rename it to ${meant}`;
+    const file = join(folder, name);
+    const meant = bootFileNamed(name, () => contentOrNothing(file));
+    return meant === undefined || content.has(meant) ? [] : `${file} is ignored; rename it to ${meant}`;
   });
+}
+
+/** An ignored file may be unreadable. */
+function contentOrNothing(file: string): Buffer | null {
+  try {
+    return readFile(file);
+  } catch {
+    return null; // Its name alone decides then.
+  }
 }
 
 /** Returns null if there is no such file. */
