@@ -6,8 +6,11 @@ import { parseAddress } from '../framework/argument-parsers.ts';
 
 // Interprets single cells of a CSV table of hosts, as spreadsheets and inventory tools write them.
 
-/** Inventories write these for a machine without an address. */
-const NO_ADDRESS = /^(?:[-–—?]+|#?n\/?a|none|null|unknown|dhcp|0\.0\.0\.0|00(?:[:-]00){5})$/i;
+/**
+ * Inventories write these for a machine without an address. The zeros are `0.0.0.0`, or a MAC address in any spelling,
+ * which a spreadsheet may have shortened to `0`.
+ */
+const NO_ADDRESS = /^(?:[-–—?]+|#?n\/?a|none|null|unknown|dhcp|0(?:[:.-]?0)*(?:@.*)?)$/i;
 /** A ditto mark, which people write in a spreadsheet for "the same as above". */
 export const DITTO = /^(?:["“”〃]|''|-"-)$/;
 /** One item of a cell that lists several addresses. PowerShell and Python put brackets around a list. */

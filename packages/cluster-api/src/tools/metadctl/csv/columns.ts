@@ -49,6 +49,8 @@ export interface Columns {
   readonly addressLike: readonly number[];
   /** The data columns whose heading suggests a setting, each with its flag. Empty if the user has chosen the data. */
   readonly settingLike: readonly { readonly at: number; readonly flag: SettingFlag }[];
+  /** The data columns whose heading suggests a secret. Empty if the user has chosen the data. */
+  readonly secretLike: readonly number[];
 }
 
 // Headings are compared by their letters and digits only.
@@ -79,6 +81,10 @@ const SETTINGS = {
   cloud_init_column: /^(?:cloudinit|userdata|bootfiles?)$/,
 };
 export type SettingFlag = keyof typeof SETTINGS;
+
+/** Matches the words of a heading, with a space between them. MAAS has a BMC's password in `power_parameters` too. */
+const SECRET =
+  /pass ?w|pass ?phrase|credential|(?:api|private) ?key|power ?parameters|snmp ?community|(?:(?<!by|com)pass(?! thr)|pwd?|psk|secrets?|token)\b/i;
 
 const MAX_LISTED = 40;
 
@@ -191,7 +197,14 @@ class ColumnChooser {
     const others = (address_column ?? data_column) ? [] : candidatesIn(this.#headings, {}).addresses;
     const addressLike = others.filter((at) => data.includes(at) && this.#hasOtherAddresses(at, addresses));
     const settingLike = data_column === undefined ? this.#findSettingLike(data) : [];
-    return { name, prefixes, addresses, macs, tenant, network, cloudInit, data, addressLike, settingLike };
+    const secretLike = data_column === undefined ? data.filter((at) => this.#isSecretLike(at)) : [];
+    const roles = { name, prefixes, addresses, macs, tenant, network, cloudInit, data };
+    return { ...roles, addressLike, settingLike, secretLike };
+  }
+
+  #isSecretLike(at: number): boolean {
+    const words = (this.#headings[at] ?? '').replace(/(?<=[a-z])(?=[A-Z])|[^A-Za-z]+/g, ' ');
+    return SECRET.test(words) && this.#rows.some((row) => textAt(row, at) !== '');
   }
 
   #findSettingLike(data: readonly number[]): Columns['settingLike'] {

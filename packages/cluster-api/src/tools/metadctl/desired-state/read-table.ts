@@ -135,7 +135,7 @@ class RowReader {
 
   begin({ line, cells }: Row, columns: Columns): void {
     this.#keys = cells.map(keyOf);
-    const { addressLike, settingLike } = columns;
+    const { addressLike, settingLike, secretLike } = columns;
     const where = `${this.#file}:${line}`;
     this.#desired.columnNotes.push(`${where}: ${describeColumns(cells, columns)}`);
     for (const { at, flag } of settingLike)
@@ -146,6 +146,10 @@ class RowReader {
     if (addressLike.length > 0)
       this.#desired.warnings.push(
         `${where}: the addresses in ${listOf(cells, addressLike)} are only data; choose with --address-column HEADING`,
+      );
+    if (secretLike.length > 0)
+      this.#desired.warnings.push(
+        `${where}: ${listOf(cells, secretLike)} may hold secrets, and each guest can read its data; choose the columns to store with --data-column HEADING, or --data-column none`,
       );
   }
 

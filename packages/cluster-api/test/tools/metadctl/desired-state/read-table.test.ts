@@ -266,3 +266,46 @@ test.each(['Mail/server', 'Mail-server'])('a fixed name must not collide with %s
   );
   expect(read(text, { fix_names: true, skip_invalid: true }).hosts).toEqual(['db 10.2.0.7']);
 });
+
+test.for([
+  '00:00:00:00:00:00',
+  '00-00-00-00-00-00',
+  '0000.0000.0000',
+  '000000000000',
+  '000000000000@lan',
+  '0',
+])('the MAC address %s is no address', (zeros) => {
+  const { warnings } = read(`Name,MAC\na,${zeros}\nb,${zeros}\nc,000000000001`, { mac_column: ['MAC'] });
+  expect(warnings).toEqual([
+    't.csv:2: a has no address in the table',
+    't.csv:3: b has no address in the table',
+  ]);
+});
+
+test.for([
+  'power_pass',
+  'power_parameters',
+  'IPMI Password',
+  'bmcPass',
+  'ILOPWD',
+  'root-pw2',
+  'Pass (BMC)',
+  'API key',
+  'join_token',
+])('the column %s gets a warning, unless it is empty or the data columns are chosen', (heading) => {
+  const table = `Name,IP,Zone,${heading}\napp,10.2.0.5,a,`;
+  expect(read(`${table}0000`).warnings).toEqual([
+    `t.csv:1: "${heading}" may hold secrets, and each guest can read its data; choose the columns to store with --data-column HEADING, or --data-column none`,
+  ]);
+  expect(read(table).warnings).toEqual([]);
+  expect(read(`${table}x`, { data_column: ['Zone'] })).toMatchObject({
+    hosts: ['app 10.2.0.5 zone=a'],
+    warnings: [],
+  });
+  expect(read(`${table}x`, { data_column: [heading] }).warnings).toEqual([]);
+});
+
+test('headings that only resemble those of secrets get no warning', () => {
+  const headings = ['Bypass', 'PCI passthrough', 'GPU pass-through', 'SSH key', 'Secretary', 'power_type'];
+  expect(read(`Name,IP,${headings}\napp,10.2.0.5${',x'.repeat(headings.length)}`).warnings).toEqual([]);
+});
