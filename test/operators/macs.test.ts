@@ -41,11 +41,55 @@ test('a host with only a MAC address is added, found, changed and removed', asyn
   ]);
 });
 
-test("where a host's name may stand, only the spelling with colons is a MAC address", async () => {
+test.for([
+  '52-54-00-00-00-1A@lan',
+  '5254.0000.001a@lan',
+  '52540000001A@lan',
+  '52-54-00-00-00-1a',
+  '52540000001a',
+])('each command and each search takes the spelling %s', async (spelled) => {
+  const site = await Site.open();
+  site.addGateway('lan', 'default');
+  const stored = spelled.includes('@') ? MAC : MAC.replace('@lan', '');
+  await site.must('put /nodes/web/key k', `host add web 10.0.0.5 ${spelled}`, `host add db ${OTHER}`);
+  await site.must(`host edit ${spelled} --forbid /nodes/web/secret`);
+  await site.read(stored, '/self');
+  const expectAlike = async (line: string) => {
+    const [expected, { code, output }] = [
+      await site.run(line.replace('?', stored)),
+      await site.run(line.replace('?', spelled)),
+    ];
+    expect({ code, output: output.replaceAll(spelled, stored) }, line).toEqual(expected);
+    return output;
+  };
+  expect(await expectAlike('host show ? -o value')).toBe(`${stored}\n`);
+  expect(await expectAlike('requests ? -o value')).toBe(`${stored}\n`);
+  expect(await expectAlike('get /self/node/key --as ?')).toBe('k\n');
+  for (const line of [
+    'explain ?',
+    'host known-hosts ?',
+    'history /? --tree rule -o json',
+    'history /? --tree mapping -o json',
+  ])
+    await expectAlike(line);
+  for (const list of ['hosts', 'roster'])
+    expect((await site.manage(`/v1/${list}?search=${spelled}`)).hosts, list).toMatchObject([{ name: 'web' }]);
+
+  await site.must(`host remove ${spelled}`);
+  expect(await site.must('host show web -o value')).toBe('10.0.0.5\n');
+  for (const line of ['host show ?', 'explain ?', 'requests ? -o value']) await expectAlike(line);
+});
+
+test("a host's name wins over a MAC address without colons", async () => {
   const site = await Site.open();
   await site.must('host add web 525400000013', 'host add 52-54-00-00-00-13 10.0.0.5');
   expect(await site.must('host show 52-54-00-00-00-13 -o value')).toBe('10.0.0.5\n');
   expect(await site.must('host show 52:54:00:00:00:13 -o value')).toBe('52:54:00:00:00:13\n');
+  await site.read('10.0.0.5', '/self');
+  expect(await site.must('requests 52-54-00-00-00-13 -o value')).toBe('10.0.0.5\n');
+  const found = async (list: string) => (await site.manage(`/v1/${list}?search=52-54-00-00-00-13`)).hosts;
+  expect(await found('hosts')).toMatchObject([{ name: '52-54-00-00-00-13' }, { name: 'web' }]);
+  expect(await found('roster')).toMatchObject([{ name: '52-54-00-00-00-13' }]);
 });
 
 test('files keep the MAC addresses that they omit, and an export restores them', async () => {
@@ -92,6 +136,7 @@ test('below its feature level, a MAC address is refused and nothing is written',
     expect([code === 0, site.version]).toEqual([false, version]);
     expect(output).toContain('need feature level 6');
   }
+  expect((await site.run('host show 525400000013')).code).toBe((await site.run('host show web')).code);
 });
 
 test('a new address in a network that nothing leads to gets a warning', async () => {

@@ -15,8 +15,12 @@ export function hostListFlows(stage: Stage): void {
     expect(await client.hosts.get('nic-1')).toMatchObject({
       value: { addresses: [], macs: ['52:54:00:aa:00:01'] },
     });
-    await tab.go('#/hosts?q=52:54:00:AA:00:01');
-    await tab.shows(tab.rows('Hosts').locator('th'), ['nic-1']);
+    for (const query of ['52:54:00:AA:00:01', '5254.00aa.0001']) {
+      await tab.go('#/hosts?q=52-54-00-AA-00-02@lan');
+      await tab.link('see what 52:54:00:aa:00:02@lan sees').waitFor();
+      await tab.go(`#/hosts?q=${query}`);
+      await tab.shows(tab.rows('Hosts').locator('th'), ['nic-1']);
+    }
     await tab.link('nic-1').click();
     await tab.button('Edit host').click();
     await tab.field('Addresses').fill('52:54:00:aa:00:01 10.23.0.1');

@@ -1,7 +1,7 @@
 import { type HistoryChange, isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { readRange } from '../../hosts/range.ts';
-import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
+import { clientInAnySpelling, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
 import { bootPathOf } from '../../view/boot-files.ts';
 import { findReadLack } from '../base/permissions.ts';
@@ -80,7 +80,7 @@ function locate(tree: Tree, path: string, treeKinds: TreeKinds): Checked<string>
     return NETWORK_NAME.test(name)
       ? ok(name)
       : refuse(badRequest(`${EXPECTED_NETWORK}, not ${JSON.stringify(name)}`));
-  const stored = tree === 'rule' ? canonicalClient(name) : treeKinds[tree].locate(path);
+  const stored = tree === 'rule' ? clientInAnySpelling(name) : treeKinds[tree].locate(path);
   if (stored !== null) return ok(stored);
   return refuse(notAClient(null, tree === 'rule' ? name : (segmentsOf(path)[0] ?? '')));
 }

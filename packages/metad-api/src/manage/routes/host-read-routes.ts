@@ -291,6 +291,8 @@ function* findHosts(view: StateView, query: Filter, page: RecordPage): Steps<str
   if (search === undefined) return candidates(view, query, page);
   // SQLite lowers the case of ASCII letters only, so the text must be lowered in the same way.
   const text = canonicalClient(search) ?? search.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
+  // A MAC address without colons may also be a part of a name.
+  const texts = [...new Set([text, clientInAnySpelling(search) ?? text])];
   const hasIndexedFilter = (query.address ?? query.id ?? query.instance_id ?? query.network) !== undefined;
   const registry = view.registry();
   const found: string[] = [];
@@ -298,7 +300,9 @@ function* findHosts(view: StateView, query: Filter, page: RecordPage): Steps<str
     const step = { ...page, after, limit: HOSTS_PER_STEP };
     const { last } = registry.span('host', step);
     if (last === null) break;
-    const names = registry.hostsWith(text, { ...step, last });
+    const names = [...new Set(texts.flatMap((one) => registry.hostsWith(one, { ...step, last })))].sort(
+      compareUtf8,
+    );
     const allowed = hasIndexedFilter && names.length > 0 ? new Set(candidates(view, query, step)) : null;
     found.push(...names.filter((name) => allowed?.has(name) ?? true));
     after = last;

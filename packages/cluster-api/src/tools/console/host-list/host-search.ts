@@ -1,4 +1,4 @@
-import { allAddressesOf } from '@metad/kv-store/internal/host-model';
+import { allAddressesOf, canonicalMac } from '@metad/kv-store/internal/host-model';
 import {
   MetadError,
   type MetadManageClient,
@@ -78,6 +78,10 @@ export async function findHosts(
     ]);
     const { hosts, ...rest } = page ?? NOTHING;
     const exactMatch = exactPage?.items.find(({ name }) => address !== null || name === text);
+    // Without colons, a MAC address counts as an address only if nothing else matches.
+    const mac = address === null && hosts.length === 0 && !exactMatch ? canonicalMac(text) : null;
+    if (mac !== null)
+      return await findHosts(client, { ...filter, query: filter.query.replace(text, mac) }, options);
     const inOtherNetworks = hosts.filter((host) =>
       allAddressesOf(host).some((one) => one.startsWith(`${address?.toLowerCase()}@`)),
     );

@@ -1,5 +1,5 @@
 import type { Claim, GuestRequest, GuestRequests, SilentNode } from '@metad/metad-api/client';
-import { canonicalClient } from '@metad/metad-api/internal';
+import { canonicalClient, clientInAnySpelling } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError } from 'commander';
 import { ago, printable } from '../../shared/text.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
@@ -77,9 +77,11 @@ async function readRequests(
 ): Promise<GuestRequests> {
   const { client, signal } = session;
   if (text === undefined) return await client.audience.requests({ unknown, limit, signal });
-  if (canonicalClient(text) !== null) return await client.audience.requests({ address: text, limit, signal });
+  const readByAddress = () => client.audience.requests({ address: text, limit, signal });
+  if (canonicalClient(text) !== null) return await readByAddress();
   return await client.audience.requests({ host: text, limit, signal }).catch(async (error: unknown) => {
     if (statusOf(error) !== 404) throw error;
+    if (clientInAnySpelling(text) !== null) return await readByAddress();
     const { host } = await selectHost(text, session);
     return await client.audience.requests({ host: host.name ?? text, limit, signal });
   });

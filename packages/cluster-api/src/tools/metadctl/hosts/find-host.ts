@@ -1,5 +1,5 @@
 import type { HostListOptions } from '@metad/metad-api/client';
-import { canonicalClient } from '@metad/metad-api/internal';
+import { canonicalClient, clientInAnySpelling } from '@metad/metad-api/internal';
 import type { Grant, Target } from '../../shared/grant.ts';
 import {
   type AddressGrant,
@@ -31,26 +31,38 @@ export interface SelectedHost {
 
 export const HOST_ARGUMENT = ['<host>', 'Name, address or id'] as const;
 
-/** Finds a host by its name, its id or an address. Throws a CommandError for an unknown name, but not for an address. */
+/**
+ * Finds a host by its name, its id or an address. A MAC address without colons may also be a name, and the name wins.
+ * Throws a CommandError for an unknown name, but not for an address.
+ */
 export async function selectHost(text: string, session: ManageSession): Promise<SelectedHost> {
   const address = canonicalClient(text);
-  if (address !== null) {
-    const host = await readOwner(address, session);
-    return {
-      host,
-      addressGrants: host.addressGrants.filter((one) => one.address === address),
-      isByAddress: true,
-    };
-  }
+  if (address !== null) return selectAddress(address, session);
   const hostByName = await readHost(text, session);
   // The ids that the cluster gives to hosts start with `h-`.
   const mayBeId = !exists(hostByName) && !hostByName.isLegacyCluster && text.startsWith('h-');
   const host = mayBeId ? await findHost({ id: text }, session) : hostByName;
   if (host !== null && exists(host)) return { host, addressGrants: host.addressGrants, isByAddress: false };
+  const mac = hostByName.isLegacyCluster ? null : clientInAnySpelling(text);
+  try {
+    if (mac !== null) return await selectAddress(mac, session);
+  } catch (error) {
+    // The node's release has no MAC addresses, so the text can only be a name.
+    if (!(error instanceof CommandError)) throw error;
+  }
   throw new CommandError(
     `no host is called "${printable(text)}"; metadctl host list shows all hosts`,
     EXIT.notFound,
   );
+}
+
+async function selectAddress(address: string, session: ManageSession): Promise<SelectedHost> {
+  const host = await readOwner(address, session);
+  return {
+    host,
+    addressGrants: host.addressGrants.filter((one) => one.address === address),
+    isByAddress: true,
+  };
 }
 
 /** Like `selectHost`, but also throws for an unknown address. */

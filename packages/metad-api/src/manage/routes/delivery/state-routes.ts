@@ -20,7 +20,12 @@ import { findRows, type HostListQuery, needsStates } from '../../../delivery/sta
 import { addressesIn } from '../../../delivery/states/host-scan.ts';
 import { MAX_TENANTS } from '../../../delivery/states/state-counts.ts';
 import { MAX_NETWORKS } from '../../../hosts/networks.ts';
-import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../http/client-name.ts';
+import {
+  canonicalClient,
+  clientInAnySpelling,
+  EXPECTED_NETWORK,
+  NETWORK_NAME,
+} from '../../../http/client-name.ts';
 import { type Checked, ok } from '../../../http/problem.ts';
 import { type Document, documentOf, record } from '../../../render/document.ts';
 import { addRoute } from '../../../routing/add-route.ts';
@@ -212,7 +217,11 @@ function* readHostListPage(
   query: HostListQuery,
   states: GuestStates | null,
 ): Steps<Checked<Document>> {
-  const { rows, total } = yield* findRows(view, query, states);
+  let { rows, total } = yield* findRows(view, query, states);
+  // A MAC address without colons may also be a part of a name or an instance id. Those matches win.
+  const { search = '' } = query;
+  const mac = rows.length === 0 && canonicalClient(search) === null ? clientInAnySpelling(search) : null;
+  if (mac !== null) ({ rows, total } = yield* findRows(view, { ...query, search: mac }, states));
   const reader = new HostReader(view);
   const hosts: Document[] = [];
   for (const { sortKey, host: stored } of rows) {
