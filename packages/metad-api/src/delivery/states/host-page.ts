@@ -2,7 +2,7 @@ import type { StateView } from '@metad/kv-store';
 import type { HostRecord } from '@metad/kv-store/internal';
 import type { RosterOptions } from '../../client/delivery-states.ts';
 import type { PageOptions } from '../../client/managed-records.ts';
-import { canonicalClient } from '../../http/client-name.ts';
+import { canonicalClient, clientInAnySpelling } from '../../http/client-name.ts';
 import { compareUtf8 } from '../../sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import { vmOfHost } from '../vms/reboots.ts';
@@ -136,14 +136,17 @@ function* findShortlist(
 /** Prepares a search text. `byInstance` has the hosts that have exactly this text as their instance id. */
 function searchOf(view: StateView, typed = '') {
   const text = canonicalClient(typed) ?? lowerAscii(typed);
+  // A MAC address without colons may also be a part of a name or an instance id.
+  const address = clientInAnySpelling(typed) ?? text;
   const byInstance =
     typed === '' ? [] : view.registry().hostsBy('instance', typed.toWellFormed(), { limit: MAX_SHORTLIST });
   const withInstanceId = new Set(byInstance);
   const matches = (name: string, host: HostRecord): boolean =>
     text === '' ||
     withInstanceId.has(name) ||
+    host.addresses.some((one) => one.includes(address)) ||
     [name, ...host.addresses, host.instanceId].some((part) => lowerAscii(part).includes(text));
-  return { text, byInstance, matches };
+  return { text: address === text ? text : undefined, byInstance, matches };
 }
 
 /** Like SQLite's `lower`. */
