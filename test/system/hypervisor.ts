@@ -23,7 +23,7 @@ export const HYPERVISOR_PACKAGES = `
   ${APT_INSTALL} --download-only haproxy nftables dnsmasq-base
 `;
 
-/** The only changes to a page's VM, in XML, by virt-install or by OpenTofu: no hardware support, and an image without a boot loader. */
+/** The only changes to a page's VM, in XML, by virt-install or by OpenTofu: one emulated processor, and an image without a boot loader. */
 export function emulated(commands: string): string {
   const [kernel, initrd] = [`${IMAGES}/vmlinuz`, `${IMAGES}/initrd.img`];
   const options = 'root=/dev/vda rw console=ttyS0';
@@ -35,7 +35,7 @@ export function emulated(commands: string): string {
     )
     .replace(
       '--import',
-      `--import --virt-type qemu --boot kernel=${kernel},initrd=${initrd},kernel_args="${options}"`,
+      `--import --vcpus 1 --virt-type qemu --boot kernel=${kernel},initrd=${initrd},kernel_args="${options}"`,
     )
     .replace('"kvm"', '"qemu"')
     .replace('os = {', `os = {\nkernel = "${kernel}"\ninitrd = "${initrd}"\ncmdline = "${options}"`);

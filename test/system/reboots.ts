@@ -1,7 +1,8 @@
+import { readFile, writeFile } from 'node:fs/promises';
 import { beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
 import { waitUntil } from '../harness/wait-until.ts';
 import { commandsIn } from './document.ts';
-import { BOOT_LIMIT_MS, emulated, HYPERVISOR_PACKAGES, Lan, NODES } from './hypervisor.ts';
+import { BOOT_LIMIT_MS, emulated, HYPERVISOR, HYPERVISOR_PACKAGES, Lan, NODES } from './hypervisor.ts';
 import { Machines } from './machines.ts';
 
 // VMs with a static address boot again and again behind a gateway, on the LAN of gateway-libvirt.test.ts. What metadctl says of
@@ -12,6 +13,7 @@ const PAGE = 'docs/operations/reboots.md';
 const CONSOLE = '/var/log/libvirt/qemu/console.log';
 const LIMIT = { timeout: 3 * BOOT_LIMIT_MS };
 
+let machines: Machines;
 let lan: Lan;
 
 function inGuest(script: string, address = '10.0.0.13'): Promise<string> {
@@ -19,15 +21,22 @@ function inGuest(script: string, address = '10.0.0.13'): Promise<string> {
   return lan.remotely(`${options} debian@${address}`, 'sudo bash', script);
 }
 
-const untilConsoleHas = (pattern: string): Promise<string> =>
-  waitUntil(() => lan.onHypervisor(`sleep 2; grep -a '${pattern}' ${CONSOLE}`), pattern, BOOT_LIMIT_MS);
+const consoleFile = (): string => machines.rootOf(HYPERVISOR) + CONSOLE;
+
+/** Returns the line. */
+const untilConsoleHas = (pattern: RegExp): Promise<string> =>
+  waitUntil(
+    async () => pattern.exec(await readFile(consoleFile(), 'utf8'))?.[0],
+    String(pattern),
+    BOOT_LIMIT_MS,
+  );
 
 /** Runs what starts a boot, and waits for the end of cloud-init. Returns its last line. */
 async function boot(start: () => Promise<unknown>): Promise<string> {
-  await lan.onHypervisor(`: > ${CONSOLE}`);
+  await writeFile(consoleFile(), '');
   await start();
-  const line = await untilConsoleHas('Cloud-init .* finished at');
-  console.log(line.trim());
+  const line = await untilConsoleHas(/Cloud-init .* finished at .* seconds/);
+  console.log(line);
   return line;
 }
 
@@ -72,7 +81,6 @@ function bootByGuide(
   suite: string,
   { adapt = (commands: string): string => commands, dhcp = '' } = {},
 ): void {
-  let machines: Machines;
   beforeAll(async () => {
     machines = await Machines.connect(HYPERVISOR_PACKAGES);
     return () => machines.stop();
@@ -138,16 +146,16 @@ export function testGuideReboots(suite: string): void {
       virt-clone --original web-3 --name web-4 --mac 52:54:00:00:00:14 --auto-clone
       virsh start web-4`);
     const suggest = (): Promise<string> =>
-      lan.operate('sleep 2; metadctl requests --unknown | grep "host add"');
+      lan.operate('sleep 5; metadctl requests --unknown | grep "host add"');
     const command = await waitUntil(suggest, 'its request', BOOT_LIMIT_MS);
     expect(command).toContain(`--instance-id ${(await lan.onHypervisor('virsh domuuid web-4')).trim()}`);
     const waits = suite !== 'bookworm';
-    if (!waits) await untilConsoleHas('finished at.*DataSourceNone');
+    if (!waits) await untilConsoleHas(/finished at.*DataSourceNone/);
     const registered = await lan.operate(`
       mkdir web-4; cp user-data web-4; sed 's/:13"/:14"/; s/\\.13\\//.14\\//' network-config > web-4/network-config
       ${command.trim().replace('FILE', 'web-4')} 2>&1`);
     expect(registered).toContain('reboot it');
-    if (waits) await untilConsoleHas('finished at');
+    if (waits) await untilConsoleHas(/finished at/);
     else await boot(() => lan.onHypervisor('virsh reboot web-4'));
     expect(await inGuest('hostname', '10.0.0.14')).toBe('web-4\n');
     expect(await hostKeys('10.0.0.14')).not.toBe(keys);
@@ -178,7 +186,7 @@ export function testNoCloudReboots(suite: string): void {
       await boot(async () => {
         await inGuest('systemd-run --on-active=1 systemctl reboot');
         const isHeld = (): Promise<string> =>
-          lan.onHypervisor('sleep 2; metad-gateway status | grep " 503, "');
+          lan.onHypervisor('sleep 5; metad-gateway status | grep " 503, "');
         await waitUntil(isHeld, 'its first request', BOOT_LIMIT_MS);
         await lan.onHypervisor('sleep 120');
         await setNodes('start');

@@ -46,6 +46,6 @@ export function describeVm({ gateway, name, uuid, smbios }: Vm, instanceId: stri
   const asksForNoFiles = instanceId === null && !isOpenStack && !smbios.noCloud;
   if (found[0] === undefined || asksForNoFiles)
     return { ...facts, reboot: 'safe', cause: null, remedy: null };
-  const remedy = `${new Intl.ListFormat('en').format(found.map(([, step]) => step))}; ${HOW}`;
+  const remedy = `${found.map(([, step]) => step).join(', and ')}; ${HOW}`;
   return { ...facts, reboot: 'at-risk', cause: found[0][0], remedy };
 }
