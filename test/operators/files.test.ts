@@ -244,9 +244,9 @@ test('each boot file gets its warning once, however many there are', async () =>
   const names = Array.from({ length: 40 }, (_, at) => `vm${at + 10}`);
   const folder = folderOf(site, {
     'hosts.yaml': names.map((name) => `${name}: {}`).join('\n'),
-    ...Object.fromEntries(names.map((name) => [`cloud-init/${name}/user-data`, '#!/bin/sh\r\ndate\r\n'])),
+    ...Object.fromEntries(names.map((name) => [`cloud-init/${name}/user-data`, '\n#!/bin/sh\ndate\n'])),
   });
-  const expected = names.map((name) => expect.stringMatching(`cloud-init/${name}/user-data: .*CRLF`));
+  const expected = names.map((name) => expect.stringMatching(`cloud-init/${name}/user-data: .*does not run`));
   for (const flag of ['--dry-run', '--yes'])
     expect(warningsIn(await site.must(`apply ${folder} ${flag}`))).toEqual(expected);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { findUserDataFault } from '../../packages/metad-api/src/boot/files/user-data.ts';
 import { jsonOf } from '../../packages/metad-api/src/boot/files/value.ts';
 import { readYaml } from '../../packages/metad-api/src/boot/files/yaml-file.ts';
+import { findCloudInitFault } from '../../packages/metad-api/src/boot/user-data/cloud-init.ts';
 import { CLOUD_CONFIGS } from '../../packages/metad-api/test/support/cloud-configs.ts';
 import { sh } from './shell.ts';
 
@@ -25,7 +25,7 @@ test('PyYAML drops exactly the files that get a warning, and finds the same valu
   const loaded: unknown[] = JSON.parse(
     await sh('"$1/bin/python" -c "$2" "$3"', PYTHON, LOAD, JSON.stringify(texts)),
   );
-  const isRead = (text: string) => findUserDataFault(Buffer.from(text)) === null;
+  const isRead = (text: string) => findCloudInitFault('text/cloud-config', text) === null;
   expect(texts.filter(isRead)).toEqual(texts.filter((_, at) => loaded[at] !== null));
   const loose = texts.flatMap((text, at) => {
     const file = readYaml(Buffer.from(text), 4000);

@@ -1,5 +1,5 @@
 import type { Steps } from '../steps.ts';
-import { findJsonFaultLine } from './files/json-faults.ts';
+import { findJsonFaultLine, MAX_CHECKED_JSON_BYTES } from './files/json-faults.ts';
 import {
   findWrongPublicKey,
   MAX_PUBLIC_KEYS,
@@ -8,24 +8,25 @@ import {
   readMetaData,
 } from './files/meta-data.ts';
 import type { Locate } from './files/places.ts';
-import {
-  findUserDataFault,
-  MAX_CHECKED_JSON_BYTES,
-  MAX_UNPACKED_BYTES,
-  unpackedText,
-} from './files/user-data.ts';
-import { isList, isYamlMap, textOf, type YamlMap } from './files/value.ts';
+import { isList, isYamlMap, textOf, valueAt, type YamlMap } from './files/value.ts';
+import { findForeignNics } from './network/nics.ts';
 import { translateNetwork } from './network/translation.ts';
+import { userDataFaults } from './user-data/faults.ts';
+import { MAX_UNPACKED_BYTES, unpackedText } from './user-data/format.ts';
 import { ec2Warnings } from './views/ec2.ts';
 import { isBlank, openStackWarnings } from './views/openstack.ts';
 
 const MAX_WARNINGS_PER_FILE = 50;
 
 type Files = (name: string) => Buffer | undefined;
-type Check = (bytes: Buffer, files: Files) => Iterable<string>;
+/** A check that may take long yields null for each sound part of its file. */
+type Check = (bytes: Buffer, files: Files) => Iterable<string | null>;
+
+/** `macs` are the host's clients that are MAC addresses. */
+const NO_HOST: { readonly name: string; readonly macs: readonly string[] } = { name: '', macs: [] };
 
 const CHECKS: Readonly<Record<string, Check>> = {
-  'user-data': checkUserData,
+  'user-data': userDataFaults,
   'vendor-data': checkVendorData,
   'meta-data': checkMetaData,
   'network_data.json': checkNetworkData,
@@ -42,16 +43,20 @@ const CHECKS: Readonly<Record<string, Check>> = {
  * would ignore or fail on. Each warning starts with the name of its file, and quotes no value. Warnings are never
  * stored: they are made anew from the files.
  */
-export function* bootWarnings(files: Files, host = ''): Steps<string[]> {
+export function* bootWarnings(files: Files, host = NO_HOST): Steps<string[]> {
   return [...(yield* bootWarningsByFile(files, host)).values()].flat();
 }
 
-export function* bootWarningsByFile(files: Files, host = ''): Steps<Map<string, string[]>> {
+export function* bootWarningsByFile(files: Files, host = NO_HOST): Steps<Map<string, string[]>> {
   const warnings = new Map<string, string[]>();
   for (const [name, check] of Object.entries(CHECKS)) {
     const bytes = files(name);
     if (bytes === undefined) continue;
-    const found = [...check(bytes, files)];
+    const found = findForeignNics(name, bytes, host.macs);
+    for (const text of check(bytes, files)) {
+      if (text !== null) found.push(text);
+      if (found.length < MAX_WARNINGS_PER_FILE) yield;
+    }
     const more = found.splice(MAX_WARNINGS_PER_FILE).length;
     if (more > 0) found.push(`${more} more warnings`);
     warnings.set(
@@ -60,7 +65,7 @@ export function* bootWarningsByFile(files: Files, host = ''): Steps<Map<string, 
     );
     yield;
   }
-  const name = findHostnameFault(files('meta-data'), host);
+  const name = findHostnameFault(files('meta-data'), host.name);
   if (name !== null) warnings.set('meta-data', [...(warnings.get('meta-data') ?? []), `meta-data: ${name}`]);
   return warnings;
 }
@@ -76,13 +81,8 @@ function findHostnameFault(metaData: Buffer | undefined, host: string): string |
   return `${subject} too long for a guest: Linux takes 64 characters, and DNS 63 between dots; set a shorter local-hostname`;
 }
 
-function* checkUserData(bytes: Buffer): Iterable<string> {
-  const fault = findUserDataFault(bytes);
-  if (fault !== null) yield `the file ${fault}`;
-}
-
-function* checkVendorData(bytes: Buffer): Iterable<string> {
-  yield* checkUserData(bytes);
+function* checkVendorData(bytes: Buffer): Iterable<string | null> {
+  yield* userDataFaults(bytes);
   if (unpackedText(bytes) === null)
     yield `OpenStack leaves it out: its JSON takes only UTF-8 text, or gzip with up to ${MAX_UNPACKED_BYTES} bytes of it`;
 }
@@ -107,6 +107,11 @@ function* checkMetaData(bytes: Buffer): Iterable<string> {
       yield `${locate([wrong])}: agents ignore this key; write ${right}`;
   if (fields.has('local-hostname') && !/^[\w.-]{1,253}$/.test(textOf(fields.get('local-hostname')) ?? ''))
     yield `${locate(['local-hostname'])}: expected a name such as web-1 or web-1.example.com`;
+  // NoCloud reads a URL in cloud-init's network stage, which skips a source in the mode `local`.
+  if (/^(?:disabled|local)$/.test(textOf(fields.get('dsmode')) ?? ''))
+    yield `${locate(['dsmode'])}: this can switch NoCloud off, and cloud-init then applies nothing; remove it`;
+  if (valueAt(fields, 'meta', 'dsmode') === 'disabled')
+    yield `${locate(['meta', 'dsmode'])}: this switches OpenStack off, and cloud-init applies nothing; remove it`;
   yield* checkKeys(fields, locate);
   yield* ec2Warnings(fields, locate);
   yield* openStackWarnings(fields, locate);

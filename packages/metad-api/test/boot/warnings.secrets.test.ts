@@ -32,6 +32,7 @@ write_files:
 token: «a»`,
   ],
   ['user-data', '{"ignition": {"version": «"3.3.0"»},\n"passwd": {"hash": "«a»"}}'],
+  ['user-data', '## template: jinja\n#cloud-config\na: «a»\nb: {{ «ds.meta_data.a» }}'],
   ['vendor-data', '#cloud-config\n«a: b»'],
   ['network_data.json', '{"links": «[]»,\n"services": ["«a»"]}'],
   [
@@ -103,7 +104,7 @@ function messagesAbout(name: string, text: string): string[] {
 
 /** These are about a whole file, or about a key that it lacks. */
 const WITHOUT_LINE =
-  /must (?:be YAML with|have) lines|has no list "links"|uses DHCP|^[\w-]+: \w+: is missing|more warnings/;
+  /must (?:be YAML with|have) lines|needs #cloud-config|has no list "links"|uses DHCP|^[\w-]+: \w+: is missing|more warnings/;
 
 function expectLinesAndNoSecret(name: string, text: string): number {
   const messages = messagesAbout(name, text);

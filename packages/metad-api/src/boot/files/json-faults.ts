@@ -6,6 +6,8 @@ const TOKEN =
   // biome-ignore lint/suspicious/noControlCharactersInRegex: JSON forbids them in a string.
   /[ \t\n\r]*(?:([{}[\]:,])|("(?:[^"\\\x00-\x1f]|\\["\\/bfnrt]|\\u[\da-fA-F]{4})*")|(-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][-+]?\d+)?|true|false|null))/y;
 
+export const MAX_CHECKED_JSON_BYTES = 256 * 1024;
+
 type Expected = 'value' | 'key' | ':' | ',';
 
 /** Returns the line of the first mistake in a text, or null if the text is JSON. */

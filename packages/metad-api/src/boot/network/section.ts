@@ -19,6 +19,8 @@ export class Findings {
   readonly faults: string[] = [];
   /** Differences between the file and its translation. */
   readonly gaps: string[] = [];
+  /** The MAC addresses by which the file selects NICs. */
+  readonly macs: string[] = [];
   /** Whether an address or a whole link is missing in the translation. */
   isIncomplete = false;
   readonly #locate: Locate;
@@ -107,7 +109,10 @@ export class Field {
     return this.parse('an IP address', parseAddress);
   }
 
-  mac(): string | undefined {
+  /** `isAwaited`: whether cloud-init waits for a NIC with exactly this text, to rename it. */
+  mac(isAwaited = false): string | undefined {
+    if (isAwaited && /[A-F]/.test(textOf(this.value) ?? ''))
+      this.findings.fault(this.key, 'under NoCloud, cloud-init fails unless this is in lower case');
     if (this.value instanceof Literal && this.value.text.includes(':'))
       this.findings.fault(this.key, 'cloud-init reads this MAC address as a number; add quotes');
     if (/^(?:[\da-f]{2}:){19}[\da-f]{2}$/i.test(textOf(this.value) ?? ''))

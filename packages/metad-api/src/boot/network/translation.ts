@@ -23,6 +23,8 @@ export interface Translation {
   readonly faults: readonly string[];
   /** Differences between the file and `networkData`. */
   readonly gaps: readonly string[];
+  /** The MAC addresses by which the file selects NICs. */
+  readonly macs: readonly string[];
 }
 
 /**
@@ -37,10 +39,11 @@ const USES_DHCP = 'under OpenStack, the guest gets no network_data.json and uses
 function translate(bytes: Buffer): Translation {
   const file = readYaml(bytes, MAX_YAML_TOKENS);
   if (file.type === 'tooLarge')
-    return { networkData: undefined, faults: [], gaps: [`the file ${file.reason}; ${USES_DHCP}`] };
-  if (file.type !== 'read') return { networkData: undefined, faults: [`the file ${file.reason}`], gaps: [] };
+    return { networkData: undefined, faults: [], gaps: [`the file ${file.reason}; ${USES_DHCP}`], macs: [] };
+  if (file.type !== 'read')
+    return { networkData: undefined, faults: [`the file ${file.reason}`], gaps: [], macs: [] };
   const findings = new Findings(file.locate);
-  const { faults, gaps } = findings;
+  const { faults, gaps, macs } = findings;
   let networkData: string | undefined;
   if (!isYamlMap(file.value))
     faults.push(`the file ${file.oddSpace ?? 'must be YAML with lines such as "version: 2"'}`);
@@ -50,7 +53,7 @@ function translate(bytes: Buffer): Translation {
     for (const place of file.repeated) faults.push(`${place}: occurs twice; only the last one counts`);
     networkData = translateRoot(file.value, findings);
   }
-  return { networkData, faults, gaps };
+  return { networkData, faults, gaps, macs };
 }
 
 function translateRoot(top: YamlMap, findings: Findings): string | undefined {
@@ -72,6 +75,8 @@ function translateRoot(top: YamlMap, findings: Findings): string | undefined {
 }
 
 function networkDataOf(network: Network, findings: Findings): string | undefined {
+  for (const { type, mac } of network.links)
+    if (type === 'physical' && mac !== undefined) findings.macs.push(mac);
   const translated = novaLinks(network.links, findings);
   const links = translated.map(({ link }) => link);
   const networks = links.flatMap((link) => novaNetworks(link, findings));

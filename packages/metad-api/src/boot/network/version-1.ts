@@ -104,7 +104,7 @@ function readCommon(id: string, entry: Section): LinkBase {
     key: entry.key,
     id,
     name: id,
-    mac: entry.get('mac_address').mac(),
+    mac: entry.get('mac_address').mac(entry.get('type').value === 'physical'),
     mtu: entry.get('mtu').number(1, 65_535),
     acceptsRa: entry.get('accept-ra').flag(),
     addresses: subnets.flatMap(({ addresses }) => addresses),

@@ -66,7 +66,7 @@ function readRenderer(section: Section): void {
 function readEthernet(id: string, device: Section): Link | undefined {
   const { findings } = device;
   const match = device.get('match').section();
-  const mac = match.get('macaddress').mac();
+  const mac = match.get('macaddress').mac(device.has('set-name'));
   const matched = device.has('match') ? match.get('name').text() : id;
   const newName = device.get('set-name');
   // With a MAC address, further conditions select the same NIC.

@@ -1,6 +1,6 @@
 import { publicKeysIn } from '../files/meta-data.ts';
-import { isTalosConfig } from '../files/user-data.ts';
 import { isYamlMap, jsonOf, type YamlMap } from '../files/value.ts';
+import { isTalosConfig } from '../user-data/format.ts';
 import { type Folder, folder, instanceFactsOf, type Seed } from './seed.ts';
 
 /**

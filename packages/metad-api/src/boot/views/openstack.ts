@@ -1,6 +1,5 @@
 import { publicKeysIn } from '../files/meta-data.ts';
 import type { Locate } from '../files/places.ts';
-import { unpackedText } from '../files/user-data.ts';
 import {
   isList,
   isYamlMap,
@@ -13,6 +12,7 @@ import {
   yamlMapOf,
 } from '../files/value.ts';
 import { NO_NETWORK, translateNetwork } from '../network/translation.ts';
+import { unpackedText } from '../user-data/format.ts';
 import { type Folder, folder, instanceFactsOf, type Seed } from './seed.ts';
 
 /** Nova's versions. cloud-init takes the newest one that it knows. */

@@ -208,8 +208,11 @@ function* readHost(
 ): Steps<TreeReadOutcome> {
   const registry = view.registry();
   const files = registry.files(name);
+  const macs = registry.host(name)?.addresses.filter(isMacClient) ?? [];
   const warnings =
-    mayReadFiles && files.length > 0 ? yield* bootWarnings((file) => registry.file(name, file), name) : [];
+    mayReadFiles && files.length > 0
+      ? yield* bootWarnings((file) => registry.file(name, file), { name, macs })
+      : [];
   const host = yield* new HostReader(view).host(name, { files, warnings });
   if (host.type === 'problem') return host;
   return { type: 'made', answer: hostAnswer(host.value, form, version) };

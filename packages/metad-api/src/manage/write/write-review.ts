@@ -45,7 +45,7 @@ export async function reviewWrite(
       ...(mayReadRules || isolation.length === 0 ? isolation : [SHOWS_MORE]),
       ...write.warnings,
       ...warningsOf(operations),
-      ...(await warningsOfFiles(operations)),
+      ...(await warningsOfFiles(operations, feed)),
     ],
     isUndoBlocked: hasHandover(access) && feed.read((view) => view.featureLevel()) < NEXT_GRANTS_LEVEL,
   };

@@ -38,6 +38,7 @@ import { findReadLack, findWriteLack, isAdministrative } from '../base/permissio
 import { textOf, warningHeaders } from '../base/warning-list.ts';
 import { notAnAddress } from '../commands/named-network.ts';
 import type { TreeKind } from '../commands/tree-commands.ts';
+import { warningsOfNewMacs } from '../hosts/file-warnings.ts';
 import { withoutPresentModes } from '../hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from '../hosts/host-review.ts';
 import { MACS_TOO_LOW, withoutEmptyMacs } from '../hosts/level.ts';
@@ -184,8 +185,10 @@ async function checkAndPropose(c: PortContext, plan: WritePlan, parts: ManagePar
   });
   const mayReadRules = findReadLack(identity, 'rule', ROOT) === null;
   const warnings = [...(plan.warnings ?? []), ...reviewed.value.warnings];
-  const review = (access: readonly AccessChange[]) =>
-    reviewWrite({ operations, access, warnings, mayReadRules }, parts);
+  const review = async (access: readonly AccessChange[]) => {
+    const ofMacs = await warningsOfNewMacs(operations, parts.feed, identity);
+    return reviewWrite({ operations, access, warnings: [...warnings, ...ofMacs], mayReadRules }, parts);
+  };
   const checked = { command, plan, request, review, mayReadRules };
   return await (plan.isPreview ? preview(checked, parts) : replicate(checked, parts));
 }

@@ -19,7 +19,7 @@ test.for([
     version: 2
     renderer: networkd
     ethernets:
-      a: {match: {macaddress: "${MAC.toUpperCase()}"}, set-name: a, optional: false}
+      a: {match: {macaddress: "${MAC}"}, set-name: a, optional: false}
       b: {match: {macaddress: "${OTHER_MAC}"}, set-name: b}
     vlans:
       bond0.7:

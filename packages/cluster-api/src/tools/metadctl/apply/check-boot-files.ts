@@ -25,9 +25,9 @@ export function checkBootFiles({ hosts, locations }: DesiredState, { parts }: Pl
       locations.locateFile({ folder: `${CLOUD_INIT}/${host}`, name }, text);
     const read = readMetaData(files.get('meta-data') ?? Buffer.alloc(0));
     if (read.type === 'problem') refusals.push(locate('meta-data', read.problem.message));
-    for (const [name, texts] of finish(
-      bootWarningsByFile((file) => files.get(file), files.size > 0 ? host : ''),
-    )) {
+    // If the host keeps MAC addresses that the user's files don't list, only the node can compare them.
+    const facts = { name: files.size > 0 ? host : '', macs: hosts.get(host)?.macs ?? [] };
+    for (const [name, texts] of finish(bootWarningsByFile((file) => files.get(file), facts))) {
       warnings.push(...texts.map((text) => locate(name, text)));
       nodeWordings.push(...texts.flatMap((text) => [text, `${JSON.stringify(host)}: ${text}`]));
     }

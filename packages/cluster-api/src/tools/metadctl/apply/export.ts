@@ -126,8 +126,8 @@ function replaceFiles(folder: string, files: FolderContent, old: readonly string
 }
 
 /**
- * Marks the boot files as binary in `.gitattributes`. Otherwise Git on Windows checks out scripts with CRLF, and no
- * guest can run them.
+ * Marks the boot files as binary in `.gitattributes`. Otherwise Git on Windows checks out scripts with CRLF, which
+ * only cloud-init converts.
  */
 function protectLineEnds(folder: string, files: FolderContent, { warn }: ManageSession): void {
   const [file, line] = [join(folder, '.gitattributes'), `${CLOUD_INIT}/** -text`];

@@ -1,0 +1,49 @@
+import { lineOf } from '../files/places.ts';
+
+// Finds the common mistakes in a jinja template. It evaluates nothing, because only the guest knows the variables.
+
+const STRING = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'/gs;
+/** Raw text, a comment, an expression or a statement. The last alternative is the start of one that has no end. */
+const TAG = new RegExp(
+  String.raw`(\{%[-+]?\s*raw\s*-?%\}.*?\{%[-+]?\s*endraw\s*[-+]?%\}|\{#.*?#\})|` +
+    String.raw`\{\{((?:${STRING.source}|[^"'{}]|\{(?:${STRING.source}|[^"'{}])*\})*)\}\}|` +
+    String.raw`\{%((?:${STRING.source}|[^"'])*?)%\}|\{[{%#]`,
+  'gs',
+);
+const BLOCK = /^(?:(?:if|for|macro|call|filter|block|with|autoescape)\b|set\b[^=]*$)/;
+const STATEMENT = /^(?:set|do|print|include|import|from|extends)$/;
+/** Nothing, a foreign character, an operator without an operand, or a key with a hyphen, which jinja takes for a minus. */
+const WRONG_CODE = /^$|[$@#?&`\\;^]|^[.|]|[.=]$|\.[.|]|\bds\.(?:[\w.]{1,200}-[a-z]|metadata)/;
+/** cloud-init has only jinja's own filters, and none of Ansible's. */
+const UNKNOWN_FILTER =
+  /\|(?!\s*(?:abs|attr|batch|capitalize|center|count|d|default|dictsort|e|escape|filesizeformat|first|float|forceescape|format|groupby|indent|int|items|join|last|length|list|lower|map|max|min|pprint|random|reject|rejectattr|replace|reverse|round|safe|select|selectattr|slice|sort|string|striptags|sum|title|tojson|trim|truncate|unique|upper|urlencode|urlize|wordcount|wordwrap|xmlattr)\b)/;
+
+/** Returns the line of the first mistake, or null. */
+export function findJinjaFaultLine(text: string): number | null {
+  const open: { readonly name: string; readonly index: number }[] = [];
+  for (const { 1: literal, 2: expression, 3: statement, index } of text.matchAll(TAG)) {
+    if (literal !== undefined) continue;
+    const bare = (expression ?? statement ?? '').replace(STRING, 's');
+    const code = bare.replace(/^[-+]|[-+]$/g, '').trim();
+    const [name = ''] = /^\w+/.exec(code) ?? [];
+    const isBalanced = code.split(/[([]/).length === code.split(/[)\]]/).length;
+    if (!isBalanced || WRONG_CODE.test(code) || UNKNOWN_FILTER.test(code)) return lineOf(text, index);
+    if (statement === undefined || (/^(?:else|elif)$/.test(name) && open.length > 0)) continue;
+    if (BLOCK.test(code)) open.push({ name, index });
+    else if (!STATEMENT.test(name) && name !== `end${open.pop()?.name}`) return lineOf(text, index);
+  }
+  return open[0] === undefined ? null : lineOf(text, open[0].index);
+}
+
+/** Returns an output of a template, with a word for each expression. Null if its layout depends on the values. */
+export function sampleOutput(text: string): string | null {
+  // Two conditions may exclude each other.
+  if (text.split('{% if ').length > 2) return null;
+  // jinja drops the line break after a statement. A whole line stays, so that the others keep their numbers.
+  const plain = text.replace(
+    /^\{% (?:end)?(?:if|for)\b[^%]*%\}$|\{% (?:end)?(?:if|for)\b[^%]*%\}\r?\n?/gm,
+    '',
+  );
+  const isLayoutOpen = /\{[%#]|\{\{-|-\}\}|^ *\{\{/m.test(plain);
+  return isLayoutOpen ? null : plain.replace(TAG, (_tag, _literal, _code, _statement, index) => `x${index}`);
+}
