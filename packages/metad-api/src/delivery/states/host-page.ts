@@ -2,9 +2,11 @@ import type { StateView } from '@metad/kv-store';
 import type { HostRecord } from '@metad/kv-store/internal';
 import type { RosterOptions } from '../../client/delivery-states.ts';
 import type { PageOptions } from '../../client/managed-records.ts';
-import { canonicalClient } from '../../http/client-name.ts';
+import { canonicalClient, clientInAnySpelling } from '../../http/client-name.ts';
 import { compareUtf8 } from '../../sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
+import { vmOfHost } from '../vms/reboots.ts';
+import type { FindVms } from '../vms/vm-reports.ts';
 import type { GuestStates } from './guest-states.ts';
 import { addressesIn, type NamedHost, readStep } from './host-scan.ts';
 import { orderOf, type SortKey, sortKeyOf } from './order.ts';
@@ -28,6 +30,12 @@ export interface HostListQuery extends Omit<RosterOptions, keyof PageOptions> {
   readonly limit: number;
 }
 
+/** What the members know of the hosts, beyond the state. `states` is null while they have not answered yet. */
+export interface HostFacts {
+  readonly states: GuestStates | null;
+  readonly findVms: FindVms;
+}
+
 interface Row {
   readonly sortKey: SortKey;
   readonly host: HostRecord;
@@ -45,9 +53,9 @@ export function needsStates({ state, sort }: HostListQuery): boolean {
 export function* findRows(
   view: StateView,
   query: HostListQuery,
-  states: GuestStates | null,
+  { states, findVms }: HostFacts,
 ): Steps<{ readonly rows: readonly Row[]; readonly total: number | null }> {
-  const { after, limit, sort = 'name', descending, natural, network, tenant, state } = query;
+  const { after, limit, sort = 'name', descending, natural, network, tenant, state, reboot } = query;
   const order = orderOf(query);
   const search = searchOf(view, query.search);
   const isStoredOrder = sort === 'name' && !descending && !natural;
@@ -69,6 +77,7 @@ export function* findRows(
     if (!search.matches(name, host)) return;
     const status = neededStates?.statusOf(addressesIn(host, network)) ?? null;
     if (state !== undefined && !(state === 'failed' ? status?.failure : status?.state === state)) return;
+    if (reboot !== undefined && reboot !== (vmOfHost(view, name, host, findVms)?.reboot ?? 'unknown')) return;
     total++;
     const standing = sortsByStatus && states && status ? states.formatStatus(status) : null;
     const sortKey = sortKeyOf({ name, addresses: host.addresses, tenant: host.tenant, standing }, sort);
@@ -127,14 +136,17 @@ function* findShortlist(
 /** Prepares a search text. `byInstance` has the hosts that have exactly this text as their instance id. */
 function searchOf(view: StateView, typed = '') {
   const text = canonicalClient(typed) ?? lowerAscii(typed);
+  // A MAC address without colons may also be a part of a name or an instance id.
+  const address = clientInAnySpelling(typed) ?? text;
   const byInstance =
     typed === '' ? [] : view.registry().hostsBy('instance', typed.toWellFormed(), { limit: MAX_SHORTLIST });
   const withInstanceId = new Set(byInstance);
   const matches = (name: string, host: HostRecord): boolean =>
     text === '' ||
     withInstanceId.has(name) ||
+    host.addresses.some((one) => one.includes(address)) ||
     [name, ...host.addresses, host.instanceId].some((part) => lowerAscii(part).includes(text));
-  return { text, byInstance, matches };
+  return { text: address === text ? text : undefined, byInstance, matches };
 }
 
 /** Like SQLite's `lower`. */

@@ -38,6 +38,7 @@ import { findReadLack, findWriteLack, isAdministrative } from '../base/permissio
 import { textOf, warningHeaders } from '../base/warning-list.ts';
 import { notAnAddress } from '../commands/named-network.ts';
 import type { TreeKind } from '../commands/tree-commands.ts';
+import { findBootChanges, mayChangeBoot } from '../hosts/booted-guests.ts';
 import { warningsOfNewMacs } from '../hosts/file-warnings.ts';
 import { withoutPresentModes } from '../hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from '../hosts/host-review.ts';
@@ -185,9 +186,12 @@ async function checkAndPropose(c: PortContext, plan: WritePlan, parts: ManagePar
   });
   const mayReadRules = findReadLack(identity, 'rule', ROOT) === null;
   const warnings = [...(plan.warnings ?? []), ...reviewed.value.warnings];
+  const bootChanges = operations.some(mayChangeBoot)
+    ? parts.feed.read((view) => findBootChanges(view, operations))
+    : [];
   const review = async (access: readonly AccessChange[]) => {
-    const ofMacs = await warningsOfNewMacs(operations, parts.feed, identity);
-    return reviewWrite({ operations, access, warnings: [...warnings, ...ofMacs], mayReadRules }, parts);
+    const all = [...warnings, ...(await warningsOfNewMacs(operations, parts.feed, identity))];
+    return reviewWrite({ operations, access, warnings: all, bootChanges, mayReadRules }, parts);
   };
   const checked = { command, plan, request, review, mayReadRules };
   return await (plan.isPreview ? preview(checked, parts) : replicate(checked, parts));
