@@ -211,7 +211,7 @@ describe('an undo', () => {
     const { body } = await must('PUT /v1/hosts/web', {
       ...WEB,
       session: 'required',
-      cloudInit: { 'user-data': '#!x' },
+      cloudInit: { 'user-data': '#!/bin/sh' },
     });
     await must('POST /v1/undo', { version: (await must('DELETE /v1/hosts/web?data=true')).version });
     expect((await get(`/v1/hosts?id=${body.id}`)).hosts).toEqual([body]);
