@@ -2,7 +2,7 @@ import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { userDataFaults } from '../../../src/boot/user-data/faults.ts';
 
-// test/system/user-data.test.ts compares these checks with real cloud-init.
+// test/system/user-data compares these checks with real cloud-init.
 
 function faultsOf(content: string | Buffer): string[] {
   return [...userDataFaults(Buffer.from(content))].filter((fault) => fault !== null);

@@ -2,16 +2,16 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { bootWarnings } from '../../packages/metad-api/src/boot/warnings.ts';
-import { finish } from '../../packages/metad-api/src/steps.ts';
-import { seeds } from '../effort.ts';
-import { CLOUD_IMAGE, debianRoot } from './debian.ts';
-import { sh } from './shell.ts';
-import { changedSamples, GOOD_SAMPLES, type Sample } from './user-data/samples.ts';
+import { bootWarnings } from '../../../packages/metad-api/src/boot/warnings.ts';
+import { finish } from '../../../packages/metad-api/src/steps.ts';
+import { seeds } from '../../effort.ts';
+import { CLOUD_IMAGE, debianRoot } from '../debian.ts';
+import { sh } from '../shell.ts';
+import { changedSamples, GOOD_SAMPLES, type Sample } from './samples.ts';
 
 // The cloud-init of Debian 12 and 13 gets the same user-data as our checks.
 
-const CONSUME = readFileSync(join(import.meta.dirname, 'user-data/consume.py'), 'utf8');
+const CONSUME = readFileSync(join(import.meta.dirname, 'consume.py'), 'utf8');
 /** cloud-init and its scripts get a read-only root, an empty /run, and no network. */
 const ISOLATED = `
   mount --bind -o ro "$0" "$0"
