@@ -49,7 +49,7 @@ export async function reviewWrite(
       ...write.warnings,
       ...(await warningsOfBootedGuests(write.bootChanges, mayReadRules, parts)),
       ...warningsOf(operations),
-      ...(await warningsOfFiles(operations)),
+      ...(await warningsOfFiles(operations, feed)),
     ],
     isUndoBlocked: hasHandover(access) && feed.read((view) => view.featureLevel()) < NEXT_GRANTS_LEVEL,
   };

@@ -39,6 +39,7 @@ import { textOf, warningHeaders } from '../base/warning-list.ts';
 import { notAnAddress } from '../commands/named-network.ts';
 import type { TreeKind } from '../commands/tree-commands.ts';
 import { findBootChanges, mayChangeBoot } from '../hosts/booted-guests.ts';
+import { warningsOfNewMacs } from '../hosts/file-warnings.ts';
 import { withoutPresentModes } from '../hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from '../hosts/host-review.ts';
 import { MACS_TOO_LOW, withoutEmptyMacs } from '../hosts/level.ts';
@@ -188,8 +189,10 @@ async function checkAndPropose(c: PortContext, plan: WritePlan, parts: ManagePar
   const bootChanges = operations.some(mayChangeBoot)
     ? parts.feed.read((view) => findBootChanges(view, operations))
     : [];
-  const review = (access: readonly AccessChange[]) =>
-    reviewWrite({ operations, access, warnings, bootChanges, mayReadRules }, parts);
+  const review = async (access: readonly AccessChange[]) => {
+    const all = [...warnings, ...(await warningsOfNewMacs(operations, parts.feed, identity))];
+    return reviewWrite({ operations, access, warnings: all, bootChanges, mayReadRules }, parts);
+  };
   const checked = { command, plan, request, review, mayReadRules };
   return await (plan.isPreview ? preview(checked, parts) : replicate(checked, parts));
 }
