@@ -1,16 +1,23 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Operations, StateView, Version } from '@metad/kv-store';
 import { isMacClient, type PutHost } from '@metad/kv-store/internal';
+import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-tracker.ts';
 import { isBootFile } from '../../delivery/request-log/reasons.ts';
+import type { StateReports } from '../../delivery/states/state-reports.ts';
 import { describeVm, hasBootFiles } from '../../delivery/vms/reboots.ts';
 import type { Vm } from '../../delivery/vms/vm-reports.ts';
 import { UUID } from '../../http/gateway-protocol.ts';
-import type { ManageParts } from '../base/common.ts';
 
 // Tells the writer of boot files what a guest that already runs will make of them.
 
 /** A write does not wait longer for the request logs of other members. */
 const PEER_PATIENCE_MS = 500;
+const MAX_WARNINGS = 4;
+
+interface Parts {
+  readonly deliveryTracker: DeliveryTracker;
+  readonly stateReports: StateReports;
+}
 
 /** A host whose boot files or instance id a write changes. */
 export interface BootChange {
@@ -57,7 +64,7 @@ export function findBootChanges(view: StateView, operations: Operations): BootCh
 export async function warningsOfBootedGuests(
   changes: readonly BootChange[],
   mayReadVms: boolean,
-  parts: ManageParts,
+  parts: Parts,
 ): Promise<string[]> {
   if (changes.length === 0) return [];
   const findVms = await parts.stateReports.vmFinder({ waits: false });
@@ -74,7 +81,6 @@ export async function warningsOfBootedGuests(
   });
 }
 
-const MAX_WARNINGS = 4;
 const IS_RUNNING =
   'the VM is already running, and may have stopped waiting, as Debian 12 does; reboot it, unless it fetches its boot files within a minute';
 const IGNORES_CHANGE =
@@ -99,7 +105,7 @@ function describe({ instanceId, before }: BootChange, vms: readonly Vm[], mayRea
 }
 
 /** Returns the hosts of which the request logs prove that no guest has got their boot files. */
-async function findUnbooted(changes: BootChange[], { deliveryTracker }: ManageParts): Promise<BootChange[]> {
+async function findUnbooted(changes: BootChange[], { deliveryTracker }: Parts): Promise<BootChange[]> {
   if (changes.length === 0) return [];
   const logs = deliveryTracker.clusterRequests();
   const asking = logs.ofClients(changes.flatMap(({ addresses }) => addresses));

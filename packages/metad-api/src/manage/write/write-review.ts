@@ -1,11 +1,12 @@
 import type { Operations, StateView, Version } from '@metad/kv-store';
 import { type AccessChange, NEXT_GRANTS_LEVEL } from '@metad/kv-store/internal';
+import type { Identity } from '../../credentials/credential.ts';
 import { finishWithin, inTurns, MAX_STEPS_AT_ONCE, StepMeter, type Steps } from '../../steps.ts';
 import type { ManageParts } from '../base/common.ts';
 import { isAdministrative } from '../base/permissions.ts';
 import type { Warning } from '../base/warning-list.ts';
 import { type BootChange, warningsOfBootedGuests } from '../hosts/booted-guests.ts';
-import { warningsOfFiles } from '../hosts/file-warnings.ts';
+import { warningsOfFiles, warningsOfNewMacs } from '../hosts/file-warnings.ts';
 import { hasHandover } from '../isolation/new-machines.ts';
 import { warningsOf } from './warnings.ts';
 
@@ -35,6 +36,7 @@ export async function reviewWrite(
     /** The warnings that were found before the write was proposed. */
     readonly warnings: readonly string[];
     readonly bootChanges: readonly BootChange[];
+    readonly identity: Identity;
     readonly mayReadRules: boolean;
   },
   parts: ManageParts,
@@ -47,6 +49,7 @@ export async function reviewWrite(
     warnings: [
       ...(mayReadRules || isolation.length === 0 ? isolation : [SHOWS_MORE]),
       ...write.warnings,
+      ...(await warningsOfNewMacs(operations, feed, write.identity)),
       ...(await warningsOfBootedGuests(write.bootChanges, mayReadRules, parts)),
       ...warningsOf(operations),
       ...(await warningsOfFiles(operations, feed)),

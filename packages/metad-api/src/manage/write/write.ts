@@ -39,7 +39,6 @@ import { textOf, warningHeaders } from '../base/warning-list.ts';
 import { notAnAddress } from '../commands/named-network.ts';
 import type { TreeKind } from '../commands/tree-commands.ts';
 import { findBootChanges, mayChangeBoot } from '../hosts/booted-guests.ts';
-import { warningsOfNewMacs } from '../hosts/file-warnings.ts';
 import { withoutPresentModes } from '../hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from '../hosts/host-review.ts';
 import { MACS_TOO_LOW, withoutEmptyMacs } from '../hosts/level.ts';
@@ -189,10 +188,8 @@ async function checkAndPropose(c: PortContext, plan: WritePlan, parts: ManagePar
   const bootChanges = operations.some(mayChangeBoot)
     ? parts.feed.read((view) => findBootChanges(view, operations))
     : [];
-  const review = async (access: readonly AccessChange[]) => {
-    const all = [...warnings, ...(await warningsOfNewMacs(operations, parts.feed, identity))];
-    return reviewWrite({ operations, access, warnings: all, bootChanges, mayReadRules }, parts);
-  };
+  const review = (access: readonly AccessChange[]) =>
+    reviewWrite({ operations, access, warnings, bootChanges, identity, mayReadRules }, parts);
   const checked = { command, plan, request, review, mayReadRules };
   return await (plan.isPreview ? preview(checked, parts) : replicate(checked, parts));
 }
