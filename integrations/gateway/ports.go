@@ -94,7 +94,7 @@ func (p *ports) reportVMs() {
 	var vms []relay.VM
 	for _, nic := range p.nics {
 		if nic.State == discovery.Served {
-			vms = append(vms, relay.VM{NIC: relayNIC(nic), HasSMBIOS: nic.IsKnown, Product: nic.Product, NoCloud: nic.NoCloud})
+			vms = append(vms, relay.VM{NIC: relayNIC(nic), HasSMBIOS: nic.IsKnown, Product: nic.Product, AssetTag: nic.AssetTag, NoCloud: nic.NoCloud})
 		}
 	}
 	p.relay.SetVMs(vms)

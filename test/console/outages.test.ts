@@ -132,6 +132,7 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     await direct.go('#/hosts?state=served&network=lan');
     await direct.shows(direct.rows('Hosts').locator('th'), ['b-web-2']);
 
+    await client.hosts.patch('b-web-2', { cloudInit: { 'user-data': '#!/bin/sh' } });
     const smbios = { product: '<i>PC', noCloud: true };
     await gateway.ask(ports.manage, {
       method: 'POST',
@@ -140,7 +141,7 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     });
     await direct.go('#/hosts/b-web-2');
     await direct.sees('Its reboots depend on the cluster');
-    await direct.sees('To protect it, remove that serial number');
+    await direct.sees('To protect it, remove its ds=nocloud');
     await direct.sees('<i>PC');
   });
 });

@@ -89,7 +89,7 @@ test("a host's name wins over a MAC address without colons", async () => {
   expect(await site.must('requests 52-54-00-00-00-13 -o value')).toBe('10.0.0.5\n');
   const found = async (list: string) => (await site.manage(`/v1/${list}?search=52-54-00-00-00-13`)).hosts;
   expect(await found('hosts')).toMatchObject([{ name: '52-54-00-00-00-13' }, { name: 'web' }]);
-  expect(await found('roster')).toMatchObject([{ name: '52-54-00-00-00-13' }]);
+  expect(await found('roster')).toMatchObject([{ name: '52-54-00-00-00-13' }, { name: 'web' }]);
 });
 
 test('files keep the MAC addresses that they omit, and an export restores them', async () => {

@@ -19,6 +19,7 @@ describe('host show and host list', () => {
     ['the guide', {}, VM_UUID, 'safe', ''],
     ['an instance id in capitals', {}, VM_UUID.toUpperCase(), 'safe', ''],
     ["RDO's product", { smbios: { product: 'OpenStack Compute', noCloud: false } }, VM_UUID, 'safe', ''],
+    ['the asset tag', { smbios: { product: '', assetTag: NOVA } }, VM_UUID, 'safe', ''],
     ['another instance id', {}, 'i-1', 'at-risk', `keys; give the host the instance id ${VM_UUID}; `],
     ['no UUID', { uuid: '' }, VM_UUID, 'at-risk', 'give the VM a UUID'],
     [
@@ -33,7 +34,7 @@ describe('host show and host list', () => {
       { smbios: { product: NOVA, noCloud: true } },
       VM_UUID,
       'at-risk',
-      'remove that serial',
+      'remove its ds=nocloud; see docs/',
     ],
     ['no SMBIOS data', { smbios: undefined }, VM_UUID, 'unknown', ''],
     ['another NIC', { nic: '52:54:00:00:00:13@blue' }, VM_UUID, 'unknown', ''],
@@ -46,6 +47,45 @@ describe('host show and host list', () => {
     expect(shown.match(/^warning: .*/gm) ?? []).toEqual(remedy ? [expect.stringContaining(remedy)] : []);
     for (const filter of ['safe', 'at-risk', 'unknown'])
       expect((await site.must(`host list --reboot ${filter}`)).includes(NIC), filter).toBe(filter === state);
+  });
+
+  test('the list has the UUID and the cause, and counts the hosts that it knows nothing of', async () => {
+    const { site, file, gateway } = await open();
+    await site.must(
+      `host add web ${NIC} --cloud-init ${file('sh')}`,
+      'host add a 10.0.0.1',
+      'host add b 10.0.0.2',
+    );
+    await gateway.report([guideVm(NIC)]);
+    const listed = await site.must('host list --reboot at-risk');
+    expect(listed).toMatch(new RegExp(`^web +${NIC} +vm on hv +${VM_UUID} +at risk: the instance id`, 'm'));
+    expect(warningsIn(listed)).toEqual(['the risk of 2 more hosts is unknown; see --reboot unknown']);
+    expect(await site.must('host list --reboot at-risk -o json')).toContain(VM_UUID);
+  });
+
+  test.each(['version: v1alpha1\nmachine: {}', '{"ignition": {"version": "3.0.0"}}', '#ps1\ndir'])(
+    'a guest with the user-data %j gets no advice for cloud-init',
+    async (userData) => {
+      const { site, gateway, warningsOf } = await open();
+      await gateway.report([guideVm(NIC, { smbios: { product: '', noCloud: true } })]);
+      const added = await warningsOf(
+        `host add web ${NIC} --cloud-init ${site.folderWith('user-data', userData)}`,
+      );
+      expect(added).toEqual([expect.stringContaining('already running')]);
+      expect(await site.must('host show web')).toMatch(
+        /reboot: +unknown: the user-data is not for cloud-init/,
+      );
+    },
+  );
+
+  test('two VMs of one host are not told to take the UUID of either', async () => {
+    const { site, file, gateway } = await open();
+    const second = '52:54:00:00:00:14@red';
+    await site.must(`host add web ${NIC} ${second} --instance-id ${VM_UUID} --cloud-init ${file('sh')}`);
+    await gateway.report([guideVm(NIC), guideVm(second)]);
+    expect(await site.must('host show web')).toMatch(/reboot: +safe/);
+    await gateway.report([guideVm(NIC), guideVm(second, { uuid: VM_UUID.replace('7', '8') })]);
+    expect(await site.must('host show web')).toContain('keys; give each VM a host of its own;');
   });
 
   test('a host without boot files is at risk only if its VM asks for them', async () => {
@@ -75,6 +115,17 @@ describe('a VM that runs before its registration', () => {
     expect(await site.must('requests --unknown')).toContain(`host add web ${NIC} --cloud-init FILE\n`);
     await site.must('host remove other --yes', 'host add web 10.0.0.1');
     expect(await site.must('requests --unknown')).toContain(`existing host: metadctl host add web ${NIC}\n`);
+  });
+
+  test('is counted with the others of its write', async () => {
+    const { site, warningsOf, gateway } = await open();
+    const nics = [1, 2, 3, 4, 5, 6].map((n) => `52:54:00:00:00:0${n}@red`);
+    await gateway.report(nics.map((nic, n) => guideVm(nic, { uuid: VM_UUID.replace('7', String(n)) })));
+    const hosts = nics.map((nic, n) => [`h${n}`, { macs: [nic], cloudInit: { 'user-data': '#!/bin/sh' } }]);
+    expect(await warningsOf(`apply ${site.fileWith({ hosts: Object.fromEntries(hosts) })} --yes`)).toEqual([
+      expect.stringMatching(/^"h0" and 5 more: the VM is already running/),
+      expect.stringMatching(/^"h0" and 5 more: a reboot .* host list --reboot at-risk/),
+    ]);
   });
 
   test('is to be rebooted, and needs its UUID as instance id', async () => {
@@ -124,6 +175,9 @@ describe('a change of boot files', () => {
     expect(await warningsOf(`host edit web --instance-id ${VM_UUID}`)).toEqual([
       expect.stringContaining('sets itself up anew at its next boot'),
     ]);
-    expect(await warningsOf('host edit web --instance-id i-2')).toEqual([IGNORED]);
+    expect(await warningsOf('host edit web --instance-id i-2')).toEqual([
+      IGNORED,
+      expect.stringContaining(VM_UUID),
+    ]);
   });
 });

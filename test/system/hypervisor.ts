@@ -26,7 +26,8 @@ export const HYPERVISOR_PACKAGES = `
 /** The only changes to a page's VM, in XML, by virt-install or by OpenTofu: one emulated processor, and an image without a boot loader. */
 export function emulated(commands: string): string {
   const [kernel, initrd] = [`${IMAGES}/vmlinuz`, `${IMAGES}/initrd.img`];
-  const options = 'root=/dev/vda rw console=ttyS0';
+  // With random addresses, QEMU would translate the code of each process anew.
+  const options = 'root=/dev/vda rw console=ttyS0 norandmaps';
   return commands
     .replace("<domain type='kvm'>", "<domain type='qemu'>")
     .replace(

@@ -57,7 +57,7 @@ async function expectVerdict(host: string, state: string): Promise<void> {
 }
 
 async function setNodes(action: 'start' | 'stop'): Promise<void> {
-  await Promise.all(NODES.map((node) => lan.onMachine(node, `systemctl ${action} metad`)));
+  for (const node of NODES) await lan.onMachine(node, `systemctl ${action} metad`);
 }
 
 /** Cuts the VM's power, and starts it with the nodes and the gateway stopped. It must ask for nothing. */
@@ -69,11 +69,11 @@ async function expectToWithstandPowerCut(): Promise<void> {
   await boot(() => lan.onHypervisor('virsh start web-3'));
   expect(await identity()).toBe(before);
   const log = await inGuest('cat /var/log/cloud-init.log');
-  expect(log).toMatch(/restored from (checked )?cache/);
-  expect(log).not.toMatch(/url_helper|dhcp\.py/);
+  expect.soft(log).toMatch(/restored from (checked )?cache/);
+  expect.soft(log.match(/.*(?:url_helper|dhcp\.py).*/g)).toBeNull();
   await setNodes('start');
   await lan.onHypervisor('systemctl start metad-gateway');
-  await lan.operate('metadctl status --wait');
+  await waitUntil(() => lan.operate('metadctl status --wait'), 'the cluster', BOOT_LIMIT_MS);
 }
 
 /** Follows the guide up to a booted VM whose user has a password. `adapt` changes its commands. */
@@ -121,7 +121,7 @@ export function testGuideReboots(suite: string): void {
   test('keeps everything in a reboot while all is well', LIMIT, async () => {
     await expectVerdict('web-3', 'safe');
     const before = await identity();
-    await boot(() => inGuest('systemd-run --on-active=1 systemctl reboot'));
+    await boot(() => lan.onHypervisor('virsh reboot web-3'));
     expect(await identity()).toBe(before);
     expect(await inGuest('ip route')).toMatch(/^default via 10\.0\.0\.254 .*proto static/m);
   });
@@ -134,7 +134,7 @@ export function testGuideReboots(suite: string): void {
       'sed -i s/WORKERS=4/WORKERS=8/ user-data; metadctl host edit web-3 --cloud-init user-data 2>&1';
     expect(await lan.operate(edit)).toContain('cloud-init clean --reboot');
     const [clean = ''] = commandsIn(PAGE, '## Set a VM up again');
-    await boot(() => inGuest(`systemd-run --on-active=1 ${clean}`));
+    await boot(() => inGuest(`systemd-run ${clean}`));
     expect(await inGuest('cat /etc/shop.env')).toBe('WORKERS=8');
   });
 
@@ -184,7 +184,7 @@ export function testNoCloudReboots(suite: string): void {
       const before = await identity();
       await setNodes('stop');
       await boot(async () => {
-        await inGuest('systemd-run --on-active=1 systemctl reboot');
+        await lan.onHypervisor('virsh reboot web-3');
         const isHeld = (): Promise<string> =>
           lan.onHypervisor('sleep 5; metad-gateway status | grep " 503, "');
         await waitUntil(isHeld, 'its first request', BOOT_LIMIT_MS);

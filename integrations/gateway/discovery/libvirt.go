@@ -31,20 +31,29 @@ type domain struct {
 	SMBIOS       struct {
 		Mode string `xml:"mode,attr"`
 	} `xml:"domain>os>smbios"`
-	System []struct {
-		Name  string `xml:"name,attr"`
-		Value string `xml:",chardata"`
-	} `xml:"domain>sysinfo>system>entry"`
+	System        []sysinfoEntry `xml:"domain>sysinfo>system>entry"`
+	Chassis       []sysinfoEntry `xml:"domain>sysinfo>chassis>entry"`
+	KernelOptions string         `xml:"domain>os>cmdline"`
 	QEMUArguments []struct {
 		Value string `xml:"value,attr"`
 	} `xml:"domain>commandline>arg"`
 }
 
+type sysinfoEntry struct {
+	Name  string `xml:"name,attr"`
+	Value string `xml:",chardata"`
+}
+
 func (d domain) smbios() SMBIOS {
-	s := SMBIOS{IsKnown: d.SMBIOS.Mode != "host"}
-	for _, entry := range d.System {
-		if d.SMBIOS.Mode == "sysinfo" {
+	s := SMBIOS{IsKnown: d.SMBIOS.Mode != "host", NoCloud: noCloudOption.MatchString(d.KernelOptions)}
+	if d.SMBIOS.Mode == "sysinfo" {
+		for _, entry := range d.System {
 			s.set(entry.Name, entry.Value)
+		}
+		for _, entry := range d.Chassis {
+			if entry.Name == "asset" {
+				s.AssetTag = strings.TrimSpace(entry.Value)
+			}
 		}
 	}
 	for _, argument := range d.QEMUArguments {

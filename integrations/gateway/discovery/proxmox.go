@@ -121,6 +121,7 @@ func parseProxmoxNIC(text, id, key string) (proxmoxNIC, error) {
 			nic.setSMBIOS(strings.TrimSpace(value))
 		case "args":
 			nic.smbios.IsKnown = !strings.Contains(value, "-smbios")
+			nic.smbios.NoCloud = nic.smbios.NoCloud || noCloudOption.MatchString(value)
 		case key:
 			nic.setOptions(strings.TrimSpace(value))
 		}

@@ -12,11 +12,15 @@ type SMBIOS struct {
 	// UUID is in lower case. It is empty if the VM has none.
 	UUID    string `json:"uuid,omitempty"`
 	Product string `json:"product,omitempty"`
-	// NoCloud tells whether the serial number selects that data source. The number itself may hold a secret.
+	// That of the chassis. Like the product, it can select OpenStack.
+	AssetTag string `json:"-"`
+	// NoCloud tells whether the serial number or a kernel option selects that data source. Their text may hold a secret.
 	NoCloud bool `json:"-"`
 }
 
 var uuidForm = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+
+var noCloudOption = regexp.MustCompile(`(^|[\s'"])ds=nocloud`)
 
 // set takes one field of the table "System Information", by the name that libvirt and Proxmox share.
 func (s *SMBIOS) set(name, value string) {
@@ -29,6 +33,6 @@ func (s *SMBIOS) set(name, value string) {
 	case "product":
 		s.Product = value
 	case "serial":
-		s.NoCloud = strings.Contains(" "+value, " ds=nocloud")
+		s.NoCloud = s.NoCloud || noCloudOption.MatchString(value)
 	}
 }

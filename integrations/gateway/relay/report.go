@@ -16,10 +16,10 @@ const maxReportedNICs = 2000
 // VM is a running VM, by one of its NICs.
 type VM struct {
 	NIC
-	// Without it, Product and NoCloud are unknown.
-	HasSMBIOS bool
-	Product   string
-	// Whether its serial number selects cloud-init's data source NoCloud.
+	// Without it, the following fields are unknown.
+	HasSMBIOS         bool
+	Product, AssetTag string
+	// Whether its serial number or a kernel option selects cloud-init's data source NoCloud.
 	NoCloud bool
 }
 
@@ -41,7 +41,7 @@ func (r *Relay) SetVMs(vms []VM) {
 	for i, vm := range vms {
 		rows[i] = map[string]any{"nic": vm.String(), "name": shortened(vm.VM), "uuid": vm.UUID}
 		if vm.HasSMBIOS {
-			rows[i]["smbios"] = map[string]any{"product": shortened(vm.Product), "noCloud": vm.NoCloud}
+			rows[i]["smbios"] = map[string]any{"product": shortened(vm.Product), "assetTag": shortened(vm.AssetTag), "noCloud": vm.NoCloud}
 		}
 	}
 	body, _ := json.Marshal(map[string]any{"vms": rows})

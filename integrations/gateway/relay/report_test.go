@@ -37,7 +37,7 @@ func TestANodeGetsTheReportThatItLacks(t *testing.T) {
 	r.SetVMs(vms)
 	run(t, r)
 	untilReported(`{"vms":[{"name":"` + strings.Repeat("x", maxVMBytes) + `","nic":"52:54:00:00:00:13@lan",` +
-		`"smbios":{"noCloud":false,"product":"OpenStack Nova"},"uuid":"` + uuid + `"},{"name":"web-3","nic":"52:54:00:00:00:13@lan","uuid":""}]}`)
+		`"smbios":{"assetTag":"","noCloud":false,"product":"OpenStack Nova"},"uuid":"` + uuid + `"},{"name":"web-3","nic":"52:54:00:00:00:13@lan","uuid":""}]}`)
 	untilProbed()
 	sent := len(n.requests())
 	r.SetVMs(vms)

@@ -24,7 +24,14 @@ export const VM_UUID = '7c9e6679-7425-40de-944b-e07fc1f90ae7';
 
 /** A VM as the guide makes it, in the form of a gateway's report. */
 export function guideVm(nic: string, more: object = {}): object {
-  return { nic, name: 'vm', uuid: VM_UUID, smbios: { product: 'OpenStack Nova', noCloud: false }, ...more };
+  const vm = {
+    nic,
+    name: 'vm',
+    uuid: VM_UUID,
+    smbios: { product: 'OpenStack Nova' } as object | undefined,
+    ...more,
+  };
+  return { ...vm, smbios: vm.smbios && { assetTag: '', noCloud: false, ...vm.smbios } };
 }
 
 /** The gateway's own requests to one node. */

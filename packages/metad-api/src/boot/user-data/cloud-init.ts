@@ -10,6 +10,8 @@ const MAX_TEMPLATE_CHARACTERS = 64 * 1024;
 
 /** Returns why cloud-init would ignore a text of this MIME type, or fail on it. */
 export function findCloudInitFault(type: string, text: string): string | null {
+  if (/^#[^\n\\]*\\n[^\n]*\n?$/.test(text))
+    return 'has "\\n" in place of its line breaks; store it without those escapes';
   if (type === 'text/jinja2') return findTemplateFault(text);
   if (isMeantAsTemplate(text))
     return 'is not rendered by jinja; it needs "## template: jinja" as its first line, and in MIME the type text/jinja2';
@@ -18,7 +20,15 @@ export function findCloudInitFault(type: string, text: string): string | null {
   if (type === 'text/cloud-boothook')
     return findScriptFault(text.replace(/^(?:#cloud-boothook)?[^\S\ufeff]*/, ''));
   if (/^text\/x-shellscript(?:-per-(?:boot|instance|once))?$/.test(type)) return findScriptFault(text);
-  if (/^text\/(?:cloud-config-jsonp|part-handler|x-include(?:-once)?-url)$/.test(type)) return null;
+  if (/^text\/x-include(?:-once)?-url$/.test(type))
+    return /^(?![\t ]*(?:#|\/|\w+:\/\/|$))/m.test(text)
+      ? 'has a line that is no URL, on which #include fails'
+      : null;
+  if (type === 'text/part-handler')
+    return text.includes('list_types')
+      ? null
+      : 'is a part handler without list_types, so cloud-init ignores it';
+  if (type === 'text/cloud-config-jsonp') return null;
   return 'has a type that cloud-init does not know, so it is ignored';
 }
 
@@ -61,6 +71,13 @@ function findConfigFault(text: string): string | null {
     if (!isYamlMap(value)) return 'must have lines such as "packages: [nginx]" after #cloud-config';
     if (value.has('machine') && value.get('version') === 'v1alpha1')
       return 'starts with #cloud-config, so Talos ignores it';
+    if (valueAt(value, 'network', 'version') !== undefined)
+      return 'has the key network, which cloud-init takes only from network-config';
+    for (const key of ['bootcmd', 'runcmd']) {
+      const commands = value.get(key);
+      if (isList(commands) && commands.some(isYamlMap))
+        return `has a command with ": " in ${key}, so cloud-init runs none of them; put it in quotes`;
+    }
     return repeated === undefined ? null : `has a key twice (${repeated}); only the last one counts`;
   });
 }

@@ -51,8 +51,8 @@ function findFileFault(text: string): string | null {
 function whyUnknown(text: string): string | null {
   if (text.trim() === '') return null;
   if (text.startsWith('\ufeff')) return BOM;
-  // The base64 of `#cloud-config`, of `#!/` and of the start of a gzip file.
-  if (/^(?:I2Nsb3VkLWNvbmZpZ|IyEv|H4sI)/.test(text))
+  // The base64 of `#cloud-config`, of `#!/`, of two MIME headers, and of the start of a gzip file.
+  if (/^(?:I2Nsb3VkLWNvbmZpZ|IyEv|Q29udGVudC1UeXBl|TUlNRS1WZXJz|H4sI)/.test(text))
     return 'is base64, which NoCloud and OpenStack do not decode; store the decoded file';
   if (/^\s*#+ *template/i.test(text)) return findCloudInitFault('text/jinja2', '');
   if (/^Content-Type: *multipart/i.test(text))
@@ -68,9 +68,10 @@ function* multipartFaults(content: Buffer): Iterable<string | null> {
     number += 1;
     const part = withRealType(found);
     bytes += part.content.length;
-    // A part handler may take over any later part.
-    if (part.type === 'text/part-handler' || number > MAX_PARTS || bytes > MAX_UNPACKED_BYTES) return;
+    if (number > MAX_PARTS || bytes > MAX_UNPACKED_BYTES) return;
     yield about(`part ${number}`, findPartFault(part));
+    // A part handler may take over any later part.
+    if (part.type === 'text/part-handler') return;
     if (part.filename === undefined || !/shellscript|boothook/.test(part.type)) continue;
     if (scripts.has(`${part.type} ${part.filename}`))
       yield `part ${number} has the filename of an earlier script, and replaces it`;
@@ -106,6 +107,8 @@ function findPartFault({ type, filename, content, isEncoded }: MimePart): string
     if (fault !== undefined)
       return filename === undefined ? 'has no filename, so cloudbase-init fails on it' : fault;
   }
+  if (isTalosConfig(content))
+    return 'is a configuration of Talos, which reads no MIME; store it as the whole file';
   if (type === 'text/plain') return whyUnknown(text);
   // Python turns characters up to U+00FF into invalid UTF-8. It turns others into escapes, which a comment can bear.
   if (!isEncoded && /[\x80-\xff]|^(?![\t ]*#).*\P{ASCII}/mu.test(text))

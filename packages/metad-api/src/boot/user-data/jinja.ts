@@ -14,6 +14,7 @@ const BLOCK = /^(?:(?:if|for|macro|call|filter|block|with|autoescape)\b|set\b[^=
 const STATEMENT = /^(?:set|do|print|include|import|from|extends)$/;
 /** Nothing, a foreign character, an operator without an operand, or a key with a hyphen, which jinja takes for a minus. */
 const WRONG_CODE = /^$|[$@#?&`\\;^]|^[.|]|[.=]$|\.[.|]|\bds\.(?:[\w.]{1,200}-[a-z]|metadata)/;
+const OPERATOR_WORDS = /\b(?:is\s+(?:not\s+)?\w+|and|or|not|in|if|else)\b/g;
 /** cloud-init has only jinja's own filters, and none of Ansible's. */
 const UNKNOWN_FILTER =
   /\|(?!\s*(?:abs|attr|batch|capitalize|center|count|d|default|dictsort|e|escape|filesizeformat|first|float|forceescape|format|groupby|indent|int|items|join|last|length|list|lower|map|max|min|pprint|random|reject|rejectattr|replace|reverse|round|safe|select|selectattr|slice|sort|string|striptags|sum|title|tojson|trim|truncate|unique|upper|urlencode|urlize|wordcount|wordwrap|xmlattr)\b)/;
@@ -27,7 +28,11 @@ export function findJinjaFaultLine(text: string): number | null {
     const code = bare.replace(/^[-+]|[-+]$/g, '').trim();
     const [name = ''] = /^\w+/.exec(code) ?? [];
     const isBalanced = code.split(/[([]/).length === code.split(/[)\]]/).length;
-    if (!isBalanced || WRONG_CODE.test(code) || UNKNOWN_FILTER.test(code)) return lineOf(text, index);
+    const lacksOperator =
+      expression !== undefined &&
+      /[\w)\]]\s+\w/.test(code.replace(/\bs(?:\s+s\b)+/g, 's').replace(OPERATOR_WORDS, '+'));
+    if (!isBalanced || lacksOperator || WRONG_CODE.test(code) || UNKNOWN_FILTER.test(code))
+      return lineOf(text, index);
     if (statement === undefined || (/^(?:else|elif)$/.test(name) && open.length > 0)) continue;
     if (BLOCK.test(code)) open.push({ name, index });
     else if (!STATEMENT.test(name) && name !== `end${open.pop()?.name}`) return lineOf(text, index);

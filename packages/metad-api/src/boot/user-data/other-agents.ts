@@ -2,7 +2,7 @@ import { findJsonFaultLine, MAX_CHECKED_JSON_BYTES } from '../files/json-faults.
 import { isYamlMap } from '../files/value.ts';
 import { readYaml } from '../files/yaml-file.ts';
 import { MAX_CHECKED_TOKENS } from './cloud-init.ts';
-import { HEAD_BYTES } from './format.ts';
+import { HEAD_BYTES, isTalosConfig, typeByFirstLine } from './format.ts';
 
 // The formats of agents other than cloud-init. A fault completes a sentence that starts with the file or the part.
 
@@ -36,6 +36,14 @@ export function findOtherAgentsFault(text: string): string | null | undefined {
     return findJsonFault(text.slice(SYSTEMD.length), 'systemd imports no credentials');
   if (head.startsWith(SYSTEMD)) return `needs LF right after ${SYSTEMD}, or systemd ignores it`;
   return UNCHECKED.test(head) || BOTTLEROCKET.test(head) ? null : findWindowsFault(text);
+}
+
+/** Whether the user-data is in the format of an agent other than cloud-init. */
+export function isForOtherAgent(bytes: Buffer): boolean {
+  const head = bytes.toString('utf8', 0, HEAD_BYTES);
+  return (
+    isTalosConfig(bytes) || (typeByFirstLine(head) === undefined && findOtherAgentsFault(head) !== undefined)
+  );
 }
 
 function findJsonFault(json: string, effect: string): string | null {

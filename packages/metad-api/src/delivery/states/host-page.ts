@@ -101,7 +101,11 @@ export function* findRows(
     const step = readStep(view, from, { text: search.text, tenant });
     if (step === null) break;
     from = step.last;
-    for (const one of step.hosts) if (!readByName.has(one[0])) take(one);
+    for (const one of step.hosts) {
+      if (!readByName.has(one[0])) take(one);
+      // That filter may read a host's user-data.
+      if (reboot !== undefined && meter.shouldYieldAfter(QUERY_COST)) yield;
+    }
     if (rows.length > (isStoredOrder ? limit : 2 * limit)) trim();
     if (isStoredOrder && cutoffKey !== undefined && compareUtf8(cutoffKey[1], from) <= 0) break;
   }

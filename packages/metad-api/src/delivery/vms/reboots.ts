@@ -1,51 +1,87 @@
 import type { StateView } from '@metad/kv-store';
 import type { HostRecord } from '@metad/kv-store/internal';
-import type { HostVm } from '../../client/delivery-vms.ts';
+import { isForOtherAgent } from '../../boot/user-data/other-agents.ts';
+import type { HostVm, RebootState } from '../../client/delivery-vms.ts';
 import type { FindVms, Vm } from './vm-reports.ts';
 
 // At each boot, cloud-init checks whether its disk is still that of the same instance. Only its OpenStack source can do
 // so without a request: it compares the last instance id with the VM's UUID, in any case.
 
-const OPENSTACK_PRODUCTS = ['OpenStack Nova', 'OpenStack Compute'];
-const HOW = 'this sets the guest up anew, unless you follow docs/operations/reboots.md#protect-existing-vms';
+/** As the product or as the asset tag, these select the OpenStack source. */
+const OPENSTACK_NAMES = ['OpenStack Nova', 'OpenStack Compute'];
+export const PROTECTION = 'docs/operations/reboots.md#protect-existing-vms';
 
-/** Describes the running VM of a host; of several, the one at most risk. Null if no gateway reports one. */
+/** What a host offers to a VM that boots. */
+export interface BootOffer {
+  readonly instanceId: string;
+  readonly hasFiles: boolean;
+  /** Called only for a VM that would be at risk. */
+  userData(): Buffer | undefined;
+}
+
+export function offerOf(view: StateView, name: string, host: HostRecord): BootOffer {
+  const registry = view.registry();
+  return {
+    instanceId: registry.instanceIdOf(host),
+    hasFiles: registry.files(name).length > 0 || registry.seededInstanceId(host.addresses) !== undefined,
+    userData: () => registry.file(name, 'user-data'),
+  };
+}
+
+/** Null if no gateway reports a running VM of the host. */
 export function vmOfHost(view: StateView, name: string, host: HostRecord, findVms: FindVms): HostVm | null {
   const running = host.addresses.flatMap((address) => [...findVms(address)]);
-  if (running.length === 0) return null;
-  const instanceId = hasBootFiles(view, name, host) ? view.registry().instanceIdOf(host) : null;
-  const vms = running.map((vm) => describeVm(vm, instanceId));
-  const inState = (state: HostVm['reboot']) => vms.find(({ reboot }) => reboot === state);
+  return running.length === 0 ? null : describeVms(running, offerOf(view, name, host));
+}
+
+/** Describes the VM at most risk among those of one host. A VM is listed once for each NIC. */
+export function describeVms(running: readonly Vm[], offer: BootOffer): HostVm | null {
+  const isShared = new Set(running.map(({ uuid }) => uuid)).size > 1;
+  const vms = running.map((vm) => ({
+    gateway: vm.gateway,
+    name: vm.name,
+    uuid: vm.uuid || null,
+    product: vm.smbios?.product ?? null,
+    ...assess(vm, offer, isShared),
+  }));
+  const inState = (state: RebootState) => vms.find(({ reboot }) => reboot === state);
   return inState('at-risk') ?? inState('unknown') ?? inState('safe') ?? null;
 }
 
-/** Whether a host has boot files of its own, or a seed in the data. */
-export function hasBootFiles(view: StateView, name: string, { addresses }: HostRecord): boolean {
-  const registry = view.registry();
-  return registry.files(name).length > 0 || registry.seededInstanceId(addresses) !== undefined;
-}
+type Verdict = Pick<HostVm, 'reboot' | 'cause' | 'remedy'>;
 
-/** `instanceId` is that of the VM's host, or null if the host has no boot files. */
-export function describeVm({ gateway, name, uuid, smbios }: Vm, instanceId: string | null): HostVm {
-  const facts = { gateway, name, uuid: uuid || null, product: smbios?.product ?? null };
-  if (smbios === undefined) return { ...facts, reboot: 'unknown', cause: null, remedy: null };
-  const isOpenStack = OPENSTACK_PRODUCTS.includes(smbios.product);
-  // cloud-init prefers NoCloud to OpenStack.
-  const faults: (readonly [cause: string, remedy: string] | false)[] = [
-    smbios.noCloud && ["the VM's serial number selects NoCloud", 'remove that serial number'],
-    !isOpenStack && ["the VM's SMBIOS product is not OpenStack Nova", 'set the product OpenStack Nova'],
-    uuid === '' && ['the VM has no UUID', 'give the VM a UUID'],
-    instanceId === null && ['the host has no boot files', 'give the host boot files'],
-    instanceId?.toLowerCase() !== uuid && [
-      "the instance id is not the VM's UUID",
-      `give the host the instance id ${uuid || 'that the VM has as its UUID'}`,
+const SAFE: Verdict = { reboot: 'safe', cause: null, remedy: null };
+const unknown = (cause: string): Verdict => ({ reboot: 'unknown', cause, remedy: null });
+
+function assess({ uuid, smbios }: Vm, offer: BootOffer, isShared: boolean): Verdict {
+  if (smbios === undefined) return unknown("the hypervisor's files don't tell the VM's SMBIOS data");
+  const isOpenStack = [smbios.product, smbios.assetTag].some((text) => OPENSTACK_NAMES.includes(text));
+  // Such a VM boots from another source, as from an ISO, and at most reads data.
+  if (!offer.hasFiles && !isOpenStack)
+    return smbios.noCloud ? unknown('the VM uses NoCloud, and its host has no boot files') : SAFE;
+  const needsId = uuid === '' || offer.instanceId.toLowerCase() !== uuid;
+  const faults: (readonly [cause: string, step: string] | false)[] = [
+    // cloud-init prefers NoCloud to OpenStack.
+    smbios.noCloud && ["the VM's serial number or kernel options select NoCloud", 'remove its ds=nocloud'],
+    !isOpenStack && [
+      'the guest does not see the SMBIOS product OpenStack Nova',
+      'set the product OpenStack Nova',
     ],
+    uuid === '' && ['the VM has no UUID', 'give the VM a UUID'],
+    !offer.hasFiles && ['the host has no boot files', 'give the host boot files'],
+    needsId &&
+      (isShared
+        ? ['VMs with different UUIDs share this host', 'give each VM a host of its own']
+        : [
+            "the instance id is not the VM's UUID",
+            uuid ? `give the host the instance id ${uuid}` : 'make that the instance id',
+          ]),
   ];
   const found = faults.filter((fault) => fault !== false);
-  // Such a VM boots from another source, as from an ISO, and at most reads data.
-  const asksForNoFiles = instanceId === null && !isOpenStack && !smbios.noCloud;
-  if (found[0] === undefined || asksForNoFiles)
-    return { ...facts, reboot: 'safe', cause: null, remedy: null };
-  const remedy = `${found.map(([, step]) => step).join(', and ')}; ${HOW}`;
-  return { ...facts, reboot: 'at-risk', cause: found[0][0], remedy };
+  if (found[0] === undefined) return SAFE;
+  if (isForOtherAgent(offer.userData() ?? Buffer.alloc(0)))
+    return unknown('the user-data is not for cloud-init');
+  const how = needsId ? 'a new instance id sets the guest up anew, unless you follow' : 'see';
+  const remedy = `${found.map(([, step]) => step).join(', and ')}; ${how} ${PROTECTION}`;
+  return { reboot: 'at-risk', cause: found[0][0], remedy };
 }

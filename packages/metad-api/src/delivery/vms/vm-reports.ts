@@ -21,8 +21,8 @@ export const REPORTED_NIC = z.object({
   nic: TEXT,
   name: TEXT,
   uuid: z.string().regex(UUID).or(z.literal('')),
-  /** `noCloud`: the serial number selects that data source. Absent if the hypervisor's files don't tell. */
-  smbios: z.object({ product: TEXT, noCloud: z.boolean() }).optional(),
+  /** `noCloud`: the serial number or a kernel option selects that data source. Absent if the hypervisor's files don't tell. */
+  smbios: z.object({ product: TEXT, assetTag: TEXT, noCloud: z.boolean() }).optional(),
 });
 
 /** In a `Vm`, `nic` is the name of a client. */

@@ -4,7 +4,7 @@ import { isMacClient, type PutHost } from '@metad/kv-store/internal';
 import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-tracker.ts';
 import { isBootFile } from '../../delivery/request-log/reasons.ts';
 import type { StateReports } from '../../delivery/states/state-reports.ts';
-import { describeVm, hasBootFiles } from '../../delivery/vms/reboots.ts';
+import { type BootOffer, describeVms, offerOf, PROTECTION } from '../../delivery/vms/reboots.ts';
 import type { Vm } from '../../delivery/vms/vm-reports.ts';
 import { UUID } from '../../http/gateway-protocol.ts';
 
@@ -12,7 +12,6 @@ import { UUID } from '../../http/gateway-protocol.ts';
 
 /** A write does not wait longer for the request logs of other members. */
 const PEER_PATIENCE_MS = 500;
-const MAX_WARNINGS = 4;
 
 interface Parts {
   readonly deliveryTracker: DeliveryTracker;
@@ -23,8 +22,8 @@ interface Parts {
 export interface BootChange {
   readonly name: string;
   readonly addresses: readonly string[];
-  /** The instance id after the write. Empty for the random one of a new host. */
-  readonly instanceId: string;
+  /** The random instance id of a new host is empty here. */
+  readonly after: BootOffer;
   /** Null if the host gets its first boot files. */
   readonly before: { readonly instanceId: string; readonly born: Version } | null;
 }
@@ -45,18 +44,25 @@ export function findBootChanges(view: StateView, operations: Operations): BootCh
   const registry = view.registry();
   return [...writes].flatMap(([name, { files, instanceId: given, macs }]): BootChange | [] => {
     const host = registry.host(name);
-    const present = host === undefined ? '' : registry.instanceIdOf(host);
-    const instanceId = given ?? present;
-    if (host === undefined || !hasBootFiles(view, name, host)) {
+    const present = host && offerOf(view, name, host);
+    const [, base64] = files?.find(([file]) => file === 'user-data') ?? [];
+    const userData = () => (base64 === undefined ? undefined : Buffer.from(base64, 'base64'));
+    const after = { instanceId: given ?? present?.instanceId ?? '', hasFiles: files?.length !== 0, userData };
+    if (host === undefined || !present?.hasFiles) {
       const addresses = macs ?? host?.addresses.filter(isMacClient) ?? [];
-      return files?.length && addresses.length > 0 ? { name, addresses, instanceId, before: null } : [];
+      return files?.length && addresses.length > 0 ? { name, addresses, after, before: null } : [];
     }
     const keepsFiles =
       files === undefined ||
       (files.length === registry.files(name).length &&
-        files.every(([file, base64]) => registry.row('file', `${name}/${file}`)?.value === base64));
-    if (keepsFiles && instanceId === present) return [];
-    return { name, addresses: host.addresses, instanceId, before: { instanceId: present, born: host.born } };
+        files.every(([file, content]) => registry.row('file', `${name}/${file}`)?.value === content));
+    if (keepsFiles && after.instanceId === present.instanceId) return [];
+    return {
+      name,
+      addresses: host.addresses,
+      after,
+      before: { instanceId: present.instanceId, born: host.born },
+    };
   });
 }
 
@@ -72,10 +78,12 @@ export async function warningsOfBootedGuests(
   const unreported = changes.filter((one) => one.before !== null && vmsOf(one).length === 0);
   const unbooted = await findUnbooted(unreported, parts);
   const found = changes.flatMap((change) => {
-    const texts = unbooted.includes(change) ? [] : describe(change, vmsOf(change), mayReadVms);
+    const texts = unbooted.includes(change)
+      ? []
+      : describe(change, vmsOf(change), { mayReadVms, isAlone: changes.length === 1 });
     return texts.map((text) => ({ text, name: change.name }));
   });
-  return [...Map.groupBy(found, ({ text }) => text)].slice(0, MAX_WARNINGS).map(([text, hosts]) => {
+  return [...Map.groupBy(found, ({ text }) => text)].map(([text, hosts]) => {
     const others = hosts.length > 1 ? ` and ${hosts.length - 1} more` : '';
     return `${JSON.stringify(hosts[0]?.name)}${others}: ${text}`;
   });
@@ -85,23 +93,26 @@ const IS_RUNNING =
   'the VM is already running, and may have stopped waiting, as Debian 12 does; reboot it, unless it fetches its boot files within a minute';
 const IGNORES_CHANGE =
   'a guest that has booted does not apply this change; to set it up anew, with new SSH host keys, run cloud-init clean --reboot in it';
-const SETS_ITSELF_UP =
-  'with this instance id, a guest that has booted sets itself up anew at its next boot, with new SSH host keys';
+const SETS_ITSELF_UP = `a guest that has booted with another instance id sets itself up anew at its next boot, with new SSH host keys, unless you follow ${PROTECTION}; that boot needs the cluster`;
 
-function describe({ instanceId, before }: BootChange, vms: readonly Vm[], mayReadVms: boolean): string[] {
-  if (before === null) {
-    if (vms.length === 0 || !mayReadVms) return [];
-    const risk = vms.map((vm) => describeVm(vm, instanceId)).find(({ reboot }) => reboot === 'at-risk');
-    return risk === undefined
-      ? [IS_RUNNING]
-      : [IS_RUNNING, `a reboot of cloud-init depends on the cluster, because ${risk.cause}; ${risk.remedy}`];
-  }
+function describe(
+  { after, before }: BootChange,
+  vms: readonly Vm[],
+  { mayReadVms, isAlone }: { readonly mayReadVms: boolean; readonly isAlone: boolean },
+): string[] {
+  const vm = mayReadVms ? describeVms(vms, after) : null;
+  // Each remedy has its own UUID, so those of many hosts would not fit.
+  const remedy = isAlone ? vm?.remedy : 'metadctl host list --reboot at-risk lists these hosts';
+  const risk =
+    vm?.reboot === 'at-risk'
+      ? [`a reboot of cloud-init depends on the cluster, because ${vm.cause}; ${remedy}`]
+      : [];
+  if (before === null) return vm === null ? [] : [IS_RUNNING, ...risk];
   // A guest that reboots without the cluster never learns of another instance id either.
-  const neverAsks =
-    vms.length === 0
-      ? UUID.test(before.instanceId.toLowerCase())
-      : vms.every((vm) => describeVm(vm, before.instanceId).reboot === 'safe');
-  return [instanceId === before.instanceId || neverAsks ? IGNORES_CHANGE : SETS_ITSELF_UP];
+  const earlier = describeVms(vms, { ...after, instanceId: before.instanceId, hasFiles: true });
+  if (earlier?.reboot === 'safe') return [IGNORES_CHANGE, ...risk];
+  const mayNeverAsk = earlier === null && UUID.test(before.instanceId.toLowerCase());
+  return [after.instanceId === before.instanceId || mayNeverAsk ? IGNORES_CHANGE : SETS_ITSELF_UP];
 }
 
 /** Returns the hosts of which the request logs prove that no guest has got their boot files. */

@@ -30,6 +30,14 @@ test.for<[string, string | Buffer, string]>([
   ['YAML in the first line', '#cloud-config packages: [a]', 'needs a line break'],
   ['an archive that is a map', '#cloud-config-archive\na: 1', 'must be a list'],
   ['a wrong entry', '#cloud-config-archive\n- "a: 1"\n- " #!/bin/sh"', 'entry .number 2. that does not run'],
+  ['escaped line breaks', '#cloud-config\\npackages:\\n - a\\n', 'in place of its line breaks'],
+  ['a script with escaped line breaks', '#!/bin/sh\\ndate\n', 'in place of its line breaks'],
+  ['YAML after #include', '#include\nhttp://a/b\npackages: [a]\n', 'no URL'],
+  ['a command that is a map', `${CONFIG}runcmd:\n- echo a: b\n`, 'in runcmd'],
+  ['a network', `${CONFIG}network: {version: 2}\n`, 'only from network-config'],
+  ['a script as a part handler', mime(part('text/part-handler', SCRIPT)), 'part 1 is a part handler without'],
+  ['Talos in MIME', mime(part('text/cloud-config', TALOS)), 'Talos, which reads no MIME'],
+  ['MIME in base64', Buffer.from(TWO).toString('base64'), 'is base64'],
 
   ['jinja in the second line', `#cloud-config\n${JINJA}${ROLE}`, 'not rendered by jinja'],
   ['jinja without its line', `${SCRIPT}echo {{ v1.region }}`, 'not rendered by jinja'],
@@ -44,6 +52,7 @@ test.for<[string, string | Buffer, string]>([
   ...[
     '{{ a }',
     '{{.Names}}',
+    '{{ v1.region a }}',
     '{#list}',
     '{% if a %}',
     '{% endif %}',
@@ -111,7 +120,10 @@ test.for<[string, string | Buffer]>([
   ['a folded header', TWO.replace('; boundary="next"', ';\n\tBoundary=next')],
   ['an umlaut in base64', mime(encoded('text/cloud-config', 'a: ü'))],
   ['a dash in a comment', mime(part('text/cloud-config', '# a — b\na: 1'))],
-  ['the type of a part handler', mime(part('text/part-handler', 'pass'), part('text/own', 'a'))],
+  [
+    'the type of a part handler',
+    mime(part('text/part-handler', 'def list_types(): pass'), part('text/own', 'a')),
+  ],
   ['Talos from yamlencode()', '"machine":\n  "type": "worker"\n"version": "v1alpha1"\n'],
   ['Talos in gzip, with two documents', gzipSync(`---\n${TALOS}---\napiVersion: v1alpha1\nkind: A\n`)],
   ['PowerShell with jinja', '## template:jinja\n#ps1_sysnative\r\ndir'],
@@ -126,4 +138,13 @@ test('the number and the depth of the checked parts are limited', () => {
   const nested = Array.from({ length: 1000 }, (_, i) => `${HEAD}--next\n`.replaceAll('next', `b${i}.`));
   expect(faultsOf(nested.join(''))).toEqual([expect.stringContaining('not checked')]);
   expect(faultsOf(mime(encoded('application/gzip', gzipSync(Buffer.alloc(2 ** 24)))))).toEqual([]);
+});
+
+test.for([
+  `${CONFIG}network: {config: disabled}\nruncmd: ["echo a: b", [echo, a]]\n`,
+  '#include\r\n# a comment\r\nhttps://a/b\r\n\r\n/etc/more.yaml\r\n',
+  '#!/bin/sh\nprintf "a\\n"',
+  `${JINJA}${SCRIPT}echo {{ a if b is not none and c not in d else "e" "f" }} {{ 6 is divisibleby 3 }}`,
+])('%j only resembles a mistake', (content) => {
+  expect(faultsOf(content)).toEqual([]);
 });

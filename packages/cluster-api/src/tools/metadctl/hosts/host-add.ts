@@ -87,7 +87,8 @@ async function planAddition(
     boot: await planBoot(before, { files, instanceId: flags.instance_id }, session),
   });
   const all = addressGrants.map(({ address }) => address);
-  const bare = before.record === null && files === null ? [{ name, addresses }] : [];
+  const hasSeed = addressGrants.some(({ mapping }) => mapping.has('/cloud-init'));
+  const bare = before.record === null && files === null && !hasSeed ? [{ name, addresses }] : [];
   const warnings = [
     ...(plan.warnings ?? []),
     ...(await warningsOfUnreached(addressesToReach(newAddresses, all), session)),

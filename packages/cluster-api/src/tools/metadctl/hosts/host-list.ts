@@ -1,11 +1,12 @@
 import { canonicalPath } from '@metad/kv-store';
 import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
-import type { RebootState, StateFilter } from '@metad/metad-api/client';
+import type { RebootState, RosterHost, StateFilter } from '@metad/metad-api/client';
 import { REBOOT_STATES, STATE_FILTERS } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { grantOf } from '../../shared/grant.ts';
 import { type AddressGrant, firstGrant, type Host, hostOf, nameIn } from '../../shared/hosts/host.ts';
-import { printable } from '../../shared/text.ts';
+import { describeReboot } from '../../shared/hosts/reboots.ts';
+import { plural, printable } from '../../shared/text.ts';
 import { collect, parseNetwork } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { needsUpgrade, nullBelowLevel3 } from '../framework/feature-level.ts';
@@ -97,12 +98,28 @@ async function listHosts(flags: ListFlags, session: ManageSession): Promise<void
     position = page.next;
   }
   printer.end();
-  if (flags.reboot === 'at-risk' && position === null)
-    process.stderr.write(
-      'This leaves out stopped VMs, and others that no gateway reports: see --reboot unknown.\n',
-    );
+  if (flags.reboot === 'at-risk' && position === null) await warnOfUnknown(flags, session);
   if (position !== null && left <= 0)
     process.stderr.write(`For more, add --cursor ${position.list}.${printable(position.cursor ?? '')}\n`);
+}
+
+/** Without this, a list would look clean while no gateway reports, or on a node of release 0.6.0. */
+async function warnOfUnknown(
+  { network, tenant, prefix: search }: ListFlags,
+  { client, signal, warn }: ManageSession,
+): Promise<void> {
+  // Only the default order has no total.
+  const options = {
+    network,
+    tenant,
+    search,
+    reboot: 'unknown',
+    descending: true,
+    pageSize: 1,
+    signal,
+  } as const;
+  const { total = 0 } = await client.fleet.roster(options);
+  if (total > 0) warn(`the risk of ${plural(total, 'more host')} is unknown; see --reboot unknown`);
 }
 
 async function printerFor(flags: ListFlags, session: ManageSession) {
@@ -119,7 +136,11 @@ async function printerFor(flags: ListFlags, session: ManageSession) {
     return { add: (hosts: readonly Host[]) => printer.add(hosts.flatMap(listed)), end: printer.end };
   }
   if (column !== undefined) throw new CommandError('--column needs --format', EXIT.usage);
-  const listing = new Listing(session, ['NAME', 'ADDRESS', ...GRANT_HEADINGS]);
+  const listing = new Listing(session, [
+    'NAME',
+    'ADDRESS',
+    ...(flags.reboot ? ['VM', 'UUID', 'REBOOT'] : GRANT_HEADINGS),
+  ]);
   const isFiltered =
     (flags.prefix ??
       network ??
@@ -231,16 +252,19 @@ function inNetwork(
 }
 
 /** Returns one list entry for each address of a host, or a single entry if it has no address. */
-function entriesOf(host: Host, { network }: ListFlags) {
+function entriesOf(host: Host, { network, reboot }: ListFlags) {
+  const vm = reboot && (host.record as RosterHost | null)?.vm;
+  const vmCells = () =>
+    [vm ? `${vm.name} on ${vm.gateway}` : '-', vm?.uuid ?? '-', describeReboot(vm)].map(printable);
   const addressGrants = inNetwork(host.addressGrants, network);
   return documentsOf(host, addressGrants).map((document, at) => {
     const grant = addressGrants[at];
     const cells = [
       printable(host.name ?? '-'),
       grant?.address ?? '-',
-      ...grantCells(grant ?? firstGrant(host)),
+      ...(reboot ? vmCells() : grantCells(grant ?? firstGrant(host))),
     ];
-    return { document, cells, value: grant?.address ?? null };
+    return { document: { ...document, ...(vm && { vm }) }, cells, value: grant?.address ?? null };
   });
 }
 

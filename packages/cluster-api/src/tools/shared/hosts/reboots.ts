@@ -2,11 +2,9 @@ import type { HostVm } from '@metad/metad-api/client';
 
 /** Says whether the guest of a host can reboot without the cluster. `vm` is absent if no gateway reports one. */
 export function describeReboot(vm: HostVm | undefined): string {
-  if (vm === undefined) return 'unknown: no gateway reports a running VM';
-  if (vm.reboot === 'at-risk') return `at risk: ${vm.cause}`;
-  return vm.reboot === 'safe'
-    ? 'safe: once cloud-init has set the guest up, it needs no node'
-    : "unknown: the hypervisor's files don't tell the VM's SMBIOS data";
+  if (vm === undefined) return 'unknown: its VM is stopped, or its gateway or this node does not report it';
+  if (vm.reboot === 'safe') return 'safe: after one boot with this instance id, cloud-init needs no node';
+  return `${vm.reboot === 'at-risk' ? 'at risk' : 'unknown'}: ${vm.cause}`;
 }
 
 /** The consequence for a VM at risk. It is followed by the remedy. */

@@ -114,7 +114,7 @@ const HOST_VM = z.object({
   uuid: z.string().nullable(),
   product: z.string().nullable().describe('The SMBIOS product. Any text'),
   reboot: z.enum(REBOOT_STATES).describe('Whether a cloud-init guest can reboot without the cluster'),
-  cause: z.string().nullable().describe('Why it is at risk'),
+  cause: z.string().nullable().describe('Why it is at risk, or unknown'),
   remedy: z.string().nullable(),
 } satisfies ShapeOf<HostVm>);
 
