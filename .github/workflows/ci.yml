@@ -45,8 +45,8 @@ jobs:
       matrix:
         part: ${{ fromJSON(needs.parts.outputs.names) }}
     runs-on: ubuntu-24.04
-    # A part takes at most 20 minutes. The rest is for installing. Only `helm` takes 35, most of them for rollouts.
-    timeout-minutes: ${{ matrix.part == 'helm' && 60 || 35 }}
+    # A part takes at most 20 minutes. The rest is for installing. `helm` takes 35, and so can the boots of `reboots`.
+    timeout-minutes: ${{ (matrix.part == 'helm' || startsWith(matrix.part, 'reboots')) && 60 || 35 }}
     container:
       image: node:24-bookworm
       # The tests mount small disks, trace system calls, and keep their data in /dev/shm.

@@ -48,14 +48,14 @@ const PLUG_WEB_4 = `
   plug web-4 br0 tap0 52:54:00:00:00:14; lease web-4
   ${commandsIn(REFERENCE, '## Boot a VM').join('')}`;
 
-/** Fails unless the output has each line that the guide shows in a section, but for numbers, ages and the widths of columns. */
+/** Fails unless the output has each line that the guide shows in a section, but for numbers, hashes, ages and the widths of columns. */
 function expectAsShown(output: string, heading: string): void {
   const [, section = ''] = readFileSync(join(ROOT, GUIDE), 'utf8').split(`\n${heading}\n`);
   const blocks = (section.split('\n## ')[0] ?? '').matchAll(/^```text\n(.*?)^```$/gms);
   const linesOf = (text: string): string[] =>
     text.split('\n').map((line) =>
       line
-        .replaceAll(/\w+ ago|\d+/g, '0')
+        .replaceAll(/\w+ ago|sha256 \w+|\d+/g, '0')
         .replaceAll(/ +/g, ' ')
         .trim(),
     );

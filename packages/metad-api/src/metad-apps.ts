@@ -4,6 +4,7 @@ import { type DeliveryOptions, DeliveryTracker } from './delivery/peer-queries/d
 import { type MalformedRequest, UNPARSED } from './delivery/request-log/recorder.ts';
 import { Scans } from './delivery/scan/scans.ts';
 import { StateReports } from './delivery/states/state-reports.ts';
+import { VmReports } from './delivery/vms/vm-reports.ts';
 import { type CompatibleMembers, compatibleMembers, type Route } from './deprecated.ts';
 import { Callers } from './hosts/callers.ts';
 import { Gateways } from './hosts/gateways.ts';
@@ -157,6 +158,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const common = { feed, clock };
   const deliveryTracker = new DeliveryTracker({ ...dependencies, ...common, profiles, callers });
   const stateReports = new StateReports({ ...common, deliveryTracker });
+  const vmReports = new VmReports(clock);
   const catchUp = new CatchUp({
     ...common,
     budget: waitBudget(settings),
@@ -214,7 +216,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     callers,
     observer,
     recorder,
-    vmReports: deliveryTracker.vmReports,
+    vmReports,
     maxRecords,
   });
   const manage = createManageApp({
@@ -232,6 +234,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       isolationWarnings: new IsolationWarnings(feed),
       deliveryTracker,
       stateReports,
+      vmReports,
       scans: new Scans(replica.state, feed),
       settings,
       clock,

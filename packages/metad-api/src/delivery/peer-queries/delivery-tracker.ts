@@ -9,14 +9,12 @@ import { GuestStatusTracker } from '../request-log/guest-status.ts';
 import type { RequestLimits } from '../request-log/quota.ts';
 import { type AccessEntry, Recorder } from '../request-log/recorder.ts';
 import { RequestLog } from '../request-log/request-log.ts';
-import { type FindVms, VmReports } from '../vms/vm-reports.ts';
 import { type ClusterGuests, queryGuests } from './cluster-guests.ts';
 import { ClusterRequests } from './cluster-requests.ts';
 import { listGuests } from './guest-page.ts';
 import type { Members } from './paging.ts';
 import { readQuery } from './peer-query.ts';
 import { writeRequestPage } from './request-page.ts';
-import { queryPeerVms, writeVmPage } from './vm-page.ts';
 
 export interface DeliveryOptions {
   /** Called for each response of the metadata port, and when a stream opens. Must not throw. */
@@ -45,7 +43,6 @@ interface DeliveryParts extends DeliveryOptions {
  */
 export class DeliveryTracker {
   readonly recorder: Recorder;
-  readonly vmReports: VmReports;
   readonly #log: RequestLog;
   readonly #statuses: GuestStatusTracker;
   readonly #clock: Clock;
@@ -67,7 +64,6 @@ export class DeliveryTracker {
     this.#log = new RequestLog({ feed, profiles: parts.profiles, clock, limits: parts.requestLimits });
     this.#statuses = new GuestStatusTracker({ ...parts, log: this.#log });
     this.recorder = new Recorder({ ...parts, log: this.#log, statuses: this.#statuses, onAccess });
-    this.vmReports = new VmReports(clock);
     this.#members = replica.status().members ?? [];
     this.#isRecovering = isRestart;
     this.followStatus();
@@ -89,8 +85,6 @@ export class DeliveryTracker {
     switch (query.kind) {
       case 'guests':
         return JSON.stringify(await stepwise(listGuests(query.guestsFrom, this.#log, this.#statuses)));
-      case 'vms':
-        return writeVmPage(query, this.vmReports.all());
       case 'clients':
       case 'unregistered':
       case 'latest':
@@ -108,11 +102,6 @@ export class DeliveryTracker {
   /** Asks all members when they last served and refused each address. */
   queryGuests(): Promise<ClusterGuests> {
     return queryGuests(this.#cluster(), this.#clock);
-  }
-
-  /** Asks the other members for the VMs of the gateways that don't report to this node. */
-  queryVms(): Promise<FindVms> {
-    return queryPeerVms(this.#cluster(), this.vmReports.all());
   }
 
   #cluster(): Members {

@@ -1,10 +1,10 @@
 import { z } from 'zod';
 import { REFUSAL_CAUSES, type RefusalCause } from '../../client/delivery-guests.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
-import { parseWithSchema } from '../parse-json.ts';
 import type { GuestStatusTracker } from '../request-log/guest-status.ts';
 import { type GuestStatus, NEVER, RECENT_MS, type Refusal } from '../request-log/refusal.ts';
 import type { RequestLog } from '../request-log/request-log.ts';
+import { parseWithSchema } from './parse-json.ts';
 import { COUNT, NAME } from './peer-query.ts';
 
 // The answer to another member's query of the kind `guests`: when this node last served and refused each registered

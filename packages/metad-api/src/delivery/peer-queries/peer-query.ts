@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { parseWithSchema } from '../parse-json.ts';
+import { parseWithSchema } from './parse-json.ts';
 
 // A peer query asks another member of the cluster about its request log, which only that member has. This file has the
 // queries as they travel between nodes. Each is a JSON object with a `kind`. Its answer is one page, also JSON: see
@@ -41,13 +41,11 @@ const QUERY = z.discriminatedUnion('kind', [
   REQUEST_QUERY.extend({ kind: z.literal('latest'), limit: COUNT.max(MAX_LATEST), ofNobody: z.boolean() }),
   /** Asks when the node last served and refused each registered address, from the cursor `guestsFrom` on. */
   z.object({ kind: z.literal('guests'), guestsFrom: COUNT }),
-  /** Asks for the running VMs of all gateways but these, from the index `from` on. */
-  z.object({ kind: z.literal('vms'), except: z.array(NAME).max(MAX_CLIENTS_PER_QUERY), from: COUNT }),
 ]);
 export type PeerQuery = z.output<typeof QUERY>;
 
 /** The queries that are answered with requests from the log. */
-export type RequestQuery = Exclude<PeerQuery, { kind: 'guests' | 'vms' }>;
+export type RequestQuery = Exclude<PeerQuery, { kind: 'guests' }>;
 
 /** Compiled, because a rollout sends each member the names of all hosts. */
 const COMPILED_QUERY = z.compile(QUERY);

@@ -3,7 +3,6 @@ import { CLAIM_STEPS, claimedVersion } from '../../client/claim.ts';
 import { itemsOf } from '../../compact-set.ts';
 import { MAX_VM_NAME_BYTES, UUID } from '../../http/gateway-protocol.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
-import { parseWithSchema } from '../parse-json.ts';
 import {
   type Claims,
   type ClientRecord,
@@ -15,6 +14,7 @@ import { REQUEST_LIMITS } from '../request-log/quota.ts';
 import { HELD_GUEST } from '../request-log/reasons.ts';
 import { MAX_TEXT_CHARACTERS } from '../request-log/recorder.ts';
 import type { RequestLog } from '../request-log/request-log.ts';
+import { parseWithSchema } from './parse-json.ts';
 import { COUNT, MACHINE, MAX_LATEST, NAME, type RequestQuery } from './peer-query.ts';
 
 // Each node logs only the requests that it has served, so it asks the other members for theirs: a *peer query*. This

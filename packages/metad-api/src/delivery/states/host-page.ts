@@ -6,7 +6,7 @@ import { canonicalClient, clientInAnySpelling } from '../../http/client-name.ts'
 import { compareUtf8 } from '../../sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import { vmOfHost } from '../vms/reboots.ts';
-import type { FindVms } from '../vms/vm-reports.ts';
+import type { VmReports } from '../vms/vm-reports.ts';
 import type { GuestStates } from './guest-states.ts';
 import { addressesIn, type NamedHost, readStep } from './host-scan.ts';
 import { orderOf, type SortKey, sortKeyOf } from './order.ts';
@@ -30,12 +30,6 @@ export interface HostListQuery extends Omit<RosterOptions, keyof PageOptions> {
   readonly limit: number;
 }
 
-/** What the members know of the hosts, beyond the state. `states` is null while they have not answered yet. */
-export interface HostFacts {
-  readonly states: GuestStates | null;
-  readonly findVms: FindVms;
-}
-
 interface Row {
   readonly sortKey: SortKey;
   readonly host: HostRecord;
@@ -53,7 +47,8 @@ export function needsStates({ state, sort }: HostListQuery): boolean {
 export function* findRows(
   view: StateView,
   query: HostListQuery,
-  { states, findVms }: HostFacts,
+  states: GuestStates | null,
+  vms: VmReports,
 ): Steps<{ readonly rows: readonly Row[]; readonly total: number | null }> {
   const { after, limit, sort = 'name', descending, natural, network, tenant, state, reboot } = query;
   const order = orderOf(query);
@@ -77,7 +72,7 @@ export function* findRows(
     if (!search.matches(name, host)) return;
     const status = neededStates?.statusOf(addressesIn(host, network)) ?? null;
     if (state !== undefined && !(state === 'failed' ? status?.failure : status?.state === state)) return;
-    if (reboot !== undefined && reboot !== (vmOfHost(view, name, host, findVms)?.reboot ?? 'unknown')) return;
+    if (reboot !== undefined && reboot !== (vmOfHost(view, name, host, vms)?.reboot ?? 'unknown')) return;
     total++;
     const standing = sortsByStatus && states && status ? states.formatStatus(status) : null;
     const sortKey = sortKeyOf({ name, addresses: host.addresses, tenant: host.tenant, standing }, sort);

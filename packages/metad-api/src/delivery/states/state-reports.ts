@@ -2,7 +2,6 @@ import type { GuestCounts, NetworkGuests } from '../../client/delivery-guests.ts
 import type { FleetStates, StateCounts } from '../../client/delivery-states.ts';
 import { compareUtf8, sorted } from '../../sort.ts';
 import { StepMeter, type Steps, stepwise } from '../../steps.ts';
-import type { FindVms, VmReports } from '../vms/vm-reports.ts';
 import { GuestStates, type StateParts } from './guest-states.ts';
 import { SharedResult } from './shared-result.ts';
 import { type Census, commonestFirst, countStates, Tally } from './state-counts.ts';
@@ -24,28 +23,14 @@ const NO_GUESTS = new Tally();
 export class StateReports {
   readonly states: SharedResult<GuestStates>;
   readonly #census: SharedResult<Census>;
-  readonly #ownVms: VmReports;
-  readonly #peerVms: SharedResult<FindVms>;
 
   constructor(parts: StateParts) {
-    const { feed, clock, deliveryTracker } = parts;
-    this.#ownVms = deliveryTracker.vmReports;
-    this.#peerVms = new SharedResult(() => deliveryTracker.queryVms(), clock);
+    const { feed, clock } = parts;
     this.states = new SharedResult(() => GuestStates.query(parts), clock);
     this.#census = new SharedResult(
       async () => stepwise(countStates(feed, await this.states.renewed())),
       clock,
     );
-  }
-
-  /** Finds running VMs. Those that only other members know may be some seconds old, and without `waits` also missing. */
-  async vmFinder({ waits }: { readonly waits: boolean }): Promise<FindVms> {
-    const ofPeers = await (waits ? this.#peerVms.any() : this.#peerVms.atOnce());
-    const own = this.#ownVms.finder();
-    return (client) => {
-      const vms = [...own(client)];
-      return vms.length > 0 || ofPeers === null ? vms : ofPeers(client);
-    };
   }
 
   /** The answer of `/v1/states`. The console polls it, so it may be some seconds old. */

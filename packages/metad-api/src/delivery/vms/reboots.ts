@@ -2,7 +2,7 @@ import type { StateView } from '@metad/kv-store';
 import type { HostRecord } from '@metad/kv-store/internal';
 import { isForOtherAgent } from '../../boot/user-data/other-agents.ts';
 import type { HostVm, RebootState } from '../../client/delivery-vms.ts';
-import type { FindVms, Vm } from './vm-reports.ts';
+import type { Vm, VmReports } from './vm-reports.ts';
 
 // At each boot, cloud-init checks whether its disk is still that of the same instance. Only its OpenStack source can do
 // so without a request: it compares the last instance id with the VM's UUID, in any case.
@@ -29,8 +29,8 @@ export function offerOf(view: StateView, name: string, host: HostRecord): BootOf
 }
 
 /** Null if no gateway reports a running VM of the host. */
-export function vmOfHost(view: StateView, name: string, host: HostRecord, findVms: FindVms): HostVm | null {
-  const running = host.addresses.flatMap((address) => [...findVms(address)]);
+export function vmOfHost(view: StateView, name: string, host: HostRecord, reports: VmReports): HostVm | null {
+  const running = reports.find(host.addresses);
   return running.length === 0 ? null : describeVms(running, offerOf(view, name, host));
 }
 

@@ -5,19 +5,19 @@ import { readNic } from '../../hosts/gateways.ts';
 import { MAX_VM_NAME_BYTES, UUID } from '../../http/gateway-protocol.ts';
 import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
 import type { Clock } from '../../wait/deadlines.ts';
-import { parseWithSchema } from '../parse-json.ts';
+import { parseWithSchema } from '../peer-queries/parse-json.ts';
 
 /** A gateway probes each node every second. After this long without a probe, its report is dropped. */
 const REPORT_TTL_MS = 30_000;
 const MAX_NICS_PER_REPORT = 2000;
 export const MAX_REPORT_BYTES = 4 * 1024 * 1024;
 /** Of all gateways together. */
-export const MAX_REPORTED_NICS = 250_000;
+const MAX_REPORTED_NICS = 250_000;
 
 const TEXT = z.string().max(MAX_VM_NAME_BYTES);
 
 /** One NIC of a running VM, as a gateway sends it. */
-export const REPORTED_NIC = z.object({
+const REPORTED_NIC = z.object({
   nic: TEXT,
   name: TEXT,
   uuid: z.string().regex(UUID).or(z.literal('')),
@@ -28,10 +28,7 @@ export const REPORTED_NIC = z.object({
 /** In a `Vm`, `nic` is the name of a client. */
 export type Vm = Readonly<z.output<typeof REPORTED_NIC> & { gateway: string }>;
 
-/** Returns the running VMs with a NIC. During a migration, or if a VM was copied, there are several. */
-export type FindVms = (client: string) => Iterable<Vm>;
-
-export interface VmReport {
+interface VmReport {
   /** Chosen by the gateway. Equal digests mean equal VMs. */
   readonly digest: string;
   readonly vms: readonly Vm[];
@@ -51,7 +48,10 @@ export function readReport(text: string, key: GatewayKey): Checked<Vm[]> {
   );
 }
 
-/** The running VMs, as the gateways report them to this node. They are only in memory, and make no version. */
+/**
+ * The running VMs, as the gateways report them. They are only in memory, and make no version. Each gateway reports to
+ * all its nodes, so there is no peer query.
+ */
 export class VmReports {
   readonly #clock: Clock;
   /** By sender. The one that has been silent the longest comes first. */
@@ -82,18 +82,10 @@ export class VmReports {
     return true;
   }
 
-  /** The reports that have VMs, in an order that probes don't change. */
-  all(): VmReport[] {
+  /** Returns the running VMs with these NICs, once for each NIC. During a migration, a NIC has two. */
+  find(clients: readonly string[]): Vm[] {
     this.#dropExpired();
-    const reports = [...this.#reports.values()].flatMap(({ report }) =>
-      report.vms.length > 0 ? report : [],
-    );
-    return reports.sort((a, b) => Number(a.digest > b.digest) - Number(a.digest < b.digest));
-  }
-
-  finder(): FindVms {
-    this.#dropExpired();
-    return (client) => this.#byNic.get(client);
+    return clients.flatMap((client) => [...this.#byNic.get(client)]);
   }
 
   #dropExpired(): void {

@@ -4,6 +4,7 @@ import type { ProblemBody } from '../../client/problem-details.ts';
 import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-tracker.ts';
 import type { Scans } from '../../delivery/scan/scans.ts';
 import type { StateReports } from '../../delivery/states/state-reports.ts';
+import type { VmReports } from '../../delivery/vms/vm-reports.ts';
 import type { Callers } from '../../hosts/callers.ts';
 import type { Networks } from '../../hosts/networks.ts';
 import { type Answer, answerOf } from '../../http/answer.ts';
@@ -54,6 +55,7 @@ export interface ManageParts {
   /** Answers questions about the requests of guests, from the request logs of the nodes. */
   readonly deliveryTracker: DeliveryTracker;
   readonly stateReports: StateReports;
+  readonly vmReports: VmReports;
   readonly scans: Scans;
   readonly settings: MetadSettings;
   readonly clock: Clock;

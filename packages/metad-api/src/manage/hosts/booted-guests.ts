@@ -3,9 +3,8 @@ import type { Operations, StateView, Version } from '@metad/kv-store';
 import { isMacClient, type PutHost } from '@metad/kv-store/internal';
 import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-tracker.ts';
 import { isBootFile } from '../../delivery/request-log/reasons.ts';
-import type { StateReports } from '../../delivery/states/state-reports.ts';
 import { type BootOffer, describeVms, offerOf, PROTECTION } from '../../delivery/vms/reboots.ts';
-import type { Vm } from '../../delivery/vms/vm-reports.ts';
+import type { Vm, VmReports } from '../../delivery/vms/vm-reports.ts';
 import { UUID } from '../../http/gateway-protocol.ts';
 
 // Tells the writer of boot files what a guest that already runs will make of them.
@@ -15,7 +14,7 @@ const PEER_PATIENCE_MS = 500;
 
 interface Parts {
   readonly deliveryTracker: DeliveryTracker;
-  readonly stateReports: StateReports;
+  readonly vmReports: VmReports;
 }
 
 /** A host whose boot files or instance id a write changes. */
@@ -73,8 +72,7 @@ export async function warningsOfBootedGuests(
   parts: Parts,
 ): Promise<string[]> {
   if (changes.length === 0) return [];
-  const findVms = await parts.stateReports.vmFinder({ waits: false });
-  const vmsOf = ({ addresses }: BootChange) => addresses.flatMap((address) => [...findVms(address)]);
+  const vmsOf = ({ addresses }: BootChange) => parts.vmReports.find(addresses);
   const unreported = changes.filter((one) => one.before !== null && vmsOf(one).length === 0);
   const unbooted = await findUnbooted(unreported, parts);
   const found = changes.flatMap((change) => {

@@ -84,20 +84,3 @@ test('of two VMs with one NIC, the one at risk counts', async () => {
   await second.report([]);
   expect(await vmOf()).toMatchObject({ gateway: 'hv', reboot: 'safe' });
 });
-
-test('a node gets the VMs of other gateways from its peers, page by page', async () => {
-  const { node, vmOf, gateway } = await open();
-  const nics = Array.from({ length: 250 }, (_, i) => `52:54:00:00:01:${i.toString(16).padStart(2, '0')}@red`);
-  await node.write('PUT', '/v1/hosts/own', { macs: [nics[0]] });
-  for (const id of [2, 3]) {
-    const { apps } = node.start(id);
-    await (await connectGateway(apps, OTHER_KEY)).report([...nics.slice(1), NIC].map((nic) => guideVm(nic)));
-    await (await connectGateway(apps)).report([guideVm(String(nics[0]), { name: 'outdated' })]);
-  }
-  await gateway.report([guideVm(String(nics[0]))]);
-  node.unreachable.add(3);
-  expect(await vmOf()).toMatchObject({ gateway: 'hv2', reboot: 'safe' });
-  expect(await vmOf('own')).toMatchObject({ gateway: 'hv', name: 'vm' });
-  const asked = node.questions.map(([, text]) => JSON.parse(text)).filter(({ kind }) => kind === 'vms');
-  expect(asked.at(-1)).toMatchObject({ except: ['hv'], from: 200 });
-});

@@ -15,16 +15,13 @@ import {
 } from '../../../client/delivery-states.ts';
 import { type HostVm, REBOOT_STATES } from '../../../client/delivery-vms.ts';
 import type { ManagedHost } from '../../../client/managed-hosts.ts';
-import { parseWithSchema } from '../../../delivery/parse-json.ts';
-import {
-  findRows,
-  type HostFacts,
-  type HostListQuery,
-  needsStates,
-} from '../../../delivery/states/host-page.ts';
+import { parseWithSchema } from '../../../delivery/peer-queries/parse-json.ts';
+import type { GuestStates } from '../../../delivery/states/guest-states.ts';
+import { findRows, type HostListQuery, needsStates } from '../../../delivery/states/host-page.ts';
 import { addressesIn } from '../../../delivery/states/host-scan.ts';
 import { MAX_TENANTS } from '../../../delivery/states/state-counts.ts';
 import { vmOfHost } from '../../../delivery/vms/reboots.ts';
+import type { VmReports } from '../../../delivery/vms/vm-reports.ts';
 import { MAX_NETWORKS } from '../../../hosts/networks.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../http/client-name.ts';
 import { type Checked, ok } from '../../../http/problem.ts';
@@ -189,7 +186,7 @@ const HOST_LIST = createRoute({
  * with what all members have recently said about their guests. All requests share that result.
  */
 export function stateRoutes(app: PortApp, parts: ManageParts): void {
-  const { feed, stateReports, scans } = parts;
+  const { feed, stateReports, scans, vmReports } = parts;
   addRoute(app, STATES, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
@@ -214,12 +211,9 @@ export function stateRoutes(app: PortApp, parts: ManageParts): void {
       after,
       limit: pageSize(limit),
     };
-    const [states, findVms] = await Promise.all([
-      needsStates(query) ? stateReports.states.any() : stateReports.states.atOnce(),
-      stateReports.vmFinder({ waits: (name ?? reboot) !== undefined }),
-    ]);
+    const states = await (needsStates(query) ? stateReports.states.any() : stateReports.states.atOnce());
     const page = await scans.run(c.var.http, function* ({ view, version }) {
-      const document = yield* readHostListPage(view, query, { states, findVms });
+      const document = yield* readHostListPage(view, query, states, vmReports);
       if (document.type === 'problem') return document;
       const headers = { 'Cache-Control': 'no-store' };
       return ok(documentAnswer(document.value, c.var.form, { version, headers }));
@@ -228,13 +222,14 @@ export function stateRoutes(app: PortApp, parts: ManageParts): void {
   });
 }
 
+/** Builds a page of the host list. `states` is null while the members have not answered yet. */
 function* readHostListPage(
   view: StateView,
   query: HostListQuery,
-  facts: HostFacts,
+  states: GuestStates | null,
+  vms: VmReports,
 ): Steps<Checked<Document>> {
-  const { states, findVms } = facts;
-  const { rows, total } = yield* findRows(view, query, facts);
+  const { rows, total } = yield* findRows(view, query, states, vms);
   const reader = new HostReader(view);
   const hosts: Document[] = [];
   for (const { sortKey, host: stored } of rows) {
@@ -242,7 +237,7 @@ function* readHostListPage(
     const host = yield* reader.host(sortKey[1]);
     if (host.type === 'problem') return host;
     const standing = states?.formatStatus(states.statusOf(addressesIn(stored, query.network))) ?? null;
-    const vm = vmOfHost(view, sortKey[1], stored, findVms);
+    const vm = vmOfHost(view, sortKey[1], stored, vms);
     const row = new Map(host.value as ReadonlyMap<string, Document>).set('standing', documentOf(standing));
     hosts.push(vm === null ? row : row.set('vm', documentOf(vm)));
   }
