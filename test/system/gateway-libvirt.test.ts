@@ -176,13 +176,8 @@ describe('the gateway under libvirt', skipFor(missingGo), () => {
 
     test("boots from its user-data, with the router's address", async () => {
       await lan.follow(GUIDE, '## Start the VM', emulated);
-      const address = await waitUntil(() => lan.leaseOf(MAC), 'a lease', BOOT_LIMIT_MS);
-      login = `-o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null debian@${address}`;
-      const result = await waitUntil(
-        () => inGuest('cat /run/cloud-init/result.json'),
-        'cloud-init',
-        BOOT_LIMIT_MS,
-      );
+      login = await lan.untilBooted(MAC);
+      const result = await inGuest('cat /run/cloud-init/result.json');
       expect(JSON.parse(result).v1).toMatchObject({
         datasource: expect.stringContaining('OpenStack'),
         errors: [],

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { waitUntil } from '../harness/wait-until.ts';
 import { APT_INSTALL, CLOUD_IMAGE, debianRoot, install } from './debian.ts';
 import { commandsIn } from './document.ts';
@@ -103,9 +104,22 @@ END`,
     );
   }
 
-  /** The address that the router has given to a NIC. Rejects if there is none. */
+  /** The address that the router has last given to a NIC. Rejects if there is none. cloud-init takes one of its own first. */
   async leaseOf(mac: string): Promise<string> {
-    return (await this.onMachine(ROUTER, `grep -oP '${mac} \\K\\S+' /var/lib/misc/dnsmasq.leases`)).trim();
+    const newest = `sort -rn /var/lib/misc/dnsmasq.leases | grep -m 1 -oP '${mac} \\K\\S+'`;
+    return (await this.onMachine(ROUTER, newest)).trim();
+  }
+
+  /** Waits until cloud-init has ended in the VM with this NIC. Returns the arguments of `ssh` that log in. */
+  untilBooted(mac: string): Promise<string> {
+    const logIn = async (): Promise<string> => {
+      // Entering the machines again and again would take the processor from the emulated VM.
+      await sleep(10_000);
+      const login = `-o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null debian@${await this.leaseOf(mac)}`;
+      await this.remotely(login, 'bash', 'test -e /run/cloud-init/result.json');
+      return login;
+    };
+    return waitUntil(logIn, 'cloud-init', 1.5 * BOOT_LIMIT_MS);
   }
 
   /** Starts the hypervisor and the cluster. */

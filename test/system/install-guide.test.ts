@@ -11,7 +11,6 @@ import {
   Lan,
   NODES,
   OPERATOR,
-  ROUTER,
 } from './hypervisor.ts';
 import { Machines } from './machines.ts';
 import { RELEASE, ROOT, sh } from './shell.ts';
@@ -147,12 +146,7 @@ describe('with a hypervisor', { timeout: 3 * BOOT_LIMIT_MS }, () => {
   }
 
   async function expectBootedVm(lan: Lan): Promise<void> {
-    // The loops run on the machines: entering one again and again would take the processor from the emulated VM.
-    const until = (command: string): string =>
-      `timeout ${(2 * BOOT_LIMIT_MS) / 1000} sh -c 'until ${command}; do sleep 5; done'`;
-    await lan.onMachine(ROUTER, until(`grep ${MAC} /var/lib/misc/dnsmasq.leases`));
-    const ssh = `ssh -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null debian@${await lan.leaseOf(MAC)}`;
-    expect(await lan.operate(until(`${ssh} cat /etc/shop.env`))).toContain('WORKERS=4');
+    expect(await lan.remotely(await lan.untilBooted(MAC), 'bash', 'cat /etc/shop.env')).toBe('WORKERS=4');
   }
 
   test('one machine boots a VM, and grows into three voters', async () => {

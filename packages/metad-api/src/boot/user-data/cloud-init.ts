@@ -73,6 +73,9 @@ function findConfigFault(text: string): string | null {
       return 'starts with #cloud-config, so Talos ignores it';
     if (valueAt(value, 'network', 'version') !== undefined)
       return 'has the key network, which cloud-init takes only from network-config';
+    const keys = value.get('ssh_authorized_keys');
+    if (isList(keys) && keys.some((key) => !textOf(key)))
+      return 'has an entry without a key in ssh_authorized_keys';
     for (const key of ['bootcmd', 'runcmd']) {
       const commands = value.get(key);
       if (isList(commands) && commands.some(isYamlMap))

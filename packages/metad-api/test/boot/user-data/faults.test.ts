@@ -34,6 +34,7 @@ test.for<[string, string | Buffer, string]>([
   ['a script with escaped line breaks', '#!/bin/sh\\ndate\n', 'in place of its line breaks'],
   ['YAML after #include', '#include\nhttp://a/b\npackages: [a]\n', 'no URL'],
   ['a command that is a map', `${CONFIG}runcmd:\n- echo a: b\n`, 'in runcmd'],
+  ['a missing SSH key', `${CONFIG}ssh_authorized_keys:\n- \n`, 'entry without a key'],
   ['a network', `${CONFIG}network: {version: 2}\n`, 'only from network-config'],
   ['a script as a part handler', mime(part('text/part-handler', SCRIPT)), 'part 1 is a part handler without'],
   ['Talos in MIME', mime(part('text/cloud-config', TALOS)), 'Talos, which reads no MIME'],
