@@ -42,14 +42,16 @@ export function findBootChanges(view: StateView, operations: Operations): BootCh
   }
   const registry = view.registry();
   return [...writes].flatMap(([name, { files, instanceId: given, macs }]): BootChange | [] => {
+    // Without files, there is nothing that a guest could apply.
+    if (files?.length === 0) return [];
     const host = registry.host(name);
     const present = host && offerOf(view, name, host);
     const [, base64] = files?.find(([file]) => file === 'user-data') ?? [];
     const userData = () => (base64 === undefined ? undefined : Buffer.from(base64, 'base64'));
-    const after = { instanceId: given ?? present?.instanceId ?? '', hasFiles: files?.length !== 0, userData };
+    const after = { instanceId: given ?? present?.instanceId ?? '', hasFiles: true, userData };
     if (host === undefined || !present?.hasFiles) {
       const addresses = macs ?? host?.addresses.filter(isMacClient) ?? [];
-      return files?.length && addresses.length > 0 ? { name, addresses, after, before: null } : [];
+      return files && addresses.length > 0 ? { name, addresses, after, before: null } : [];
     }
     const keepsFiles =
       files === undefined ||
@@ -107,7 +109,7 @@ function describe(
       : [];
   if (before === null) return vm === null ? [] : [IS_RUNNING, ...risk];
   // A guest that reboots without the cluster never learns of another instance id either.
-  const earlier = describeVms(vms, { ...after, instanceId: before.instanceId, hasFiles: true });
+  const earlier = describeVms(vms, { ...after, instanceId: before.instanceId });
   if (earlier?.reboot === 'safe') return [IGNORES_CHANGE, ...risk];
   const mayNeverAsk = earlier === null && UUID.test(before.instanceId.toLowerCase());
   return [after.instanceId === before.instanceId || mayNeverAsk ? IGNORES_CHANGE : SETS_ITSELF_UP];
