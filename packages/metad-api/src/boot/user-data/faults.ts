@@ -34,7 +34,7 @@ function isMime(head: string, text: string): boolean {
 }
 
 const BOM = 'starts with a byte order mark, so cloud-init ignores it; save it as UTF-8 without BOM';
-const NOT_UTF8 = 'is not UTF-8 text, so the guest ignores it';
+const NOT_UTF8 = 'is not UTF-8 text, so cloud-init ignores it';
 
 function about(subject: string, fault: string | null): string | null {
   return fault === null ? null : `${subject} ${fault}`;
