@@ -40,7 +40,10 @@ test('the API, its preview, metadctl and apply give the same warnings', async ()
     FOREIGN,
   ]);
   expect(JSON.parse((await send('/v1/batch')).headers.get('x-metad-warning') ?? '')).toEqual(warnings);
-  expect(await site.manage('/v1/hosts/web')).toMatchObject({ warnings });
+  expect(await site.manage('/v1/hosts/web')).toMatchObject({
+    warnings: warnings.slice(0, -1),
+    macWarnings: [FOREIGN],
+  });
   const shown = await site.must('host show web');
   for (const warning of warnings) expect(shown).toContain(warning);
 
@@ -60,5 +63,5 @@ test('a new MAC address gets a warning if the stored network-config has the old 
   expect(warningsIn(await apply(MAC, '--yes'))).toEqual([]);
   expect(warningsIn(await apply(OTHER, '--dry-run'))).toEqual([FOREIGN]);
   expect(warningsIn(await site.must(`host edit web --address ${OTHER}@lan`))).toEqual([FOREIGN]);
-  expect(await site.manage('/v1/hosts/web')).toMatchObject({ warnings: [FOREIGN] });
+  expect(await site.manage('/v1/hosts/web')).toMatchObject({ macWarnings: [FOREIGN] });
 });

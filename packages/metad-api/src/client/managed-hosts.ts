@@ -47,6 +47,8 @@ export interface ManagedHost extends Grant {
   readonly files: readonly BootFile[];
   /** What guests would ignore or fail on in the boot files. Lists of hosts don't have it. */
   readonly warnings?: readonly string[];
+  /** Like `warnings`, for the files that name none of its MAC addresses. */
+  readonly macWarnings?: readonly string[];
   /** The IP addresses whose mapping or rules are not those of the first address. */
   readonly differs: Readonly<Record<string, Grant>>;
   /** Like `differs`, for its MAC addresses. Absent if none differs. */

@@ -1,6 +1,6 @@
 import type { Operations } from '@metad/kv-store';
 import { isMacClient, type PutHost } from '@metad/kv-store/internal';
-import { findForeignNics, NETWORK_FILES } from '../../boot/network/nics.ts';
+import { warningsOfForeignNics } from '../../boot/network/nics.ts';
 import { bootWarnings } from '../../boot/warnings.ts';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { inTurns, type Steps } from '../../steps.ts';
@@ -39,10 +39,8 @@ export function warningsOfNewMacs(
   });
   const steps = review(hosts, operations.length > 1, function* ({ name, macs = [] }) {
     yield;
-    return (allows(sender, 'read', bootPathOf(name)) ? NETWORK_FILES : []).flatMap((file) => {
-      const bytes = feed.read((view) => view.registry().file(name, file));
-      return (bytes ? findForeignNics(file, bytes, macs) : []).map((text) => `${file}: ${text}`);
-    });
+    if (!allows(sender, 'read', bootPathOf(name))) return [];
+    return warningsOfForeignNics((file) => feed.read((view) => view.registry().file(name, file)), macs);
   });
   return inTurns(steps);
 }

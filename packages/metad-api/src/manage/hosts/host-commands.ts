@@ -131,6 +131,7 @@ const PUT_BODY = HOST_BODY.extend({
   name: z.string().optional(),
   id: z.string().optional(),
   warnings: z.custom(Array.isArray).optional(),
+  macWarnings: z.custom(Array.isArray).optional(),
   files: z.custom(Array.isArray, 'send boot files as "cloudInit"').optional(),
   differs: NO_DIFFERENCES,
   macsDiffer: NO_DIFFERENCES,

@@ -51,6 +51,10 @@ export const HOST = z
       .array(z.string())
       .optional()
       .describe('About its boot files. Only for a single host, and if the sender may read the files'),
+    macWarnings: z
+      .array(z.string())
+      .optional()
+      .describe('Like `warnings`, about files that name none of its MAC addresses'),
     differs: z
       .record(z.string(), NAMED_GRANT)
       .describe('The IP addresses whose mapping or rules are not those of the first address'),
@@ -87,10 +91,7 @@ export class HostReader {
   }
 
   /** Reads the document of a host. A caller that has already listed and checked the boot files passes them in `boot`. */
-  *host(
-    name: string,
-    boot?: { readonly files: readonly { readonly name: string }[]; readonly warnings: readonly string[] },
-  ): Steps<Checked<Document>> {
+  *host(name: string, boot?: Pick<HostRows, 'files' | 'warnings' | 'macWarnings'>): Steps<Checked<Document>> {
     const registry = this.#view.registry();
     const host = registry.host(name);
     if (host === undefined) return refuse(noSuchHost(name));
@@ -108,10 +109,10 @@ export class HostReader {
     yield* this.#count(host.parked);
     for (const [, grant] of host.next ?? []) yield* this.#count(grant);
     const session = registry.session(name);
-    const { files, warnings } = boot ?? { files: registry.files(name), warnings: [] };
+    const bootRows = boot ?? { files: registry.files(name), warnings: [] };
     // A branch that is mapped as `cloud-init` can supply the instance id. Without that key, skip the search for it.
     const instanceId = mapsCloudInit ? registry.instanceIdOf(host) : host.instanceId;
-    return ok(hostDocument(name, host, { instanceId, session, firstGrant, differs, files, warnings }));
+    return ok(hostDocument(name, host, { instanceId, session, firstGrant, differs, ...bootRows }));
   }
 
   *client(address: string): Steps<Checked<Document>> {
@@ -170,12 +171,13 @@ interface HostRows {
   readonly differs: Map<string, Document>;
   readonly files: readonly { readonly name: string }[];
   readonly warnings: readonly string[];
+  readonly macWarnings?: readonly string[];
 }
 
 function hostDocument(
   name: string,
   host: HostRecord,
-  { instanceId, session, firstGrant, differs, files, warnings }: HostRows,
+  { instanceId, session, firstGrant, differs, files, warnings, macWarnings = [] }: HostRows,
 ): Document {
   const { id, tenant, identity, addresses } = host;
   const macsDiffer = new Map([...differs].filter(([address]) => isMacClient(address)));
@@ -192,6 +194,7 @@ function hostDocument(
     ...nextDocument(host, differs.size === 0 ? firstGrant : null),
     files: files.map((file) => file.name),
     ...(warnings.length > 0 && { warnings }),
+    ...(macWarnings.length > 0 && { macWarnings }),
     differs: new Map([...differs].filter(([address]) => !macsDiffer.has(address))),
     ...(macsDiffer.size > 0 && { macsDiffer }),
   });

@@ -3,6 +3,7 @@ import { createRoute } from '@hono/zod-openapi';
 import { type StateView, segmentsOf, type Version } from '@metad/kv-store';
 import { isMacClient, type RecordPage } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import { warningsOfForeignNics } from '../../boot/network/nics.ts';
 import { bootWarnings } from '../../boot/warnings.ts';
 import type { ManagedHost, UnnamedClient } from '../../client/managed-hosts.ts';
 import type { PageBody } from '../../client/managed-records.ts';
@@ -209,11 +210,10 @@ function* readHost(
   const registry = view.registry();
   const files = registry.files(name);
   const macs = registry.host(name)?.addresses.filter(isMacClient) ?? [];
-  const warnings =
-    mayReadFiles && files.length > 0
-      ? yield* bootWarnings((file) => registry.file(name, file), { name, macs })
-      : [];
-  const host = yield* new HostReader(view).host(name, { files, warnings });
+  const file = (one: string) => (mayReadFiles ? registry.file(name, one) : undefined);
+  const warnings = mayReadFiles && files.length > 0 ? yield* bootWarnings(file, { name, macs: [] }) : [];
+  const macWarnings = warningsOfForeignNics(file, macs);
+  const host = yield* new HostReader(view).host(name, { files, warnings, macWarnings });
   if (host.type === 'problem') return host;
   return { type: 'made', answer: hostAnswer(host.value, form, version) };
 }

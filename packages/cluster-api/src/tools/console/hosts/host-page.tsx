@@ -148,7 +148,7 @@ function Host({
   readonly path: string;
   readonly children: (address: string | undefined) => ComponentChildren;
 }) {
-  const { warnings = [] } = host;
+  const warnings = [...(host.warnings ?? []), ...(host.macWarnings ?? [])];
   const addresses = allAddressesOf(host);
   const [chosen, setChosen] = useState('');
   const address = addresses.includes(chosen) ? chosen : addresses[0];

@@ -20,6 +20,7 @@ export const OTHER_FIELDS = {
     'next',
     'files',
     'warnings',
+    'macWarnings',
   ],
   range: ['range', 'mapping', 'rules'],
   network: ['name'],

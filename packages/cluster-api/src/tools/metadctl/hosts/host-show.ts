@@ -52,7 +52,7 @@ export function showCommand(options: ProgramOptions): Command {
 async function readWarnings({ record }: Host, { client, signal }: ManageSession): Promise<readonly string[]> {
   if (record === null || record.files.length === 0) return [];
   const state = await client.hosts.get(record.name, { signal });
-  return (state.found && state.value.warnings) || [];
+  return state.found ? [...(state.value.warnings ?? []), ...(state.value.macWarnings ?? [])] : [];
 }
 
 /** Reads the running VM of a host. Undefined if no gateway reports one. */
