@@ -218,7 +218,9 @@ test('the log is compacted to its last entries, and the others are deleted', asy
   const leader = await cluster.leader();
   await putMany(leader, 500);
   await until(() => expect(leader.store.log.size().entries).toBeLessThanOrEqual(SHORT_LOG.logEntries));
-  await until(() => expect(leader.store.log.size().bytes).toBeLessThan(60 * VALUE.length));
+  // Up to `logEntries` entries stay, and each table has pages of its own.
+  const maxBytes = 2.5 * SHORT_LOG.logEntries * VALUE.length;
+  await until(() => expect(leader.store.log.size().bytes).toBeLessThan(maxBytes));
   const { compacted, lastLog } = leader.store.log;
   expect(lastLog.index - compacted.index).toBeGreaterThanOrEqual(SHORT_LOG.keepEntries);
 });
