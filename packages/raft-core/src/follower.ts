@@ -25,6 +25,7 @@ function hearLeader(state: RaftState, message: AppendEntries | Heartbeat | Insta
   );
   becomeFollower(state, { term: message.term, leader: message.from });
   state.electionElapsedTicks = 0;
+  state.heir = null;
 }
 
 export function handleAppendEntries(state: RaftState, message: AppendEntries): void {

@@ -9,7 +9,7 @@ import { addNewPeers, appendEntry, beginRound, handleContact, maybeMatchPeer } f
 import { revertibleMembership, tickChange } from './revert-change.ts';
 import { becomeFollower, changeRole } from './role.ts';
 import { answersLeader, effectiveMembership, type LeaderState, type RaftState } from './state.ts';
-import { sendTimeoutNow, tickTransfer } from './transfer.ts';
+import { sendTimeoutNow, startLeaving, tickTransfer } from './transfer.ts';
 
 export type ProposeResult =
   | { readonly type: 'appended'; readonly logId: LogId }
@@ -38,6 +38,8 @@ export function becomeLeader(state: RaftState): void {
   // Committing this entry also commits those of earlier terms. The leader may not commit them directly (paper
   // §8).
   appendEntry(state, leader, { type: 'blank' });
+  if (state.declinesLeadership) startLeaving(state, leader, state.heir);
+  state.heir = null;
 }
 
 export function propose(state: RaftState, leader: LeaderState, data: Uint8Array): ProposeResult {

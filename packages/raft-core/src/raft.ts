@@ -55,6 +55,7 @@ export class Raft {
       electionTimeoutTicks: config.electionTimeoutTicks,
       persisted: hardState,
       declinesLeadership: false,
+      heir: null,
     };
     this.#handedOut = hardState;
     this.#nextWireReadId = Math.floor(config.random() * WIRE_READ_IDS);
@@ -119,12 +120,15 @@ export class Raft {
   }
 
   /**
-   * While set, this node starts no election, and a leader hands over and steps down. It still votes and appends. For a
-   * node that can't apply entries for a while.
+   * While set, a leader hands over and steps down. The node still votes and appends. It starts an election only if there
+   * is no leader and it has refused a voter for lack of entries. It then leads only to hand those over. For a node that
+   * can't apply entries for a while.
    */
   declineLeadership(declines: boolean): void {
     const state = this.#state;
+    if (declines === state.declinesLeadership) return;
     state.declinesLeadership = declines;
+    state.heir = null;
     if (!declines || state.role.type === 'follower') return;
     if (state.role.type === 'leader') startLeaving(state, state.role);
     else becomeFollower(state, { term: state.term, leader: null });

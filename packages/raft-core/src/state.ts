@@ -26,6 +26,8 @@ export interface RaftState {
   persisted: HardState;
   /** Whether the driver has forbidden this node to lead; see `Raft.declineLeadership`. */
   declinesLeadership: boolean;
+  /** A voter that found no leader, and lacks entries of this declining node. This node may lead to hand them over. */
+  heir: NodeId | null;
 }
 
 /** Everything that the next Ready will return. */
@@ -130,7 +132,7 @@ function isVotingHere({ config }: RaftState, membership: Membership): boolean {
 }
 
 export function mayCampaign(state: RaftState): boolean {
-  return !state.declinesLeadership && isElectable(state);
+  return (!state.declinesLeadership || state.heir !== null) && isElectable(state);
 }
 
 /**

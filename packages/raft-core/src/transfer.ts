@@ -27,9 +27,9 @@ export function startTransfer(state: RaftState, leader: LeaderState, to: NodeId 
  * Transfers leadership after the leader's own removal was committed (paper §6), or when it declines to lead. The
  * leader steps down in any case.
  */
-export function startLeaving(state: RaftState, leader: LeaderState): void {
+export function startLeaving(state: RaftState, leader: LeaderState, heir: NodeId | null = null): void {
   if (leader.transfer?.leaving === true) return;
-  const to = chooseTarget(state, leader, null);
+  const to = chooseTarget(state, leader, heir) ?? chooseTarget(state, leader, null);
   if (to === undefined) {
     becomeFollower(state, { term: state.term, leader: null });
     return;

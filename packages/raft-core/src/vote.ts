@@ -13,6 +13,8 @@ import { maybeOutrank } from './succession.ts';
 /** Answers whether this node would grant the vote. This promises nothing, and changes neither term nor role. */
 export function handleRequestPreVote(state: RaftState, request: RequestPreVote): void {
   const granted = request.term > state.term && !maybeOutrank(state, request) && isUpToDate(state, request);
+  if (state.declinesLeadership && knownLeader(state) === null && !isUpToDate(state, request))
+    state.heir = request.from;
   sendPersisted(state, {
     ...envelope(state, request.from),
     type: 'requestPreVoteResponse',
