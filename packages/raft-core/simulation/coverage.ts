@@ -26,6 +26,7 @@ export const COVERED = [
   'snapshot sent',
   'snapshot installed',
   'snapshot failed',
+  'snapshot lost after its transfer',
   'compaction',
   'log truncated',
   'applied late',

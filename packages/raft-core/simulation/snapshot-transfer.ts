@@ -12,6 +12,8 @@ import type { Machine } from './machine.ts';
 import type { Snapshot } from './simulated-store.ts';
 import type { World } from './world.ts';
 
+const LOST_AFTER_TRANSFER = 0.25;
+
 interface Parts {
   readonly node: Machine;
   readonly lifetime: Lifetime;
@@ -53,6 +55,12 @@ export class SnapshotTransfer {
       this.#raft.input((raft) => raft.reportSnapshot(asked.to, result));
     };
     const confirm = () => lifetime.later(0, () => lifetime.onceAwake(() => report('sent')));
+    // The receiver may have all bytes, and still drop them, as when its disk is full.
+    if (random.chance(LOST_AFTER_TRANSFER)) {
+      coverage.met('snapshot lost after its transfer');
+      confirm();
+      return;
+    }
     node.transmit({ message: { ...asked, snapshot: snapshot.meta }, snapshot }, () =>
       network.send({ from: asked.to, to: node.id }, confirm),
     );

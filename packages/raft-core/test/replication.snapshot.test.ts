@@ -40,6 +40,8 @@ describe('snapshots', () => {
     solo.run();
     solo.respond(4, { type: 'rejected', rejected: logIndex(6), hint: logIdAt(0, 0) });
     solo.act((raft) => raft.reportSnapshot(nodeId(4), result));
+    // The peer may still lose the snapshot.
+    expect(solo.status.peers.get(nodeId(4))?.matched).toBe(0);
     expect(solo.run()).toEqual([]);
     const sent = solo.contact(4, 0);
     if (result === 'failed') {

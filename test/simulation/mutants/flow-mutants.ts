@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts';
 
-/** Bugs of replication, transfers and limits. They stop the progress of a cluster. */
+/** Bugs of replication, transfers and limits. Most of them stop the progress of a cluster. */
 export const FLOW_MUTANTS: readonly Mutant[] = [
   {
     name: 'lost-window-never-resent',
@@ -39,6 +39,21 @@ export const FLOW_MUTANTS: readonly Mutant[] = [
       {
         from: `progress?.flow.type !== 'snapshot'`,
         to: `progress?.flow.type !== 'snapshot' || result === 'failed'`,
+      },
+    ],
+  },
+  {
+    name: 'sent-snapshot-matches',
+    harms: 'safety',
+    story: 'A snapshot counts as stored once it is sent. The peer may lose it before it is installed.',
+    breaks: 'paper §5.3: matchIndex is what a peer has acknowledged',
+    seen: 'a review of reportSnapshot',
+    noticedBy: 'matched is acknowledged',
+    file: 'raft.ts',
+    edits: [
+      {
+        from: '    // The probe starts paused.',
+        to: '    progress.maybeMatch(next);\n    // The probe starts paused.',
       },
     ],
   },

@@ -9,6 +9,7 @@ import { leaderAppendOnly } from './leader-append-only.ts';
 import { leaderCompleteness } from './leader-completeness.ts';
 import { leadsOn } from './leads-on.ts';
 import { logMatching } from './log-matching.ts';
+import { matchedAcknowledged } from './matched-acknowledged.ts';
 import { membershipOfTheLog } from './membership-of-the-log.ts';
 import { oneVotePerTerm } from './one-vote-per-term.ts';
 import { preVoted } from './pre-voted.ts';
@@ -31,6 +32,7 @@ export function everyInvariant(
     oneVotePerTerm(),
     acknowledgedOnDisk(),
     committedOnQuorum(),
+    matchedAcknowledged(),
     quorumOverlap(),
     equalState(),
     electedByQuorum(),
