@@ -2,13 +2,14 @@ import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert, compareLogId, type LogId } from '@metad/raft-core';
 import type { AppliedBatch } from './apply/tables/change.ts';
+import { version } from './commands/version.ts';
 import { type Aside, createPlaceholder, positionOf } from './damaged-state.ts';
 import { type OpenFiles, stateFileName } from './data-directory.ts';
-import { removeDatabase } from './files/durable-file.ts';
+import { createPrivately, removeDatabase, syncFile } from './files/durable-file.ts';
 import { namingFile, unlessFull } from './files/store-error.ts';
 import type { LogStore } from './log/log-store.ts';
 import type { LogBatch } from './log/log-writes.ts';
-import type { RepairRecord } from './log/repair-record.ts';
+import type { Repair, RepairRecord } from './log/repair-record.ts';
 import { rememberedWith } from './remembered.ts';
 import { StateMachine } from './state/state-machine.ts';
 
@@ -20,6 +21,9 @@ export interface NextState {
   readonly state: StateMachine;
   readonly generation: number;
 }
+
+const DISPUTED =
+  'it needed a snapshot while its data were disputed, so the replaced state may be the right one';
 
 interface CurrentStateOptions {
   readonly dataDir: string;
@@ -93,11 +97,29 @@ export class CurrentState {
   }
 
   /** Switches to a copy that has caught up with the state. */
-  adoptCopy({ state, generation }: NextState): AppliedBatch | 'full' {
+  adoptCopy({ state, generation }: NextState, recordChanges?: Partial<RepairRecord>): AppliedBatch | 'full' {
     state.makeDurable();
-    if (!this.#log.switchState(generation)) return 'full';
+    if (!this.#log.switchState(generation, recordChanges)) return 'full';
     this.#use(state);
     return this.#batch([]);
+  }
+
+  /** Switches to a copy that is made through the open connection, as the file `part` at first. */
+  rescue(part: string, lastRepair: Repair): AppliedBatch | 'full' {
+    const next = unlessFull(() => {
+      removeDatabase(part);
+      namingFile(part, () => createPrivately(part));
+      this.#state.copyInto(part);
+      syncFile(part);
+      return this.prepare(part);
+    }, null);
+    removeDatabase(part);
+    try {
+      next?.state.checkPages();
+      return next === null ? 'full' : this.adoptCopy(next, { lastRepair, damagedGeneration: null });
+    } finally {
+      if (this.#state !== next?.state) next?.state.close();
+    }
   }
 
   /** Switches to a received snapshot, and restarts the log after it with `batch`. */
@@ -153,13 +175,23 @@ export class CurrentState {
     return this.#batch([]);
   }
 
-  /** Any snapshot that replaces a placeholder is a repair. */
+  /** Any snapshot that replaces a placeholder or a disputed state is a repair. */
   #recordChanges(state: StateMachine, last: LogId, now: number): Partial<RepairRecord> {
     assert(compareLogId(state.applied, last) === 0, 'a snapshot has the position of its manifest');
     const remembered = rememberedWith(this.#log, state);
-    if (this.#aside === null) return { remembered };
-    const lastRepair = { time: now, reason: this.#aside.reason };
-    return { remembered, lastingDamage: null, lastRepair, damagedGeneration: this.#log.stateGeneration };
+    const { isDisputed } = this.#log.repairRecord;
+    if (this.#aside === null && !isDisputed) return { remembered };
+    // It came from the damaged rows. If it were too high, the next erase would leave its values in the files.
+    if (this.#log.clearedVersion > state.erasedVersion) this.#log.saveClearedVersion(version(0));
+    const lastRepair = { time: now, reason: this.#aside?.reason ?? DISPUTED };
+    const damagedGeneration = this.#log.stateGeneration;
+    return {
+      remembered,
+      lastingDamage: null,
+      lastRepair,
+      damagedGeneration,
+      ...(isDisputed && { isDisputed: false }),
+    };
   }
 
   #use(state: StateMachine): void {

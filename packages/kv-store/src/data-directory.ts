@@ -224,6 +224,7 @@ function restoreLostState(stateFile: string, log: LogStore, snapshots: SnapshotS
   removeSideFiles(stateFile);
   namingFile(copy, () => copyPrivately(newest.file, copy));
   syncFile(copy);
+  verifySnapshot(copy);
   namingFile(stateFile, () => renameSync(copy, stateFile));
   syncDirectory(dirname(stateFile));
 }

@@ -1,6 +1,7 @@
 // What programs written for 0.1.0 need. Only index.ts imports this file.
 
 import { stampWrite } from './commands/command-codec.ts';
+import { VERSION_STEP as STEP } from './commands/version.ts';
 import { markHandled } from './files/worker.ts';
 import * as restore from './restore.ts';
 
@@ -8,7 +9,7 @@ import * as restore from './restore.ts';
 export const awaitedLater = markHandled;
 
 /** @deprecated Use the version that `restoreBackup` returns. */
-export const VERSION_STEP = restore.VERSION_STEP;
+export const VERSION_STEP = STEP;
 
 /** @deprecated Use the version that `restoreBackup` returns. */
 export const versionAfterRestore = restore.versionAfterRestore;

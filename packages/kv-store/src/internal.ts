@@ -25,6 +25,7 @@ export {
   BACKUPS_LEVEL,
   COMPARISON_LEVEL,
   CORRECTED_TIME_LEVEL,
+  DIGEST_VERSIONS_LEVEL,
   ERASES_HIDDEN_LEVEL,
   GATEWAYS_LEVEL,
   HOLD_LEVEL,
@@ -35,12 +36,14 @@ export {
   MACS_LEVEL,
   NEXT_GRANTS_LEVEL,
   PEER_QUERY_LEVEL,
+  RENEWAL_LEVEL,
   TAGS_LEVEL,
 } from './commands/feature-level.ts';
 export * from './commands/issuer.ts';
 export * from './commands/mac-address.ts';
 export * from './commands/registry.ts';
 export { type Tag, tagOf, withTag } from './commands/tag.ts';
+export { VERSION_STEP } from './commands/version.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';
 export { namesMac } from './commands/write-level.ts';
 export { hashState, type RowHash } from './compare/row-hash.ts';
@@ -49,7 +52,6 @@ export { findDifferences, type StateDifference, type StateDifferences } from './
 export { DAMAGED_STATE } from './damaged-state.ts';
 export type { FileSpace } from './files/database-size.ts';
 export { createDirectory, syncDirectory } from './files/durable-file.ts';
-export { VERSION_STEP } from './restore.ts';
 export type { ClientKind } from './state/grant-texts.ts';
 export type { Preview, PreviewOptions } from './state/preview.ts';
 export type { AccessChange, HostAccess } from './state/version-effects.ts';

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { logIndex, type StoredMembership, voters } from '@metad/raft-core';
-import { COMPARISON_LEVEL, MAX_FEATURE_LEVEL } from './commands/feature-level.ts';
+import { COMPARISON_LEVEL, LOG_CHECKSUMS_LEVEL, MAX_FEATURE_LEVEL } from './commands/feature-level.ts';
 import { encodeMembership } from './log/entry-codec.ts';
 import type { LogStore } from './log/log-store.ts';
 import type { Remembered } from './log/repair-record.ts';
@@ -17,9 +17,10 @@ export function remember(log: LogStore, state: StateMachine): boolean {
   const { index, membership, featureLevel } = log.repairRecord.remembered;
   const isSame =
     state.membership.logId.index === membership.logId.index && state.featureLevel === featureLevel;
-  return (
-    isSame || state.applied.index < index || log.saveRepairRecord({ remembered: rememberedWith(log, state) })
-  );
+  if (isSame || state.applied.index < index) return true;
+  // No earlier release may start here once log.db has checksums. The level in the state keeps it out.
+  if (featureLevel < LOG_CHECKSUMS_LEVEL && state.featureLevel >= LOG_CHECKSUMS_LEVEL) state.makeDurable();
+  return log.saveRepairRecord({ remembered: rememberedWith(log, state) });
 }
 
 /** The newer of `state` and the remembered values. A crash can make a state lose entries that it had applied. */

@@ -13,7 +13,7 @@ import {
 } from './apply/tables/position.ts';
 import { DROP_MANIFEST, STATE_FORMAT } from './apply/tables/state-schema.ts';
 import type { Setting } from './commands/state-content.ts';
-import { type Version, version } from './commands/version.ts';
+import { VERSION_STEP, type Version, version } from './commands/version.ts';
 import { stateFileName } from './data-directory.ts';
 import { openForWriting } from './files/database.ts';
 import {
@@ -27,7 +27,7 @@ import { SCRATCH_PRAGMAS } from './files/pragmas.ts';
 import { decoding, namingFile, StoreError } from './files/store-error.ts';
 import { LogStore } from './log/log-store.ts';
 import type { NodeIdentity } from './log/node-identity.ts';
-import { type SnapshotManifest, verifyBackup } from './snapshots/snapshot-manifest.ts';
+import { type SnapshotManifest, verifyBackup, verifySnapshot } from './snapshots/snapshot-manifest.ts';
 
 export interface RestorePlan {
   readonly backup: string;
@@ -40,13 +40,6 @@ export interface RestorePlan {
   /** Makes the settings of the new cluster from those of the backup. Default: it has none. */
   readonly settings?: (before: readonly Setting[], featureLevel: number) => readonly Setting[];
 }
-
-/**
- * The version of a restored state jumps to the next multiple of this step. The old cluster may have made more versions
- * after the backup, and clients may remember them, so the new cluster must not reuse those numbers. No cluster makes
- * this many versions between a backup and its restore, and the safe integers suffice for 8000 restores.
- */
-export const VERSION_STEP = 2 ** 40;
 
 /** Files of a node in its data directory, complete or not. */
 const NODE_FILE = /^(log\.db|state(-\d+)?\.db|snapshots$)/;
@@ -109,6 +102,7 @@ function writeFiles(dataDir: string, plan: RestorePlan): Version {
 function writeState(stateFile: string, plan: RestorePlan): Position {
   const part = `${stateFile}.part`;
   namingFile(part, () => copyPrivately(plan.backup, part));
+  verifySnapshot(part);
   const db = openForWriting(part, STATE_FORMAT, RESTORE_CONNECTION);
   let position: Position;
   try {

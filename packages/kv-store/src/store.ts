@@ -148,6 +148,14 @@ export class Store {
   }
 
   /**
+   * A disputed state may be the only right one. So if a snapshot replaces it, it is kept as after a repair.
+   * @internal
+   */
+  setDisputed(isDisputed: boolean): void {
+    if (isDisputed !== (this.log.repairRecord.isDisputed ?? false)) this.#saveDurably({ isDisputed });
+  }
+
+  /**
    * Saves the state's membership and feature level in log.db if they have changed. Call it after each applied batch.
    * @internal
    */
@@ -250,7 +258,7 @@ export class Store {
     this.#copy = 'building';
     const [source, part] = [this.state, join(this.#dataDir, COPY_PART)];
     try {
-      await this.#build({ ...this.#snapshotSource(), to: part, converts }, signal);
+      await this.#build({ ...this.#snapshotSource(), to: part, converts, replaces: true }, signal);
       signal.throwIfAborted();
       const { state, generation } = this.#current.prepare(part);
       this.#copy = new StateCopy({ state, generation, source, log: this.log, present: () => this.state });
@@ -275,6 +283,15 @@ export class Store {
     const batch = this.#current.adoptCopy(copy);
     if (batch !== 'full') this.#copy = null;
     return batch;
+  }
+
+  /**
+   * Saves a state whose file was deleted, and notes that as a repair. Blocks the thread. Returns like `adoptCopy`.
+   * @internal
+   */
+  rescueState(repair: Repair): AppliedBatch | 'behind' | 'full' {
+    const isDue = this.#copy === null && this.damage === null && this.state.findDeletedFile() !== null;
+    return isDue ? this.#current.rescue(join(this.#dataDir, COPY_PART), repair) : 'behind';
   }
 
   /**

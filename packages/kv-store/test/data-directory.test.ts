@@ -66,7 +66,7 @@ test.for<[string, (file: string) => void, string]>([
   ['is of another kind', (file) => edit(file, 'PRAGMA application_id = 7'), "is not a metad node's state"],
   ['has a higher format', (file) => edit(file, 'PRAGMA user_version = 19'), 'has format 19'],
   ['has a lower format', (file) => edit(file, 'PRAGMA user_version = 2'), 'duplicate column'],
-  ['lacks a column', (file) => edit(file, 'ALTER TABLE data RENAME value TO walue'), 'value'],
+  ['lacks a column', (file) => edit(file, 'ALTER TABLE data RENAME value TO walue'), 'definition of data'],
   ['has an invalid position', (file) => edit(file, "UPDATE state SET membership = '{'"), 'invalid values'],
   ['is beyond the log', (file) => edit(file, 'UPDATE state SET applied_index = 94'), 'its checksum'],
   [

@@ -65,7 +65,10 @@ const write: WriteCommand = {
   ],
   operations: commands.filter(
     (command) =>
-      command.type !== 'write' && command.type !== 'setFeatureLevel' && command.type !== 'compareRows',
+      command.type !== 'write' &&
+      command.type !== 'setFeatureLevel' &&
+      command.type !== 'compareRows' &&
+      command.type !== 'renewVersion',
   ),
 };
 
@@ -222,7 +225,13 @@ const history: Record<
     3: '96763dad9c822aa0',
   },
   snapshot: { 1: '45000eb86792d628' },
-  additions: { 0: '74b5abef5820d65b', 1: 'df0cf2f4331c5752', 2: 'd7d6d90d47c80591', 3: '0843e6a6818c03ec' },
+  additions: {
+    0: '74b5abef5820d65b',
+    1: 'df0cf2f4331c5752',
+    2: 'd7d6d90d47c80591',
+    3: '0843e6a6818c03ec',
+    4: '0dd98a25b864b334',
+  },
 };
 
 test.each([
@@ -241,7 +250,8 @@ test.each([
   ['additions', 0, [...logAdditions.slice(0, 1), ...stateAdditions.slice(0, 2)].map(tablesOf)],
   ['additions', 1, stateAdditions.slice(2).map(tablesOf)],
   ['additions', 2, logAdditions.slice(1, 2).map(tablesOf)],
-  ['additions', 3, logAdditions.slice(2).map(tablesOf)],
+  ['additions', 3, logAdditions.slice(2, 3).map(tablesOf)],
+  ['additions', 4, logAdditions.slice(3).map(tablesOf)],
   ['write', WRITE_FORMATS[HOSTS_LEVEL], [Buffer.from(encodeCommand(hostsWrite)).toString('hex')]],
 ] as const)('the %s format %i has not changed since its release', (name, version, sample) => {
   const hash = createHash('sha256').update(JSON.stringify(sample)).digest('hex');

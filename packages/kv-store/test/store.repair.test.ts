@@ -302,3 +302,11 @@ test('a snapshot and a backup say who confirmed them', async () => {
   edit(backup, "UPDATE manifest SET confirmed_by = '[1,20]'");
   expect(() => verifyBackup(backup)).toThrow('do not match its checksum');
 });
+
+test('a repair forgets an erase that only the damaged rows knew, so that the next one clears the files', () => {
+  const [sender, store] = [member(20), member(20)];
+  store.log.saveClearedVersion(version(2 ** 30));
+  store.setStateAside('it differs', { lasting: true });
+  store.adoptRepair(receiveFrom(sender, store).last, 0);
+  expect(store.log.clearedVersion).toBe(0);
+});

@@ -54,7 +54,7 @@ describe(
       disk.clear();
       await repaired(cluster, 3);
       await waitUntil(() => guest.read('dns') === RIGHT, 'the right value in the file');
-      expect(await cluster.version(3)).toBe(version);
+      expect(await cluster.version(3)).toBeGreaterThan(version);
     });
   },
 );

@@ -45,6 +45,15 @@ beforeAll(async () => {
   voterWith.follower = (voterWith.leader % 3) + 1;
   [learner, other] = [new TestLearner(invitation), new TestLearner(invitation)];
   for (const one of [learner, other]) (await one.link(cluster.node(voterWith.leader).addr)).close();
+  // The first claim of damage makes a version. Those of the tests come too soon for another.
+  const version = await cluster.version(voterWith.leader);
+  const claimant = await other.link(cluster.node(voterWith.leader).addr);
+  await claimant.after({
+    type: 'comparison',
+    frame: { type: 'repair', atLeast: logIndex(HUGE), release: '0.0.0' },
+  });
+  claimant.close();
+  await waitUntil(async () => (await cluster.version(voterWith.leader)) > version, 'a new version');
   before = await stateOfVoters(cluster, VOTERS);
   expect(before).toMatchObject(VOTERS.map(() => ({ ready: 200, errors: null })));
 });

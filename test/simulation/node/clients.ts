@@ -4,7 +4,7 @@ import type { Operation } from '../../../packages/raft-core/simulation/operation
 import type { Cluster } from './cluster.ts';
 import { describeOutcome } from './connection.ts';
 import type { Machine, Running } from './machine.ts';
-import { encodeWrite, type Write } from './state.ts';
+import { encodeWrite, passes, type Write } from './state.ts';
 
 /**
  * Clients that write and read through any node, as the HTTP thread does for them. They check each answer, and record
@@ -39,13 +39,14 @@ export class Clients {
 
   /** Resolves to whether the write is done. */
   async write(client: number, machine: Machine): Promise<boolean> {
-    const { world, checks } = this.#cluster;
+    const { world, checks, damageChecks } = this.#cluster;
     if (machine.running === null) return false;
     const at = this.history.length;
     const write: Write = {
       name: `w${at}`,
       type: world.random.chance(0.1) ? 'delete' : 'put',
       key: this.#drawKey(),
+      since: this.#drawCondition(machine.running),
     };
     const { name, type, key } = write;
     const operation = { client, type, key, value: name, call: world.queue.now };
@@ -60,16 +61,21 @@ export class Clients {
       this.history[at] = { ...operation, outcome: { type: 'failed' } };
     } else if (outcome.type === 'done') {
       const { logId, result } = outcome;
-      const isOwnEntry =
-        checks.entryOf(name)?.index === logId.index &&
-        checks.stateAt(logId.index)?.version === result.version;
+      const [before, after] = [checks.stateAt(logId.index - 1), checks.stateAt(logId.index)];
+      const hasPassed = before !== undefined && passes(write, before);
+      const isRight = after?.version === result.version && hasPassed === (result.type === 'applied');
       world.check(
-        isOwnEntry,
+        checks.entryOf(name)?.index === logId.index && (isRight || damageChecks.drifted.has(logId.index)),
         'done means applied',
         () =>
-          `${name} is done at ${describeLogId(logId)} with version ${result.version}, which is not its entry`,
+          `${name} is ${result.type} at ${describeLogId(logId)} with version ${result.version}, which is not its entry`,
       );
-      this.history[at] = { ...operation, outcome: { type: 'ok', at: world.queue.now } };
+      if (!hasPassed) world.coverage.met('precondition failed');
+      if (hasPassed !== (result.type === 'applied')) world.coverage.met('wrong answer of a drifted node');
+      this.history[at] = {
+        ...operation,
+        outcome: hasPassed ? { type: 'ok', at: world.queue.now } : { type: 'failed' },
+      };
     }
     return outcome.type === 'done';
   }
@@ -148,6 +154,12 @@ export class Clients {
         : this.read(client, machine));
       if (!isAnswered) return;
     }
+  }
+
+  /** The version that a read at this node would show now. */
+  #drawCondition({ store }: Running): Write['since'] {
+    const { random, profile } = this.#cluster.world;
+    return profile.flaws.includes('drift') && random.chance(0.5) ? store.state.version : undefined;
   }
 
   #drawKey(): string {

@@ -4,6 +4,7 @@ import type { SnapshotChannel } from '../../../packages/cluster-api/src/server/p
 import type { Call, CallOutcome } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
 import type { ComparisonFrame } from '../../../packages/cluster-api/src/server/peers/wire/comparison-frame.ts';
 import {
+  type DigestMark,
   decodeFrame,
   encodeFrame,
   FRAME_HEADER_BYTES,
@@ -20,6 +21,7 @@ export interface ConnectionHandlers {
   call(call: Call): Promise<CallOutcome>;
   snapshot(frame: SnapshotFrame, channel: SnapshotChannel): void;
   disk(writableBytes: number, from: PeerIdentity): void;
+  digests(marks: readonly DigestMark[], from: PeerIdentity): void;
   comparison(frame: ComparisonFrame, from: PeerIdentity): void;
   closed(connection: Connection): void;
 }
@@ -161,6 +163,7 @@ export class Connection implements SnapshotChannel {
     if (frame.type === 'messages') handlers.messages(frame.messages);
     else if (frame.type === 'snapshot') handlers.snapshot(frame.frame, this);
     else if (frame.type === 'disk') handlers.disk(frame.writableBytes, this.peer);
+    else if (frame.type === 'digests') handlers.digests(frame.marks, this.peer);
     else if (frame.type === 'comparison') handlers.comparison(frame.frame, this.peer);
     else if (frame.type === 'answer') this.#settle(frame.id, frame.outcome);
     else if (frame.type === 'call') void this.#answer(frame.id, handlers.call(frame.call));

@@ -1,4 +1,5 @@
 import type { PersistedReady } from '@metad/kv-store';
+import { RENEWAL_LEVEL } from '@metad/kv-store/internal';
 import { type NodeId, voters } from '@metad/raft-core';
 import { describeLogId } from '../../../packages/raft-core/simulation/describe-message.ts';
 import { TICK } from '../../../packages/raft-core/simulation/event-queue.ts';
@@ -18,6 +19,10 @@ export class DamageChecks {
    * trusts it, or if it came between a comparison and the snapshot that this has confirmed.
    */
   readonly undetectable = new Set<number>();
+  /** The entries that a node has applied after it had drifted. Only their answers may be wrong. */
+  readonly drifted = new Set<number>();
+  /** The highest version that a node has served before it gave up its state, at a level that has renewals. */
+  discardedVersion = -1;
   /** The nodes that have hashed a flaw, by the index of the comparison and the id of the flaw. */
   readonly #holders = new Map<number, Map<number, Set<NodeId>>>();
 
@@ -54,7 +59,7 @@ export class DamageWatch implements StoreWatch {
   readonly #hashed = new Map<number, number | null>();
   #parts: Parts | null = null;
   #store: VirtualStore | null = null;
-  /** The last term that this node may still lead while its state is set aside. */
+  /** The term in which this node has set its state aside. */
   #termAtDamage = 0;
 
   constructor(options: WatchOptions) {
@@ -72,13 +77,15 @@ export class DamageWatch implements StoreWatch {
       this.#check(
         role !== 'leader' || term <= this.#termAtDamage,
         'set aside means idle',
-        () => `is elected in term ${term} without a state`,
+        () => `acts as the leader of term ${term} without a state`,
       );
     });
-    let leadingTicks = 0;
+    let [leadingTicks, ledTerm] = [0, 0];
     process.every(TICK, () => {
       if (store.damage !== null) void this.#tryToRead(parts, store);
-      leadingTicks = store.damage !== null && parts.node.state.role === 'leader' ? leadingTicks + 1 : 0;
+      const { role, term } = parts.node.status();
+      leadingTicks = store.damage !== null && role === 'leader' && term === ledTerm ? leadingTicks + 1 : 0;
+      ledTerm = term;
       this.#check(leadingTicks <= maxTicks, 'set aside means idle', () => 'goes on leading without a state');
     });
   }
@@ -90,8 +97,20 @@ export class DamageWatch implements StoreWatch {
     checks.hashed(id, disk);
   }
 
-  writing({ snapshot, hardState }: PersistedReady): void {
-    const { log } = this.#options.disk;
+  writing({ snapshot, hardState, entries }: PersistedReady): void {
+    const { id, process, disk } = this.#options;
+    const { log } = disk;
+    const own = entries.filter(
+      ({ leader, term }) => leader === id && term > this.#termAtDamage && term === log.hardState.term,
+    );
+    if (this.#store?.damage && own.length > 0) {
+      process.met('log handed over');
+      this.#check(
+        own.every(({ payload }) => payload.type !== 'command'),
+        'set aside means idle',
+        () => 'proposes without a state',
+      );
+    }
     const { term, votedFor } = log.hardState;
     const keepsVote =
       hardState === null ||
@@ -150,8 +169,11 @@ export class DamageWatch implements StoreWatch {
   }
 
   settingAside(reason: string, isOutvoted: boolean): void {
-    const { process } = this.#options;
+    const { process, checks } = this.#options;
     const status = this.#parts?.node.status();
+    const { version = 0, featureLevel = 0 } = this.#store?.state ?? {};
+    if (this.#store?.damage === null && featureLevel >= RENEWAL_LEVEL && process.isAlive)
+      checks.discardedVersion = Math.max(checks.discardedVersion, version);
     if (this.#store?.damage === null) this.#termAtDamage = status?.term ?? 0;
     if (isOutvoted) process.met('damage found by a comparison');
     if (status?.role === 'leader') process.met('leader set its state aside');

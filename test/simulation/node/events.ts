@@ -28,6 +28,8 @@ export const NODE_EVENTS = [
   'damage: silent',
   'damage: unappliable',
   'damage: corrupt',
+  'damage: drift',
+  'damaged majority',
   // The loop
   'election',
   'leader reported down',
@@ -43,6 +45,8 @@ export const NODE_EVENTS = [
   'write done',
   'write refused',
   'write unknown',
+  'precondition failed',
+  'wrong answer of a drifted node',
   'write forwarded with a ticket',
   'write forwarded without a ticket',
   'ticket sent again',
@@ -70,6 +74,7 @@ export const NODE_EVENTS = [
   'repair installed by Raft',
   'quarantine',
   'voter trusted',
+  'log handed over',
   // The majority has made progress while a minority had this fault.
   'lasting: dead',
   'lasting: paused',

@@ -8,6 +8,7 @@ import { Disk, type DiskHealth, HEALTHY } from './disk.ts';
 import { VirtualHasher } from './hasher.ts';
 import { SYNC_FAILED } from './log.ts';
 import { Parts, type PartsOptions } from './parts.ts';
+import { numberOn } from './state.ts';
 import { WRONG_ROW } from './state-machine.ts';
 import { INSTALL_FAILED, VirtualStore } from './store.ts';
 import type { TransportOptions } from './transport.ts';
@@ -55,6 +56,11 @@ export class Machine {
     return this.disk.flaw !== null || this.disk.record.lastingDamage !== null;
   }
 
+  get hasDrifted(): boolean {
+    const { flaw, state } = this.disk;
+    return numberOn(flaw, state, state.version) !== state.version;
+  }
+
   get record(): NodeRecord {
     return recordOf(this.id, instanceOf(this.id, this.#disks));
   }
@@ -83,7 +89,11 @@ export class Machine {
       disk,
       health,
       onWritten: (entries) => process.isAlive && checks.written(entries),
-      onApplied: (entry) => process.isAlive && checks.applied(this, entry),
+      onApplied: (entry) => {
+        if (!process.isAlive) return;
+        checks.applied(this, entry);
+        if (this.hasDrifted) damageChecks.drifted.add(disk.state.applied.index);
+      },
     });
     const parts = new Parts({
       runtime: process,

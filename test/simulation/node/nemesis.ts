@@ -1,5 +1,5 @@
 import { COMPARISON_LEVEL } from '@metad/kv-store/internal';
-import { unreachable } from '@metad/raft-core';
+import { type NodeId, unreachable } from '@metad/raft-core';
 import { TICK } from '../../../packages/raft-core/simulation/event-queue.ts';
 import type { Link } from '../../../packages/raft-core/simulation/network.ts';
 import { drawPartition } from '../../../packages/raft-core/simulation/partitions.ts';
@@ -103,17 +103,20 @@ export class Nemesis {
     });
   }
 
-  /** Spares a node that could not repair itself, or without which the intact voters would be no majority. */
+  /** Spares a node that could not repair itself, or that the profile needs intact. */
   #damage(victim: Machine): void {
-    const { world, checks, configs, wantedVoters } = this.#cluster;
+    const { world, checks, configs, wantedVoters, machines } = this.#cluster;
     const { featureLevel, membership } = victim.disk.record.remembered;
     const canRepair =
       featureLevel >= COMPARISON_LEVEL && membership.logId.index === checks.latest.membership.logId.index;
-    if (victim.isDamaged || !canRepair || !this.#cluster.canSpare([victim.id], [...configs, ...wantedVoters]))
-      return;
+    const isMinority = this.#cluster.canSpare([victim.id], [...configs, ...wantedVoters]);
+    const isWhole = (id: NodeId) => machines.some((one) => one.id === id && one !== victim && !one.isDamaged);
+    const leavesOne = world.profile.damagesMajority && configs.every((voters) => voters.some(isWhole));
+    if (victim.isDamaged || !canRepair || !(isMinority || leavesOne)) return;
+    if (!isMinority) world.coverage.met('damaged majority');
     const kind = world.random.pick(world.profile.flaws) ?? 'silent';
     this.#flaws += 1;
-    victim.disk.flaw = { id: this.#flaws, kind, source: null };
+    victim.disk.flaw = { id: this.#flaws, kind, source: null, since: victim.disk.state.version };
     world.coverage.met(`damage: ${kind}`);
     world.trace.note('nemesis', () => `the state of n${victim.id} has flaw ${this.#flaws}: ${kind}`);
   }

@@ -28,6 +28,7 @@ import type { VirtualProcess } from './virtual-process.ts';
 
 export const MEMBERSHIP_TICKS = 40;
 export const IDENTIFY_TICKS = 5;
+const DIGEST_TICKS = 20;
 const PLENTY_BYTES = 2 ** 30;
 
 /** Takes any measurement, and does nothing. The real metrics watch the real process. */
@@ -57,7 +58,7 @@ export interface PartsOptions {
 /**
  * The production code of a node, connected as by the daemon's `NodeParts`, `PeerGate` and `Snapshots`. Only the
  * runtime, the store and the transport are simulated. Left out: the APIs, invited learners, the rewrites of files, and
- * the comparisons of digests, clocks and disks.
+ * the comparisons of clocks, disks and digests, except for their versions.
  */
 export class Parts {
   readonly transport: VirtualTransport;
@@ -142,6 +143,13 @@ export class Parts {
     this.#options.runtime.every(TICK, () => {
       if (this.node.state.damage === null) this.#compaction.tick();
     });
+    const { runtime, store } = this.#options;
+    if (!runtime.world.profile.flaws.includes('drift')) return;
+    runtime.every(DIGEST_TICKS * TICK, () => {
+      const { applied, version } = store.state;
+      if (store.damage === null && !this.node.isStopped)
+        this.transport.sendDigests([{ index: applied.index, digest: '0'.repeat(64), version }]);
+    });
   }
 
   quarantine(reason: string): void {
@@ -191,6 +199,7 @@ export class Parts {
             ? this.#receiving.receive(frame, channel)
             : this.#sender.receive(frame, channel),
         disk: (writableBytes, from) => this.#diskWatch.reports.note(from.node, writableBytes),
+        digests: (marks, from) => this.dataChecks.drift.receive(marks, from.node),
         comparison: (frame, from) => this.dataChecks.receive(frame, from.node),
         notMember: (without) => this.node.reports.notMember(without),
         unreachable: (peer) => this.node.reports.unreachable(peer),

@@ -61,6 +61,8 @@ export interface NodeProfile {
   readonly faults: readonly Fault[];
   /** The kinds of the fault `damage`. */
   readonly flaws: readonly Flaw['kind'][];
+  /** Whether all voters but one may be damaged. The log must then stay whole, and the voters the same. */
+  readonly damagesMajority?: boolean;
   /** The average times between two faults, two changes and two comparisons by the operator, and two bursts of a client. */
   readonly faultTicks: number;
   readonly operatorTicks: number;
@@ -72,6 +74,9 @@ export interface NodeProfile {
   readonly ticks: number;
 }
 
+/** No run has this many ticks or entries. */
+const NEVER = 1e9;
+
 /** Some paths need several settings at once. A part of the seeds gets them, or those paths would be too rare. */
 export function drawProfile(random: Random): NodeProfile {
   const profile = drawAnyProfile(random);
@@ -82,7 +87,7 @@ export function drawProfile(random: Random): NodeProfile {
     patienceTicks: 40,
     compaction: { ...profile.compaction, logEntries: 2, keepEntries: 0 },
   };
-  switch (random.below(8)) {
+  switch (random.below(10)) {
     case 0: {
       // A snapshot reaches a follower in the middle of a sync.
       const raft = { ...profile.raft, electionTimeoutTicks: 4, maxAppendBytes: 150, maxInflightMessages: 2 };
@@ -101,6 +106,22 @@ export function drawProfile(random: Random): NodeProfile {
         faultTicks: 6,
         flaws: ['silent'],
         compareTicks: 100,
+      };
+    case 3: {
+      // Conditional writes meet a node that has drifted. Nothing but its version gives it away.
+      const faults: Fault[] = ['damage', ...profile.faults];
+      return { ...profile, faults, flaws: ['drift'], compareIntervalMs: 0, compareTicks: NEVER };
+    }
+    case 4:
+      // The only whole voter lacks entries that the damaged ones have.
+      return {
+        ...profile,
+        voters: Math.max(profile.voters, 3),
+        damagesMajority: true,
+        operatorTicks: NEVER,
+        compaction: { ...profile.compaction, logEntries: NEVER },
+        faults: ['damage', 'partition', 'crash'],
+        faultTicks: 6,
       };
     default:
       return profile;

@@ -8,6 +8,7 @@ import type { Machine } from './machine.ts';
 /** Enough for a few of the leader's pauses between two attempts at a repair. */
 const MAX_TICKS = 900;
 const COMPARE_TICKS = 10;
+const RENEWAL_TICKS = 100;
 
 /** Does what `POST /compare` does. Never settles if the process ends first. */
 export async function compare({ running }: Machine, trusted: NodeId | null): Promise<Round | null> {
@@ -23,7 +24,7 @@ export async function compare({ running }: Machine, trusted: NodeId | null): Pro
 
 /**
  * Without faults, all members must get equal states. The operator asks for the comparisons that the schedule would
- * bring hours later. A node that has set its state aside gets no help, unless too few witnesses are left: only then
+ * bring hours later. A node that has drifted or set its state aside gets no help, unless too few witnesses are left: only then
  * does the operator trust a voter.
  */
 export async function expectRepairs(cluster: Cluster): Promise<void> {
@@ -37,6 +38,17 @@ export async function expectRepairs(cluster: Cluster): Promise<void> {
   }, MAX_TICKS);
   if (!isRepaired)
     throw new Violation('repair', `the states stay unequal without faults: ${cluster.describe()}`);
+  const { checks, damageChecks } = cluster;
+  if (
+    !(await world.until(
+      () => checks.latest.renewedAt > damageChecks.discardedVersion || damageChecks.discardedVersion < 0,
+      RENEWAL_TICKS,
+    ))
+  )
+    throw new Violation(
+      'renewal',
+      `guests may keep wrong values of version ${damageChecks.discardedVersion}`,
+    );
 }
 
 /** `Checks` compares all but the flaws. */
@@ -55,9 +67,11 @@ async function help(cluster: Cluster): Promise<void> {
   );
   const best =
     candidates.find(({ isDamaged }) => !isDamaged) ??
-    candidates.find(({ disk }) => disk.flaw?.kind === 'silent');
+    candidates.find(({ disk }) => disk.flaw?.kind === 'silent' || disk.flaw?.kind === 'drift');
   if (best === undefined) return;
-  const hasHiddenFlaw = members.some((one) => !isSetAside(one) && one.disk.flaw?.id !== best.disk.flaw?.id);
+  const hasHiddenFlaw = members.some(
+    (one) => !isSetAside(one) && !one.hasDrifted && one.disk.flaw?.id !== best.disk.flaw?.id,
+  );
   if (!hasHiddenFlaw && hasWitnesses(cluster)) return;
   const result = (await compare(best, null))?.verdict.result;
   if ((result !== 'disputed' && result !== 'incomplete') || hasWitnesses(cluster) || areEqual(cluster))
@@ -66,8 +80,9 @@ async function help(cluster: Cluster): Promise<void> {
   if ((await compare(best, best.id)) !== null) world.coverage.met('voter trusted');
 }
 
-/** Whether a quorum is intact, and no unconfirmed copy. */
+/** Whether a quorum is intact, and no unconfirmed copy. A lone voter is no witness. */
 function hasWitnesses({ machines, configs }: Cluster): boolean {
+  if (new Set(configs.flat()).size === 1) return false;
   const others = machines.filter(
     ({ isDamaged, disk }) => isDamaged || disk.record.unconfirmedCopyOf !== null,
   );

@@ -4,7 +4,7 @@ import { TICK } from '../../../packages/raft-core/simulation/event-queue.ts';
 import type { DiskOfProcess } from './disk.ts';
 import type { VirtualLog } from './log.ts';
 import { DISK_FULL } from './snapshot-files.ts';
-import { applyEntry, comparisonIn, describeEntries, type State, writeIn } from './state.ts';
+import { applyEntry, comparisonIn, describeEntries, numberOn, passes, type State, writeIn } from './state.ts';
 
 const STATE_CLOSED = new StoreError('io', 'the state is closed');
 /** A wrong row can also break a decoder, which knows nothing of files. */
@@ -42,7 +42,11 @@ export class VirtualState {
   }
 
   get version() {
-    return this.#state.version;
+    return numberOn(
+      this.#options.placeholder ? null : this.#options.disk.flaw,
+      this.#state,
+      this.#state.version,
+    );
   }
 
   get membership() {
@@ -109,9 +113,13 @@ export class VirtualState {
     }
     if (entries.length > 0) process.note(() => `applies ${describeEntries(entries)}`);
     const results = entries.map((entry): WriteResult => {
+      const write = writeIn(entry);
+      const hasPassed = write === null || passes(write, disk.state, disk.flaw);
       disk.state = applyEntry(disk.state, entry);
       onApplied(entry);
-      return { type: 'applied', version: this.version };
+      return hasPassed
+        ? { type: 'applied', version: this.version }
+        : { type: 'preconditionFailed', version: this.version, precondition: 0 };
     });
     process.mayCrash('an apply');
     return { batch: { applied: this.applied, version: this.version, changes: [] }, results };

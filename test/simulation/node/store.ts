@@ -85,6 +85,10 @@ export class VirtualStore implements NodeStore {
     return node === this.unconfirmedCopyOf || this.#saveDurably({ unconfirmedCopyOf: node });
   }
 
+  setDisputed(): void {
+    // The simulation keeps no replaced state.
+  }
+
   rememberMembership(): void {
     const { disk } = this.#options;
     if (this.damage === null && disk.state.applied.index > disk.record.remembered.applied.index)
@@ -145,10 +149,6 @@ export class VirtualStore implements NodeStore {
     };
     watch.building(snapshot);
     return await this.snapshots.build(snapshot, this.#settingAside.signal);
-  }
-
-  adoptCopy(): never {
-    throw new Error('the simulation rewrites no files');
   }
 
   setStateAside(reason: string, { lasting }: { readonly lasting: boolean }): AppliedBatch {

@@ -11,6 +11,7 @@ import type {
 } from '../../../packages/cluster-api/src/server/peers/transport.ts';
 import type { Call, CallOutcome } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
 import type { ComparisonFrame } from '../../../packages/cluster-api/src/server/peers/wire/comparison-frame.ts';
+import type { DigestMark } from '../../../packages/cluster-api/src/server/peers/wire/frame.ts';
 import { Connection, type ConnectionHandlers } from './connection.ts';
 import type { VirtualProcess } from './virtual-process.ts';
 
@@ -31,6 +32,7 @@ export interface TransportOptions {
     | 'call'
     | 'snapshot'
     | 'disk'
+    | 'digests'
     | 'comparison'
     | 'notMember'
     | 'unreachable'
@@ -44,7 +46,7 @@ export interface TransportOptions {
  * Keeps the promises of `PeerTransport` on the simulated network. As with TCP, each node dials every other member, so
  * two nodes have two connections, and use the one that they have dialled.
  */
-export class VirtualTransport implements Omit<PeerTransport, 'sendDigests' | 'stop'> {
+export class VirtualTransport implements Omit<PeerTransport, 'stop'> {
   readonly #options: TransportOptions;
   readonly #dialled = new Map<NodeId, Connection>();
   readonly #accepted = new Map<NodeId, Connection>();
@@ -93,6 +95,10 @@ export class VirtualTransport implements Omit<PeerTransport, 'sendDigests' | 'st
   sendWritableBytes(writableBytes: number): void {
     for (const peer of this.#members.keys())
       this.snapshotChannel(peer)?.write({ type: 'disk', writableBytes });
+  }
+
+  sendDigests(marks: readonly DigestMark[]): void {
+    for (const peer of this.#members.keys()) this.snapshotChannel(peer)?.write({ type: 'digests', marks });
   }
 
   sendComparison(to: NodeId, frame: ComparisonFrame): void {
@@ -190,6 +196,7 @@ export class VirtualTransport implements Omit<PeerTransport, 'sendDigests' | 'st
         return handlers.call(call, peer);
       },
       snapshot: handlers.snapshot,
+      digests: (marks, from) => handlers.digests(marks, from),
       disk: handlers.disk,
       comparison: handlers.comparison,
       closed: () => {

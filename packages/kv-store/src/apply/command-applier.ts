@@ -13,7 +13,7 @@ import { isIssuerCommand, standsAlone } from '../commands/command-table.ts';
 import { ERASES_HIDDEN_LEVEL, HOSTS_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
 import { ERASED_SETTING, type HostConflict } from '../commands/registry.ts';
 import type { Setting, TreeName } from '../commands/state-content.ts';
-import { type Version, version } from '../commands/version.ts';
+import { VERSION_STEP, type Version, version } from '../commands/version.ts';
 import { CommandSize } from './command-size.ts';
 import { eraseOldValues } from './erase.ts';
 import { HISTORY_LIMITS, type HistoryLimits, HistoryTable } from './history/history-table.ts';
@@ -146,6 +146,8 @@ export class CommandApplier {
         return this.#raiseLevel(command.level, before);
       case 'compareRows':
         return withoutChange({ type: 'applied', version: before.version });
+      case 'renewVersion':
+        return this.#renewVersion(before);
       default:
         return this.#applyOutsideWrite(command, before);
     }
@@ -187,6 +189,26 @@ export class CommandApplier {
       before.featureLevel < HOSTS_LEVEL && featureLevel >= HOSTS_LEVEL && this.#createMappedHosts(before);
     const changes = hasHosts ? [{ type: 'reset', version: before.version } as const] : [];
     return { result: { type: 'applied', version: before.version }, changes, updates: { featureLevel } };
+  }
+
+  /**
+   * An entry makes at most one version, and a restore starts a new log. So whatever its rows, no node has counted more
+   * versions since the last restore than it has applied entries.
+   */
+  #renewVersion(before: Position): Effect {
+    const unused = before.version - (before.version % VERSION_STEP) + before.applied.index + 1;
+    const next = version(Math.max(unused, before.version + 1));
+    const trimmed = this.#history.add({
+      version: next,
+      time: before.time,
+      author: 'a repair',
+      changes: '[]',
+    });
+    return {
+      result: { type: 'applied', version: next },
+      changes: [{ type: 'reset', version: next }],
+      updates: { version: next, historyStart: trimmed ?? before.historyStart },
+    };
   }
 
   /** Creates the hosts that the mappings from before `HOSTS_LEVEL` lead to. Returns whether there are any. */

@@ -32,7 +32,6 @@ export class CommandSize {
   /** An undo and an erase always count as large, because their work depends on the history. */
   isLarge(command: Command): boolean {
     const { trees, clients, maxRows } = this.#parts;
-    if (command.type === 'compareRows') return false;
     if (command.type === 'setFeatureLevel') return clients.exceed(maxRows / ROWS_PER_HOST);
     if (command.type !== 'write') return false;
     const { operations } = command;

@@ -13,13 +13,7 @@ import {
   type WriteCommand,
 } from './command.ts';
 import { COMMANDS, isRegistryCommand, standsAlone, WRITE_FORMATS } from './command-table.ts';
-import {
-  COMPARISON_LEVEL,
-  FIRST_FEATURE_LEVEL,
-  HOSTS_LEVEL,
-  LAST_FEATURE_LEVEL,
-  UNDO_LEVEL,
-} from './feature-level.ts';
+import { FIRST_FEATURE_LEVEL, HOSTS_LEVEL, LAST_FEATURE_LEVEL, UNDO_LEVEL } from './feature-level.ts';
 import {
   CommandFormatError,
   flatPairs,
@@ -101,8 +95,10 @@ function encodeWrite(command: WriteCommand): Uint8Array {
  * a higher level. Senders always encode the newest form. At the first level, a write is converted to that level's form.
  */
 export function commandForLevel(bytes: Uint8Array, level: number): Uint8Array | null {
-  if (bytes[0] === BARE_FORMAT)
-    return level < COMPARISON_LEVEL && decodeCommand(bytes).type === 'compareRows' ? null : bytes;
+  if (bytes[0] === BARE_FORMAT) {
+    const { type } = decodeCommand(bytes);
+    return (type === 'compareRows' || type === 'renewVersion') && level < COMMANDS[type].level ? null : bytes;
+  }
   const needed = levelOfFormat(bytes[0]) ?? FIRST_FEATURE_LEVEL;
   if (needed === FIRST_FEATURE_LEVEL || level >= needed) return bytes;
   if (needed > UNDO_LEVEL) return null;
@@ -209,6 +205,8 @@ function contentFields(command: ContentCommand | LeaderCommand): Plain[] {
       return [COMMANDS.setFeatureLevel.code, command.level];
     case 'compareRows':
       return [COMMANDS.compareRows.code, String(command.trusted ?? '')];
+    case 'renewVersion':
+      return [COMMANDS.renewVersion.code];
     default:
       return unreachable(command);
   }
@@ -246,6 +244,9 @@ function readContent(value: unknown): ContentCommand | LeaderCommand {
       return { type: 'setFeatureLevel', level: readFeatureLevel(onlyField(fields)) };
     case COMMANDS.compareRows.code:
       return { type: 'compareRows', trusted: readTrusted(onlyField(fields)) };
+    case COMMANDS.renewVersion.code:
+      if (fields.length > 0) throw new CommandFormatError('a renewal has no fields');
+      return { type: 'renewVersion' };
     default:
       throw new CommandFormatError(`unknown command code ${Number(opcode)}`);
   }
@@ -305,6 +306,7 @@ function readOperation(value: unknown): ContentCommand {
   if (command.type === 'setFeatureLevel')
     throw new CommandFormatError('a write cannot raise the feature level');
   if (command.type === 'compareRows') throw new CommandFormatError('a write cannot start a comparison');
+  if (command.type === 'renewVersion') throw new CommandFormatError('a write cannot renew the version');
   return command;
 }
 

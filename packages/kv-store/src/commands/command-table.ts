@@ -7,6 +7,7 @@ import {
   FIRST_FEATURE_LEVEL,
   HOSTS_LEVEL,
   NEXT_GRANTS_LEVEL,
+  RENEWAL_LEVEL,
   UNDO_LEVEL,
 } from './feature-level.ts';
 import type { IssuerCommand } from './issuer.ts';
@@ -41,7 +42,7 @@ interface CommandRow<Type extends CommandType> {
    * The first feature level that has the command. With too low a level here, the command would reach nodes that can't
    * read it, and they would stop. Some content needs a higher level than its command: see `levelOfWrite`.
    */
-  readonly level: WriteLevel;
+  readonly level: Type extends LeaderCommand['type'] ? number : WriteLevel;
   /**
    * Says which file encodes the command: command-codec.ts (`basic`), registry-codec.ts (hosts and other records), or
    * issuer-codec.ts (the issuer of identity tokens and its signing keys).
@@ -73,6 +74,7 @@ export const COMMANDS = {
   setFeatureLevel: { code: 7, level: FIRST_FEATURE_LEVEL, family: 'basic', isAlone: true, grows: false },
   setSettings: { code: 8, level: UNDO_LEVEL, family: 'basic', isAlone: false, grows: false },
   compareRows: { code: 9, level: COMPARISON_LEVEL, family: 'basic', isAlone: true, grows: false },
+  renewVersion: { code: 10, level: RENEWAL_LEVEL, family: 'basic', isAlone: true, grows: false },
   undo: { code: 16, level: UNDO_LEVEL, family: 'basic', isAlone: true, grows: true },
   putHost: { code: 32, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: true },
   deleteHost: { code: 33, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: false },

@@ -123,8 +123,16 @@ export interface CompareRowsCommand {
   readonly trusted: number | null;
 }
 
+/**
+ * Makes a version in which everything counts as changed, and which no node has used, not even one that has drifted. So
+ * clients of all nodes read again what they may have got from a damaged one.
+ */
+export interface RenewVersionCommand {
+  readonly type: 'renewVersion';
+}
+
 /** The commands that only a leader proposes. They are never part of a write. */
-export type LeaderCommand = FeatureLevelCommand | CompareRowsCommand;
+export type LeaderCommand = FeatureLevelCommand | CompareRowsCommand | RenewVersionCommand;
 
 /**
  * A command in the log. Only logs of releases before 0.1.0 have a ContentCommand outside a write; it leaves no history.

@@ -77,11 +77,20 @@ export const GATEWAYS_LEVEL = 6;
  */
 export const MACS_LEVEL = 6;
 
+/** The rows of log.db have checksums, which an earlier release would not keep up to date. */
+export const LOG_CHECKSUMS_LEVEL = 7;
+
+/** The digests that nodes exchange carry the version. */
+export const DIGEST_VERSIONS_LEVEL = 7;
+
+/** A repair is followed by a new version (the command `renewVersion`). */
+export const RENEWAL_LEVEL = 7;
+
 /**
  * The highest level that this release knows. Raise it for a new feature, unless no release has this level yet. A new
  * command also needs a row in command-table.ts. Tests replace this value.
  */
-export const MAX_FEATURE_LEVEL = 6;
+export const MAX_FEATURE_LEVEL = 7;
 
 /** The highest level that a command can encode. */
 export const LAST_FEATURE_LEVEL = 127;

@@ -1,4 +1,5 @@
 import type Database from 'better-sqlite3';
+import { ASIDE_TABLE } from '../apply/tables/state-schema.ts';
 
 /*
  * The rows that are equal on all healthy nodes at one index of the log: every column of every table below, and the
@@ -52,9 +53,6 @@ export const COMPARED_TABLES = {
     columns: { version: 'integer', kind: 'bytes', name: 'bytes', removed: 'integer', before: 'bytes' },
   },
 } as const satisfies { readonly [table: string]: ComparedTable };
-
-/** See aside-tables.ts. */
-const ASIDE_TABLE = /^kept_(data|mapping)_\d+$/;
 
 /** The tables above, then the aside tables of the attached database `schema` in the order of their names. */
 export function comparedTables(db: Database.Database, schema = 'main'): Map<string, ComparedTable> {

@@ -7,7 +7,9 @@ import {
   READ_POSITION,
 } from '../apply/tables/position.ts';
 import { STATE_FORMAT } from '../apply/tables/state-schema.ts';
+import { findPageDamage } from '../files/database.ts';
 import { setPragmas } from '../files/pragmas.ts';
+import { findSchemaDamage } from '../files/schema.ts';
 import { namingFile } from '../files/store-error.ts';
 import { type ComparedTable, comparedTables } from './compared-tables.ts';
 
@@ -63,15 +65,7 @@ function findDamage(db: Database.Database): string | null {
     header('user_version') !== STATE_FORMAT.version
   )
     return 'its header is not that of a state';
-  // SQL ignores the case of a column's name, but code that gets a row as an object does not.
-  const miscased = db.prepare('SELECT 1 FROM pragma_table_info(?) WHERE name <> lower(name)');
-  if (['state', ...comparedTables(db).keys()].some((table) => miscased.get(table) !== undefined))
-    return 'the name of a column has changed';
-  // A finding names pages, rows by number, tables and columns.
-  const finding = String(db.pragma('integrity_check(1)', { simple: true }));
-  if (finding === 'ok') return null;
-  const text = finding.replace(/^\*\*\*.*\n/, '').replaceAll(/[^ -~]/g, '?');
-  return `SQLite's integrity check failed: ${text.slice(0, 200)}`;
+  return findSchemaDamage(db, STATE_FORMAT) ?? findPageDamage(db);
 }
 
 function hashRows(db: Database.Database): RowHash {

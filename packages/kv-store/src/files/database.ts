@@ -3,10 +3,11 @@ import { assert } from '@metad/raft-core';
 import Database from 'better-sqlite3';
 import { createPrivately } from './durable-file.ts';
 import { type Pragma, setPragmas } from './pragmas.ts';
-import { namingFile, REBUILD_ADVICE, StoreError } from './store-error.ts';
+import { findSchemaDamage, type Schema } from './schema.ts';
+import { damagedError, namingFile, REBUILD_ADVICE, StoreError } from './store-error.ts';
 
 /** A kind of database file. */
-export interface FileFormat {
+export interface FileFormat extends Schema {
   /** The name of this kind of file in error messages, with its article. */
   readonly title: string;
   /** SQLite's `application_id`: identifies the kind of file. */
@@ -15,17 +16,12 @@ export interface FileFormat {
    * SQLite's `user_version`. The number of the file format: increase it when `ddl` or the meaning of a column changes.
    */
   readonly version: number;
-  /** Creates the tables of an empty file, with their first rows. */
-  readonly ddl: string;
   /** What the operator can do about a damaged file. */
   readonly advice: string;
   /** SQL that turns each older format into the next one, by the number of the older one. */
   readonly upgrades: { readonly [version: number]: string };
-  /**
-   * Later additions that older releases ignore, so `version` stays the same. An operator can then go back, and nodes of
-   * both releases can send each other snapshots. Has the SQL of each addition, by the name of a table that it creates.
-   */
-  readonly additions: { readonly [table: string]: string };
+  /** Whether its indexes are so small that each start can compare them with their tables. */
+  readonly hasSmallIndexes?: boolean;
 }
 
 export interface ConnectionOptions {
@@ -51,7 +47,7 @@ export function openForWriting(
       setPragmas(db, ...options.pragmas);
       db.transaction(() => createOrCheck(db, file, format)).immediate();
       checkWritable(db, file, format);
-      quickCheck(db, file);
+      quickCheck(db, file, format);
     } catch (error) {
       db.close();
       throw error;
@@ -93,6 +89,7 @@ function createOrCheck(db: Database.Database, file: string, format: FileFormat):
   if (tables !== 0) {
     checkFormat(db, file, format);
     upgrade(db, format);
+    checkSchema(file, db, format);
   } else {
     db.exec(format.ddl);
     setPragmas(db, `application_id = ${format.applicationId}`, `user_version = ${format.version}`);
@@ -141,23 +138,30 @@ function checkWritable(db: Database.Database, file: string, format: FileFormat):
   }
 }
 
-function quickCheck(db: Database.Database, file: string): void {
+function quickCheck(db: Database.Database, file: string, format: FileFormat): void {
   const pages = Number(db.pragma('page_count', { simple: true }));
   const pageBytes = Number(db.pragma('page_size', { simple: true }));
-  if (pages * pageBytes <= maxQuickCheckBytes)
-    expectOk(db, 'quick_check(1)', { file, advice: REBUILD_ADVICE });
+  if (pages * pageBytes > maxQuickCheckBytes) return;
+  const damage = findPageDamage(db, format.hasSmallIndexes ? 'integrity_check' : 'quick_check');
+  if (damage !== null) throw damagedError(file, damage, format.advice);
+}
+
+/** Throws a StoreError unless the schema has our definitions. */
+export function checkSchema(file: string, db: Database.Database, format: FileFormat): void {
+  const damage = findSchemaDamage(db, format);
+  if (damage !== null) throw damagedError(file, damage, format.advice);
 }
 
 /** Reads a whole database. Throws a StoreError if SQLite finds a damaged page, row or index. */
 export function checkPages(file: string, db: Database.Database, advice = REBUILD_ADVICE): void {
-  namingFile(file, () => expectOk(db, 'integrity_check(1)', { file, advice }), advice);
+  const damage = namingFile(file, () => findPageDamage(db), advice);
+  if (damage !== null) throw damagedError(file, damage, advice);
 }
 
-function expectOk(
-  db: Database.Database,
-  check: string,
-  { file, advice }: { readonly file: string; readonly advice: string },
-): void {
-  const finding = db.pragma(check, { simple: true });
-  if (finding !== 'ok') throw new StoreError('damaged', `${file} is damaged: ${finding}; ${advice}`);
+/** Returns SQLite's first finding, or null. It names pages, rows by number, tables and columns, but no values. */
+export function findPageDamage(db: Database.Database, check = 'integrity_check'): string | null {
+  const finding = String(db.pragma(`${check}(1)`, { simple: true }));
+  if (finding === 'ok') return null;
+  const text = finding.replace(/^\*\*\*.*\n/, '').replaceAll(/[^ -~]/g, '?');
+  return `SQLite's integrity check failed: ${text.slice(0, 200)}`;
 }

@@ -59,6 +59,14 @@ export function removeDatabase(file: string): void {
   removeSideFiles(file);
 }
 
+/** Returns a function that names the file of an open database, or its write-ahead log, once that has lost its name. */
+export function watchDatabase(file: string): () => string | null {
+  const inodeOf = (name: string) =>
+    namingFile(name, () => statSync(name, { bigint: true, throwIfNoEntry: false })?.ino);
+  const opened = [file, `${file}-wal`].map((name) => ({ name, inode: inodeOf(name) }));
+  return () => opened.find(({ name, inode }) => inodeOf(name) !== inode)?.name ?? null;
+}
+
 /** Removes the files that SQLite keeps beside a database. It would take them for a part of a new main file. */
 export function removeSideFiles(file: string): void {
   namingFile(file, () => {

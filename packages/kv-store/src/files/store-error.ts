@@ -36,6 +36,10 @@ export class StoreError extends Error {
   }
 }
 
+export function damagedError(file: string, what: string, advice = REBUILD_ADVICE): StoreError {
+  return new StoreError('damaged', `${file} is damaged: ${what}; ${advice}`, { damagedFile: file });
+}
+
 /** Runs `action`. Turns an error of SQLite or the operating system into a StoreError that names the file. */
 export function namingFile<T>(file: string, action: () => T, advice = REBUILD_ADVICE): T {
   try {
@@ -149,4 +153,4 @@ const CHECK_DISK = 'check this disk: the system log has the details';
 /** The advice for a data directory that can't be trusted any more. */
 export const REBUILD_ADVICE =
   'remove this node from the cluster, and once that is done add it again with a new data directory; ' +
-  'if no other node has the data, restore a backup into a new cluster';
+  'if no other node has the data, follow "A corrupt state" in docs/operations/incidents.md, or restore a backup into a new cluster';

@@ -51,11 +51,10 @@ export class LogRows {
     const start = compacted.index + 1;
     if (first === null || last === null || last < start) return compacted;
     if (first > start) throw damagedLog(this.#file, `it starts at entry ${first}, not at ${start}`);
-    if (this.#statements.logId.get(start) === undefined) throw this.#missing(start);
-    const row = this.#statements.entries.get(last, last + 1);
-    if (row === undefined) throw this.#missing(last);
-    const { term, leader, index } = this.#decode(row, last);
-    return { term, leader, index };
+    if (this.logId(logIndex(start)) === undefined) throw this.#missing(start);
+    const lastLog = this.logId(logIndex(last));
+    if (lastLog === undefined) throw this.#missing(last);
+    return lastLog;
   }
 
   /**
@@ -75,9 +74,12 @@ export class LogRows {
     return entries;
   }
 
+  /** Reads the whole entry, for its checksum: a wrong term would make the node drop committed entries. */
   logId(index: LogIndex): LogId | undefined {
-    const row = this.#statements.logId.get(index);
-    return row && decoding(this.#file, () => decodeLogId(row));
+    const row = this.#statements.entries.get(index, index + 1);
+    if (row === undefined) return undefined;
+    const { term, leader } = this.#decode(row, index);
+    return { term, leader, index };
   }
 
   memberships(after: LogIndex): StoredMembership[] {

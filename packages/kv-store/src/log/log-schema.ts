@@ -49,6 +49,14 @@ const REPAIR_TABLE = `
   ) STRICT;
 `;
 
+/** See LogChecksums. Empty below `LOG_CHECKSUMS_LEVEL`. */
+const CHECKSUMS_TABLE = `
+  CREATE TABLE checksums (
+    name     TEXT PRIMARY KEY, -- of a table
+    checksum INTEGER NOT NULL  -- CRC-32 of its rows, as JSON
+  ) STRICT, WITHOUT ROWID;
+`;
+
 /** The Raft log and hard state of one node. */
 export const LOG_FORMAT: FileFormat = {
   title: "a metad node's log",
@@ -90,7 +98,13 @@ export const LOG_FORMAT: FileFormat = {
     ${STATE_FILE_TABLE}
   `,
   upgrades: { 1: STATE_FILE_TABLE },
-  additions: { peer_disk: PEER_DISK_TABLE, cleared: CLEARED_TABLE, repair: REPAIR_TABLE },
+  additions: {
+    peer_disk: PEER_DISK_TABLE,
+    cleared: CLEARED_TABLE,
+    repair: REPAIR_TABLE,
+    checksums: CHECKSUMS_TABLE,
+  },
+  hasSmallIndexes: true,
 };
 
 /**
@@ -135,7 +149,6 @@ export interface LogStatements {
   /** The first and the last index; nulls if there is no entry. */
   readonly bounds: Database.Statement<[], [first: number | null, last: number | null]>;
   readonly entries: Database.Statement<[from: number, to: number], EntryRow>;
-  readonly logId: Database.Statement<[idx: number], LogIdRow>;
   readonly memberships: Database.Statement<[after: number], EntryRow>;
   readonly firstRows: Database.Statement<[upTo: number, limit: number], [idx: number, payloadBytes: number]>;
   readonly purge: Database.Statement<[upTo: number]>;
@@ -170,7 +183,6 @@ export function prepareLogStatements(db: Database.Database): LogStatements {
     entries: db
       .prepare<[from: number, to: number], EntryRow>(`${rows} WHERE idx >= ? AND idx < ? ORDER BY idx`)
       .raw(),
-    logId: db.prepare<[idx: number], LogIdRow>('SELECT term, leader, idx FROM entry WHERE idx = ?').raw(),
     memberships: db
       .prepare<[after: number], EntryRow>(
         `${rows} INDEXED BY entry_membership WHERE type = 2 AND idx > ? ORDER BY idx`,

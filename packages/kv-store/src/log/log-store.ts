@@ -11,14 +11,16 @@ import {
   type StoredMembership,
 } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
-import type { Version } from '../commands/version.ts';
+import { type Version, version } from '../commands/version.ts';
 import { Checkpoints } from '../files/checkpoint.ts';
 import { checkPages, openForWriting } from '../files/database.ts';
 import { DatabaseSize, type FileSpace } from '../files/database-size.ts';
+import { watchDatabase } from '../files/durable-file.ts';
 import { StickyError } from '../files/sticky-error.ts';
 import { namingFile, unlessFull } from '../files/store-error.ts';
 import { reserveFile, rewriteWal } from '../files/wal-files.ts';
 import { WalSync } from '../files/wal-sync.ts';
+import { LogChecksums, type SmallTable } from './log-checksums.ts';
 import { damagedLog, LogRows } from './log-rows.ts';
 import {
   LOG_CONNECTION,
@@ -39,6 +41,7 @@ import {
   purgeFirst,
   readClearedVersion,
   type SnapshotSwitch,
+  tablesOf,
   vacuumLog,
   writeBatch,
   writePeerDisks,
@@ -61,16 +64,26 @@ export interface LogSize {
  * before it. The first error is final, except a full disk: every later call throws it again.
  */
 export class LogStore implements LogReader {
+  /**
+   * The damaged tables that `open` has reset, as the node can do without their rows.
+   * @internal
+   */
+  readonly resetTables: readonly string[];
+  /**
+   * See `watchDatabase`.
+   * @internal
+   */
+  readonly findDeletedFile: () => string | null;
   readonly #db: Database.Database;
   readonly #file: string;
   readonly #statements: LogStatements;
   readonly #rows: LogRows;
+  readonly #checksums: LogChecksums;
   readonly #size: DatabaseSize;
   readonly #checkpoints: Checkpoints;
   readonly #wal: WalSync;
   readonly #commit: Database.Transaction<(batch: LogBatch, extra: ExtraRows) => void>;
   readonly #purge: Database.Transaction<(upTo: LogIndex, limits: PurgeLimits) => boolean>;
-  readonly #savePeerDisks: Database.Transaction<(disks: PeerDisks) => void>;
   readonly #error: StickyError;
   #hardState: HardState;
   /** The hard state on disk. Only its commit index may be older than that of `#hardState`. */
@@ -85,6 +98,7 @@ export class LogStore implements LogReader {
 
   private constructor(file: string, db: Database.Database, wal: WalSync) {
     this.#file = file;
+    this.findDeletedFile = watchDatabase(file);
     this.#error = new StickyError(file);
     this.#db = db;
     this.#statements = prepareLogStatements(db);
@@ -92,17 +106,19 @@ export class LogStore implements LogReader {
     this.#size = new DatabaseSize(file, db);
     this.#checkpoints = new Checkpoints(db);
     this.#wal = wal;
+    this.#repairRecord = readRepairRecord(file, db);
+    this.#checksums = new LogChecksums(file, db, () => this.#repairRecord.remembered.featureLevel);
+    this.resetTables = this.#checksums.checkAll();
     this.#commit = db.transaction((batch, extra) => {
-      writeBatch(this.#statements, this.#lastLog, batch, extra);
+      const write = () => writeBatch(this.#statements, this.#lastLog, batch, extra);
+      this.#checksums.around(tablesOf(batch, extra), write, extra.repairRecord?.remembered.featureLevel);
     });
     this.#purge = db.transaction((upTo, limits) => purgeFirst(this.#statements, upTo, limits));
-    this.#savePeerDisks = db.transaction((disks) => writePeerDisks(this.#statements, disks));
     const { hardState, compacted } = this.#rows.hardState();
     this.#hardState = hardState;
     this.#savedHardState = hardState;
     this.#compacted = compacted;
     this.#stateGeneration = this.#rows.stateGeneration();
-    this.#repairRecord = readRepairRecord(file, db);
     this.#lastLog = this.#rows.lastLog(compacted);
     if (hardState.committed > this.#lastLog.index) {
       throw damagedLog(file, `committed entry ${hardState.committed} is missing`);
@@ -228,7 +244,7 @@ export class LogStore implements LogReader {
     const to = this.logId(upTo);
     assert(to !== undefined, () => `cannot compact up to entry ${upTo}: it is not in the log`);
     const save = () => this.#statements.saveCompacted.run(to.term, to.leader, to.index);
-    if (unlessFull(() => this.#error.attempt(save), null) === null) return this.#compacted;
+    if (unlessFull(() => this.#change('hard_state', save), null) === null) return this.#compacted;
     this.#compacted = to;
     this.#mayHaveCompactedRows = true;
     return to;
@@ -283,6 +299,15 @@ export class LogStore implements LogReader {
   }
 
   /**
+   * It is on disk after the next `sync`. Throws `full` with nothing changed.
+   * @internal
+   */
+  saveClearedVersion(cleared: Version): void {
+    this.#change('cleared', () => this.#db.prepare('UPDATE cleared SET version = ?').run(cleared));
+    this.#clearedVersion = cleared;
+  }
+
+  /**
    * Rewrites the file without compacted entries and free pages, and then raises `clearedVersion`. Blocks the thread, so
    * compact and purge first. No sync may be running. Returns false if the disk is full.
    * @internal
@@ -291,10 +316,12 @@ export class LogStore implements LogReader {
     assert(!this.#wal.isRunning, 'the write-ahead log is not truncated during a sync');
     const wal = `${this.#file}-wal`;
     const reservedBytes = this.#error.run(() => Math.min(statSync(wal).size, RESERVED_WAL_BYTES));
-    const vacuum = () => vacuumLog(this.#db, this.#checkpoints, cleared);
-    if (unlessFull(() => this.#error.attempt(vacuum), null) === null) return false;
+    const vacuum = () => {
+      this.#error.attempt(() => vacuumLog(this.#db, this.#checkpoints));
+      this.saveClearedVersion(version(Math.max(cleared, this.clearedVersion)));
+    };
+    if (unlessFull(vacuum, null) === null) return false;
     this.syncNow();
-    this.#clearedVersion = null;
     // The next write syncs these zeros, off the thread.
     this.#error.run(() => reserveFile(wal, reservedBytes));
     return true;
@@ -371,7 +398,7 @@ export class LogStore implements LogReader {
 
   /** Replaces all saved peer disks. They are on disk after the next `sync`. Throws `full` with nothing changed. */
   savePeerDisks(disks: PeerDisks): void {
-    this.#error.attempt(() => this.#savePeerDisks.immediate(disks));
+    this.#change('peer_disk', () => writePeerDisks(this.#statements, disks));
   }
 
   /** Writes the commit index that is still in memory, unless the disk is full. Releases the lock. */
@@ -387,6 +414,10 @@ export class LogStore implements LogReader {
       this.#wal.close();
       this.#db.close();
     }
+  }
+
+  #change(table: SmallTable, write: () => void): void {
+    this.#error.attempt(() => this.#db.transaction(() => this.#checksums.around([table], write)).immediate());
   }
 
   #saveWithRecord(changes: Partial<RepairRecord>, extra: ExtraRows): boolean {

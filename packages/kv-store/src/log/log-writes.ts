@@ -4,6 +4,7 @@ import { type Version, version } from '../commands/version.ts';
 import type { Checkpoints } from '../files/checkpoint.ts';
 import { setPragmas } from '../files/pragmas.ts';
 import { encodeEntry } from './entry-codec.ts';
+import type { SmallTable } from './log-checksums.ts';
 import type { LogStatements } from './log-schema.ts';
 import { encodeIdentity, type NodeIdentity, type PeerDisks } from './node-identity.ts';
 import { encodeRepairRecord, type RepairRecord } from './repair-record.ts';
@@ -75,6 +76,12 @@ export function checkEntries(
   }
 }
 
+/** The small tables that `writeBatch` may change. Most batches have only entries. */
+export function tablesOf({ hardState }: LogBatch, extra: ExtraRows): SmallTable[] {
+  if (Object.keys(extra).length > 0) return ['hard_state', 'identity', 'state_file'];
+  return hardState === null ? [] : ['hard_state'];
+}
+
 /** Writes a batch that was checked against `lastLog`, or against the snapshot if there is one. */
 export function writeBatch(
   statements: LogStatements,
@@ -141,11 +148,8 @@ export function readClearedVersion(db: Database.Database): Version {
   return version(db.prepare<[], number>('SELECT version FROM cleared').pluck().get() ?? 0);
 }
 
-/**
- * Leaves no byte of a removed row in log.db or its write-ahead log, and then stores `cleared`: the version of the last
- * erase whose values are in no file of this node. Must run outside a transaction.
- */
-export function vacuumLog(db: Database.Database, checkpoints: Checkpoints, cleared: Version): void {
+/** Leaves no byte of a removed row in log.db or its write-ahead log. Must run outside a transaction. */
+export function vacuumLog(db: Database.Database, checkpoints: Checkpoints): void {
   // A full disk may have stopped the purge.
   db.exec('DELETE FROM entry WHERE idx <= (SELECT compacted_index FROM hard_state)');
   // Otherwise SQLite would copy the entries to a file outside the data directory.
@@ -153,5 +157,4 @@ export function vacuumLog(db: Database.Database, checkpoints: Checkpoints, clear
   db.exec('VACUUM');
   const isTruncated = checkpoints.truncate();
   assert(isTruncated, 'the log has no other connection');
-  db.prepare('UPDATE cleared SET version = max(version, ?)').run(cleared);
 }

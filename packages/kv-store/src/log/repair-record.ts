@@ -35,6 +35,8 @@ export interface RepairRecord {
   readonly lastingDamage: string | null;
   /** The node whose snapshot became the state, as long as no quorum has confirmed its rows. */
   readonly unconfirmedCopyOf: NodeId | null;
+  /** Whether the state differs from another, and nobody has decided which is right. Absent: it does not. */
+  readonly isDisputed?: boolean;
   readonly lastRepair: Repair | null;
   /** The generation of the state file that the last repair replaced. */
   readonly damagedGeneration: number | null;

@@ -1,15 +1,18 @@
 import { closeSync, fstatSync, fsyncSync, openSync } from 'node:fs';
 import Database from 'better-sqlite3';
-import { MANIFEST_TABLE, STATE_FORMAT } from '../apply/tables/state-schema.ts';
-import { inNewLayout, type TableDefinition } from '../apply/tables/table-layout.ts';
+import { STATE_FORMAT } from '../apply/tables/state-schema.ts';
+import { tablesInOldLayout } from '../apply/tables/table-layout.ts';
 import { openForReading } from '../files/database.ts';
 import { PRIVATE_FILE, removeDatabase, syncFile } from '../files/durable-file.ts';
 import { SCRATCH_PRAGMAS, setPragmas } from '../files/pragmas.ts';
-import { namingFile } from '../files/store-error.ts';
+import { ownDefinitions } from '../files/schema.ts';
+import { namingFile, StoreError } from '../files/store-error.ts';
+import { checkSource, SOURCE_FORMAT } from './check-source.ts';
 import {
   type SnapshotManifest,
   type SnapshotOrigin,
   sealSnapshot,
+  verifyBackup,
   verifySnapshot,
 } from './snapshot-manifest.ts';
 
@@ -23,24 +26,34 @@ export interface SnapshotPlan extends SnapshotOrigin {
    * @internal
    */
   readonly converts?: boolean;
+  /**
+   * Whether the copy will replace its source. Its pages are then checked too.
+   * @internal
+   */
+  readonly replaces?: boolean;
+  /**
+   * Whether to read only the tables, so that a damaged index or definition does no harm. Nothing then shows a damaged
+   * key in a table.
+   */
+  readonly salvages?: boolean;
 }
 
 /**
  * Copies a state into a snapshot file and syncs it. Uses one read transaction, so the copy has one version. The writer
  * can go on, but its write-ahead log grows until the copy ends. Calls `rest` after each chunk of rows, so that the
- * caller can pause the thread. Throws a StoreError.
+ * caller can pause the thread. Throws a StoreError, with the code `damaged` unless the copy has every row of the state.
  */
 export function buildSnapshot(plan: SnapshotPlan, rest: () => void = () => undefined): SnapshotManifest {
   const { stateFile, to } = plan;
   removeDatabase(to);
   // Checks the state first, so that an error names the state and not the snapshot.
-  openForReading(stateFile, STATE_FORMAT, { busyTimeoutMs: 5000, pragmas: [] }).close();
+  openForReading(stateFile, SOURCE_FORMAT, { busyTimeoutMs: 5000, pragmas: [] }).close();
   namingFile(to, () => {
     copyState(plan, rest);
     sealSnapshot(to, plan);
   });
   syncFile(to);
-  return verifySnapshot(to);
+  return plan.replaces ? verifyBackup(to) : verifySnapshot(to);
 }
 
 /**
@@ -51,8 +64,8 @@ const maxUnsyncedBytes = 4 * 1024 * 1024;
 /** Number of rows that are copied at once. */
 const chunkRows = 500;
 
-/** Copies all rows in the order of their keys, so the new file has no free pages. */
-function copyState({ stateFile, to, converts }: SnapshotPlan, rest: () => void): void {
+/** Copies all rows into tables of our own definitions, in the order of their keys. So the new file has no free pages. */
+function copyState({ stateFile, to, converts, salvages = false }: SnapshotPlan, rest: () => void): void {
   // Created here, as SQLite would not make it private.
   const handle = openSync(to, 'wx', PRIVATE_FILE);
   const db = new Database(to);
@@ -67,12 +80,16 @@ function copyState({ stateFile, to, converts }: SnapshotPlan, rest: () => void):
     db.prepare('ATTACH ? AS source').run(stateFile);
     const sync = gradualSync(handle);
     db.transaction(() => {
-      for (const { name, sql } of tablesToCopy(db)) {
-        db.exec(converts ? inNewLayout({ name, sql }) : sql);
-        copyTable(db, name, () => {
-          sync();
-          rest();
-        });
+      checkSource(db, stateFile, { salvages });
+      const keptOld = converts ? [] : tablesInOldLayout(db, 'source');
+      for (const [name, sql] of ownDefinitions(db, STATE_FORMAT, 'source')) {
+        db.exec(keptOld.includes(name) ? `${sql}, WITHOUT ROWID` : sql);
+        if (salvages) namingFile(stateFile, () => salvageTable(db, name), SOURCE_FORMAT.advice);
+        else
+          copyTable(db, name, () => {
+            sync();
+            rest();
+          });
       }
     })();
   } finally {
@@ -81,26 +98,31 @@ function copyState({ stateFile, to, converts }: SnapshotPlan, rest: () => void):
   }
 }
 
-/** The SQL of a table also creates its indexes, as all of them come from UNIQUE or PRIMARY KEY. */
-function tablesToCopy(db: Database.Database) {
-  return db
-    .prepare<[string], TableDefinition>(
-      "SELECT name, sql FROM source.sqlite_schema WHERE type = 'table' AND name <> ? ORDER BY name",
-    )
-    .all(MANIFEST_TABLE);
+/** The end of an INSERT that copies all rows of a table. It names the columns, as a later release may add some. */
+function rowsOf(db: Database.Database, table: string): string {
+  const columns = db
+    .prepare("SELECT group_concat(name) FROM pragma_table_info(?, 'main')")
+    .pluck()
+    .get(table);
+  return `INTO main.${table} SELECT ${columns} FROM source.${table}`;
+}
+
+/** A write that has missed its row in a damaged index has added a second one. That one is newer, and comes later. */
+function salvageTable(db: Database.Database, table: string): void {
+  db.exec(`INSERT OR REPLACE ${rowsOf(db, table)} NOT INDEXED`);
 }
 
 /** Copies a table in chunks, in the order of its primary key. Every table has one. */
 function copyTable(db: Database.Database, table: string, afterChunk: () => void): void {
   const key = db
-    .prepare<[string], string>('SELECT name FROM pragma_table_info(?) WHERE pk > 0 ORDER BY pk')
+    .prepare<[string], string>("SELECT name FROM pragma_table_info(?, 'main') WHERE pk > 0 ORDER BY pk")
     .pluck()
     .all(table);
   const order = key.join(', ');
   // Without the `+`, SQLite would search by the first column of the key only, and each chunk would take longer.
   const lastKey = key.map((name) => `+${name}`).join(', ');
   const last = `SELECT ${lastKey} FROM main.${table} ORDER BY ${key.map((name) => `${name} DESC`).join(', ')} LIMIT 1`;
-  const rows = `INSERT INTO main.${table} SELECT * FROM source.${table}`;
+  const rows = `INSERT ${rowsOf(db, table)}`;
   const first = db.prepare(`${rows} ORDER BY ${order} LIMIT ${chunkRows}`);
   const next = db.prepare(`${rows} WHERE (${order}) > (${last}) ORDER BY ${order} LIMIT ${chunkRows}`);
   let copied = first.run();
@@ -108,6 +130,12 @@ function copyTable(db: Database.Database, table: string, afterChunk: () => void)
     afterChunk();
     copied = next.run();
   }
+  const count = (schema: string) => db.prepare(`SELECT count(*) FROM ${schema}.${table}`).pluck().get();
+  if (count('main') !== count('source'))
+    throw new StoreError(
+      'damaged',
+      `the copy of the table ${table} lacks rows; check the disk and the memory`,
+    );
 }
 
 function gradualSync(handle: number): () => void {

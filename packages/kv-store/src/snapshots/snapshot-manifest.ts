@@ -10,7 +10,7 @@ import {
 } from '../apply/tables/position.ts';
 import { MANIFEST_TABLE, STATE_FORMAT } from '../apply/tables/state-schema.ts';
 import type { Version } from '../commands/version.ts';
-import { checkPages, type FileFormat, openForReading } from '../files/database.ts';
+import { checkPages, checkSchema, type FileFormat, openForReading } from '../files/database.ts';
 import { SCRATCH_PRAGMAS, setPragmas } from '../files/pragmas.ts';
 import { decoding, isSystemError, namingFile, StoreError } from '../files/store-error.ts';
 
@@ -102,13 +102,16 @@ export function sealSnapshot(file: string, { cluster, confirmedBy = [] }: Snapsh
   overwrite(file, offset, checksumOf(file, offset));
 }
 
-/** Reads the manifest and checks the whole file against its checksum. Throws a StoreError. */
+/** Reads the manifest and checks the whole file against its checksum, and its schema. Throws a StoreError. */
 export function verifySnapshot(file: string): SnapshotManifest {
   return withDatabase(file, (db) => {
     const { manifest, confirmedBy } = readManifest(file, db);
     const checksum = Buffer.from(manifest.checksum, 'hex');
     const found = checksumOf(file, findChecksum(file, db, checksum));
     if (!found.equals(checksum)) throw damaged(file, 'its bytes do not match its checksum');
+    // Releases up to 0.6.0 copied a damaged schema. An older format is checked after its upgrade.
+    if (db.pragma('user_version', { simple: true }) === STATE_FORMAT.version)
+      checkSchema(file, db, SNAPSHOT_FILE);
     return { ...manifest, confirmedBy: decodeConfirmedBy(file, confirmedBy) };
   });
 }

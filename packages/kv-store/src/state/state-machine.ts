@@ -28,18 +28,19 @@ import {
 } from '../apply/tables/position.ts';
 import {
   DROP_MANIFEST,
+  MANIFEST_TABLE,
   STATE_CONNECTION,
   STATE_FORMAT,
   STATE_WORKER_CONNECTION,
 } from '../apply/tables/state-schema.ts';
-import { hasOldLayout } from '../apply/tables/table-layout.ts';
+import { tablesInOldLayout } from '../apply/tables/table-layout.ts';
 import type { Command, WriteCommand, WriteResult } from '../commands/command.ts';
 import { COMPARISON_LEVEL } from '../commands/feature-level.ts';
 import { ERASED_SETTING } from '../commands/registry.ts';
 import { type Version, version } from '../commands/version.ts';
 import { checkPages, limitCache, openForWriting } from '../files/database.ts';
 import { DatabaseSize, type FileSpace } from '../files/database-size.ts';
-import { syncFile, syncFileAsync } from '../files/durable-file.ts';
+import { syncFile, syncFileAsync, watchDatabase } from '../files/durable-file.ts';
 import { setPragmas } from '../files/pragmas.ts';
 import { StickyError } from '../files/sticky-error.ts';
 import { decoding, isFull, namingFile, REBUILD_ADVICE, StoreError } from '../files/store-error.ts';
@@ -84,6 +85,16 @@ export class StateMachine {
    * @internal
    */
   readonly hasOldLayout: boolean;
+  /**
+   * See `watchDatabase`.
+   * @internal
+   */
+  readonly findDeletedFile: () => string | null;
+  /**
+   * Whether the file was a snapshot or a backup until it was opened.
+   * @internal
+   */
+  readonly wasSnapshot: boolean = false;
   /** Whether this is a worker's connection. It runs no checkpoints: the connection of the consensus thread does. */
   readonly #isInWorker: boolean;
   readonly #largeJobs: LargeJobs;
@@ -106,6 +117,7 @@ export class StateMachine {
 
   private constructor(file: string, db: Database.Database, limits: StateLimits, isInWorker = false) {
     this.#file = file;
+    this.findDeletedFile = watchDatabase(file);
     this.#limits = limits;
     this.#isInWorker = isInWorker;
     this.#error = new StickyError(file);
@@ -115,7 +127,7 @@ export class StateMachine {
     this.#settings = new SettingsTable(db);
     this.#checkpoints = new StateCheckpoints(file, db, this.#error);
     this.#size = new DatabaseSize(file, db);
-    this.hasOldLayout = hasOldLayout(db);
+    this.hasOldLayout = tablesInOldLayout(db).length > 0;
     this.#savePosition = db.prepare(SAVE_POSITION);
     this.#saveProgress = db.prepare(SAVE_PROGRESS);
     this.#applyAll = db.transaction((entries, stopsAtLarge) => this.#applyRows(entries, stopsAtLarge));
@@ -133,9 +145,12 @@ export class StateMachine {
   static open(file: string, limits = STATE_LIMITS): StateMachine {
     const db = openForWriting(file, STATE_FORMAT, STATE_CONNECTION);
     try {
-      namingFile(file, () => db.exec(DROP_MANIFEST));
+      const wasSnapshot = namingFile(file, () => dropManifest(db));
       rewriteWal(file, db);
-      return namingFile(file, () => new StateMachine(file, db, limits));
+      return Object.assign(
+        namingFile(file, () => new StateMachine(file, db, limits)),
+        { wasSnapshot },
+      );
     } catch (error) {
       db.close();
       throw error;
@@ -337,6 +352,14 @@ export class StateMachine {
     checkPages(this.#file, this.#db);
   }
 
+  /**
+   * Copies the rows into an empty file, through the open connection. Blocks the thread. Throws a StoreError.
+   * @internal
+   */
+  copyInto(file: string): void {
+    namingFile(file, () => this.#db.prepare('VACUUM INTO ?').run(file));
+  }
+
   /** From now on a worker thread runs the checkpoints, so that no batch waits for their syncs. */
   startCheckpoints(): void {
     this.#checkpoints.useWorker();
@@ -449,6 +472,13 @@ export class StateMachine {
   #filesToSync(): readonly string[] {
     return [`${this.#file}-wal`, dirname(this.#file)];
   }
+}
+
+function dropManifest(db: Database.Database): boolean {
+  const hasManifest =
+    db.prepare('SELECT 1 FROM sqlite_schema WHERE name = ?').get(MANIFEST_TABLE) !== undefined;
+  db.exec(DROP_MANIFEST);
+  return hasManifest;
 }
 
 function unchanged({ version }: Position): Effect {

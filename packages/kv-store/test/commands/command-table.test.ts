@@ -111,7 +111,7 @@ test('no two commands have the same code, and no two formats the same byte', () 
 });
 
 const types = (Object.keys(COMMANDS) as CodedCommand['type'][]).filter(
-  (type) => type !== 'setFeatureLevel' && type !== 'compareRows',
+  (type) => type !== 'setFeatureLevel' && type !== 'compareRows' && type !== 'renewVersion',
 );
 
 describe.for(types)('%s', (type) => {
@@ -163,6 +163,15 @@ test.for([null, 300])(
     expect(() => encodeCommand({ ...command, trusted: 0 })).toThrow(/invalid node id/);
   },
 );
+
+test('renewVersion needs level 7, has its code, and is no part of a write', () => {
+  const command = { type: 'renewVersion' } as const;
+  expect([...encodeCommand(command)]).toEqual([1, 0x91, 10]);
+  expect(decodeCommand(encodeCommand(command))).toEqual(command);
+  expect(levelsThatAllow(command)).toEqual(LEVELS.filter((level) => level >= 7));
+  expect(() => encodeCommand(writeWith(command as never))).toThrow(/a write cannot renew the version/);
+  expect(() => decodeCommand(Uint8Array.of(1, 0x92, 10, 1))).toThrow(/a renewal has no fields/);
+});
 
 test('setFeatureLevel has its code outside a write, is allowed at every level, and needs no quota', () => {
   const command = { type: 'setFeatureLevel', level: 2 } as const;

@@ -45,7 +45,7 @@ test.for(SEEDS)(
   'log %i gives one hash in any batches and layout, and after snapshots and a restore',
   (seed) => {
     const [file, below] = [newFile(), seeded(seed)];
-    const entries = applyRandomLog(file, { seed, level: 6, length: 200 });
+    const entries = applyRandomLog(file, { seed, level: 7, length: 200 });
     let other = withState(newFile(), () => undefined);
     giveOldLayout(other);
     for (let at = 0; at < entries.length; ) {

@@ -53,7 +53,12 @@ export function blank(index: number, entryTerm = 1): Entry {
 
 /** An entry with a write, as for a client's request. Each third one has an idempotency key. */
 export function commandEntry(index: number, command: Command, entryTerm = 1): Entry {
-  if (command.type === 'write' || command.type === 'setFeatureLevel' || command.type === 'compareRows')
+  if (
+    command.type === 'write' ||
+    command.type === 'setFeatureLevel' ||
+    command.type === 'compareRows' ||
+    command.type === 'renewVersion'
+  )
     return bareEntry(index, command, entryTerm);
   const idempotencyKey = index % 3 === 0 ? `key-${index}` : '';
   const write = writeOf([command], { author: '127.0.0.1', idempotencyKey });

@@ -91,6 +91,8 @@ class RandomEntries {
     if (index === 1 || this.#below(25) === 0)
       return entry(index, { type: 'membership', membership: this.#membership() });
     if (this.#below(40) === 0) return this.#entryOf({ type: 'compareRows', trusted: null });
+    if (this.#state.featureLevel >= 7 && this.#below(40) === 0)
+      return this.#entryOf({ type: 'renewVersion' });
     const since = {
       type: 'unchangedSince',
       tree: 'data',

@@ -78,6 +78,8 @@ type BackupStatus = Required<Pick<ClusterStatus, 'cluster' | 'last_backup'>> &
   Pick<ClusterStatus, 'backup_places'> & {
     /** The cluster's time: ISO 8601. Null: the node does not know it yet. */
     readonly now: string | null;
+    /** Set while members have different data, and nobody has decided which are right. */
+    readonly disputed?: true;
   };
 
 function isBackupStatus(document: unknown): document is { readonly Ok: BackupStatus } {

@@ -120,6 +120,7 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
     story: 'A write that has timed out is refused, although its entry may still be committed.',
     file: 'consensus/proposals.ts',
     edits: [{ from: 'pending.resolve(unknown(TOO_LATE));', to: 'pending.resolve(superseded());' }],
+    seed: 9,
   },
   {
     name: 'refusal-at-stop',
@@ -138,6 +139,6 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
     story: 'A write whose entry has arrived inside a snapshot is refused.',
     file: 'consensus/proposals.ts',
     edits: [{ from: 'pending.resolve(unknown(SKIPPED));', to: 'pending.resolve(superseded());' }],
-    seed: 75,
+    seed: 15,
   },
 ];

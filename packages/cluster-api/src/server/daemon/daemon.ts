@@ -135,6 +135,7 @@ export class Daemon {
     store.startCheckpoints();
     parts.snapshots.start();
     parts.digests.start();
+    parts.deletedFiles.start();
     parts.clocks.start();
     parts.peerDisks.start();
     parts.learnerTicker.start();
@@ -185,7 +186,7 @@ export class Daemon {
       },
       clusterApi,
       survives: (error, file) => dataChecks.suspicion.take(error, file),
-      onFailedRequest: () => dataChecks.comparisons.noteFailedRequest(),
+      onFailedRequest: () => dataChecks.noteDoubt(),
       onBehind: () => snapshots.readerBehind(),
       onReopened: () => snapshots.readerReopened(),
     });
@@ -225,6 +226,7 @@ export class Daemon {
     parts.clocks.stop();
     parts.diskWatch.stop();
     parts.syncProbe.stop();
+    parts.deletedFiles.stop();
     this.#ports.drain();
     if (node.state.leader === node.id) await node.transferLeadership(null);
     // Clients of a single node have no other node to go to.

@@ -1,4 +1,5 @@
 import { StateDatabase, type Store } from '@metad/kv-store';
+import { DIGEST_VERSIONS_LEVEL } from '@metad/kv-store/internal';
 import { LostCommitError, logIndex } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { PACKAGE_VERSION } from '../../common/process/program.ts';
@@ -29,6 +30,7 @@ import { lostCommitMessage, quarantineMessage } from '../node/membership/data-di
 import { OwnIdentity } from '../node/membership/identity.ts';
 import { LearnerMembership } from '../node/membership/learner-membership.ts';
 import { ConsensusMetrics } from '../node/metrics/consensus-metrics.ts';
+import { DeletedFiles } from '../node/snapshots/deleted-files.ts';
 import { Snapshots } from '../node/snapshots/snapshots.ts';
 import { PeerEventLog } from '../peers/events.ts';
 import type { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
@@ -80,6 +82,7 @@ export class NodeParts {
   readonly snapshots: Snapshots;
   readonly dataChecks: DataChecks;
   readonly digests: DigestCheck;
+  readonly deletedFiles: DeletedFiles;
   readonly clocks: ClockCheck;
   readonly leaderCalls: LeaderCalls;
   readonly router: CallRouter;
@@ -105,6 +108,8 @@ export class NodeParts {
     const { config, logger, store } = options;
     this.#options = options;
     this.store = store;
+    for (const table of store.log.resetTables)
+      logger.error(`the table ${table} of log.db was damaged, and is reset; check the disk and the memory`);
     this.#supportedLevels = supportedLevels(config.maxFeatureLevel);
     this.self = new OwnIdentity({
       ...options,
@@ -159,6 +164,14 @@ export class NodeParts {
     this.dataChecks = this.#createDataChecks();
     this.snapshots = this.#createSnapshots();
     this.digests = this.#createDigestCheck();
+    this.deletedFiles = new DeletedFiles({
+      runtime: SYSTEM_RUNTIME,
+      store,
+      node: this.node,
+      spareBytes: () => this.reserve.check().spareBytes,
+      time: this.#replicatedState.now,
+      logger,
+    });
     this.clocks = this.#createClockCheck();
     this.#featureLevels = this.#createFeatureLevels();
     this.leaderCalls = this.#createLeaderCalls();
@@ -330,6 +343,7 @@ export class NodeParts {
       current: () => ({
         index: this.store.damage === null ? this.store.state.applied.index : logIndex(0),
         digest: this.store.state.digest,
+        ...(this.store.state.featureLevel >= DIGEST_VERSIONS_LEVEL && { version: this.store.state.version }),
       }),
       send: (marks) => this.peerDisks.wrapTransport(this.transport).sendDigests(marks),
       onMismatch: (peer) => this.metrics.digestMismatches.inc({ peer: String(peer) }),

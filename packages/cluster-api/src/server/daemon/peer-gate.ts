@@ -28,7 +28,7 @@ interface PeerGateParts {
   readonly leaderCalls: Pick<LeaderCalls, 'executeForwarded'>;
   readonly snapshots: Pick<Snapshots, 'receive'>;
   readonly digests: Pick<DigestCheck, 'receive'>;
-  readonly dataChecks: Pick<DataChecks, 'receive'>;
+  readonly dataChecks: Pick<DataChecks, 'receive' | 'drift'>;
   readonly clocks: Pick<ClockCheck, 'receive'>;
   readonly diskWatch: Pick<DiskWatch, 'reports'>;
   readonly quarantine: Quarantine;
@@ -104,6 +104,7 @@ export class PeerGate {
       },
       digests: (marks, from) => {
         parts.digests.receive(marks, from.node);
+        parts.dataChecks.drift.receive(marks, from.node);
         parts.peerDisks.receiveDigests(marks, from);
       },
       comparison: (frame, { node }) => parts.dataChecks.receive(frame, node),

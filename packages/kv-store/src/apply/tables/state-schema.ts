@@ -1,3 +1,4 @@
+import { HOSTS_LEVEL, UNDO_LEVEL } from '../../commands/feature-level.ts';
 import type { TreeName } from '../../commands/state-content.ts';
 import type { ConnectionOptions, FileFormat } from '../../files/database.ts';
 import { REBUILD_ADVICE } from '../../files/store-error.ts';
@@ -22,6 +23,9 @@ export function treeTable(tree: TreeName, name: string = tree): string {
     ) STRICT${tree === 'mapping' ? ', WITHOUT ROWID' : ''};
   `;
 }
+
+/** The name of an aside table, with its tree: see aside-tables.ts. */
+export const ASIDE_TABLE = /^kept_(data|mapping)_\d+$/;
 
 /** The values that each version replaced, and the requests that must not be applied again. */
 const HISTORY_TABLES = `
@@ -144,6 +148,17 @@ export const STATE_FORMAT: FileFormat = {
     `,
   },
   additions: { undo: UNDO_TABLES, settings: SETTINGS_TABLE, registry: REGISTRY_TABLE },
+  neededAdditions(db, schema) {
+    const level = Number(db.prepare(`SELECT feature_level FROM ${schema}.state`).pluck().get());
+    return [
+      ...(level >= UNDO_LEVEL ? ['undo', 'settings'] : []),
+      ...(level >= HOSTS_LEVEL ? ['registry'] : []),
+    ];
+  },
+  passingTable(name) {
+    const tree = ASIDE_TABLE.exec(name)?.[1];
+    return tree && treeTable(tree as TreeName, name);
+  },
 };
 
 /**

@@ -12,27 +12,17 @@ import type Database from 'better-sqlite3';
  * need no more disk space than their state.
  */
 
-/** A row of `sqlite_schema`. */
-export interface TableDefinition {
-  readonly name: string;
-  readonly sql: string;
-}
-
 /**
  * The tables of the mappings stay WITHOUT ROWID, which is faster for small values. A mapping's value is only a few
  * paths, and the first read of each client scans its mapping.
  */
 const MAPPING_TABLE = /^(mapping|kept_mapping_\d+)$/;
 
-/** The statement that creates a table with the same columns and key, in the new layout. */
-export function inNewLayout({ name, sql }: TableDefinition): string {
-  return MAPPING_TABLE.test(name) ? sql : sql.replace(/,\s*WITHOUT ROWID\s*$/, '');
-}
-
-/** Whether `inNewLayout` would change a table of the state. */
-export function hasOldLayout(db: Database.Database): boolean {
+/** The tables of the attached database `schema` that have the old layout. */
+export function tablesInOldLayout(db: Database.Database, schema = 'main'): string[] {
   return db
-    .prepare<[], TableDefinition>("SELECT name, sql FROM main.sqlite_schema WHERE type = 'table'")
-    .all()
-    .some((table) => inNewLayout(table) !== table.sql);
+    .prepare<[string], string>('SELECT name FROM pragma_table_list WHERE schema = ? AND wr')
+    .pluck()
+    .all(schema)
+    .filter((name) => !MAPPING_TABLE.test(name));
 }

@@ -129,7 +129,7 @@ export class ClusterApi {
           return;
         }
         logger.error({ err, requestId }, 'a request on the cluster port failed');
-        dataChecks.comparisons.noteFailedRequest();
+        dataChecks.comparisons.noteDoubt();
       },
     });
     return listener;

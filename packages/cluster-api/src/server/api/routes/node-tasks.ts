@@ -72,10 +72,20 @@ export async function runNodeTask(
     case 'compare':
       return deps.compare(task.trusted);
     case 'lastBackup': {
-      const { cluster, last_backup, backup_places } = deps.status();
+      const { cluster, last_backup, backup_places, comparison, invited } = deps.status();
       const now = deps.now?.() ?? null;
+      // An invited learner may report anything.
+      const disputed = Object.entries(comparison?.nodes ?? {}).some(
+        ([id, { verdict }]) => verdict === 'disputed' && invited?.[id] === undefined,
+      );
       return jsonAnswer({
-        Ok: { cluster, last_backup, backup_places, now: now === null ? null : new Date(now).toISOString() },
+        Ok: {
+          cluster,
+          last_backup,
+          backup_places,
+          now: now === null ? null : new Date(now).toISOString(),
+          ...(disputed && { disputed }),
+        },
       });
     }
     case 'recordBackup':

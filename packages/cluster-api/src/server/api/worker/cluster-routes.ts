@@ -29,6 +29,10 @@ const MEMBERS = z.array(MEMBER_STATUS) satisfies SchemaOf<ClientResult<'members'
 const BACKUP_STATUS = z.object({
   ...NODE_STATUS.pick({ cluster: true, last_backup: true, backup_places: true }).shape,
   now: z.iso.datetime().nullable().describe("The cluster's time. Null: this node does not know it yet"),
+  disputed: z
+    .literal(true)
+    .describe('Set while members have different data, and nobody has decided which are right')
+    .optional(),
 } satisfies ShapeOf<ClientResult<'lastBackup'>>);
 
 const PLACE = z.strictObject({

@@ -69,6 +69,8 @@ export class LeaderCalls {
     }
     if (command.type === 'compareRows')
       return refuse({ type: 'conflict', message: 'only the leader itself begins a comparison' });
+    if (command.type === 'renewVersion')
+      return refuse({ type: 'conflict', message: 'only the leader itself renews the version' });
     const { ticket } = call;
     if (ticket === undefined) return this.#propose(call).then(withoutMembership);
     // A ticket lets the sender repeat a write safely. It is valid in one term only, and is carried out once.

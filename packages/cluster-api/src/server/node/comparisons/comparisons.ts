@@ -29,7 +29,7 @@ export interface ComparisonsOptions {
     Node,
     'id' | 'state' | 'status' | 'propose' | 'onApplied' | 'onState' | 'isStopped' | 'fail'
   >;
-  readonly store: Pick<Store, 'stateFile' | 'unconfirmedCopyOf' | 'setUnconfirmedCopyOf'> & {
+  readonly store: Pick<Store, 'stateFile' | 'unconfirmedCopyOf' | 'setUnconfirmedCopyOf' | 'setDisputed'> & {
     readonly state: Pick<StateMachine, 'applied' | 'membership' | 'featureLevel' | 'beforeComparison'>;
   };
   readonly hasher: Pick<RowHasher, 'prepare' | 'begin' | 'stop'>;
@@ -40,6 +40,8 @@ export interface ComparisonsOptions {
   readonly time: () => number;
   /** Called when this node's rows differ from the right ones. */
   readonly onOutvoted: (reason: string, round: Round) => void;
+  /** Called when this node's state is corrupt and another voter's is whole, although no quorum agrees. */
+  readonly onCorrupt: (reason: string, round: Round) => void;
   readonly metrics: Pick<ConsensusMetrics, 'comparisons' | 'comparisonSeconds'>;
   readonly logger: Logger;
 }
@@ -154,8 +156,8 @@ export class Comparisons {
       : Promise.resolve(null);
   }
 
-  /** A request has failed with an unexpected error. A damaged row may be the cause, so compare soon. */
-  noteFailedRequest(): void {
+  /** A request or a copy has failed. A damaged row may be the cause, so compare soon. */
+  noteDoubt(): void {
     this.#schedule.noteDoubt(this.#options.runtime.now());
   }
 
@@ -314,6 +316,15 @@ export class Comparisons {
       else if (now > waiter.expiresAt) this.#answer(waiter, null);
     }
     if (round?.isDecided && this.#decided !== round) this.#obey(round, own === 'agrees');
+    if (round !== null && own === 'disputed' && isOver('voters')) this.#noteDispute(round);
+  }
+
+  #noteDispute(round: Round): void {
+    const { store, onCorrupt } = this.#options;
+    store.setDisputed(true);
+    // A check that fails on all voters may itself be wrong, and must not stop them all.
+    if (this.#corruption !== null && round.hasWholeVoter)
+      onCorrupt(`its state is corrupt (${this.#corruption})`, round);
   }
 
   #answer(waiter: Waiter, round: Round | null): void {
@@ -348,6 +359,7 @@ export class Comparisons {
     if (isRight) {
       this.#schedule.noteConfirmed(round.start.startedAt);
       if (store.unconfirmedCopyOf !== null) store.setUnconfirmedCopyOf(null);
+      store.setDisputed(false);
       return;
     }
     const { index } = round.start;

@@ -9,7 +9,9 @@ import { DAMAGED } from '../consensus/node-state.ts';
 import type { MetricRegistry } from '../metrics/metric-registry.ts';
 import type { Snapshots } from '../snapshots/snapshots.ts';
 import { Comparisons, type ComparisonsOptions } from './comparisons.ts';
+import { DriftCheck } from './drift-check.ts';
 import { ComparisonPeers } from './peers.ts';
+import { Renewal } from './renewal.ts';
 import { Repair, type RepairOptions } from './repair.ts';
 import { RepairSource } from './repair-source.ts';
 import { Suspicion } from './suspicion.ts';
@@ -22,7 +24,10 @@ export interface DataChecksOptions
   readonly snapshots: Pick<Snapshots, 'send' | 'isSending'>;
   readonly store: RepairOptions['store'] &
     ComparisonsOptions['store'] &
-    Pick<Store, 'rememberMembership'> & { readonly snapshots: Pick<SnapshotStore, 'received'> };
+    Pick<Store, 'rememberMembership'> & {
+      readonly snapshots: Pick<SnapshotStore, 'received'>;
+      readonly state: { readonly wasSnapshot?: boolean };
+    };
   /** Default: a `RowHasher`. The simulation has no threads. */
   readonly hasher?: ComparisonsOptions['hasher'];
 }
@@ -37,9 +42,11 @@ export class DataChecks {
   readonly comparisons: Comparisons;
   readonly repair: Repair;
   readonly suspicion: Suspicion;
+  readonly drift: DriftCheck;
   readonly #options: DataChecksOptions;
   readonly #peers: ComparisonPeers;
   readonly #source: RepairSource;
+  readonly #renewal: Renewal;
 
   constructor(options: DataChecksOptions) {
     const { runtime, node, store } = options;
@@ -52,30 +59,42 @@ export class DataChecks {
       peers,
       hasher: options.hasher ?? new RowHasher(),
       onOutvoted: (reason, round) => this.repair.outvoted(reason, round),
+      onCorrupt: (reason, round) => this.repair.corrupt(reason, round),
     });
     this.repair = new Repair({ ...options, peers, onRepaired: () => void this.comparisons.compare() });
     this.#source = new RepairSource({ ...options, comparisons: this.comparisons, peers, now });
+    this.#renewal = new Renewal(options);
     this.suspicion = new Suspicion({ ...options, comparisons: this.comparisons });
-    node.onApplied(() => store.rememberMembership());
+    const compare = async () =>
+      ((await this.comparisons.confirm())?.verdict.result ?? 'incomplete') !== 'incomplete';
+    this.drift = new DriftCheck({ compare, logger: options.logger });
+    if (store.damage === null) this.drift.applied({ applied: store.state.applied, version: node.version });
+    node.onApplied((batch) => {
+      store.rememberMembership();
+      this.drift.applied(batch);
+    });
   }
 
   /** Call it before the node starts. */
   start(): void {
     this.comparisons.start();
     this.repair.start();
+    // An operator has put a salvaged copy in the place of a corrupt state.
+    if (this.#options.store.state.wasSnapshot) this.#renewal.noteDamaged(this.#options.node.id);
   }
 
   /** Resolves when no thread reads the state any more. */
   stop(): Promise<void> {
     this.repair.stop();
     this.suspicion.stop();
+    this.#renewal.stop();
     return this.comparisons.stop();
   }
 
   receive(frame: ComparisonFrame, from: NodeId): void {
     if (this.#options.node.isStopped) return;
     if (frame.type === 'repair') {
-      this.#peers.noteRepairing(from);
+      if (this.#peers.noteRepairing(from, frame.atLeast)) this.#renewal.noteDamaged(from);
       this.#source.receive(frame, from);
     } else if (frame.type === 'repairWaits') this.repair.noteObstacle(frame.reason, from);
     else {
@@ -99,6 +118,10 @@ export class DataChecks {
   /** See `NodeOptions.survives`. */
   survives(error: unknown, source: 'apply' | 'other'): boolean {
     return this.repair.survives(error, source) || (source === 'other' && this.suspicion.take(error));
+  }
+
+  noteDoubt(): void {
+    this.comparisons.noteDoubt();
   }
 
   /** See `SnapshotChecks.noteRefusal`. */

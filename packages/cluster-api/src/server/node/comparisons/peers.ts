@@ -2,6 +2,7 @@ import { isVoter, type NodeId } from '@metad/raft-core';
 import type { PeerTransport } from '../../peers/transport.ts';
 import type { ComparisonFrame } from '../../peers/wire/comparison-frame.ts';
 import type { Node } from '../consensus/node.ts';
+import { isQuorum } from './verdict.ts';
 
 /** A node that needs a repair says so each second. It counts as repaired when it has not for this long. */
 const REPAIRING_MS = 3000;
@@ -17,8 +18,8 @@ export interface ComparisonPeersOptions {
 /** The other members, as comparisons and repairs see them. */
 export class ComparisonPeers {
   readonly #options: ComparisonPeersOptions;
-  /** When each peer last asked for a repair. */
-  readonly #repairing = new Map<NodeId, number>();
+  /** When each peer last asked for a repair, and for which entry. */
+  readonly #repairing = new Map<NodeId, { readonly at: number; readonly atLeast: number }>();
   /** The commit index, since it has been holding up entries while a voter waits for a snapshot. */
   #stall: { readonly committed: number; readonly since: number } | null = null;
 
@@ -36,8 +37,11 @@ export class ComparisonPeers {
       if (peer !== node.id) this.send(peer, frame);
   }
 
-  noteRepairing(peer: NodeId): void {
-    this.#repairing.set(peer, this.#options.now());
+  /** Returns false if the peer only repeats its request. */
+  noteRepairing(peer: NodeId, atLeast: number): boolean {
+    const isNew = !this.repairing.includes(peer) || this.#repairing.get(peer)?.atLeast !== atLeast;
+    this.#repairing.set(peer, { at: this.#options.now(), atLeast });
+    return isNew;
   }
 
   /** Only a node with a state asks for a comparison. */
@@ -48,8 +52,18 @@ export class ComparisonPeers {
   /** The peers that have set their state aside. */
   get repairing(): NodeId[] {
     const since = this.#options.now() - REPAIRING_MS;
-    for (const [peer, at] of this.#repairing) if (at < since) this.#repairing.delete(peer);
+    for (const [peer, { at }] of this.#repairing) if (at < since) this.#repairing.delete(peer);
     return [...this.#repairing.keys()].sort((a, b) => a - b);
+  }
+
+  /** Whether the other voters that are connected and have a state are too few for a quorum. */
+  get needThisVoter(): boolean {
+    const { node, transport } = this.#options;
+    const { membership } = node.status().membership;
+    const { repairing } = this;
+    const isWhole = (voter: NodeId) =>
+      voter !== node.id && transport.linkedPeer(voter) !== null && !repairing.includes(voter);
+    return isVoter(membership, node.id) && !isQuorum(membership, isWhole);
   }
 
   /** Whether the peer is connected, and not known to wait for a snapshot. */

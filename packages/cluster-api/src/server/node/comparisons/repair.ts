@@ -8,7 +8,7 @@ import {
 } from '@metad/kv-store';
 import { DAMAGED_STATE } from '@metad/kv-store/internal';
 import type { LastRepair } from '@metad/metad-api/client';
-import { compareLogId, type NodeId } from '@metad/raft-core';
+import { compareLogId, logIndex, type NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
 import type { Runtime, Timer } from '../../process/runtime.ts';
@@ -38,7 +38,7 @@ export interface RepairOptions {
   };
   /** Makes room for the placeholder on a full disk. */
   readonly disk?: Pick<DiskReserve, 'spendOn'>;
-  readonly peers: Pick<ComparisonPeers, 'broadcast'>;
+  readonly peers: Pick<ComparisonPeers, 'broadcast' | 'needThisVoter'>;
   /** The setting `auto_repair`. */
   readonly isAutomatic: boolean;
   /** The cluster's time. */
@@ -89,9 +89,7 @@ export class Repair {
   /** Goes on with a repair that the store has found to be necessary. Call it before the node starts. */
   start(): void {
     const { damage } = this.#options.store;
-    if (damage === null) return;
-    this.#begin(damage);
-    this.#quarantineIf(damage, this.#findObjection());
+    if (damage !== null) this.#begin(damage, this.#findObjection());
   }
 
   stop(): void {
@@ -104,7 +102,14 @@ export class Repair {
     // A bug of one release would make its nodes agree with each other, and outvote the right one.
     const mixed = releases.length > 1 ? `the voters run different releases (${releases.join(', ')})` : null;
     const objection = start.trusted === null ? (this.#findObjection() ?? mixed) : null;
-    if (!this.#quarantineIf(reason, objection)) this.#setAside(reason, { lasting: true });
+    if (!this.#quarantineIf(reason, objection)) this.#setAside(reason, { lasting: true }, null);
+  }
+
+  /** This node's own check has failed, and no quorum agrees. It stops serving, unless an objection forbids its repair. */
+  corrupt(reason: string, { releases }: Round): void {
+    // Not lasting: if the whole voter is lost, an operator can still salvage this state.
+    if (releases.length === 1 && this.#findObjection() === null)
+      this.#setAside(reason, { lasting: false }, null);
   }
 
   /** See `NodeOptions.survives`. */
@@ -119,8 +124,7 @@ export class Repair {
         ? 'SQLite reports its state as corrupt'
         : 'it could not apply an entry to its rows';
     // Not lasting: if a bug is the cause, the next release can go on with this state.
-    this.#setAside(reason, { lasting: false });
-    this.#quarantineIf(reason, this.#findObjection());
+    this.#setAside(reason, { lasting: false }, this.#findObjection());
     return true;
   }
 
@@ -167,12 +171,15 @@ export class Repair {
   }
 
   #quarantineIf(damage: string, objection: string | null): boolean {
-    if (objection !== null)
-      this.#options.onHopeless(`${damage}, and it does not repair itself: ${objection}`);
-    return objection !== null;
+    if (objection === null) return false;
+    const { peers, onHopeless } = this.#options;
+    // The peers must learn that guests may have wrong values (see `Renewal`). No snapshot has this entry.
+    peers.broadcast({ type: 'repair', atLeast: logIndex(Number.MAX_SAFE_INTEGER), release: PACKAGE_VERSION });
+    onHopeless(`${damage}, and it does not repair itself: ${objection}`);
+    return true;
   }
 
-  #setAside(reason: string, options: { readonly lasting: boolean }): void {
+  #setAside(reason: string, options: { readonly lasting: boolean }, objection: string | null): void {
     const { store, disk = { spendOn: (action) => action() }, onSetAside, onHopeless } = this.#options;
     try {
       disk.spendOn(() => store.setStateAside(reason, options));
@@ -181,21 +188,23 @@ export class Repair {
       if (!(error instanceof StoreError)) throw error;
       onHopeless(`${reason}, and it can't repair itself: ${error.message}`);
     }
-    this.#begin(reason);
+    this.#begin(reason, objection);
   }
 
-  #begin(damage: string): void {
+  #begin(damage: string, objection: string | null): void {
     const { runtime, node, store, logger } = this.#options;
     logger.error(`this node serves nothing until it is repaired, because ${damage}`);
     node.suspend(damage);
     this.#logBytesAtStart = store.log.size().bytes;
-    this.#ticker = runtime.every(ASK_INTERVAL_MS, () => this.#ask());
-    this.#ask();
+    this.#ticker = runtime.every(ASK_INTERVAL_MS, () => this.#ask(objection));
+    this.#ask(objection);
   }
 
-  #ask(): void {
+  /** An objection to the repair leads to quarantine, but not while the cluster needs this node's log for a quorum. */
+  #ask(objection: string | null): void {
     const { node, store, peers } = this.#options;
     if (node.isStopped || store.damage === null) return;
+    if (!peers.needThisVoter && this.#quarantineIf(store.damage, objection)) return;
     peers.broadcast({ type: 'repair', atLeast: store.state.applied.index, release: PACKAGE_VERSION });
     if (store.log.size().bytes - this.#logBytesAtStart > MAX_WAITING_BYTES)
       this.#quarantineIf(this.damage ?? store.damage, `${MAX_WAITING_BYTES / 1024 ** 2} MiB of entries wait`);

@@ -61,6 +61,14 @@ export class Round {
     return now >= this.#deadline || ![...membership.nodes.keys()].some(isAwaited);
   }
 
+  /** Whether a voter has hashed its rows. */
+  get hasWholeVoter(): boolean {
+    const { membership } = this.start;
+    return [...this.reports].some(
+      ([node, { hash }]) => isVoter(membership, node) && hash !== ABSENT && hash !== CORRUPT,
+    );
+  }
+
   /** The releases of the voters that have reported. */
   get releases(): string[] {
     const ofVoters = [...this.reports].filter(([node]) => isVoter(this.start.membership, node));

@@ -29,6 +29,7 @@ export class Suspicion {
   readonly #options: SuspicionOptions;
   /** The state file that is being checked. */
   #suspect: string | null = null;
+  #forgiven: string | null = null;
   #lastLogged = '';
   #pause: Timer | null = null;
   #isStopped = false;
@@ -51,8 +52,15 @@ export class Suspicion {
     const isSettled = damage !== null || quarantine !== null || file !== store.stateFile;
     if (isSettled || this.#suspect === file) return true;
     this.#suspect = file;
-    void this.#isCleared(file).then((isCleared) => isCleared && node.halt(error));
+    void this.#isCleared(file).then((isCleared) => isCleared && this.#endOrForgive(error, file));
     return true;
+  }
+
+  /** The writer may have replaced a corrupt page meanwhile, with the whole one from its cache. That is believed once. */
+  #endOrForgive(error: unknown, file: string): void {
+    if (this.#forgiven === file || !reasonOf(error).includes('SQLITE_CORRUPT'))
+      this.#options.node.halt(error);
+    else [this.#forgiven, this.#suspect] = [file, null];
   }
 
   stop(): void {

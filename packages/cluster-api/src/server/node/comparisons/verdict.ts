@@ -35,8 +35,11 @@ export function decide(evidence: Evidence): Verdict {
     if (hashOf(node) === ABSENT) return 'absent';
     if (right === undefined) return hasDifference ? 'disputed' : 'unconfirmed';
     if (hashOf(node) === right) return 'agrees';
-    const isOutvoted = trusted !== null || !voters.includes(node) || hasWitnesses(evidence, right, node);
-    return isOutvoted ? 'outvoted' : 'disputed';
+    // A lone voter is no more likely to be right than a learner whose state is whole.
+    const isOutvoted = voters.includes(node)
+      ? hasWitnesses(evidence, right, node)
+      : voters.length > 1 || hashOf(node) === CORRUPT;
+    return isOutvoted || trusted !== null ? 'outvoted' : 'disputed';
   };
   const nodes = new Map([...membership.nodes.keys()].map((node) => [node, verdictOf(node)]));
   const verdicts = new Set(nodes.values());

@@ -7,7 +7,7 @@ import type { DiskAccess } from '../disk/disk-watch.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 
 /** The part of a `Store` that the consensus loop uses. The simulation implements it in memory. */
-export interface NodeStore extends Pick<Store, 'initialState' | 'write' | 'compact' | 'adoptCopy'> {
+export interface NodeStore extends Pick<Store, 'initialState' | 'write' | 'compact'> {
   readonly log: LogReader & Pick<LogStore, 'sync' | 'syncNow'>;
   readonly state: Pick<
     StateMachine,

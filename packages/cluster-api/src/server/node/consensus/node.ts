@@ -1,5 +1,4 @@
 import { type AppliedBatch, FIRST_COMMANDS, type Version } from '@metad/kv-store';
-import type { StateCopy } from '@metad/kv-store/internal';
 import type { BarrierOutcome } from '@metad/metad-api';
 import {
   FirstElection,
@@ -87,6 +86,10 @@ export class Node {
     this.#barriers = new ReadBarriers((id) => this.#raft.readIndex(id));
     this.#driver = new Driver({
       ...options,
+      // A snapshot from before the state was set aside may have the damage. The leadership ends without an answer.
+      sendSnapshot: (message) => {
+        if (!this.#storage.isSuspended) options.sendSnapshot(message);
+      },
       raft: this.#raft,
       storage: this.#storage,
       proposals: this.#proposals,
@@ -215,7 +218,7 @@ export class Node {
 
   /**
    * Stops applying and serving, because the state is set aside. The node goes on voting and appending, so the quorum
-   * does not lose it. A leader steps down. `resume`, or a snapshot that Raft installs, ends this.
+   * does not lose it. It leads only to hand over its log. `resume`, or a snapshot that Raft installs, ends this.
    */
   suspend(damage: string): void {
     this.#storage.isSuspended = true;
@@ -291,9 +294,12 @@ export class Node {
     return this.betweenTurns(() => this.#raft.compacted(this.#options.store.compact(upTo)));
   }
 
-  /** Replaces the state by a rewritten copy; see `Store.adoptCopy`. Resolves to undefined if the node has stopped. */
-  adoptCopy(copy: StateCopy): Promise<ReturnType<Storage['adopt']> | undefined> {
-    return this.betweenTurns(() => (this.#driver.isApplyingLarge ? 'behind' : this.#storage.adopt(copy)));
+  /**
+   * Replaces the state by a file with the same rows; see `Store.adoptCopy`. Resolves to undefined if the node has
+   * stopped.
+   */
+  replaceState(replace: Parameters<Storage['adopt']>[0]): Promise<ReturnType<Storage['adopt']> | undefined> {
+    return this.betweenTurns(() => (this.#driver.isApplyingLarge ? 'behind' : this.#storage.adopt(replace)));
   }
 
   /** Runs `action` while no write to the log is under way. An error stops the node. Resolves to undefined if it has stopped. */
@@ -423,7 +429,12 @@ export class Node {
       this.#raft.declineLeadership(false);
       this.#state.setDamage(null);
     }
-    this.#state.update(position, this.#driver.lackOfSpace);
+    // The other parts would act as a leader on the rows of the placeholder.
+    const handsOver = this.#storage.isSuspended && position.role === 'leader';
+    this.#state.update(
+      handsOver ? { ...position, role: 'follower', leader: null } : position,
+      this.#driver.lackOfSpace,
+    );
     if (this.#watches.size > 0) this.#watches.check(this.#raft.status(), this.#tick);
   }
 

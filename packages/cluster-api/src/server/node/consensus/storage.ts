@@ -1,5 +1,4 @@
 import { type AppliedBatch, type AppliedEntries, StoreError, type WriteResult } from '@metad/kv-store';
-import type { StateCopy } from '@metad/kv-store/internal';
 import { type Entry, entryBytes, type Ready } from '@metad/raft-core';
 import type { Runtime } from '../../process/runtime.ts';
 import type { DiskAccess } from '../disk/disk-watch.ts';
@@ -62,9 +61,9 @@ export class Storage {
     this.#publish(batch);
   }
 
-  /** Replaces the state by a rewritten copy; see `Store.adoptCopy`. */
-  adopt(copy: StateCopy): 'done' | 'behind' | 'full' {
-    const batch = this.#store.adoptCopy(copy);
+  /** Replaces the state by a file with the same rows. */
+  adopt(replace: () => AppliedBatch | 'behind' | 'full'): 'done' | 'behind' | 'full' {
+    const batch = replace();
     if (typeof batch === 'string') return batch;
     this.#publish(batch);
     return 'done';

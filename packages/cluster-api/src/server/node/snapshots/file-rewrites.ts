@@ -10,7 +10,7 @@ import type { SnapshotSender } from './sender.ts';
 
 export interface FileRewritesOptions {
   readonly store: Store;
-  readonly node: Pick<Node, 'adoptCopy' | 'betweenTurns' | 'fail' | 'isStopped'>;
+  readonly node: Pick<Node, 'replaceState' | 'betweenTurns' | 'fail' | 'isStopped'>;
   readonly compaction: Pick<LogCompaction, 'compactAll'>;
   readonly sender: Pick<SnapshotSender, 'endInvitedBefore'>;
   readonly conversion: LayoutConversion;
@@ -18,6 +18,8 @@ export interface FileRewritesOptions {
   readonly spareBytes: () => number;
   /** Removes the state files that nobody reads any more. */
   readonly removeReplaced: () => void;
+  /** Called when a copy has found the state damaged. */
+  readonly onDamage: () => void;
   readonly logger: Logger;
 }
 
@@ -154,11 +156,14 @@ export class FileRewrites {
         await copy.state.makeDurableAsync();
         signal.throwIfAborted();
         if (converts) conversion.check(copy.state);
-        const outcome = await node.adoptCopy(copy);
+        const outcome = await node.replaceState(() => store.adoptCopy(copy));
         if (outcome === 'done') return copy;
         if (outcome !== 'behind') throw outcome === 'full' ? DISK_FULL : STOPPED;
         await this.#pause();
       }
+    } catch (error) {
+      if (error instanceof StoreError && error.code === 'damaged') this.#options.onDamage();
+      throw error;
     } finally {
       this.needed = null;
       store.dropCopy();

@@ -23,7 +23,7 @@ export interface SnapshotsOptions {
   readonly node: Node;
   readonly transport: Pick<PeerTransport, 'snapshotChannel'>;
   /** Comparisons and repairs. Without them, snapshots are sent and installed as they are. */
-  readonly checks?: SnapshotChecks & { readonly confirm: Confirm };
+  readonly checks?: SnapshotChecks & { readonly confirm: Confirm; noteDoubt?(): void };
   readonly settings: SnapshotSettings;
   /** 0 = no limit. */
   readonly maxStateBytes: number;
@@ -98,6 +98,7 @@ export class Snapshots {
       spareBytes,
       removeReplaced: onEnd,
       sender: this.#sender,
+      onDamage: () => checks?.noteDoubt?.(),
       logger,
     });
   }

@@ -34,6 +34,8 @@ import {
 export interface DigestMark {
   readonly index: LogIndex;
   readonly digest: string;
+  /** The version at that index. Absent below `DIGEST_VERSIONS_LEVEL`. */
+  readonly version?: number;
 }
 
 /** The frames of a peer connection, in both directions. */
@@ -276,18 +278,23 @@ export class FrameParser {
   }
 }
 
-/** Encoded as `[index, digest]`, where the digest has 32 bytes. */
-function writeDigestMark({ index, digest }: DigestMark): unknown[] {
-  return [index, Buffer.from(digest, 'hex')];
+/** Encoded as `[index, digest]` or `[index, digest, version]`, where the digest has 32 bytes. */
+function writeDigestMark({ index, digest, version }: DigestMark): unknown[] {
+  return [index, Buffer.from(digest, 'hex'), ...(version === undefined ? [] : [version])];
 }
 
 function readDigestMark(reader: WireReader): DigestMark {
-  reader.tuple(2);
+  const fields = reader.array();
+  if (fields !== 2 && fields !== 3) throw new WireError(`a digest has 2 or 3 fields, not ${fields}`);
   const index = logIndex(reader.integer());
   const digest = reader.binary();
   if (digest.byteLength !== DIGEST_BYTES)
     throw new WireError(`a digest has ${DIGEST_BYTES} bytes, not ${digest.byteLength}`);
-  return { index, digest: Buffer.from(digest).toString('hex') };
+  return {
+    index,
+    digest: Buffer.from(digest).toString('hex'),
+    ...(fields === 3 && { version: reader.integer() }),
+  };
 }
 
 const DIGEST_BYTES = 32;

@@ -73,7 +73,7 @@ class FakeNode {
     this.comparisons = new Comparisons({
       runtime: SYSTEM_RUNTIME,
       node,
-      store: { state: this.state, unconfirmedCopyOf: null },
+      store: { state: this.state, unconfirmedCopyOf: null, setDisputed: () => undefined },
       hasher: {
         prepare: async () => undefined,
         stop: async () => undefined,
@@ -136,7 +136,7 @@ test('failed requests bring the next comparison forward, but only once in five m
   await world.start(1, 2, 3);
   await vi.advanceTimersByTimeAsync(MINUTE);
   for (let second = 0; second < 4 * 60; second += 1) {
-    world.node(2).comparisons.noteFailedRequest();
+    world.node(2).comparisons.noteDoubt();
     await vi.advanceTimersByTimeAsync(SECOND);
   }
   expect(world.comparedAt).toHaveLength(2);

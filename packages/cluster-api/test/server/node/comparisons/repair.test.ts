@@ -25,6 +25,7 @@ function outvote({
     runtime: { every: () => ({}) },
     node: { onState: () => undefined, suspend: () => steps.push('suspend') },
     store,
+    peers: { broadcast: () => steps.push('tell the peers') },
     isAutomatic,
     time: () => NOW,
     onSetAside: () => undefined,
@@ -47,7 +48,10 @@ test.for([
 ] as const)(
   'with %j it keeps its state and goes into quarantine, unless an operator has decided',
   ([facts, why]) => {
-    expect(outvote(facts as never)).toEqual([`it differs, and it does not repair itself: ${why}`]);
+    expect(outvote(facts as never)).toEqual([
+      'tell the peers',
+      `it differs, and it does not repair itself: ${why}`,
+    ]);
     expect(outvote({ ...(facts as object), trusted: 2 })).toEqual(REPAIRS);
   },
 );

@@ -68,3 +68,13 @@ test('the process ends at once if the state is not the cause, or cannot be repai
   expect(others.map((error) => suspect('agrees').suspicion.take(error))).toEqual([false, false, false]);
   expect(suspect('agrees', { canRepair: false }).suspicion.take(ERROR)).toBe(false);
 });
+
+test('a corrupt page that is whole again at the comparison ends the process only the second time', async () => {
+  const corrupt = new StoreError('damaged', 'malformed (SQLITE_CORRUPT)', { damagedFile: STATE });
+  const { suspicion, seen } = suspect('agrees');
+  for (const faults of [[], [corrupt]]) {
+    suspicion.take(corrupt);
+    await vi.advanceTimersByTimeAsync(MINUTE);
+    expect(seen.faults).toEqual(faults);
+  }
+});

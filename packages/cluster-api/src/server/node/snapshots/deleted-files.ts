@@ -1,0 +1,69 @@
+import { basename } from 'node:path';
+import { type Store, StoreError } from '@metad/kv-store';
+import type { Logger } from 'pino';
+import type { Runtime, Timer } from '../../process/runtime.ts';
+import type { Node } from '../consensus/node.ts';
+
+const INTERVAL_MS = 1000;
+
+export interface DeletedFilesOptions {
+  readonly runtime: Runtime;
+  readonly store: Pick<Store, 'log' | 'state' | 'damage' | 'rescueState'>;
+  readonly node: Pick<Node, 'replaceState' | 'halt' | 'isStopped'>;
+  readonly spareBytes: () => number;
+  /** The cluster's time. */
+  readonly time: () => number;
+  readonly logger: Logger;
+}
+
+/**
+ * Notices when a database is deleted or replaced under the running node. SQLite goes on with the file that it has open,
+ * but nothing in it would survive the process. So the node saves its state from there. Without its log, it stops.
+ */
+export class DeletedFiles {
+  readonly #options: DeletedFilesOptions;
+  #ticker: Timer | null = null;
+  #lastLogged: string | null = null;
+
+  constructor(options: DeletedFilesOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    const { runtime, node } = this.#options;
+    this.#ticker = runtime.every(INTERVAL_MS, () =>
+      this.#check().catch((error: unknown) => node.halt(error)),
+    );
+  }
+
+  stop(): void {
+    this.#ticker?.cancel();
+  }
+
+  async #check(): Promise<void> {
+    const { store, node, spareBytes, time, logger } = this.#options;
+    if (node.isStopped) return;
+    const ofLog = store.log.findDeletedFile();
+    if (ofLog !== null) {
+      // If only the write-ahead log is gone, this saves its pages.
+      store.log.moveLog();
+      throw new StoreError(
+        'io',
+        `${ofLog} ${DELETED}, so no write is safe here; the next start says what is left`,
+      );
+    }
+    const file = store.damage === null ? store.state.findDeletedFile() : null;
+    if (file === null) return;
+    if (file !== this.#lastLogged)
+      logger.error(
+        `${file} ${DELETED}; don't stop the node until it has saved its state, which needs room for a copy`,
+      );
+    this.#lastLogged = file;
+    if (spareBytes() < store.state.usedBytes) return;
+    const repair = { time: time(), reason: `${basename(file)} ${DELETED}` };
+    if ((await node.replaceState(() => store.rescueState(repair))) === 'done')
+      logger.warn('saved the state in a new file');
+  }
+}
+
+const DELETED = 'was deleted or replaced while the node ran';

@@ -1,0 +1,76 @@
+import Database from 'better-sqlite3';
+
+/*
+ * SQLite believes the SQL that a file has about itself. So one flipped bit there can hide a table, or change a
+ * constraint. Releases have only added tables and columns, and changed comments and layouts (table-layout.ts). So a
+ * schema is whole if it has each of our definitions. What a later release may add is ignored.
+ */
+
+/** The tables of a kind of file. */
+export interface Schema {
+  /** Creates the tables of an empty file, with their first rows. */
+  readonly ddl: string;
+  /**
+   * Later additions that older releases ignore, so the format's `version` stays the same. An operator can then go back,
+   * and nodes of both releases can send each other snapshots. Has the SQL of each addition, by the name of a table that
+   * it creates.
+   */
+  readonly additions: { readonly [table: string]: string };
+  /** The additions that the attached database `schema` must have, judging by its rows. */
+  readonly neededAdditions?: (db: Database.Database, schema: string) => readonly string[];
+  /** Returns the SQL of a table that comes and goes, if this is the name of one. */
+  readonly passingTable?: (name: string) => string | undefined;
+}
+
+/** The SQL of each table and index, by its name. */
+export type Definitions = ReadonlyMap<string, string>;
+
+interface SchemaRow {
+  readonly type: string;
+  readonly name: string;
+  readonly tbl_name: string;
+  readonly sql: string | null;
+}
+
+function readSchema(db: Database.Database, schema: string): SchemaRow[] {
+  return db.prepare<[], SchemaRow>(`SELECT type, name, tbl_name, sql FROM ${schema}.sqlite_schema`).all();
+}
+
+/** Returns our own definitions of all that the attached database `schema` must have. */
+export function ownDefinitions(db: Database.Database, format: Schema, schema = 'main'): Definitions {
+  const names = readSchema(db, schema).map(({ name }) => String(name).toLowerCase());
+  const expected = new Set([...names, ...(format.neededAdditions?.(db, schema) ?? [])]);
+  const model = new Database(':memory:');
+  try {
+    model.exec(format.ddl);
+    for (const name of new Set([...Object.keys(format.additions), ...names]))
+      if (expected.has(name)) model.exec(format.additions[name] ?? format.passingTable?.(name) ?? '');
+    return new Map(readSchema(model, 'main').flatMap(({ name, sql }) => (sql === null ? [] : [[name, sql]])));
+  } finally {
+    model.close();
+  }
+}
+
+/** Says how a schema differs from our definitions; null if it is whole. The text quotes nothing from the file. */
+export function findSchemaDamage(db: Database.Database, format: Schema, schema = 'main'): string | null {
+  if (db.pragma(`${schema}.quick_check(sqlite_schema)`, { simple: true }) !== 'ok')
+    return 'a page of its schema is corrupt';
+  const rows = readSchema(db, schema);
+  // SQL ignores the case of a name, but queries of the schema do not.
+  if (rows.some(({ type, name, tbl_name }) => /[A-Z]/.test(`${type}${name}${tbl_name}`)))
+    return 'a name in its schema has changed';
+  for (const [name, own] of ownDefinitions(db, format, schema)) {
+    const sql = rows.find((row) => row.name === name)?.sql;
+    if (typeof sql !== 'string') return `its schema lacks ${name}`;
+    const found = clausesOf(sql.replace(`"${name}"`, name));
+    if (!clausesOf(own).every((clause) => found.includes(clause)))
+      return `its definition of ${name} has changed`;
+  }
+  return null;
+}
+
+/** Splits a definition at its commas, without comments, spaces and the layout. */
+function clausesOf(sql: string): string[] {
+  const bare = sql.replace(/--[^\n]*|[ \n]/g, '');
+  return bare.replace(/\)STRICT(?:,WITHOUTROWID)?$/, ',STRICT').split(',');
+}
