@@ -434,6 +434,8 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
   });
 
   test('without a quorum a folder and a bucket get a local backup, which is unrecorded and prunes nothing', async () => {
+    const local = expect.stringMatching(/-local\.backup\.gz\.age$/);
+    const marker = expect.stringMatching(/-local\.backup\.gz\.age\.unconfirmed$/);
     const before = await lastBackup();
     writeFileSync(join(folder, nameAt('20200101')), 'old');
     await cluster.kill9(2, 3);
@@ -441,7 +443,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     expect(await run('backup', folder, encrypted, '--keep', '1', '--every', '1d')).toEqual(
       ok('is unrecorded, and prunes nothing'),
     );
-    expect(filesIn(folder)).toEqual([nameAt('20200101'), expect.stringMatching(/-local\.backup\.gz\.age$/)]);
+    expect(filesIn(folder)).toEqual([nameAt('20200101'), local, marker]);
     expect(await run('verify', folder, '--identity', ANN)).toEqual(ok('-local.backup.gz.age is intact'));
 
     bucket.objects.set(PREFIX + nameAt('20200101'), Buffer.from('old'));
@@ -449,10 +451,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     expect(await run('backup', PLACE, encrypted, '--keep', '1', '--endpoints', endpoints)).toEqual(
       ok('is unrecorded, and prunes nothing'),
     );
-    expect([...bucket.objects.keys()]).toEqual([
-      PREFIX + nameAt('20200101'),
-      expect.stringMatching(/-local\.backup\.gz\.age$/),
-    ]);
+    expect([...bucket.objects.keys()]).toEqual([PREFIX + nameAt('20200101'), marker, local]);
     expect(await run('verify', PLACE, '--identity', ANN)).toEqual(ok('-local.backup.gz.age is intact'));
     expect((await lastBackup())?.time).toBe(before?.time);
   });

@@ -84,6 +84,7 @@ export function viewOf(asked: ClusterStatus, others: readonly ClusterStatus[]): 
     else invited.push(invitedOf(member, record, { voter, leader }));
   }
   const spare = spareVoters({ asked, members }, ({ isWorking }) => isWorking);
+  const withState = members.filter(({ isVoter, damage }) => isVoter && damage === null).length;
   const reported = leader?.fault_tolerance ?? asked.fault_tolerance ?? 0;
   return {
     asked,
@@ -93,7 +94,7 @@ export function viewOf(asked: ClusterStatus, others: readonly ClusterStatus[]): 
     voters: configs.at(-1) ?? [],
     isChanging: configs.length > 1,
     hasQuorum: spare >= 0,
-    faultTolerance: Math.max(0, Math.min(reported, spare)),
+    faultTolerance: Math.max(0, Math.min(reported, spare, withState - 1)),
   };
 }
 

@@ -1,5 +1,5 @@
 import type { ClusterStatus, ComparedNode, Comparison } from '@metad/metad-api/client';
-import { type ClusterView, listNodes, type Member } from './cluster-view.ts';
+import { type ClusterView, listNodes, type Member, spareVoters } from './cluster-view.ts';
 import { checkMembers, DAMAGED, type Fault, isServing, type MemberCheck } from './member-checks.ts';
 import { formatSpan, plural, printable } from './text.ts';
 
@@ -43,10 +43,16 @@ function countReports({ nodes }: Comparison): number {
   return Object.values(nodes).filter(({ verdict }) => verdict !== 'absent').length;
 }
 
-/** Like `comparison.result`, but an invited learner makes no dispute: it may report anything. */
-export function resultOf(comparison: Comparison, { members }: ClusterView): Comparison['result'] {
-  if (comparison.result !== 'disputed') return comparison.result;
-  const hashes = compared(members, comparison).flatMap(({ verdict, hash }) =>
+/** The learners that differ from a lone voter. Nobody can tell which side is right, so they keep their data. */
+export function dissentersOf(comparison: Comparison, { voters, members, invited }: ClusterView): Compared[] {
+  const isLoneVoter = voters.length === 1 && comparison.nodes[voters[0] ?? 0]?.verdict === 'agrees';
+  return isLoneVoter ? having('disputed', compared([...members, ...invited], comparison)) : [];
+}
+
+/** Like `comparison.result`, but an invited learner makes no dispute among several voters: it may report anything. */
+export function resultOf(comparison: Comparison, view: ClusterView): Comparison['result'] {
+  if (comparison.result !== 'disputed' || dissentersOf(comparison, view).length > 0) return comparison.result;
+  const hashes = compared(view.members, comparison).flatMap(({ verdict, hash }) =>
     verdict === 'absent' ? [] : [hash],
   );
   return hashes.some((hash) => hash === null || hash !== hashes[0]) ? 'disputed' : 'incomplete';
@@ -80,7 +86,7 @@ export function summarizeComparison(comparison: Comparison, view: ClusterView): 
     equal: plural(agreeing.length, 'node agrees', 'nodes agree'),
     alone: `${listNodes(agreeing)} had nobody to compare with`,
     outvoted: `${listNodes(having('outvoted', all)) || 'a former member'} differed from the others`,
-    disputed: `no majority confirmed ${listNodes(having('disputed', members))}`,
+    disputed: `no majority confirmed ${listNodes(having('disputed', members)) || listNodes(dissentersOf(comparison, view))}`,
     incomplete: 'too few voters took part',
   }[resultOf(comparison, view)];
   const absent = having('absent', members);
@@ -93,11 +99,38 @@ export function findDataFault(view: ClusterView): Fault | null {
   const checks = comparison === null ? [DAMAGED] : [DAMAGED, stillOutvoted(comparison)];
   const [dispute, damage] = [comparison && findDispute(comparison, view), checkMembers(checks, view)];
   // A repair waits for the end of a dispute, so only that has a remedy.
-  return dispute && damage ? { ...dispute, fault: `${dispute.fault}; ${damage.fault}` } : (dispute ?? damage);
+  const found =
+    dispute && damage ? { ...dispute, fault: `${dispute.fault}; ${damage.fault}` } : (dispute ?? damage);
+  return found && { ...found, remedy: remedyWithoutWitnesses(comparison, view) ?? found.remedy };
+}
+
+/** If so many voters are known to be damaged that no quorum can confirm any data, nothing is repaired by itself. */
+export function remedyWithoutWitnesses(comparison: Comparison | null, view: ClusterView): string | null {
+  const voters = view.members
+    .filter(({ isVoter }) => isVoter)
+    .map((member) => ({ ...member, ...(comparison?.nodes[member.id] ?? ABSENT) }));
+  const whole = voters.filter((one) => isServing(one) && (one.verdict === 'absent' || one.hash !== null));
+  if (spareVoters(view, ({ id }) => whole.some((one) => one.id === id)) >= 0) return null;
+  if (whole.length === 0) return 'follow "A corrupt state" in docs/operations/incidents.md';
+  const model = whole.find(({ isConnected }) => isConnected);
+  if (model === undefined) return `start ${listNodes(whole)}, and run metadctl check health again`;
+  if (new Set(whole.flatMap(({ hash }) => hash ?? [])).size > 1) return DISPUTE_REMEDY;
+  return `run metadctl check data --trust ${model.id}, as too few voters are whole to confirm a repair`;
+}
+
+/** Returns a fault if learners differ from a lone voter. */
+export function findDissent(view: ClusterView): Fault | null {
+  const comparison = lastComparisonOf(view);
+  const learners = comparison === null ? [] : dissentersOf(comparison, view);
+  if (learners.length === 0) return null;
+  return {
+    fault: `the data of ${listNodes(learners)} differ from those of the only voter, and either side may be damaged`,
+    remedy: DISPUTE_REMEDY,
+  };
 }
 
 function findDispute(comparison: Comparison, view: ClusterView): Fault | null {
-  if (resultOf(comparison, view) !== 'disputed') return null;
+  if (resultOf(comparison, view) !== 'disputed' || dissentersOf(comparison, view).length > 0) return null;
   const groups = describeGroups(compared(view.members, comparison));
   return {
     fault: `no majority confirms the data, so clients may get wrong answers (${groups})`,

@@ -7,7 +7,7 @@ import {
   type Member,
   spareVoters,
 } from './cluster-view.ts';
-import { findDataFault, findRepairFaults, findUncomparedFault } from './comparisons.ts';
+import { findDataFault, findDissent, findRepairFaults, findUncomparedFault } from './comparisons.ts';
 import { findExpiryFaults } from './expiries.ts';
 import { findInvitedFaults, findRefusedFaults } from './invited-learner-checks.ts';
 import { findBackupFaults } from './last-backup.ts';
@@ -151,7 +151,9 @@ function findToleranceFault(view: ClusterView): Fault | null {
   if (view.leader === null && view.asked.current_leader === null) return findLeaderFault(view);
   const notWorking = members.filter((member) => member.isVoter && !member.isWorking);
   const missing =
-    notWorking.length > 0 ? notWorking : members.filter((member) => member.isVoter && member.isStale);
+    notWorking.length > 0
+      ? notWorking
+      : members.filter((member) => member.isVoter && (member.isStale || member.damage !== null));
   if (missing.length > 0) return { fault, remedy: bringBackRemedy(missing) };
   if (voters.length === 2) return { fault, remedy: 'add nodes with metadctl member add until three vote' };
   return { fault, remedy: 'check again in some seconds: a voter has just stopped answering the leader' };
@@ -216,14 +218,15 @@ export function warningsOf(view: ClusterView, guestFaults: readonly Fault[] = []
     ...hiddenStatusFault,
     fault: `${hiddenStatusFault.fault}. Only the leader vouches for them`,
   };
-  const uncompared = findUncomparedFault(view);
   return [
     ...guestFaults.map((fault) => warningOf('guests', fault)),
     ...(hiddenStatusWarning === null ? [] : [warningOf('current', hiddenStatusWarning)]),
     ...view.members.flatMap((member) => warningsAbout(member, view)),
     ...[...findRefusedFaults(view), ...findInvitedFaults(view)].map((fault) => warningOf('learners', fault)),
     ...findRepairFaults(view).map((fault) => warningOf('repair', fault)),
-    ...(uncompared === null ? [] : [warningOf('comparison', uncompared)]),
+    ...[findDissent(view), findUncomparedFault(view)].flatMap((fault) =>
+      fault ? warningOf('comparison', fault) : [],
+    ),
     ...findExpiryFaults(view).map((fault) => warningOf('expiry', fault)),
     ...findBackupFaults(view).map((fault) => warningOf('backups', fault)),
   ];

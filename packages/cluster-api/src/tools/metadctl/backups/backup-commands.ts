@@ -62,6 +62,7 @@ function backupCommand(options: ProgramOptions): Command {
       '--from_state <file>',
       "Save this state file instead of asking a node, such as a repair's damaged-state.db",
     )
+    .option('--salvage', 'With --from_state: read only the tables, so that a damaged index does no harm')
     .action((destination: string, flags: BackupFlags, command: Command) =>
       withClient(command, options, (session) => backUpTo(destination, flags, session)),
     )
@@ -77,6 +78,7 @@ interface BackupFlags {
   readonly force?: boolean;
   readonly local?: boolean;
   readonly from_state?: string;
+  readonly salvage?: boolean;
 }
 
 async function backUpTo(destination: string, flags: BackupFlags, session: ManageSession): Promise<void> {
@@ -89,6 +91,8 @@ async function backUpTo(destination: string, flags: BackupFlags, session: Manage
     warn,
     show,
   } = session;
+  if (flags.salvage && flags.from_state === undefined)
+    throw new CommandError('--salvage needs --from_state', EXIT.usage);
   // Removes the temporary files of killed runs. This comes first, so that it also happens if this run is skipped or
   // reaches no node.
   await withFileErrors(tmpdir(), removeAbandonedCopies, 'clean');
@@ -101,7 +105,7 @@ async function backUpTo(destination: string, flags: BackupFlags, session: Manage
       );
     const saving = { file: destination, replaces: force, encrypt, signal, output, print };
     if (flags.from_state !== undefined)
-      return backUp(stateFileSource(flags.from_state), { ...saving, local: true });
+      return backUp(stateFileSource(flags.from_state, flags.salvage), { ...saving, local: true });
     // That is no reason to refuse, because whoever merges the clusters wants a backup first. In a folder or a bucket,
     // the attempt to record the backup gives the warning.
     const split = findSplit(await session.probeEndpoints());
@@ -223,7 +227,7 @@ const BACKUP_NOTES = `
 In a folder or a bucket, the backup is compressed and gets its own name. If the
 listing there shows it, the cluster records it for status and check health.
 Without a majority, a backup is a local one, with a warning. A local backup is
-not recorded, and removes no older ones.
+not recorded. Neither it nor an unconfirmed one removes older backups.
 `;
 
 const BUCKET_NOTES = `

@@ -6,15 +6,15 @@ import type { BackupSource } from './take-backup.ts';
 
 /**
  * Makes backups from a state file instead of a node. That is the way back to a state that a repair has replaced, if the
- * majority was wrong. The id of the cluster is not in that file.
+ * majority was wrong. The id of the cluster is not in that file. With `salvages`, it reads only the tables.
  */
-export function stateFileSource(stateFile: string): BackupSource {
+export function stateFileSource(stateFile: string, salvages = false): BackupSource {
   if (!statSync(stateFile, { throwIfNoEntry: false })?.isFile())
     throw new CommandError(`--from_state: ${stateFile} is not a file`, EXIT.usage);
   return {
     withBackup: (read) =>
       withTemporaryCopy({ name: stateFile }, (to) => {
-        buildSnapshot({ stateFile, to, cluster: null });
+        buildSnapshot({ stateFile, to, cluster: null, salvages });
         return read(createReadStream(to));
       }),
   };

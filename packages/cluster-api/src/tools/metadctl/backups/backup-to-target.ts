@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { plural } from '../../shared/text.ts';
 import { CommandError } from '../framework/command-error.ts';
@@ -7,11 +8,12 @@ import {
   findExpired,
   findSamePeriod,
   listBackups,
+  markerOf,
   type StoredBackup,
   UNKNOWN_CLUSTER,
 } from './catalogue.ts';
 import { checkStored, type StoredCheck } from './check-stored.ts';
-import { describeChecks, warningAbout } from './confirmation.ts';
+import { describeChecks, lacksConfirmation, warningAbout } from './confirmation.ts';
 import { packed, summary, type VerifiedCopy, withVerifiedCopy } from './download.ts';
 import { type BackupStatus, type RecordOptions, readBackupStatus, recordBackup } from './record-backup.ts';
 import { type BackupSource, takeBackup } from './take-backup.ts';
@@ -24,7 +26,9 @@ export interface TargetOptions extends RecordOptions {
   readonly keep: number | null;
 }
 
-type PlannedBackup = Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted'>;
+const MARKER = Buffer.from('No quorum has confirmed the data of the backup with this name.\n');
+
+type PlannedBackup = Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted' | 'isUnconfirmed'>;
 
 /** `-o json` prints it with the description of the content, so the field names are public. */
 export interface TargetReport {
@@ -54,7 +58,8 @@ export async function backUpToTarget(options: TargetOptions): Promise<TargetRepo
   const { warn } = options;
   const status = await readBackupStatus(options);
   const { backup, copy } = await storeUnlessNeedless(status, options);
-  if (copy === undefined) return skip(backup, 'this period has the backup', options);
+  if (copy === undefined)
+    return skip(backup, `this period has the ${backup.isUnconfirmed ? 'unconfirmed ' : ''}backup`, options);
   const check = await checkStored(backup, status.now ?? Date.now, options);
   if (check.type === 'superseded') return skip(check.by, 'another job has replaced this backup by', options);
   if (check.type === 'unchecked')
@@ -120,11 +125,13 @@ async function storeUnlessNeedless(
   if (earlier !== undefined) return { backup: earlier };
   const store = async (copy: VerifiedCopy, isLocal: boolean) => {
     const { manifest } = copy;
-    const planned = { ...wanted, isLocal };
+    const planned = { ...wanted, isLocal, isUnconfirmed: lacksConfirmation(manifest) };
     // Another voter may have finished meanwhile.
     const other = await findInPeriod(manifest.cluster, planned);
     if (other !== undefined) return { backup: other };
     const name = backupNameOf(manifest, planned);
+    // It comes first, so that no other job takes the backup for a confirmed one.
+    if (planned.isUnconfirmed) await target.store(markerOf(name), Readable.from([MARKER]), warn);
     const bytes = await target.store(name, packed(copy, options), warn);
     const verdict = `${describeChecks(manifest)}, ${encrypt ? 'encrypted' : 'not encrypted'}`;
     print(`${summary(target.location + name, { bytes, startedMs, verdict })}\n${copy.lines}`);
@@ -164,16 +171,24 @@ async function prune(
   stored: StoredBackup,
   check: StoredCheck,
   now: BackupStatus['now'],
-  { target, keep, everyMs, signal, print, warn }: TargetOptions,
+  { cluster, target, keep, everyMs, signal, print, warn }: TargetOptions,
 ): Promise<Pick<TargetReport, 'removed' | 'hidden'>> {
   const counts = { removed: 0, hidden: 0 };
   if (keep === null) return counts;
   try {
+    if (stored.isUnconfirmed) throw new CommandError('an unconfirmed backup prunes nothing');
     if (now === undefined) throw new CommandError("the node has not told the cluster's time");
+    // Asked only now, as the comparison before this backup may have found the dispute.
+    const [status] = await Promise.allSettled([cluster.lastBackup({ signal })]);
+    if (status.status === 'fulfilled' && status.value.disputed)
+      throw new CommandError(
+        'the nodes have different data, and this backup may have the wrong ones; run metadctl check health',
+      );
     if (check.type !== 'found') throw new CommandError('--keep needs the right to list');
-    for (const { name } of findExpired(check.listing, { keep, everyMs, stored, now: now() })) {
+    for (const { name, isUnconfirmed } of findExpired(check.listing, { keep, everyMs, stored, now: now() })) {
       signal.throwIfAborted();
       counts[await target.remove(name)] += 1;
+      if (isUnconfirmed) await target.remove(markerOf(name));
     }
   } catch (error) {
     if (signal.aborted || !(error instanceof CommandError)) throw error;

@@ -4,7 +4,7 @@ import type { BackupTarget, TargetFile } from '../backup-targets/backup-target.t
 // A backup in a folder or a bucket is described by its file name:
 // `metad-CLUSTER-TIME-vVERSION-CHECKSUM[-local].backup.gz[.age]`. This file builds and parses these names, and decides
 // from them which backup is the newest, whether one is due, and which to prune. No decision needs a decryption key or a
-// download.
+// download. An unconfirmed backup has a marker beside it: a file with the same name and `.unconfirmed`.
 
 export interface StoredBackup extends TargetFile {
   readonly cluster: string;
@@ -17,6 +17,17 @@ export interface StoredBackup extends TargetFile {
   /** It was taken without a quorum, so it may lack writes from before its time. */
   readonly isLocal: boolean;
   readonly isEncrypted: boolean;
+  /** Whether it has a marker. Releases up to 0.6.0 wrote none. */
+  readonly isUnconfirmed?: boolean;
+}
+
+export function markerOf(name: string): string {
+  return `${name}.unconfirmed`;
+}
+
+/** Whether a backup may replace older ones: it has all writes before its time, and its data are confirmed. */
+function isFull({ isLocal, isUnconfirmed }: Pick<StoredBackup, 'isLocal' | 'isUnconfirmed'>): boolean {
+  return !isLocal && !isUnconfirmed;
 }
 
 /** Stands for the id of a cluster that has none. */
@@ -67,8 +78,10 @@ export async function listBackups(
   cluster?: string,
 ): Promise<StoredBackup[]> {
   const files = await target.list(cluster === undefined ? NAME_PREFIX : `${NAME_PREFIX}${cluster}-`);
+  const names = new Set(files.map(({ name }) => name));
   return files
     .flatMap((file) => parseBackupName(file) ?? [])
+    .map((backup) => (names.has(markerOf(backup.name)) ? { ...backup, isUnconfirmed: true } : backup))
     .filter((backup) => cluster === undefined || backup.cluster === cluster)
     .sort(byAge);
 }
@@ -82,7 +95,7 @@ function byAge(a: Dated, b: Dated): number {
 
 /** Whether the job that has stored `backup` may have pruned `other`. */
 export function mayHavePruned(backup: StoredBackup, other: Dated, now: number): boolean {
-  return byAge(backup, other) > 0 && !backup.isLocal && !isFuture(backup, now);
+  return byAge(backup, other) > 0 && isFull(backup) && !isFuture(backup, now);
 }
 
 export function isFuture({ time }: StoredBackup, now: number): boolean {
@@ -112,11 +125,11 @@ function periodOf(time: number, everyMs: number): number {
 
 /**
  * Returns a backup of the same period that makes the planned one needless. Both must be encrypted or both unencrypted,
- * and a local backup can't stand in for a regular one.
+ * and a local or unconfirmed backup can't stand in for a better one.
  */
 export function findSamePeriod(
   backups: readonly StoredBackup[],
-  planned: Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted'>,
+  planned: Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted' | 'isUnconfirmed'>,
   everyMs: number,
 ): StoredBackup | undefined {
   return backups.findLast(
@@ -124,7 +137,8 @@ export function findSamePeriod(
       periodOf(backup.time, everyMs) === periodOf(planned.time, everyMs) &&
       !isFuture(backup, planned.time) &&
       backup.isEncrypted === planned.isEncrypted &&
-      (planned.isLocal || !backup.isLocal),
+      (planned.isLocal || !backup.isLocal) &&
+      (planned.isUnconfirmed || !backup.isUnconfirmed),
   );
 }
 
@@ -139,13 +153,13 @@ export interface Retention {
 
 /**
  * Returns the backups to prune: those that are older than the newest `keep` backups, and not newer than the one just
- * stored. Local backups and those dated in the future don't count toward `keep`.
+ * stored. Local and unconfirmed backups, and those dated in the future, don't count toward `keep`.
  */
 export function findExpired(
   backups: readonly StoredBackup[],
   { keep, everyMs, stored, now }: Retention,
 ): StoredBackup[] {
-  const counted = backups.filter((backup) => !backup.isLocal && !isFuture(backup, now));
+  const counted = backups.filter((backup) => isFull(backup) && !isFuture(backup, now));
   const groups = Map.groupBy(counted, ({ name, time }) =>
     everyMs === undefined ? name : periodOf(time, everyMs),
   );

@@ -13,6 +13,11 @@ export function describeChecks({ confirmedBy }: Confirmation): string {
   return `confirmed by nodes ${confirmedBy.slice(0, -1).join(', ')} and ${confirmedBy.at(-1)}, verified`;
 }
 
+/** Below `COMPARISON_LEVEL` no backup is confirmed, so none is worse than another. */
+export function lacksConfirmation({ confirmedBy, featureLevel }: Confirmation): boolean {
+  return confirmedBy.length === 0 && featureLevel >= COMPARISON_LEVEL;
+}
+
 /** Returns the warning for a new backup that is unconfirmed, or null. A single voter has done all that it can. */
 export function warningAbout({ confirmedBy, featureLevel }: Confirmation): string | null {
   if (confirmedBy.length > 0) return null;

@@ -116,6 +116,14 @@ function chooseNewest(
   const fault = `${location}${future?.name} is dated in the future, so it is not chosen; ${advice}`;
   if (newest === undefined) throw new CommandError(fault);
   if (future !== undefined) process.stderr.write(`metadctl: warning: ${fault}\n`);
+  const confirmed = newestOf(
+    backups.filter(({ isUnconfirmed }) => !isUnconfirmed),
+    now,
+  );
+  if (newest.isUnconfirmed && confirmed !== undefined)
+    process.stderr.write(
+      `metadctl: warning: the newest backup is unconfirmed, and may have the damage of its node; to use the last confirmed one, name ${location}${confirmed.name}\n`,
+    );
   return newest;
 }
 

@@ -31,6 +31,7 @@ export async function list(
     bytes: backup.bytes,
     encrypted: backup.isEncrypted,
     local: backup.isLocal,
+    ...(backup.isUnconfirmed && { unconfirmed: true }),
     future: isFuture(backup, now),
     newest: newest.has(backup),
   }));
@@ -39,7 +40,9 @@ export async function list(
     String(item.version),
     formatBytes(item.bytes),
     item.name,
-    item.future ? 'dated in the future' : item.newest ? 'newest' : '',
+    [item.future ? 'dated in the future' : item.newest && 'newest', item.unconfirmed && 'unconfirmed']
+      .filter(Boolean)
+      .join(', '),
   ]);
   const formatted = formatDocument(items, output, {
     table: () =>

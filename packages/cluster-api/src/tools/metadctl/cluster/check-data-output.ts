@@ -4,7 +4,9 @@ import {
   type Compared,
   compared,
   DISPUTE_REMEDY,
+  dissentersOf,
   having,
+  remedyWithoutWitnesses,
   resultOf,
   shortHash,
 } from '../../shared/comparisons.ts';
@@ -80,8 +82,15 @@ export interface Conclusion {
 export function conclude(checked: Checked): Conclusion {
   const nodes = nodesOf(checked);
   const result = resultOf(checked.comparison, checked.view);
-  if (result === 'disputed')
-    return { text: `no majority confirms the data; ${DISPUTE_REMEDY}`, exitCode: EXIT.failed };
+  const dissenters = dissentersOf(checked.comparison, checked.view);
+  if (dissenters.length > 0)
+    return {
+      text: `the data of ${listNodes(dissenters)} differ from those of the only voter; ${DISPUTE_REMEDY}`,
+      exitCode: dissenters.every(isInvited) ? EXIT.done : EXIT.failed,
+    };
+  const remedy = remedyWithoutWitnesses(checked.comparison, checked.view);
+  if (result === 'disputed' || remedy !== null)
+    return { text: `no majority confirms the data; ${remedy ?? DISPUTE_REMEDY}`, exitCode: EXIT.failed };
   const [outvoted, absent] = [having('outvoted', nodes), having('absent', nodes)];
   const text = [
     describeAgreement(result, having('agrees', nodes), nodes.length),

@@ -54,7 +54,9 @@ test.each<[Comparison['result'], string, number, RegExp]>([
   ['outvoted', 'aaa!a', 1, /other data on node 4/],
   ['outvoted', 'aaaab', 0, /other data on node 5$/],
   ['disputed', 'abcaa', 1, /"Nodes have different data"/],
-  ['disputed', '!!!!!', 1, /"Nodes have different data"/],
+  ['disputed', '!!!!!', 1, /"A corrupt state"/],
+  ['disputed', '!a!aa', 1, /run metadctl check data --trust 2,/],
+  ['disputed', '!abaa', 1, /"Nodes have different data"/],
   ['disputed', 'a--ab', 5, /^too few voters/],
   ['incomplete', 'a--aa', 5, /^too few voters can confirm the data; not compared: node 2, node 3$/],
 ])('%s with the hashes %s exits with %i, and health agrees', (result, hashes, exitCode, text) => {
