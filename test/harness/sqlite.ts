@@ -5,7 +5,7 @@ export interface Sqlite {
   prepare(sql: string): {
     run(...values: unknown[]): unknown;
     all(...values: unknown[]): unknown[];
-    pluck(): { get(): unknown };
+    pluck(): { get(): unknown; all(): unknown[] };
   };
   close(): void;
 }

@@ -30,6 +30,11 @@ export function treesOf(file: string): string[] {
   );
 }
 
+/** Each table and index, once for each kind of page that it has. */
+export function kindsOfPages(file: string): { name: string; pagetype: Page['pagetype'] }[] {
+  return query(file, 'SELECT DISTINCT name, pagetype FROM dbstat ORDER BY 1, 2');
+}
+
 function withFile<T>(file: string, use: (handle: number) => T): T {
   const handle = openSync(file, 'r+');
   try {
@@ -73,9 +78,10 @@ function layoutOf(file: string, { pageno, pagetype, ncell }: Page) {
 }
 
 /** Flips a bit in a page of a table or an index: mostly in a row, else in the page's structure. */
-export function inTree(tree: string): Damage {
+export function inTree(tree: string, kind?: Page['pagetype']): Damage {
   return (file, random) => {
-    const page = random.pick(pagesOf(file, tree)) as Page;
+    const pages = pagesOf(file, tree).filter(({ pagetype }) => pagetype === (kind ?? pagetype));
+    const page = random.pick(pages) as Page;
     const { header, unused, cells } = layoutOf(file, page);
     const hitsCell = page.ncell > 0 && random.below(4) > 0;
     const [from, to] =
