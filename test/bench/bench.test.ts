@@ -33,7 +33,7 @@ const TABLES = {
   fleet: ['GET /self, JSON', 'one change answers', "cloud-init's crawl"],
   identity: ['identity tokens', 'RS256, a learner', 'during ES256', 'comparison'],
   memory: ['An empty node has', 'hosts', '1000 hosts'],
-  ...(whyNoReleases() === null && { release: ['peak RSS', 'CPU of a cached read'] }),
+  ...(whyNoReleases() === null && { release: ['peak RSS', 'CPU of a cached read', 'time of a backup'] }),
   learners: ['learners that join', 'learners that follow', 'learners with a waiter'],
   failover: ['fault', 'crash', 'hang', 'cut', 'restart of all'],
   elections: ['elections', 'a flapping link', 'busy loops'],

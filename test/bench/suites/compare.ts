@@ -68,7 +68,7 @@ async function measurePass(fleet: Fleet) {
   }, MEMORY_SAMPLE_MS);
   const comparisonMs = await timeOf(() => compare(fleet)).finally(() => clearInterval(sampling));
 
-  // The node compares before each backup. The rest is what a backup of release 0.5.0 does: the copy and the download.
+  // The node compares before each backup. The rest is the checked copy and the download.
   const totalMs = await timeOf(() => download(fleet));
   const backupMs = totalMs - 1000 * (await metricOf(fleet, 'metad_comparison_duration_seconds'));
 

@@ -1,17 +1,20 @@
+import { send } from '../../../examples/learner-capacity/fleet.ts';
 import { whyNoReleases } from '../../e2e/upgrades/earlier-releases.ts';
 import { median } from '../cells.mjs';
 import { ask, type SuiteOptions, type Work, warmUp, whileGrowing } from '../fleet/comparison.ts';
-import { FleetNode, residentMib, SELF_AS_JSON } from '../fleet/servers.ts';
+import { FleetNode, residentMib, SELF_AS_JSON, urlOf } from '../fleet/servers.ts';
 import { whileWaiting } from '../fleet/storm.ts';
 import { end } from '../processes.mjs';
 import { digits, printRatios, printTable } from '../report.mjs';
+import { timeOf } from './operator.ts';
 
-const COMPARED_RELEASE = '0.5.0';
+const COMPARED_RELEASE = '0.6.0';
 const HOSTS = 100_000;
 const WAITING_HOSTS = 10_000;
 const READS_PER_PASS = 5;
+const WRITERS = 16;
 
-/** Measures cached reads, and the memory with long polls, beside the last release. */
+/** Measures cached reads, writes, backups, and the memory with long polls, beside the last release. */
 export async function measureLastRelease({ dir, seconds, passes, scale }: SuiteOptions): Promise<void> {
   const obstacle = whyNoReleases();
   if (obstacle !== null) throw new Error(`cannot build ${COMPARED_RELEASE}: ${obstacle}`);
@@ -37,6 +40,13 @@ export async function measureLastRelease({ dir, seconds, passes, scale }: SuiteO
     const [ours, theirs] = await Promise.all([read(own, work), read(earlier, work)]);
     speeds.push(theirs / ours);
   }
+  const [writes, backups]: [number[], number[]] = [[], []];
+  for (let pass = 0; pass < passes; pass += 1)
+    backups.push((await backupMs(own)) / (await backupMs(earlier)));
+  for (let pass = 0; pass < READS_PER_PASS * passes; pass += 1) {
+    const [ours, theirs] = await Promise.all([countWrites(own, seconds), countWrites(earlier, seconds)]);
+    writes.push(ours / theirs);
+  }
   for (const { child } of nodes) await end(child, 'SIGTERM');
 
   const peakOf = (node: FleetNode, phase: 'reading' | 'waiting'): number =>
@@ -47,6 +57,8 @@ export async function measureLastRelease({ dir, seconds, passes, scale }: SuiteO
   );
   printRatios([
     { name: `CPU of a cached read / that of ${COMPARED_RELEASE}`, ratio: median(speeds) },
+    { name: `writes per second / those of ${COMPARED_RELEASE}`, ratio: median(writes) },
+    { name: `time of a backup / that of ${COMPARED_RELEASE}`, ratio: median(backups) },
     {
       name: `memory with long polls / that of ${COMPARED_RELEASE}`,
       ratio: peakOf(own, 'waiting') / peakOf(earlier, 'waiting'),
@@ -59,4 +71,24 @@ async function read(node: FleetNode, work: Work): Promise<number> {
   const { perCpuSecond, firstFailure } = await whileGrowing(node, () => ask(node, work));
   if (firstFailure !== null) throw new Error(`a read of ${node.name} failed: ${firstFailure}`);
   return perCpuSecond;
+}
+
+/** Includes the comparison before it, and the download. */
+function backupMs({ cluster }: FleetNode): Promise<number> {
+  return timeOf(async () => {
+    const response = await fetch(`${urlOf(cluster)}/backup`);
+    if (!response.ok) throw new Error(`a backup failed: ${await response.text()}`);
+    await response.body?.pipeTo(new WritableStream());
+  });
+}
+
+async function countWrites({ manage }: FleetNode, seconds: number): Promise<number> {
+  const endsAt = performance.now() + 1000 * seconds;
+  let count = 0;
+  const writer = async (_: unknown, key: number): Promise<void> => {
+    for (; performance.now() < endsAt; count += 1)
+      await send('PUT', `${urlOf(manage)}/v1/data/bench/${key}`, String(performance.now()));
+  };
+  await Promise.all(Array.from({ length: WRITERS }, writer));
+  return count;
 }
