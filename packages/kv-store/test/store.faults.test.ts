@@ -133,7 +133,7 @@ test('the error of a damaged state does not say so if the node cannot rebuild it
   const directory = compactedDirectory(false);
   truncateSync(join(directory, 'state.db'), 5000);
   expect(() => Store.open(directory)).toThrow(
-    damaged(`${advice}; if no other node has the data, restore a backup .*$`),
+    damaged(`${advice}; if no other node has the data, follow .*, or restore a backup into a new cluster$`),
   );
 });
 

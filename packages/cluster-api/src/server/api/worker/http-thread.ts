@@ -268,7 +268,7 @@ export class HttpThread {
         this.#refuseToListen(new ListenError(message.message));
         return;
       case 'suspect':
-        this.#takeSuspect(message.file, message.message);
+        this.#takeSuspect(message);
         return;
       case 'requestFailed':
         this.#service.onFailedRequest();
@@ -281,8 +281,8 @@ export class HttpThread {
     }
   }
 
-  #takeSuspect(file: string, message: string): void {
-    const error = new StoreError('damaged', message, { damagedFile: file });
+  #takeSuspect({ file, message, isCorrupt }: Extract<ToConsensus, { type: 'suspect' }>): void {
+    const error = new StoreError(isCorrupt ? 'damaged' : 'io', message, { damagedFile: file });
     if (this.#pendingServe !== null) this.#pendingServe.failed(error);
     else if (!this.#service.survives(error, file)) this.#fail(error);
   }

@@ -119,7 +119,7 @@ function faultOf(error: unknown, stateFile: string | undefined): ToConsensus {
   const message = error instanceof Error && !isStoreError ? (error.stack ?? error.message) : reasonOf(error);
   const file = isStoreError ? error.damagedFile : stateFile;
   return file !== undefined && mayComeFrom(file, error)
-    ? { type: 'suspect', file, message }
+    ? { type: 'suspect', file, message, isCorrupt: isStoreError && error.code === 'damaged' }
     : { type: 'fault', message };
 }
 

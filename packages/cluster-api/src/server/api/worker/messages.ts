@@ -78,7 +78,7 @@ export type ToConsensus =
   /** A bug, or an error of the database. The process must end with this message. */
   | { readonly type: 'fault'; readonly message: string }
   /** An error that damage in this state file may have caused. The thread goes on, and serves if it did before. */
-  | { readonly type: 'suspect'; readonly file: string; readonly message: string }
+  | { readonly type: 'suspect'; readonly file: string; readonly message: string; readonly isCorrupt: boolean }
   /** A request has failed with an unexpected error, which the thread has logged. */
   | { readonly type: 'requestFailed' };
 

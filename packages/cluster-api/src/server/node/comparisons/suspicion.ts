@@ -1,4 +1,4 @@
-import type { Store } from '@metad/kv-store';
+import { type Store, StoreError } from '@metad/kv-store';
 import type { Logger } from 'pino';
 import { reasonOf } from '../../../common/process/reason.ts';
 import type { Runtime, Timer } from '../../process/runtime.ts';
@@ -58,8 +58,8 @@ export class Suspicion {
 
   /** The writer may have replaced a corrupt page meanwhile, with the whole one from its cache. That is believed once. */
   #endOrForgive(error: unknown, file: string): void {
-    if (this.#forgiven === file || !reasonOf(error).includes('SQLITE_CORRUPT'))
-      this.#options.node.halt(error);
+    const isCorruption = error instanceof StoreError && error.code === 'damaged';
+    if (this.#forgiven === file || !isCorruption) this.#options.node.halt(error);
     else [this.#forgiven, this.#suspect] = [file, null];
   }
 
