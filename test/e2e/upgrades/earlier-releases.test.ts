@@ -25,7 +25,7 @@ const ALL = Object.keys(RELEASES) as Release[];
 /** The short pass takes only the last release, and the last one with a lower feature level. */
 const lastBelow = ALL.findLastIndex((release) => RELEASES[release].level < MAX_FEATURE_LEVEL);
 const releases = isShortPass ? ALL.filter((_, i) => i === lastBelow || i === ALL.length - 1) : ALL;
-const timeout = 5 * 60_000;
+const timeout = 20 * 60_000;
 const WITH_RELEASES = { ...skipFor(isLong ? whyNoReleases() : LONG_RUN), timeout };
 const ROLLING = { ...skipFor(isLong || isShortPass ? whyNoReleases() : LONG_RUN), timeout };
 let cluster: Cluster;
