@@ -105,7 +105,7 @@ describe('three voters', () => {
     expect((await compareAll(cluster)).result).toBe('equal');
   });
 
-  test('unconfirmed backups prune nothing, are marked, and restore names the confirmed one', async () => {
+  test('unconfirmed backups prune nothing, are unrecorded and marked, and restore names the confirmed one', async () => {
     const folder = cluster.scratch('backups');
     const backUp = () => metadctlOk('backup', folder, '--keep', '2', ...cluster.endpoints(1));
     const listed = async () => JSON.parse(await metadctlOk('backups', folder, '-o', 'json'));
@@ -116,8 +116,22 @@ describe('three voters', () => {
     await cluster.stop(3);
     for (const key of ['a', 'b']) {
       await cluster.write(1, key, 'x');
-      expect(await backUp()).toContain('an unconfirmed backup prunes nothing');
+      expect(await backUp()).toContain('an unconfirmed backup prunes nothing, and is unrecorded');
     }
+    // This folder has no confirmed backup of the period.
+    const timer = ['backup', cluster.scratch('timer'), '--every', '366d', ...cluster.endpoints(1)];
+    expect(JSON.parse(/^{.*^}/ms.exec(await metadctlOk(...timer, '-o', 'json'))?.[0] ?? '')).toMatchObject({
+      skipped: false,
+      recorded: false,
+    });
+    const again = await metadctlOk(...timer);
+    for (const text of [
+      'skipped: this period has the unconfirmed',
+      'is unrecorded',
+      'run metadctl check data',
+    ])
+      expect(again).toContain(text);
+    expect((await cluster.client([1]).cluster.lastBackup()).last_backup?.location).toBe(confirmed.location);
     expect(await metadctlOk('backups', folder)).toMatch(
       /\.gz\n.*\.gz +unconfirmed\n.*\.gz +newest, unconfirmed\n$/,
     );

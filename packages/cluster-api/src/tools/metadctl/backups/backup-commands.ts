@@ -226,8 +226,8 @@ const EXIT_CODES = 'Exit code: 0 on success, 1 on failure, 2 for invalid argumen
 const BACKUP_NOTES = `
 In a folder or a bucket, the backup is compressed and gets its own name. If the
 listing there shows it, the cluster records it for status and check health.
-Without a majority, a backup is a local one, with a warning. A local backup is
-not recorded. Neither it nor an unconfirmed one removes older backups.
+Without a majority, a backup is a local one, with a warning. A local or an
+unconfirmed backup is not recorded, and removes no older backups.
 `;
 
 const BUCKET_NOTES = `

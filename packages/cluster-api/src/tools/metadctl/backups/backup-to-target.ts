@@ -27,6 +27,8 @@ export interface TargetOptions extends RecordOptions {
 }
 
 const MARKER = Buffer.from('No quorum has confirmed the data of the backup with this name.\n');
+const UNCONFIRMED =
+  "an unconfirmed backup prunes nothing, and is unrecorded, so status and check health don't count it; run metadctl check data, and back up again";
 
 type PlannedBackup = Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted' | 'isUnconfirmed'>;
 
@@ -58,6 +60,7 @@ export async function backUpToTarget(options: TargetOptions): Promise<TargetRepo
   const { warn } = options;
   const status = await readBackupStatus(options);
   const { backup, copy } = await storeUnlessNeedless(status, options);
+  if (backup.isUnconfirmed && !backup.isLocal) warn(UNCONFIRMED);
   if (copy === undefined)
     return skip(backup, `this period has the ${backup.isUnconfirmed ? 'unconfirmed ' : ''}backup`, options);
   const check = await checkStored(backup, status.now ?? Date.now, options);
@@ -72,7 +75,7 @@ export async function backUpToTarget(options: TargetOptions): Promise<TargetRepo
     confirmed_by: copy.manifest.confirmedBy,
     ...copy.fields,
   };
-  if (backup.isLocal || copy.manifest.cluster === null) return report;
+  if (backup.isLocal || backup.isUnconfirmed || copy.manifest.cluster === null) return report;
   const { cluster, version, bytes, isEncrypted: encrypted } = backup;
   const record = {
     cluster,
@@ -176,7 +179,6 @@ async function prune(
   const counts = { removed: 0, hidden: 0 };
   if (keep === null) return counts;
   try {
-    if (stored.isUnconfirmed) throw new CommandError('an unconfirmed backup prunes nothing');
     if (now === undefined) throw new CommandError("the node has not told the cluster's time");
     // Asked only now, as the comparison before this backup may have found the dispute.
     const [status] = await Promise.allSettled([cluster.lastBackup({ signal })]);
