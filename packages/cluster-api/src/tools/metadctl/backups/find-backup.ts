@@ -1,4 +1,5 @@
 import { readdirSync } from 'node:fs';
+import type { SnapshotManifest } from '@metad/kv-store';
 import type { BackupInput } from '../../../common/backup-streams/backup-input.ts';
 import { QUARANTINE_FILE } from '../../../server/for-tools.ts';
 import { shortTime } from '../../shared/text.ts';
@@ -9,6 +10,7 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ProgramOptions } from '../framework/manage-command.ts';
 import { decrypterFor } from './age-encryption.ts';
 import { isFuture, listBackups, newestOf, parseBackupName, type StoredBackup } from './catalogue.ts';
+import { lacksConfirmation } from './confirmation.ts';
 
 // Resolves the arguments of `restore`, `verify` and `backups`. A source is such an argument, as the user typed it. It
 // names either one backup, or a backup target: a folder or an S3 prefix to which `metadctl backup` writes. For `restore`
@@ -20,6 +22,11 @@ export interface BackupSourceFlags {
   readonly identity?: readonly string[];
   /** The id of a cluster, or a prefix of the id. */
   readonly cluster?: string;
+}
+
+export interface FoundBackup extends BackupInput {
+  /** Call it once the backup is read. It warns if only the manifest shows that the chosen backup is unconfirmed. */
+  readonly onManifest?: ((manifest: SnapshotManifest) => void) | undefined;
 }
 
 /** A URL that ends like this names one S3 object. Any other URL names a prefix. */
@@ -54,7 +61,7 @@ export async function backupFinder(
   sources: readonly string[],
   { identity = [], cluster }: BackupSourceFlags,
   options: ProgramOptions,
-): Promise<(source: string) => Promise<BackupInput>> {
+): Promise<(source: string) => Promise<FoundBackup>> {
   if ([...sources, ...identity].filter((path) => path === '-').length > 1) {
     const content = identity.includes('-') ? 'a backup or a key' : 'one backup';
     throw new CommandError(`standard input holds ${content}; pass - only once`, EXIT.usage);
@@ -71,13 +78,15 @@ export async function backupFinder(
       );
     if (!isTarget && !isUrl(source)) return { ...common, path: source };
     const target = targetAt(parent ?? source, options);
-    const name = object ?? chooseNewest(await listBackups(target), target, cluster).name;
+    const { name, onManifest } =
+      object === undefined ? chooseNewest(await listBackups(target), target, cluster) : { name: object };
     // With `--identity`, a backup that metadctl has chosen must be encrypted. Anybody who can write to the target could
     // plant an unencrypted one, even without the public key.
     const mustBeEncrypted = isTarget && decrypt !== undefined;
     return {
       ...common,
       mustBeEncrypted,
+      onManifest,
       path: target.location + name,
       open: target.read?.bind(target, name),
     };
@@ -95,7 +104,7 @@ function chooseNewest(
   all: readonly StoredBackup[],
   { location }: BackupTarget,
   cluster: string | undefined,
-): StoredBackup {
+): Pick<FoundBackup, 'onManifest'> & { readonly name: string } {
   const now = Date.now();
   const backups = ofCluster(all, cluster);
   if (all.length === 0)
@@ -116,15 +125,20 @@ function chooseNewest(
   const fault = `${location}${future?.name} is dated in the future, so it is not chosen; ${advice}`;
   if (newest === undefined) throw new CommandError(fault);
   if (future !== undefined) process.stderr.write(`metadctl: warning: ${fault}\n`);
-  const confirmed = newestOf(
-    backups.filter(({ isUnconfirmed }) => !isUnconfirmed),
-    now,
-  );
-  if (newest.isUnconfirmed && confirmed !== undefined)
+  const unmarked = backups.filter((backup) => backup !== newest && !backup.isUnconfirmed);
+  const other = newestOf(unmarked, now);
+  if (other === undefined) return newest;
+  const warn = (remedy: string) =>
     process.stderr.write(
-      `metadctl: warning: the newest backup is unconfirmed, and may have the damage of its node; to use the last confirmed one, name ${location}${confirmed.name}\n`,
+      `metadctl: warning: the newest backup is unconfirmed, and may have the damage of its node; ${remedy} ${location}${other.name}\n`,
     );
-  return newest;
+  if (newest.isUnconfirmed) warn('to use the last confirmed one, name');
+  // Where one marker is missing, others may be too.
+  const onManifest = (manifest: SnapshotManifest) => {
+    if (!newest.isUnconfirmed && lacksConfirmation(manifest))
+      warn('to see whether an older one is confirmed, run metadctl verify');
+  };
+  return { name: newest.name, onManifest };
 }
 
 /** Lists the clusters for a message, starting with the cluster that has the latest backup. */

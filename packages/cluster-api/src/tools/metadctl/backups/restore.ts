@@ -23,6 +23,7 @@ export async function restore(source: string, flags: RestoreFlags, options: Prog
     addr: advertise_cluster,
     keepsSessions: keep_sessions,
   });
+  input.onManifest?.(restored.backup);
   print(`restored ${inputName(input.path)} (version ${restored.backup.version}) to ${data_dir}`);
   print(`  checksum ${restored.backup.checksum}`);
   if (restored.backup.confirmedBy.length === 0)

@@ -19,7 +19,7 @@ import {
   readContent,
   table,
 } from './describe-content.ts';
-import { type BackupSourceFlags, backupFinder, isBackupFolder } from './find-backup.ts';
+import { type BackupSourceFlags, backupFinder, type FoundBackup, isBackupFolder } from './find-backup.ts';
 
 export interface VerifyFlags extends BackupSourceFlags {
   readonly output?: OutputForm;
@@ -62,7 +62,7 @@ export async function verify(
         throw new CommandError(
           `${name} is a node's state file, not a backup; name a backup too, to compare them, or make one of it with metadctl backup --from_state`,
         );
-      const fields = isState ? checkStateFile(file, name, print, failures) : verifyFile(file, name, print);
+      const fields = isState ? checkStateFile(file, name, print, failures) : verifyFile(file, input, print);
       items.push({ location: input.path, ...fields });
       return use({ file, name, cluster: fields.cluster });
     });
@@ -84,11 +84,12 @@ export async function verify(
   if (output !== 'table') options.print(formatDocument(items, output, { table: value, value }));
 }
 
-function verifyFile(file: string, name: string, print: Print) {
+function verifyFile(file: string, { path, onManifest }: FoundBackup, print: Print) {
   const manifest = verifyBackup(file);
+  onManifest?.(manifest);
   const { cluster, confirmedBy } = manifest;
   const { lines, fields } = describeContent(file, manifest);
-  print(`${name} is intact: a backup of ${formatBytes(manifest.bytes)}`);
+  print(`${inputName(path)} is intact: a backup of ${formatBytes(manifest.bytes)}`);
   print(lines);
   print(`The file is whole, and SQLite's checks passed. ${describeConfirmation(confirmedBy)}`);
   return { type: 'backup', ...fields, cluster, confirmed_by: confirmedBy };
