@@ -20,7 +20,7 @@ import type { Round } from './round.ts';
 const ASK_INTERVAL_MS = 1000;
 /** A state that is damaged again within this time points to a bad disk or bad memory. */
 const REPAIR_PAUSE_MS = 60 * 60_000;
-/** The entries that wait for the repair stay in memory. The node gives up when they have this size. */
+/** The entries that wait for the repair stay in memory. At this size the node gives up, unless a quorum needs it. */
 const MAX_WAITING_BYTES = 256 * 1024 * 1024;
 
 export interface RepairOptions {
@@ -206,7 +206,7 @@ export class Repair {
     if (node.isStopped || store.damage === null) return;
     if (!peers.needThisVoter && this.#quarantineIf(store.damage, objection)) return;
     peers.broadcast({ type: 'repair', atLeast: store.state.applied.index, release: PACKAGE_VERSION });
-    if (store.log.size().bytes - this.#logBytesAtStart > MAX_WAITING_BYTES)
+    if (!peers.needThisVoter && store.log.size().bytes - this.#logBytesAtStart > MAX_WAITING_BYTES)
       this.#quarantineIf(this.damage ?? store.damage, `${MAX_WAITING_BYTES / 1024 ** 2} MiB of entries wait`);
   }
 

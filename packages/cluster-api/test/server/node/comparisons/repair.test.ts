@@ -1,6 +1,6 @@
 import { StoreError } from '@metad/kv-store';
 import { pino } from 'pino';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { isDamageOf, Repair, type RepairOptions } from '../../../../src/server/node/comparisons/repair.ts';
 import type { Round } from '../../../../src/server/node/comparisons/round.ts';
 
@@ -55,6 +55,29 @@ test.for([
     expect(outvote({ ...(facts as object), trusted: 2 })).toEqual(REPAIRS);
   },
 );
+
+test('256 MiB of waiting entries lead to quarantine only once the quorum can do without this voter', () => {
+  const peers = { broadcast: () => undefined, needThisVoter: true };
+  const size = { bytes: 0 };
+  const onHopeless = vi.fn();
+  const every = vi.fn<(ms: number, tick: () => void) => void>();
+  new Repair({
+    runtime: { every },
+    node: { onState: () => undefined, suspend: () => undefined, state: { damage: 'it differs', leader: 2 } },
+    store: { damage: 'it differs', lastRepair: null, log: { size: () => size }, state: { applied: {} } },
+    peers,
+    isAutomatic: true,
+    onHopeless,
+    logger: pino({ level: 'silent' }),
+  } as unknown as RepairOptions).start();
+  const [, tick] = every.mock.calls[0] ?? expect.unreachable();
+  size.bytes = 257 * 1024 ** 2;
+  tick();
+  expect(onHopeless).not.toHaveBeenCalled();
+  peers.needThisVoter = false;
+  tick();
+  expect(onHopeless).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('256 MiB of entries wait'));
+});
 
 test.for([
   [new StoreError('damaged', 'a malformed page', { damagedFile: STATE }), true, true],
