@@ -10,6 +10,7 @@ import {
   replaceBytes,
   stateFileOf,
   statusOf,
+  untilWaiting,
   verdictsOf,
 } from '../e2e/damage/disks.ts';
 import { useCluster } from '../harness/cluster.ts';
@@ -51,10 +52,24 @@ describe('one damaged voter of three', () => {
     const resume = (node: number) =>
       EventStreamClient.open(cluster, { node, path: '/dns', client: GUEST, lastId: versionOf(wrong) });
     const streams = [await resume(3)];
+    const ownPoll = cluster.metadata(
+      id,
+      `/dns?wait=true&timeout=600&prev_version=${versionOf(wrong)}`,
+      GUEST,
+    );
+    const ownStream = await resume(id);
+    await untilWaiting(cluster, id, 2);
     await waitUntil(
       async () => (await cluster.client([3]).cluster.compare()).result === 'outvoted',
       'a verdict',
     );
+    expect(await ownPoll).toMatchObject({
+      status: 503,
+      headers: { 'retry-after': '1', connection: 'close' },
+      text: expect.stringContaining('ask another one'),
+    });
+    expect(await waitUntil(() => ownStream.ended, 'the end of the stream')).toBe('complete');
+    expect(ownStream.events).toMatchObject([{ event: 'stopping' }]);
     expect(json(await poll)).toBe(RIGHT);
     await repaired(cluster, 1);
     streams.push(await resume(1));

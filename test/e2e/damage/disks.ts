@@ -2,6 +2,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterStatus, Comparison } from '@metad/metad-api/client';
 import type { Cluster } from '../../harness/cluster.ts';
+import { send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 
 /** The state file of a node that has stopped cleanly. */
@@ -57,4 +58,13 @@ export async function repaired(cluster: Cluster, id: number): Promise<ClusterSta
   }, `the repair of node ${id}`);
   await cluster.ready(id);
   return status;
+}
+
+/** Waits until a node holds this many long polls and streams. */
+export async function untilWaiting(cluster: Cluster, id: number, count: number): Promise<void> {
+  const metrics = () => send({ port: cluster.node(id).ports.manage, path: '/metrics' });
+  await waitUntil(
+    async () => (await metrics()).text.includes(`\nmetad_waiters ${count}\n`),
+    `${count} waits`,
+  );
 }

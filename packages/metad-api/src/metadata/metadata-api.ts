@@ -410,7 +410,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
   async #answerFresh(end: WaitEnd, read: Read, query: URLSearchParams): Promise<Answer> {
     const isRead = end === 'changed' || end === 'timedOut';
     const problem = isRead ? await this.#freshness.ensureAfterWait(query, end) : null;
-    return problem === null ? this.#answerAfter(end, read) : this.#problem(problem, read.form);
+    return problem === null ? this.#answerAfter(end, read) : this.#problemAfterWait(problem, read.form);
   }
 
   /**
@@ -419,7 +419,16 @@ export class MetadataApi implements WaitListener<HeldRead> {
    */
   #answerAfter(end: WaitEnd, read: Read): Answer | Promise<Answer> {
     const problem = end === 'gone' ? CLIENT_GONE : this.#freshness.findProblem();
-    return problem === null ? this.#answerIfNew(read) : this.#problem(problem, read.form);
+    return problem === null ? this.#answerIfNew(read) : this.#problemAfterWait(problem, read.form);
+  }
+
+  /**
+   * A node that no longer trusts its state ends a long poll with 503: even confd heeds the status of a wait. The
+   * connection closes, so the client's next request is refused.
+   */
+  #problemAfterWait(problem: Problem, form: Form): Answer {
+    if (problem.reason !== 'notServing' || !this.#freshness.isUntrusted) return this.#problem(problem, form);
+    return errorAnswer({ ...unavailable(problem.message), headers: { Connection: 'close' } }, null);
   }
 
   /** Gives this node some time to reach a version. Returns a problem only when the node stops. */

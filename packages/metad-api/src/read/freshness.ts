@@ -95,6 +95,12 @@ export class Freshness {
     return this.#staleness.isStale;
   }
 
+  /** Whether this node is damaged or in quarantine. */
+  get isUntrusted(): boolean {
+    const { damage, quarantine } = this.#replica.status();
+    return Boolean(damage || quarantine);
+  }
+
   /** Whether clients should go to another node. */
   get isStopping(): boolean {
     return this.#replica.status().isStopping === true;
