@@ -141,7 +141,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} replaced its damaged state {{ $value | humanizeDuration }} ago"
-          action: Check the disk and the memory of this machine. metadctl check health has the reason.
+          action: metadctl check health has the reason. Unless a file was deleted, check the disk and the memory of this machine.
           page: docs/operations/incidents.md#a-damaged-node
 
       - alert: MetadComparisonOverdue

@@ -133,7 +133,10 @@ describe('a single node with a damaged index', () => {
     rmSync(file + suffix);
     const reason = `${basename(file)}${suffix} was deleted or replaced while the node ran`;
     await waitUntil(async () => (await statusOf(cluster, 1)).last_repair?.reason === reason, 'the repair');
-    expect((await run('check', 'health')).output).toContain(reason);
+    const { output } = await run('check', 'health');
+    expect(output).toContain(reason);
+    expect(output).toContain('find out what deletes or replaces files in the data directory of node 1');
+    expect(output).not.toContain('the disk and the memory');
     expect((await run('check', 'data')).code).toBe(0);
     await cluster.kill9(1);
     await cluster.start(1, ...FLAGS);
@@ -148,5 +151,13 @@ describe('a single node with a damaged index', () => {
     expect(node.log).toContain('log.db-wal was deleted or replaced while the node ran');
     await cluster.start(1, ...FLAGS);
     expect(await cluster.read(1, 'late')).toBe('last');
+  });
+
+  test('it says why it stops when its whole data directory is deleted', async () => {
+    const node = cluster.process(1);
+    rmSync(cluster.node(1).dataDir, { recursive: true });
+    await node.exited;
+    expect(node.log).toContain('log.db was deleted or replaced while the node ran');
+    expect(node.log).not.toContain('statfs');
   });
 });

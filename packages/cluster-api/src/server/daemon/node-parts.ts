@@ -272,7 +272,7 @@ export class NodeParts {
       onFault: (error) => {
         if (error instanceof LostCommitError)
           this.quarantine.enterSoon(lostCommitMessage(node.id, error.message));
-        else onFault(error);
+        else onFault(this.deletedFiles.causeOf(error));
       },
       survives: (error, source) => this.dataChecks.survives(error, source),
       disk: this.diskWatch,

@@ -1,4 +1,5 @@
 import type { ClusterStatus, ComparedNode, Comparison } from '@metad/metad-api/client';
+import { DELETED } from '../../common/files/deleted-file.ts';
 import { type ClusterView, listNodes, type Member, spareVoters } from './cluster-view.ts';
 import { checkMembers, DAMAGED, type Fault, isServing, type MemberCheck } from './member-checks.ts';
 import { formatSpan, plural, printable } from './text.ts';
@@ -163,6 +164,11 @@ export function findRepairFaults({ members }: ClusterView): Fault[] {
     if (!status?.last_repair) return [];
     const { time, reason, kept_file: file } = status.last_repair;
     const age = formatSpan(Math.max(0, Date.now() - Date.parse(time)));
+    if (reason.endsWith(DELETED))
+      return {
+        fault: `node ${id} saved its state in a new file ${age} ago: ${printable(reason)}`,
+        remedy: `find out what deletes or replaces files in the data directory of node ${id}, such as a cleanup job`,
+      };
     const kept = file === null ? '' : `. It keeps the replaced state in ${printable(file)}`;
     return {
       fault: `node ${id} replaced its state ${age} ago: ${printable(reason)}${kept}`,

@@ -1,6 +1,7 @@
 import { basename } from 'node:path';
 import { type Store, StoreError } from '@metad/kv-store';
 import type { Logger } from 'pino';
+import { DELETED } from '../../../common/files/deleted-file.ts';
 import type { Runtime, Timer } from '../../process/runtime.ts';
 import type { Node } from '../consensus/node.ts';
 
@@ -40,6 +41,13 @@ export class DeletedFiles {
     this.#ticker?.cancel();
   }
 
+  /** Returns the cause of a fault. Other parts may meet a deleted data directory before the next check does. */
+  causeOf(fault: unknown): unknown {
+    const { code, cause } = Object(fault);
+    const file = [code, cause?.code].includes('ENOENT') ? this.#options.store.log.findDeletedFile() : null;
+    return file === null ? fault : lostLogError(file);
+  }
+
   async #check(): Promise<void> {
     const { store, node, spareBytes, time, logger } = this.#options;
     if (node.isStopped) return;
@@ -47,10 +55,7 @@ export class DeletedFiles {
     if (ofLog !== null) {
       // If only the write-ahead log is gone, this saves its pages.
       store.log.moveLog();
-      throw new StoreError(
-        'io',
-        `${ofLog} ${DELETED}, so no write is safe here; the next start says what is left`,
-      );
+      throw lostLogError(ofLog);
     }
     const file = store.damage === null ? store.state.findDeletedFile() : null;
     if (file === null) return;
@@ -66,4 +71,9 @@ export class DeletedFiles {
   }
 }
 
-const DELETED = 'was deleted or replaced while the node ran';
+function lostLogError(file: string): StoreError {
+  return new StoreError(
+    'io',
+    `${file} ${DELETED}, so no write is safe here; the next start says what is left`,
+  );
+}
