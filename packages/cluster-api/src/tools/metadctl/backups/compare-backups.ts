@@ -35,18 +35,25 @@ export function compareFiles(one: ComparedFile, other: ComparedFile): Outcome {
     ...(unlisted > 0 ? [`and ${unlisted} more`] : []),
     ...unreadable.map((table) => `the table ${table} is too damaged to be compared`),
   ];
-  return { isSame, text: [summarize(found, [one.name, other.name]), ...lines].join('\n  ') };
+  return { isSame, text: [summarize(found, [one, other]), ...lines].join('\n  ') };
 }
 
 function summarize(
   { versions, counts, unreadable }: StateDifferences,
-  [one, other]: readonly string[],
+  files: readonly ComparedFile[],
 ): string {
+  const [one, other] = files.map(({ name }) => name);
   const differences = plural(counts.none, 'difference');
   if (versions[0] !== versions[1]) {
     const apart = `${one} is at version ${versions[0]}, and ${other} at version ${versions[1]}`;
     if (counts.none > 0)
       return `${apart}; they have ${differences} that no write explains, so one of them is damaged`;
+    // A state file, or a backup of one such as a salvage, can't be taken again.
+    if (files.some(({ cluster }) => cluster === null)) {
+      if (unreadable.length > 0) return `${apart}, and not everything can be compared`;
+      const doubt = counts.unknown > 0 ? ', but check those that were only perhaps written' : '';
+      return `${apart}; no difference points to damage${doubt}`;
+    }
     return `${apart}, so not everything can be compared; take both backups again while no client writes`;
   }
   if (counts.none > 0)

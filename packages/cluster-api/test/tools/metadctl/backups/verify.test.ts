@@ -115,6 +115,27 @@ test('backups of different versions fail, and tell writes from damage', async ()
   ]);
 });
 
+test('a backup of a state file cannot be taken again, so the advice is to check what is unexplained', async () => {
+  const last = backup('last', 3);
+  const salvage = (name: string, sql = '') => {
+    const to = join(dir, `${name}.backup`);
+    buildSnapshot({ stateFile: `${backup(name, 4, sql)}-state.db`, to, cluster: null, salvages: true });
+    return to;
+  };
+  expect(await failure(last, salvage('whole'))).toEqual([
+    'last is at version 3, and whole.backup at version 4; no difference points to damage',
+    '  data /a/4: only in whole.backup (written in between)',
+  ]);
+  expect(await failure(last, salvage('unsure', "INSERT INTO settings VALUES ('one', '')"))).toEqual([
+    expect.stringMatching(
+      /; no difference points to damage, but check those that were only perhaps written$/,
+    ),
+    '  setting one: only in unsure.backup (perhaps written in between)',
+    '  data /a/4: only in unsure.backup (written in between)',
+  ]);
+  expect((await failure(last, salvage('wrong', EDIT)))[0]).toContain('1 difference that no write explains');
+});
+
 test('at most 100 differences are listed', async () => {
   const listed = await failure(backup('one', 130), backup('two', 130, "UPDATE data SET value = ''"));
   expect(listed.slice(101)).toEqual(['  and 30 more']);
