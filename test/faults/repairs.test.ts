@@ -81,6 +81,16 @@ describe('one damaged voter of three', () => {
     }
   });
 
+  test('the whole history lists the version of a repair, and that of a path does not', async () => {
+    const version = await cluster.version(1);
+    const { changes } = await cluster.client([1]).history('/', { limit: 1 });
+    expect(changes).toMatchObject([{ version, author: 'a repair', changed: [], undo: false }]);
+    expect(await metadctlOk('history', ...cluster.endpoints(1))).toMatch(
+      /^Version \d+ .* a repair .*\n {2}no value changed; all guests read again\n/,
+    );
+    expect(await metadctlOk('history', '/dns', ...cluster.endpoints(1))).not.toContain('a repair');
+  });
+
   test('a write from before can still be undone', async () => {
     const { changes } = await cluster.client([1]).history('/dns');
     await cluster.client([1]).undo(changes[0]?.version ?? 0);

@@ -5,6 +5,7 @@
  * @module
  */
 
+export { REPAIR_AUTHOR } from './apply/command-applier.ts';
 export { ERASED } from './apply/history/history-changes.ts';
 export type { AccessPrior, EarlierAccess } from './apply/hosts/earlier-access.ts';
 export { firstGrantOf, hostsToRegister } from './apply/hosts/registration.ts';

@@ -56,6 +56,9 @@ export const STATE_LIMITS: StateLimits = {
   large: LARGE_LIMITS,
 };
 
+/** The author of the version that follows a repair. */
+export const REPAIR_AUTHOR = 'a repair';
+
 /** The author and the undo budget of the version that withdraws the keys of former voters. */
 const VOTERS_CHANGED = { author: 'a change of the voters', undoBytes: 0 };
 
@@ -201,7 +204,7 @@ export class CommandApplier {
     const trimmed = this.#history.add({
       version: next,
       time: before.time,
-      author: 'a repair',
+      author: REPAIR_AUTHOR,
       changes: '[]',
     });
     return {

@@ -2,11 +2,12 @@ import {
   type HistoryChange,
   type HistoryEntry,
   isAtOrBelow,
+  ROOT,
   type StateView,
   type Version,
   version,
 } from '@metad/kv-store';
-import { clientAt } from '@metad/kv-store/internal';
+import { clientAt, REPAIR_AUTHOR } from '@metad/kv-store/internal';
 import { type Checked, ok } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
@@ -104,7 +105,8 @@ class HistoryPage {
       for (const change of changes ?? []) this.#later.add(entry.version, change);
       return true;
     }
-    if (changes?.length === 0) return true;
+    const isListedRepair = isRepair(entry) && this.#scope.covers({ kind: 'data', path: ROOT, before: null });
+    if (changes?.length === 0 && !isListedRepair) return true;
     if (this.#entries.length - this.#unlisted.size >= this.#limit || this.#characters > MAX_PAGE_CHARACTERS) {
       this.#hasMore = true;
       return false;
@@ -141,6 +143,11 @@ class HistoryPage {
       return later.isErased ? undefined : priorDocument(kind, later.value);
     return this.#unknownFrom === Number.POSITIVE_INFINITY ? presentDocument(view, change) : undefined;
   }
+}
+
+/** Such a version changes no path, so only the history of the root lists it. */
+function isRepair({ author, changes }: Pick<HistoryEntry, 'author' | 'changes'>): boolean {
+  return author === REPAIR_AUTHOR && changes?.length === 0;
 }
 
 /** Finds the value after each change. The changes must be visited from the newest to the oldest. */
@@ -195,6 +202,7 @@ function* entryDocument(
       within: within.map(({ tree, path }) => record({ kind: tree, path })),
     });
   }
+  if (isRepair({ author, changes })) return record({ ...head, undo: false, changed: [] });
   const changed = new ChangeList();
   for (const change of changes) {
     if (change.isErased) {

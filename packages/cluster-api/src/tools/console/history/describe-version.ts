@@ -34,6 +34,7 @@ export function describeVersion(entry: HistoryEntry, reversed?: number): string 
     ([verb, groups]) => `${verb} ${LIST.format(groups.map((group) => objectOf(withHosts(group), records)))}`,
   );
   if (erased.length > 0) clauses.push(`changed ${count(erased.length, 'value')} whose past is erased`);
+  if (clauses.length === 0) return `${who} made all guests read again`;
   return `${who} ${reversed === undefined ? '' : `reversed version ${reversed}: `}${clauses.join('; ')}`;
 }
 

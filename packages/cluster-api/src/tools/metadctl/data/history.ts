@@ -63,6 +63,8 @@ function bodyOf(entry: HistoryEntry): string {
   if (changed === null) return `  too many changes to list${describeChangedBranches(entry)}`;
   const differences = differencesIn(changed, entry.records);
   const [erased, ...more] = entry.erased ?? [];
+  if (erased === undefined && changed.length === 0 && !entry.records?.length)
+    return '  no value changed; all guests read again';
   if (erased === undefined) return indent(formatDifferences(differences, MAX_SHOWN));
   const others = more.length === 0 ? '' : ` and ${more.length} more`;
   const line = `erased: the old value of ${printable(erased.path)}${others}`;
