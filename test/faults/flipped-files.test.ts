@@ -1,4 +1,13 @@
-import { copyFileSync, cpSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -170,6 +179,37 @@ test.for([
   expect(() => Store.open(at('damaged')).close()).toThrow(reason);
   expect(lostRows(tablesOf(at('whole/state.db')), copyOf(file, { salvages: true }))).toEqual([]);
   expect(restore(at('copy')).registry).not.toEqual([]);
+});
+
+test.for([
+  ['state.db', 'TABLE registry'],
+  ['state.db', 'TABLE state'],
+  ['state.db', 'TABLE kept_data_3'],
+  ['state.db', 'TABLE mapping'],
+  ['state.db', 'CREATE TABLE'],
+  ['old-layout.db', 'CREATE TABLE'],
+] as const)(
+  'a salvage of %s has all rows if "%s" no longer parses, and changes no byte of it',
+  ([name, text]) => {
+    const [file] = damaged(name, inText('sqlite_schema', text, 0));
+    const bytes = readFileSync(file);
+    expect(() => copyOf(file)).toThrow('malformed database schema');
+    expect(lostRows(tablesOf(at(`whole/${name}`)), copyOf(file, { salvages: true }))).toEqual([]);
+    expect(readFileSync(file).equals(bytes)).toBe(true);
+    expect(readdirSync(folder).filter((one) => one.startsWith('copy'))).toEqual(['copy']);
+  },
+);
+
+test('such a salvage has the writes in the write-ahead log', () => {
+  const [file] = damaged('state.db', () => '');
+  const db = new Database(file);
+  db.prepare("UPDATE data SET value = 'late' WHERE path = '/long'").run();
+  for (const suffix of ['', '-wal']) copyFileSync(file + suffix, at(`damaged/killed.db${suffix}`));
+  db.close();
+  const bytes = readFileSync(at('damaged/killed.db'));
+  bytes.write('U', bytes.indexOf('TABLE registry'));
+  writeFileSync(at('damaged/killed.db'), bytes);
+  expect(copyOf(at('damaged/killed.db'), { salvages: true }).data).toEqual(tablesOf(file).data);
 });
 
 test('a state or a backup without the table of its hosts is refused, and tables and columns of a later release are not', () => {

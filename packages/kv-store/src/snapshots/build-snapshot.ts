@@ -1,9 +1,9 @@
-import { closeSync, fstatSync, fsyncSync, openSync } from 'node:fs';
+import { closeSync, existsSync, fstatSync, fsyncSync, openSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { STATE_FORMAT } from '../apply/tables/state-schema.ts';
 import { tablesInOldLayout } from '../apply/tables/table-layout.ts';
 import { openForReading } from '../files/database.ts';
-import { PRIVATE_FILE, removeDatabase, syncFile } from '../files/durable-file.ts';
+import { copyPrivately, PRIVATE_FILE, removeDatabase, syncFile } from '../files/durable-file.ts';
 import { SCRATCH_PRAGMAS, setPragmas } from '../files/pragmas.ts';
 import { ownDefinitions } from '../files/schema.ts';
 import { namingFile, StoreError } from '../files/store-error.ts';
@@ -47,13 +47,41 @@ export function buildSnapshot(plan: SnapshotPlan, rest: () => void = () => undef
   const { stateFile, to } = plan;
   removeDatabase(to);
   // Checks the state first, so that an error names the state and not the snapshot.
-  openForReading(stateFile, SOURCE_FORMAT, { busyTimeoutMs: 5000, pragmas: [] }).close();
-  namingFile(to, () => {
-    copyState(plan, rest);
-    sealSnapshot(to, plan);
-  });
+  const state = openForReading(stateFile, SOURCE_FORMAT, { busyTimeoutMs: 5000, pragmas: [] });
+  let source = stateFile;
+  try {
+    if (plan.salvages) state.prepare('SELECT 1 FROM sqlite_schema');
+  } catch {
+    source = `${to}-mended`;
+  }
+  state.close();
+  try {
+    if (source !== stateFile) namingFile(stateFile, () => mendSchema(stateFile, source));
+    namingFile(to, () => {
+      copyState({ ...plan, stateFile: source }, rest);
+      sealSnapshot(to, plan);
+    });
+  } finally {
+    if (source !== stateFile) removeDatabase(source);
+  }
   syncFile(to);
   return plan.replaces ? verifyBackup(to) : verifySnapshot(to);
+}
+
+/** Copies the files of a state, and replaces each definition in the copy that SQLite can't parse by our own. */
+function mendSchema(file: string, to: string): void {
+  for (const end of ['', '-wal']) if (existsSync(file + end)) copyPrivately(file + end, to + end);
+  const db = new Database(to).unsafeMode();
+  try {
+    // SQLite then skips those definitions.
+    setPragmas(db, 'writable_schema = ON');
+    const mend = db.prepare(`UPDATE sqlite_schema SET sql = ? || iif(sql LIKE '%WITHOUT ROWID', ?, '')
+      WHERE name = ? AND name NOT IN (SELECT name FROM pragma_table_list)`);
+    for (const [name, sql] of ownDefinitions(db, { ...STATE_FORMAT, neededAdditions: () => [] }))
+      mend.run(sql, sql.endsWith('ROWID') ? '' : ', WITHOUT ROWID', name);
+  } finally {
+    db.close();
+  }
 }
 
 /**
