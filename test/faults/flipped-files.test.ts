@@ -282,3 +282,28 @@ test(`a flip in any table of log.db is refused or does no harm, and resets only 
   }
   expect(seen).toContain('peer_disk');
 });
+
+test('a start finds a membership that the index of a log above 64 MiB has lost', () => {
+  cpSync(at('whole'), at('large'), { recursive: true });
+  const store = Store.open(at('large'));
+  const entries = [
+    entry(store.log.lastLog.index + 1, { type: 'membership', membership: membershipOf(1, 2) }),
+  ];
+  writeSynced(store, { snapshot: null, entries, hardState: null });
+  expect(store.initialState().memberships.at(-1)?.logId.index).toBe(entries[0]?.index);
+  store.close();
+  const db = new Database(at('large/log.db'));
+  db.prepare('CREATE TABLE filler AS SELECT zeroblob(65 * 1024 * 1024)').run();
+  const page = db.prepare("SELECT rootpage FROM sqlite_schema WHERE name = 'entry_membership'").pluck().get();
+  db.close();
+  const bytes = readFileSync(at('large/log.db'));
+  const cellCount = (Number(page) - 1) * 4096 + 3;
+  bytes.writeUInt16BE(bytes.readUInt16BE(cellCount) - 1, cellCount);
+  writeFileSync(at('large/log.db'), bytes);
+  const again = Store.open(at('large'));
+  try {
+    expect(() => again.initialState()).toThrow('log.db is damaged: its index of memberships');
+  } finally {
+    again.close();
+  }
+});

@@ -168,6 +168,8 @@ export class Store {
     const { hardState, compacted, lastLog } = this.log;
     const committed = logIndex(Math.max(hardState.committed, applied.index));
     const stored = membership.logId.index === 0 ? [] : [membership];
+    // This reads only the entries that are yet to be applied.
+    this.log.checkMemberships(applied.index);
     return {
       hardState: { ...hardState, committed },
       compacted,

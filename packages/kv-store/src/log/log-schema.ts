@@ -150,6 +150,8 @@ export interface LogStatements {
   readonly bounds: Database.Statement<[], [first: number | null, last: number | null]>;
   readonly entries: Database.Statement<[from: number, to: number], EntryRow>;
   readonly memberships: Database.Statement<[after: number], EntryRow>;
+  /** 1 if the index has the same memberships as the table. Reads all entries after `after`. */
+  readonly hasAllMemberships: Database.Statement<[{ after: number }], number>;
   readonly firstRows: Database.Statement<[upTo: number, limit: number], [idx: number, payloadBytes: number]>;
   readonly purge: Database.Statement<[upTo: number]>;
   readonly saveCompacted: Database.Statement<[...LogIdRow]>;
@@ -168,6 +170,8 @@ export interface LogStatements {
 export function prepareLogStatements(db: Database.Database): LogStatements {
   const columns = 'idx, term, leader, type, payload, checksum';
   const rows = `SELECT ${columns} FROM entry`;
+  const membershipsBy = (way: string) =>
+    `(SELECT group_concat(checksum) FROM entry ${way} WHERE type = 2 AND idx > :after)`;
   return {
     hardState: db
       .prepare<[], HardStateRow>(
@@ -188,6 +192,11 @@ export function prepareLogStatements(db: Database.Database): LogStatements {
         `${rows} INDEXED BY entry_membership WHERE type = 2 AND idx > ? ORDER BY idx`,
       )
       .raw(),
+    hasAllMemberships: db
+      .prepare<[{ after: number }], number>(
+        `SELECT ${membershipsBy('INDEXED BY entry_membership')} IS ${membershipsBy('NOT INDEXED')}`,
+      )
+      .pluck(),
     firstRows: db
       .prepare<[upTo: number, limit: number], [idx: number, payloadBytes: number]>(
         'SELECT idx, length(payload) FROM entry WHERE idx <= ? ORDER BY idx LIMIT ?',

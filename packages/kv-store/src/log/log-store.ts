@@ -381,6 +381,15 @@ export class LogStore implements LogReader {
     return this.#error.run(() => this.#rows.memberships(after));
   }
 
+  /**
+   * Throws a StoreError unless `memberships` would find all. `open` does not check the index of a large log.
+   * @internal
+   */
+  checkMemberships(after: LogIndex): void {
+    if (!this.#error.run(() => this.#statements.hasAllMemberships.get({ after })))
+      throw damagedLog(this.#file, 'its index of memberships differs from its entries');
+  }
+
   /** The node that this data directory belongs to; null until an identity was saved. */
   identity(): NodeIdentity | null {
     return this.#error.run(() => this.#rows.identity());
