@@ -22,6 +22,8 @@ const ASK_INTERVAL_MS = 1000;
 const REPAIR_PAUSE_MS = 60 * 60_000;
 /** The entries that wait for the repair stay in memory. At this size the node gives up, unless a quorum needs it. */
 const MAX_WAITING_BYTES = 256 * 1024 * 1024;
+/** No snapshot has this entry, so a request for it only says that this node is damaged. */
+const NO_ENTRY = logIndex(Number.MAX_SAFE_INTEGER);
 
 export interface RepairOptions {
   readonly runtime: Runtime;
@@ -60,6 +62,7 @@ export interface RepairOptions {
 export class Repair {
   readonly #options: RepairOptions;
   #logBytesAtStart = 0;
+  #hasWarned = false;
   #ticker: Timer | null = null;
 
   constructor(options: RepairOptions) {
@@ -173,8 +176,8 @@ export class Repair {
   #quarantineIf(damage: string, objection: string | null): boolean {
     if (objection === null) return false;
     const { peers, onHopeless } = this.#options;
-    // The peers must learn that guests may have wrong values (see `Renewal`). No snapshot has this entry.
-    peers.broadcast({ type: 'repair', atLeast: logIndex(Number.MAX_SAFE_INTEGER), release: PACKAGE_VERSION });
+    // The peers must learn that guests may have wrong values (see `Renewal`).
+    peers.broadcast({ type: 'repair', atLeast: NO_ENTRY, release: PACKAGE_VERSION });
     onHopeless(`${damage}, and it does not repair itself: ${objection}`);
     return true;
   }
@@ -195,6 +198,7 @@ export class Repair {
     const { runtime, node, store, logger } = this.#options;
     logger.error(`this node serves nothing until it is repaired, because ${damage}`);
     node.suspend(damage);
+    this.#hasWarned = false;
     this.#logBytesAtStart = store.log.size().bytes;
     this.#ticker = runtime.every(ASK_INTERVAL_MS, () => this.#ask(objection));
     this.#ask(objection);
@@ -204,10 +208,15 @@ export class Repair {
   #ask(objection: string | null): void {
     const { node, store, peers } = this.#options;
     if (node.isStopped || store.damage === null) return;
-    if (!peers.needThisVoter && this.#quarantineIf(store.damage, objection)) return;
-    peers.broadcast({ type: 'repair', atLeast: store.state.applied.index, release: PACKAGE_VERSION });
-    if (!peers.needThisVoter && store.log.size().bytes - this.#logBytesAtStart > MAX_WAITING_BYTES)
-      this.#quarantineIf(this.damage ?? store.damage, `${MAX_WAITING_BYTES / 1024 ** 2} MiB of entries wait`);
+    const isFull = store.log.size().bytes - this.#logBytesAtStart > MAX_WAITING_BYTES;
+    const why = objection ?? (isFull ? `${MAX_WAITING_BYTES / 1024 ** 2} MiB of entries wait` : null);
+    const damage = objection === null ? (this.damage ?? store.damage) : store.damage;
+    const givesUp = why !== null && !peers.needThisVoter;
+    // Two damaged voters may each take the other for whole. So a node tells its peers one ask before it gives up.
+    if (givesUp && this.#hasWarned && this.#quarantineIf(damage, why)) return;
+    this.#hasWarned = givesUp;
+    const atLeast = givesUp ? NO_ENTRY : store.state.applied.index;
+    peers.broadcast({ type: 'repair', atLeast, release: PACKAGE_VERSION });
   }
 
   #finish(): void {

@@ -56,27 +56,47 @@ test.for([
   },
 );
 
-test('256 MiB of waiting entries lead to quarantine only once the quorum can do without this voter', () => {
-  const peers = { broadcast: () => undefined, needThisVoter: true };
+/** Starts a node whose state is set aside at index 7. */
+function startDamaged({ isAutomatic = true, needThisVoter = true }) {
+  const peers = { broadcast: vi.fn(), needThisVoter };
   const size = { bytes: 0 };
   const onHopeless = vi.fn();
   const every = vi.fn<(ms: number, tick: () => void) => void>();
   new Repair({
     runtime: { every },
     node: { onState: () => undefined, suspend: () => undefined, state: { damage: 'it differs', leader: 2 } },
-    store: { damage: 'it differs', lastRepair: null, log: { size: () => size }, state: { applied: {} } },
+    store: {
+      damage: 'it differs',
+      lastRepair: null,
+      log: { size: () => size },
+      state: { applied: { index: 7 } },
+    },
     peers,
-    isAutomatic: true,
+    isAutomatic,
     onHopeless,
     logger: pino({ level: 'silent' }),
   } as unknown as RepairOptions).start();
   const [, tick] = every.mock.calls[0] ?? expect.unreachable();
+  return { peers, size, onHopeless, tick };
+}
+
+test('256 MiB of waiting entries lead to quarantine only once the quorum can do without this voter', () => {
+  const { peers, size, onHopeless, tick } = startDamaged({});
   size.bytes = 257 * 1024 ** 2;
-  tick();
+  for (let ask = 0; ask < 3; ask += 1) tick();
   expect(onHopeless).not.toHaveBeenCalled();
   peers.needThisVoter = false;
-  tick();
+  for (let ask = 0; ask < 2; ask += 1) tick();
   expect(onHopeless).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('256 MiB of entries wait'));
+});
+
+test('a voter tells its peers before it gives up, and stays if it then hears that another one is damaged', () => {
+  const { peers, onHopeless, tick } = startDamaged({ isAutomatic: false, needThisVoter: false });
+  expect(peers.broadcast.mock.calls).toMatchObject([[{ type: 'repair', atLeast: Number.MAX_SAFE_INTEGER }]]);
+  peers.needThisVoter = true;
+  tick();
+  expect(peers.broadcast.mock.lastCall).toMatchObject([{ type: 'repair', atLeast: 7 }]);
+  expect(onHopeless).not.toHaveBeenCalled();
 });
 
 test.for([
