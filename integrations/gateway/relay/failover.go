@@ -1,11 +1,14 @@
 package relay
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 )
 
 // forward asks each node at most once, the healthiest first, and returns a response that confirms the NIC. It returns a
@@ -16,7 +19,7 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 	var tried nodeSet
 	for ctx.Err() == nil && (tried == 0 || !r.isLate()) {
 		// A long poll may have taken minutes, so each step looks at the present health.
-		index, health := p.relay.healthiest(p.firstNode, tried)
+		index, health := p.relay.healthiest(p.order, tried)
 		if index < 0 || best != nil && health <= best.worth() {
 			break
 		}
@@ -25,8 +28,13 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 		}
 		tried |= 1 << index
 		n := p.relay.nodes[index]
+		began := time.Now()
 		got, err := p.ask(ctx, n, r)
 		if err != nil {
+			// The nodes that had failed before a long wait may be back by now.
+			if r.isHeld && !errors.Is(err, errSilent) && time.Since(began) > p.relay.limits.probeTimeout {
+				tried, problems = 1<<index, nil
+			}
 			problems = append(problems, failure{n.url, err.Error()})
 			if !r.isRepeatable && !isWithoutEffect(err) {
 				break
@@ -116,14 +124,32 @@ func isWithoutEffect(err error) bool {
 // nodeSet has a bit for the index of each node.
 type nodeSet uint64
 
-// healthiest returns the index of the best node, or -1 if all are excepted. Among equals, the order begins at `first`.
-func (r *Relay) healthiest(first int, except nodeSet) (int, health) {
+// orderFor shuffles the nodes in a way that is the NIC's own. So the guests of a lost node spread over all others, and go
+// back to it with their next request.
+func (r *Relay) orderFor(nic NIC) []int {
+	order, ranks := make([]int, len(r.nodes)), make([][sha256.Size]byte, len(r.nodes))
+	for i, n := range r.nodes {
+		order[i], ranks[i] = i, sha256.Sum256([]byte(nic.String()+n.url))
+	}
+	slices.SortFunc(order, func(a, b int) int { return bytes.Compare(ranks[a][:], ranks[b][:]) })
+	return order
+}
+
+// healthiest returns the index of the best node, or -1 if all are excepted. Among equals, it takes the first in the order.
+func (r *Relay) healthiest(order []int, except nodeSet) (int, health) {
 	best, bestHealth := -1, down
-	for step := range r.nodes {
-		index := (first + step) % len(r.nodes)
+	for _, index := range order {
 		if health := r.nodes[index].state.Load().health; except&(1<<index) == 0 && (best < 0 || health > bestHealth) {
 			best, bestHealth = index, health
 		}
 	}
 	return best, bestHealth
+}
+
+// hasRegainedNode tells whether the port would now choose another node, which has become current after that time.
+func (p *Port) hasRegainedNode(used *node, after time.Time) bool {
+	index, _ := p.relay.healthiest(p.order, 0)
+	n := p.relay.nodes[index]
+	state := n.state.Load()
+	return n != used && state.health == current && state.since.After(after)
 }

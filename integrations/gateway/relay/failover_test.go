@@ -48,8 +48,12 @@ func TestARequestGoesOnUnlessThatCouldHarm(t *testing.T) {
 		"limits the guest":     {confirmed(429, "slow"), "slow", "slow", "slow"},
 		"unknown outcome":      {confirmed(504, "perhaps"), "perhaps", "perhaps", "perhaps"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			a, b, r := twoNodes(t)
+		inBothProtocols(t, name, func(t *testing.T, spoken string) {
+			if name == "switches protocols" && spoken == protocol {
+				return // HTTP/2 has no such status.
+			}
+			a, b := startNode(t, "a", spoken), startNode(t, "b", spoken)
+			r := newRelay(t, a, b)
 			r.Check(t.Context())
 			if a.onGuest(c.first); c.first == nil {
 				a.crash()
@@ -69,7 +73,7 @@ func TestARequestGoesOnUnlessThatCouldHarm(t *testing.T) {
 func TestProbesKeepRequestsFromAnUnfitNode(t *testing.T) {
 	for state, probe := range map[string]http.HandlerFunc{
 		"down": reset, "refusing": unknownKey, "stale": status(false),
-		"draining": plain(200, `{"name":"hv1","current":false}`, "Connection", "close"),
+		"draining": plain(200, `{"name":"hv1","current":false}`, drainingHeader, "1"),
 	} {
 		t.Run(state, func(t *testing.T) {
 			a, _, r := twoNodes(t)
@@ -157,6 +161,19 @@ func TestALongPollMovesToAHealthierNode(t *testing.T) {
 	}
 }
 
+func TestALongPollGoesBackToANodeThatHasRecovered(t *testing.T) {
+	a, b, r := twoNodes(t)
+	r.Check(t.Context())
+	r.limits.probeTimeout = 0
+	a.onGuest(reset)
+	b.onGuest(hang)
+	poll := openGuest(t, r, web).send(get(longPoll))
+	b.untilOpen(t, 1)
+	a.onGuest(confirmed(200, "a"))
+	b.crash()
+	poll.expect(200, "a")
+}
+
 func TestRequestsLeaveAHungNode(t *testing.T) {
 	a, _, r := twoNodes(t)
 	a.onAll(hang)
@@ -223,8 +240,9 @@ func TestALargeBodyThatBreaksOffIsNotPassedAsWhole(t *testing.T) {
 	equal(t, err, io.ErrUnexpectedEOF)
 }
 
-func TestAnIdleConnectionThatTheNodeHasClosedFailsNoRequest(t *testing.T) {
-	n, g := oneNode(t)
+func TestAnIdleConnectionThatAnOldNodeHasClosedFailsNoRequest(t *testing.T) {
+	n := startNode(t, "a", oldProtocol)
+	g := openGuest(t, newRelay(t, n), web)
 	for _, sent := range []string{get("/"), get("/"), report, get("/?wait=true")} {
 		g.send(sent).expect(200, "a")
 		n.CloseClientConnections()

@@ -56,10 +56,13 @@ func startNode(t testing.TB, name string, protocols ...string) *fakeNode {
 			n.update(func() { n.connections++ })
 		}
 	}
-	// http.Server speaks HTTP/1.1 only on connections without a protocol of their own. So it must not see that this is TLS.
+	// http.Server serves only connections with a protocol that it knows, or with none. So it must not see that this is TLS.
 	certified := httptest.NewTLSServer(nil)
 	certified.Close()
 	n.TLS.Certificates = certified.TLS.Certificates
+	n.Config.Protocols = new(http.Protocols)
+	n.Config.Protocols.SetHTTP1(true)
+	n.Config.Protocols.SetUnencryptedHTTP2(true)
 	n.Listener = plainListener{tls.NewListener(n.Listener, n.TLS)}
 	n.Start()
 	n.URL = strings.Replace(n.URL, "http:", "https:", 1)
@@ -192,7 +195,7 @@ func newRelay(t testing.TB, nodes ...*fakeNode) *Relay {
 	}
 	l := &r.limits
 	l.requestTimeout, l.writeTimeout, l.dialTimeout, l.responseTimeout, l.probeTimeout = never, never, never, never, never
-	l.bootTimeout, l.noCloudTimeout = never, 2*never
+	l.bootTimeout, l.noCloudTimeout, l.slowProbeTimeout, l.pingTimeout = never, 2*never, never, never
 	l.probeInterval = 5 * time.Millisecond
 	return r
 }
@@ -235,7 +238,7 @@ func openGuest(t testing.TB, r *Relay, nic NIC) guest {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := guest{r.open(nic, 0, listener), t, listener.Addr().String()}
+	g := guest{r.open(nic, slices.Sorted(slices.Values(r.orderFor(nic))), listener), t, listener.Addr().String()}
 	t.Cleanup(g.Close)
 	return g
 }
@@ -310,5 +313,11 @@ func contains(t testing.TB, text, part string) {
 	t.Helper()
 	if !strings.Contains(text, part) {
 		t.Errorf("%q is missing in %q", part, text)
+	}
+}
+
+func inBothProtocols(t *testing.T, name string, test func(t *testing.T, spoken string)) {
+	for _, spoken := range []string{protocol, oldProtocol} {
+		t.Run(name+" in "+spoken, func(t *testing.T) { test(t, spoken) })
 	}
 }

@@ -20,6 +20,10 @@ type limits struct {
 	// Longer than the highest max_wait_timeout.
 	holdTimeout                 time.Duration
 	probeInterval, probeTimeout time.Duration
+	// For a probe while the other nodes are slow too.
+	slowProbeTimeout time.Duration
+	// A connection is pinged after this much silence, and closed after as much again.
+	pingTimeout time.Duration
 	// For the answer to a boot request. boot.go has the reasons.
 	bootTimeout, noCloudTimeout time.Duration
 }
@@ -29,7 +33,7 @@ var defaultLimits = limits{
 	ratePerSecond: 500, burst: 5000,
 	requestTimeout: 10 * time.Second, idleTimeout: 75 * time.Second, writeTimeout: 30 * time.Second,
 	dialTimeout: 5 * time.Second, responseTimeout: 30 * time.Second, holdTimeout: 62 * time.Minute,
-	probeInterval: time.Second, probeTimeout: 3 * time.Second,
+	probeInterval: time.Second, probeTimeout: 3 * time.Second, slowProbeTimeout: 15 * time.Second, pingTimeout: 10 * time.Second,
 	bootTimeout: 8 * time.Second, noCloudTimeout: 30 * time.Second,
 }
 
@@ -42,7 +46,8 @@ const (
 	maxBodyBytes = 16 << 10
 	// The kernel would otherwise keep megabytes for each connection that a guest does not read.
 	sendBufferBytes = 128 << 10
-	// A TLS handshake costs a node as much as this many requests. A guest causes one with each long poll that it abandons.
+	// A TLS handshake costs a node as much as this many requests. With a node of 0.6.0, a guest causes one with each
+	// long poll that it abandons.
 	handshakeCost = 20
 	// A refusal takes this long, so that a guest can't keep the processor busy with them.
 	refusalPause = 50 * time.Millisecond

@@ -11,7 +11,7 @@ import (
 
 // metrics has no label for a port, so the number of series does not grow with the VMs.
 type metrics struct {
-	connections, failovers atomic.Int64
+	connections, failovers, handshakes atomic.Int64
 
 	mutex     sync.Mutex
 	responses map[int]int64
@@ -59,6 +59,8 @@ func (r *Relay) WriteMetrics(w io.Writer) {
 	}
 	name = begin("failovers_total", "counter", "Times that a request went on to another node.")
 	fmt.Fprintf(w, "%s %d\n", name, m.failovers.Load())
+	name = begin("handshakes_total", "counter", "TLS connections that were opened to nodes.")
+	fmt.Fprintf(w, "%s %d\n", name, m.handshakes.Load())
 	name = begin("guest_connections", "gauge", "Open connections of guests.")
 	fmt.Fprintf(w, "%s %d\n", name, m.connections.Load())
 	name = begin("node_state", "gauge", "1 for the state that the latest probe of a node has shown.")

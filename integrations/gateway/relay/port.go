@@ -2,7 +2,6 @@ package relay
 
 import (
 	"context"
-	"hash/crc32"
 	"log/slog"
 	"net"
 	"net/http"
@@ -17,8 +16,8 @@ const logInterval = time.Minute
 type Port struct {
 	relay *Relay
 	nic   NIC
-	// Among equally healthy nodes, the port starts at this one. So its reads don't jump between nodes that lag differently.
-	firstNode int
+	// The order of equally healthy nodes, by their indexes. So its reads don't jump between nodes that lag differently.
+	order     []int
 	server    *http.Server
 	listeners []net.Listener
 	// Ends with Close.
@@ -44,11 +43,11 @@ type Answer struct {
 
 // Open serves all connections of the listeners as those of one NIC. The port owns the listeners.
 func (r *Relay) Open(nic NIC, listeners ...net.Listener) *Port {
-	return r.open(nic, int(crc32.ChecksumIEEE([]byte(nic.String()))%uint32(len(r.nodes))), listeners...)
+	return r.open(nic, r.orderFor(nic), listeners...)
 }
 
-func (r *Relay) open(nic NIC, firstNode int, listeners ...net.Listener) *Port {
-	p := &Port{relay: r, nic: nic, firstNode: firstNode, listeners: listeners}
+func (r *Relay) open(nic NIC, order []int, listeners ...net.Listener) *Port {
+	p := &Port{relay: r, nic: nic, order: order, listeners: listeners}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.server = &http.Server{
 		Handler:                      http.HandlerFunc(p.serve),
@@ -111,7 +110,8 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 	defer response.close()
 	p.relay.metrics.countResponse(response.StatusCode, "")
 	p.noteResponse(response)
-	if err := response.copyTo(w); err != nil {
+	began := time.Now()
+	if err := response.copyTo(w, func() bool { return p.hasRegainedNode(response.node, began) }); err != nil {
 		// A regular end would pass off a part of the body as the whole.
 		panic(http.ErrAbortHandler)
 	}

@@ -34,6 +34,8 @@ var healthNames = [...]string{"down", "refusing", "unknown", "stale", "draining"
 type nodeState struct {
 	health  health
 	problem string
+	// When it got this health. Only `watch` sets it.
+	since time.Time
 }
 
 // NodeState is the result of a node's latest probe.
@@ -71,7 +73,7 @@ func (r *Relay) Nodes() []NodeState {
 func (r *Relay) Check(ctx context.Context) []NodeState {
 	var group sync.WaitGroup
 	for _, n := range r.nodes {
-		group.Go(func() { n.state.Store(r.probe(ctx, n)) })
+		group.Go(func() { n.state.Store(r.probe(ctx, n, r.limits.probeTimeout)) })
 	}
 	group.Wait()
 	return r.Nodes()
@@ -87,7 +89,7 @@ func (r *Relay) Ask(ctx context.Context, nic *NIC) (Status, error) {
 	results := make(chan result, len(r.nodes))
 	for _, n := range r.nodes {
 		go func() {
-			status, _, err := r.askNode(ctx, n, statusRequest(nic, nil))
+			status, _, err := r.askNode(ctx, n, statusRequest(nic, nil), r.limits.probeTimeout)
 			if err != nil {
 				err = fmt.Errorf("%s: %w", n.url, err)
 			}
@@ -112,8 +114,8 @@ func (r *Relay) Ask(ctx context.Context, nic *NIC) (Status, error) {
 	return *fallback, nil
 }
 
-func (r *Relay) askNode(ctx context.Context, n *node, question *request) (status Status, isDraining bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, r.limits.probeTimeout)
+func (r *Relay) askNode(ctx context.Context, n *node, question *request, timeout time.Duration) (status Status, isDraining bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	got, err := n.exchange(ctx, question, &r.limits, nil)
 	if err != nil {
@@ -127,20 +129,20 @@ func (r *Relay) askNode(ctx context.Context, n *node, question *request) (status
 		return Status{}, false, errNoGateways
 	}
 	status.Name, status.Host = printable(status.Name), printable(status.Host)
-	return status, got.Close, nil
+	return status, got.isDraining(), nil
 }
 
-func (r *Relay) probe(ctx context.Context, n *node) *nodeState {
+func (r *Relay) probe(ctx context.Context, n *node, timeout time.Duration) *nodeState {
 	vms := r.report.Load()
-	status, isDraining, err := r.askNode(ctx, n, statusRequest(nil, vms))
+	status, isDraining, err := r.askNode(ctx, n, statusRequest(nil, vms), timeout)
 	if status.WantsVMs && vms != nil {
 		r.sendReport(ctx, n, vms)
 	}
 	switch {
 	case errors.As(err, new(denial)) || errors.Is(err, errNoGateways):
-		return &nodeState{refusing, err.Error()}
+		return &nodeState{health: refusing, problem: err.Error()}
 	case err != nil:
-		return &nodeState{down, err.Error()}
+		return &nodeState{health: down, problem: err.Error()}
 	case isDraining:
 		return &nodeState{health: draining}
 	case !status.Current:
@@ -153,22 +155,12 @@ func (r *Relay) probe(ctx context.Context, n *node) *nodeState {
 // beside it can. Requests leave a node only for one that does better, as in client/probe.go.
 func (r *Relay) watch(ctx context.Context, n *node) {
 	for {
-		state := r.probe(ctx, n)
+		state := r.awaitProbe(ctx, n)
 		if ctx.Err() != nil {
 			return
 		}
-		before := n.state.Swap(state)
-		r.logChange(n, before, state)
-		// After an election, the nodes are current again within moments of each other. So a stale one gets a second probe.
-		staysStale := state.health == stale && before.health == stale
-		if _, best := r.healthiest(0, 0); state.health < stale && best >= stale || staysStale && best == current {
-			n.evict()
-		}
-		if state.health == down {
-			n.closeIdle(0)
-		} else {
-			n.closeIdle(maxIdleTime)
-		}
+		r.setState(n, state)
+		n.closeIdle(maxIdleTime)
 		gap := min(minProbeGap, r.limits.probeInterval)
 		time.Sleep(gap)
 		select {
@@ -179,7 +171,45 @@ func (r *Relay) watch(ctx context.Context, n *node) {
 	}
 }
 
-// probeSoon is for a node that has failed a request although it counts as usable.
+// awaitProbe returns the result of a probe. It waits beyond the usual time only while the other nodes are as slow.
+func (r *Relay) awaitProbe(ctx context.Context, n *node) *nodeState {
+	n.pace.begin()
+	defer n.pace.end()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	result := make(chan *nodeState, 1)
+	go func() { result <- r.probe(ctx, n, r.limits.slowProbeTimeout) }()
+	for wait := r.limits.probeTimeout; ; wait = r.limits.probeInterval {
+		select {
+		case state := <-result:
+			return state
+		case <-time.After(wait):
+			if !r.isAmongSlowNodes(n) {
+				cancel(errSilent)
+			}
+		}
+	}
+}
+
+func (r *Relay) setState(n *node, state *nodeState) {
+	before := n.state.Load()
+	if state.since = before.since; state.health != before.health {
+		state.since = time.Now()
+	}
+	n.state.Store(state)
+	r.logChange(n, before, state)
+	best := down
+	for _, other := range r.nodes {
+		best = max(best, other.state.Load().health)
+	}
+	// After an election, the nodes are current again within moments of each other. So a stale one gets a second probe.
+	staysStale := state.health == stale && before.health == stale
+	if state.health < stale && best >= stale || staysStale && best == current {
+		n.evict()
+	}
+}
+
+// probeSoon is for a node that has failed a request, or is about to stop, although it counts as usable.
 func (n *node) probeSoon() {
 	if n.state.Load().health >= stale {
 		select {

@@ -2,7 +2,7 @@
 //
 // A request takes this way:
 //
-//	limits.go → port.go → request.go → boot.go → failover.go → node.go → response.go
+//	limits.go → port.go → request.go → boot.go → failover.go → node.go → connections.go → response.go
 //
 // Three rules span these files:
 //   - The listener decides who a guest is. No byte of a request reaches a node unparsed, because guests share the
@@ -29,8 +29,8 @@ import (
 	"time"
 )
 
-// The ALPN protocol by which the manage port of a node recognizes a gateway.
-const protocol = "metad-gateway/1"
+// The ALPN protocols by which the manage port of a node recognizes a gateway: HTTP/2, and the HTTP/1.1 of release 0.6.0.
+const protocol, oldProtocol = "metad-gateway/2", "metad-gateway/1"
 
 // As many as a nodeSet holds.
 const maxNodes = 64
@@ -101,7 +101,7 @@ func New(config Config) (*Relay, error) {
 		}
 		if !seen[u.Host] {
 			seen[u.Host] = true
-			r.nodes = append(r.nodes, newNode(u, secure))
+			r.nodes = append(r.nodes, newNode(u, secure, r.metrics))
 		}
 	}
 	return r, nil
@@ -122,7 +122,7 @@ func (r *Relay) Run(ctx context.Context) {
 func tlsConfig(certificate *tls.Certificate, ca []byte) (*tls.Config, error) {
 	secure := &tls.Config{
 		MinVersion: tls.VersionTLS13,
-		NextProtos: []string{protocol},
+		NextProtos: []string{protocol, oldProtocol},
 		// With `Certificates`, Go would withhold it from a node that names its own authorities.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return certificate, nil },
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 )
 
 // As many as a node accepts.
@@ -46,9 +45,11 @@ func (r *Relay) SetVMs(vms []VM) {
 	}
 	body, _ := json.Marshal(map[string]any{"vms": rows})
 	digest := fmt.Sprintf("%.16x", sha256.Sum256(body))
-	wire := appendHeader(beginHead(http.MethodPost, "/"), queryHeader, "vms")
-	wire = appendHeader(appendHeader(wire, reportHeader, digest), "Content-Length", strconv.Itoa(len(body)))
-	r.report.Store(&vmReport{vms, digest, &request{method: http.MethodPost, wire: append(append(wire, "\r\n"...), body...), isRepeatable: true}})
+	post := newRequest(http.MethodPost, "/")
+	post.header.Set(queryHeader, "vms")
+	post.header.Set(reportHeader, digest)
+	post.body = body
+	r.report.Store(&vmReport{vms, digest, post})
 }
 
 // sendReport does not wait, because that would delay the probes. After a failure, the node asks again.

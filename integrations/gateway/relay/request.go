@@ -1,6 +1,8 @@
 package relay
 
 import (
+	"bytes"
+	"context"
 	"io"
 	"net/http"
 	"net/netip"
@@ -20,15 +22,19 @@ const (
 	forwardedHeader = gatewayPrefix + "Forwarded"
 	queryHeader     = gatewayPrefix + "Query"
 	hostHeader      = gatewayPrefix + "Host"
+	drainingHeader  = gatewayPrefix + "Draining"
+
+	// HTTP/1.0 has no Host header, and the metadata API ignores its value.
+	authority = "169.254.169.254"
 
 	maxVMBytes = 128
 )
 
 // request is ready to be sent to any node.
 type request struct {
-	method string
-	// The head and the body.
-	wire []byte
+	method, target string
+	header         http.Header
+	body           []byte
 	// A long poll or a stream.
 	isHeld bool
 	// Whether a second node may get it although the first may have acted on it.
@@ -42,15 +48,14 @@ func (r *request) within(limit time.Duration) time.Duration {
 	if r.deadline.IsZero() {
 		return limit
 	}
-	// To a dialer, zero means no limit.
-	return max(min(limit, time.Until(r.deadline)), time.Nanosecond)
+	return min(limit, time.Until(r.deadline))
 }
 
 func (r *request) isLate() bool {
 	return !r.deadline.IsZero() && !time.Now().Before(r.deadline)
 }
 
-// readRequest reads the guest's whole request, so that a slow guest takes no connection of a node, and writes it anew.
+// readRequest reads the guest's whole request, so that a slow guest holds nothing at a node.
 func readRequest(incoming *http.Request, nic NIC) (*request, *refusal) {
 	method, target := incoming.Method, incoming.RequestURI
 	hasBody := method == http.MethodPost || method == http.MethodPut
@@ -63,25 +68,27 @@ func readRequest(incoming *http.Request, nic NIC) (*request, *refusal) {
 	if !strings.HasPrefix(target, "/") || strings.ContainsFunc(target, func(c rune) bool { return c <= ' ' || c > '~' }) {
 		return nil, &badTarget
 	}
-	wire := appendNIC(beginHead(method, target), nic)
+	r := newRequest(method, target)
+	r.setNIC(nic)
 	if source, err := netip.ParseAddrPort(incoming.RemoteAddr); err == nil {
-		wire = appendHeader(wire, addressHeader, source.Addr().WithZone("").Unmap().String())
+		r.header.Set(addressHeader, source.Addr().WithZone("").Unmap().String())
 	}
 	// Nodes give no token to a request that a proxy in the guest has passed on.
 	if _, isForwarded := incoming.Header["X-Forwarded-For"]; isForwarded {
-		wire = appendHeader(wire, forwardedHeader, "1")
+		r.header.Set(forwardedHeader, "1")
 	}
-	ownBytes, headers := len(wire)-len(target), 0
-	// http.Server has refused names and values with characters that could end a line.
+	headBytes, headers := len(target), 0
+	// http.Server has refused names and values with characters that HTTP forbids.
 	for name, values := range incoming.Header {
 		headers += len(values)
-		if !concernsOneHop(name) && !namesSender(name) {
+		if !concernsOneHop(name) && !namesSender(name) && !affectsSharing(name) {
+			r.header[name] = values
 			for _, value := range values {
-				wire = appendHeader(wire, name, value)
+				headBytes += len(name) + len(value) + len(": \r\n")
 			}
 		}
 	}
-	if len(wire)-ownBytes > maxHeadBytes || headers > maxHeaders {
+	if headBytes > maxHeadBytes || headers > maxHeaders {
 		return nil, &largeHead
 	}
 	body, refused := readBody(incoming)
@@ -89,11 +96,8 @@ func readRequest(incoming *http.Request, nic NIC) (*request, *refusal) {
 		return nil, refused
 	}
 	if hasBody {
-		wire = appendHeader(wire, "Content-Length", strconv.Itoa(len(body)))
-	} else {
-		body = nil
+		r.body = body
 	}
-	r := &request{method: method, wire: append(append(wire, "\r\n"...), body...)}
 	r.isHeld, r.isRepeatable = classify(incoming)
 	return r, nil
 }
@@ -152,32 +156,52 @@ func namesSender(name string) bool {
 		strings.HasPrefix(name, "X-Instance-Id") || strings.Contains(name, "_")
 }
 
+// affectsSharing names the headers that HTTP/2 acts on, and the metadata API ignores. With one, a guest could go before
+// the others. The other is split into any number of fields.
+func affectsSharing(name string) bool {
+	return name == "Priority" || name == "Cookie"
+}
+
 // statusRequest asks a node about the gateway itself, and about a NIC and a report unless they are nil.
 func statusRequest(nic *NIC, vms *vmReport) *request {
-	wire := appendHeader(beginHead(http.MethodGet, "/"), queryHeader, "status")
+	r := newRequest(http.MethodGet, "/")
+	r.header.Set(queryHeader, "status")
 	if vms != nil {
-		wire = appendHeader(wire, reportHeader, vms.digest)
+		r.header.Set(reportHeader, vms.digest)
 	}
 	if nic != nil {
-		wire = appendNIC(wire, *nic)
+		r.setNIC(*nic)
 	}
-	return &request{method: http.MethodGet, wire: append(wire, "\r\n"...), isRepeatable: true}
+	return r
 }
 
-// beginHead sets a Host of its own, because HTTP/1.0 has none and the metadata API ignores its value.
-func beginHead(method, target string) []byte {
-	return append(make([]byte, 0, 512), method+" "+target+" HTTP/1.1\r\nHost: 169.254.169.254\r\n"...)
+func newRequest(method, target string) *request {
+	// Without that entry, Go would name itself.
+	return &request{method: method, target: target, header: http.Header{"User-Agent": nil}, isRepeatable: true}
 }
 
-func appendNIC(wire []byte, nic NIC) []byte {
-	wire = appendHeader(wire, nicHeader, nic.header())
+func (r *request) setNIC(nic NIC) {
+	r.header.Set(nicHeader, nic.header())
 	if nic.UUID != "" {
-		wire = appendHeader(wire, uuidHeader, url.PathEscape(nic.UUID))
+		r.header.Set(uuidHeader, url.PathEscape(nic.UUID))
 	}
-	if nic.VM == "" {
-		return wire
+	if nic.VM != "" {
+		r.header.Set(vmHeader, url.PathEscape(shortened(nic.VM)))
 	}
-	return appendHeader(wire, vmHeader, url.PathEscape(shortened(nic.VM)))
+}
+
+// outgoing returns the request for one try.
+func (r *request) outgoing(ctx context.Context) *http.Request {
+	// Go sends an opaque target as it is, but would take one with two slashes for a host.
+	target := &url.URL{Scheme: "http", Host: authority, Opaque: r.target}
+	if strings.HasPrefix(r.target, "//") {
+		target.Opaque = "//" + authority + r.target
+	}
+	outgoing := http.Request{Method: r.method, URL: target, Header: r.header, ContentLength: int64(len(r.body))}
+	if len(r.body) > 0 {
+		outgoing.Body = io.NopCloser(bytes.NewReader(r.body))
+	}
+	return outgoing.WithContext(ctx)
 }
 
 // shortened makes a text of the hypervisor's users acceptable to the nodes.
@@ -188,8 +212,4 @@ func shortened(text string) string {
 // header leaves a valid NIC unchanged. No other can end the line.
 func (n NIC) header() string {
 	return url.PathEscape(n.String())
-}
-
-func appendHeader(wire []byte, name, value string) []byte {
-	return append(append(append(append(wire, name...), ": "...), value...), "\r\n"...)
 }

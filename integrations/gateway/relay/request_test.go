@@ -26,12 +26,12 @@ func TestRequestsArriveUnchanged(t *testing.T) {
 		{report, "POST /phone-home", "Content-Length: 4", "keys"},
 		{"POST /identity HTTP/1.1\nHost: a\nOrigin: b\nConnection: origin\nTransfer-Encoding: chunked\n\n1\n{\n1\n}\n0\n\n", "POST /identity", "Origin: b", "{}"},
 	} {
-		t.Run(c.line, func(t *testing.T) {
-			n, g := oneNode(t)
-			g.send(c.sent).expect(200, "a")
+		inBothProtocols(t, c.line, func(t *testing.T, spoken string) {
+			n := startNode(t, "a", spoken)
+			openGuest(t, newRelay(t, n), web).send(c.sent).expect(200, "a")
 			seen := n.requests()[0]
 			name, value, _ := strings.Cut(c.header, ": ")
-			equal(t, seen.Method+" "+seen.RequestURI, c.line)
+			equal(t, seen.Method+" "+strings.TrimPrefix(seen.RequestURI, "http://"+authority), c.line)
 			equal(t, seen.Header.Get(name), value)
 			equal(t, seen.body, c.body)
 		})
@@ -45,7 +45,7 @@ func TestOnlyThePortNamesTheGuest(t *testing.T) {
 	forged := []string{"Connection: X-Metad-Gateway-Nic, X-Metad-Gateway-Forwarded, X-Forwarded-For, Upgrade", "Upgrade: h2c", "Trailer: X-Metad-Gateway-Nic"}
 	for name := range strings.FieldsSeq(`x-metad-gateway-nic X-METAD-GATEWAY-NIC X_Metad_Gateway_Nic X-Metad-Gateway_Nic X-Metad-Gateway-Query
 		X-Metad-Gateway-Address X-Metad-Gateway-Vm X-Metad-Gateway-Uuid X-Metad-Gateway-Vms X-Metad-Gateway-Forwarded X-Forwarded-For X_Forwarded_For Forwarded X-Metad-Network
-		X-Instance-ID X-Instance-ID-Signature X-Tenant-ID Proxy-Authorization`) {
+		X-Instance-ID X-Instance-ID-Signature X-Tenant-ID Proxy-Authorization Cookie Priority`) {
 		forged = append(forged, name+": "+other)
 	}
 	g.send("POST / HTTP/1.1\nHost: a\nTransfer-Encoding: chunked\n"+strings.Join(forged, "\n")+"\n\n0\nX-Metad-Gateway-Nic: "+other+"\n\n").expect(200, "a")
@@ -81,8 +81,9 @@ func TestNoRequestHidesAnother(t *testing.T) {
 		"a tunnel":                "CONNECT 127.0.0.1:1 HTTP/1.1\nHost: a\n\n",
 		"the beginning of HTTP/2": "PRI * HTTP/2.0\n\nSM\n\n",
 	} {
-		t.Run(name, func(t *testing.T) {
-			n, g := oneNode(t)
+		inBothProtocols(t, name, func(t *testing.T, spoken string) {
+			n := startNode(t, "a", spoken)
+			g := openGuest(t, newRelay(t, n), web)
 			c := g.send(outer + inner)
 			c.CloseWrite()
 			io.Copy(io.Discard, c)

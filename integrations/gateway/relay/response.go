@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -17,53 +18,43 @@ const maxBufferedBytes = 32 << 10
 // response is a node's response. Its holder must close it.
 type response struct {
 	*http.Response
-	// The whole body if conn is nil.
-	body []byte
-	node *node
-	// Nil once the body has been read.
-	conn   *nodeConn
-	limits *limits
-	// Detaches conn from the request's context. False if that has closed it already.
-	keepConn func() bool
-	onClose  func()
+	// The whole body if isWhole.
+	body    []byte
+	isWhole bool
+	node    *node
+	limits  *limits
+	// Ends the exchange. It runs only while the gateway waits for the node.
+	silence *time.Timer
+	onClose func()
 }
 
 func (r *response) readIfSmall() error {
 	if r.StatusCode < http.StatusOK || r.StatusCode > 599 {
+		r.Body.Close()
 		return fmt.Errorf("answered with the status %d", r.StatusCode)
 	}
-	if r.Body != http.NoBody {
-		if r.ContentLength < 0 || r.ContentLength > maxBufferedBytes {
-			return nil
-		}
-		r.body = make([]byte, r.ContentLength)
-		if _, err := io.ReadFull(r.Body, r.body); err != nil {
-			return err
-		}
+	hasBody := r.Request.Method != http.MethodHead && r.StatusCode != http.StatusNotModified
+	if hasBody && (r.ContentLength < 0 || r.ContentLength > maxBufferedBytes) {
+		return nil
 	}
-	r.releaseConn()
-	return nil
-}
-
-// releaseConn offers the connection to the next request. The body must have been read to its end.
-func (r *response) releaseConn() {
-	if r.keepConn() && !r.Close && r.conn.reader.Buffered() == 0 {
-		r.node.putIdle(r.conn)
-	} else {
-		r.conn.abort()
-	}
-	r.conn = nil
+	defer r.Body.Close()
+	// It reads to the end of the stream: closing it any earlier would send a reset.
+	body, err := io.ReadAll(io.LimitReader(r.Body, maxBufferedBytes+1))
+	r.body, r.isWhole = body, err == nil
+	return err
 }
 
 func (r *response) close() {
-	if r.conn != nil {
-		r.keepConn()
-		r.conn.abort()
-		r.conn = nil
+	r.silence.Stop()
+	r.onClose()
+	if r.Response != nil {
+		r.Body.Close()
 	}
-	if r.onClose != nil {
-		r.onClose()
-	}
+}
+
+// isDraining tells whether the node is about to stop. One of release 0.6.0 says that by closing the connection.
+func (r *response) isDraining() bool {
+	return r.Close || r.Header[drainingHeader] != nil
 }
 
 func (r *response) isStream() bool {
@@ -100,15 +91,11 @@ func (r *response) rejection() error {
 
 // start returns a small body, or the beginning of a large one.
 func (r *response) start() []byte {
-	if r.conn == nil {
+	if r.isWhole {
 		return r.body
 	}
-	r.conn.SetDeadline(time.Now().Add(r.limits.probeTimeout))
-	body, err := io.ReadAll(io.LimitReader(r.Body, maxBufferedBytes))
-	if err == nil && len(body) < maxBufferedBytes {
-		r.body = body
-		r.releaseConn()
-	}
+	r.silence.Reset(r.limits.probeTimeout)
+	body, _ := io.ReadAll(io.LimitReader(r.Body, maxBufferedBytes))
 	return body
 }
 
@@ -122,7 +109,8 @@ func printable(text string) string {
 	}, text[:min(len(text), 300)]))
 }
 
-func (r *response) copyTo(w http.ResponseWriter) error {
+// copyTo ends a stream between two events once `shouldMove` says so. Its client then connects again, and misses nothing.
+func (r *response) copyTo(w http.ResponseWriter, shouldMove func() bool) error {
 	header := w.Header()
 	// Otherwise http.Server would guess a type.
 	header["Content-Type"] = nil
@@ -132,7 +120,7 @@ func (r *response) copyTo(w http.ResponseWriter) error {
 		}
 	}
 	w.WriteHeader(r.StatusCode)
-	if r.conn == nil {
+	if r.isWhole {
 		if len(r.body) == 0 {
 			return nil
 		}
@@ -148,13 +136,13 @@ func (r *response) copyTo(w http.ResponseWriter) error {
 		if err := guest.Flush(); err != nil {
 			return err
 		}
-		r.conn.SetDeadline(time.Now().Add(timeout))
+		r.silence.Reset(timeout)
 		count, err := r.Body.Read(piece)
+		r.silence.Stop()
 		if _, err := w.Write(piece[:count]); err != nil {
 			return err
 		}
-		if err == io.EOF {
-			r.releaseConn()
+		if err == io.EOF || r.isStream() && bytes.HasSuffix(piece[:count], []byte("\n\n")) && shouldMove() {
 			return nil
 		}
 		if err != nil {

@@ -31,7 +31,13 @@ export {
   NETWORK_NAME,
 } from './http/client-name.ts';
 export { readExpiry } from './http/expiry.ts';
-export { EXPECTED_GATEWAY, GATEWAY_NAME, GATEWAY_PROTOCOL, gatewayKeyOf } from './http/gateway-protocol.ts';
+export {
+  EXPECTED_GATEWAY,
+  GATEWAY_NAME,
+  GATEWAY_PROTOCOL,
+  gatewayKeyOf,
+  MULTIPLEXED_PROTOCOL,
+} from './http/gateway-protocol.ts';
 export { isAddressRange } from './http/ip-address.ts';
 export { NodeExchange, resetConnection } from './http/node-http.ts';
 export { headerOf } from './http/node-request.ts';
@@ -39,6 +45,7 @@ export { MALFORMED_ROUTE, UNREGISTERED_ROUTE } from './http/observer.ts';
 export { isAmong, PrefixSet } from './http/prefix-set.ts';
 export { INTERNAL_ERROR } from './http/problem.ts';
 export { readBody } from './http/read-body.ts';
+export type { GatewayStream } from './http/stream-exchange.ts';
 export { HOST_IDENTITY } from './identity/host-identity.ts';
 export { CONFIGURATION_PATH, KEY_SET_PATH, keyLeadTimeMs, keysInSigningOrder } from './identity/issuer.ts';
 export { spacedBarriers } from './identity/spaced-barriers.ts';

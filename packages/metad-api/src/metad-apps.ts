@@ -14,6 +14,7 @@ import { Budget, type BudgetAccount, type BudgetUse } from './http/budget.ts';
 import { NodeExchange } from './http/node-http.ts';
 import { type AuditEntry, MALFORMED_ROUTE, Observer, type RequestReport } from './http/observer.ts';
 import { type Checked, STATUS_OF } from './http/problem.ts';
+import { type GatewayStream, StreamExchange } from './http/stream-exchange.ts';
 import { Transfers, type TransfersInUse } from './http/transfers.ts';
 import type { TokenSigner } from './identity/token-claims.ts';
 import { IsolationWarnings } from './manage/isolation/isolation-warnings.ts';
@@ -56,6 +57,11 @@ export interface MetadApps extends CompatibleMembers {
    * connection is closed when its key is revoked.
    */
   admitGateway(socket: Socket, fingerprint: string): Checked<BudgetAccount>;
+  /**
+   * Like `metadataListener`, for a gateway's connection with HTTP/2.
+   * @internal
+   */
+  serveStream(request: GatewayStream): void;
   /** Logs and counts a request that the server of a metadata port has refused by itself. Never throws. */
   noteMalformed(request: MalformedRequest): void;
   /** Replaces the setting `neutronSecrets`, and ends the open requests that were signed with a removed one. */
@@ -263,6 +269,10 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       noteMalformed({ peerAddress: socket.remoteAddress, gatewayKey, ...refusal }, observer, deliveryTracker);
       return account;
     },
+    serveStream(request) {
+      const exchange = new StreamExchange(request, claimants.ofRequest);
+      relayed.handle(exchange, exchange, exchange.gatewayKey);
+    },
     noteMalformed: (request) => noteMalformed(request, observer, deliveryTracker),
     setNeutronSecrets(secrets) {
       callers.setNeutronSecrets(secrets);
@@ -324,6 +334,11 @@ function noteMalformed(request: MalformedRequest, observer: Observer, { recorder
   }
 }
 
-function waitBudget({ maxWaiters, maxWaitersPerAddress }: MetadSettings): Budget {
-  return new Budget({ things: 'waiting requests', limit: maxWaiters, maxShare: maxWaitersPerAddress });
+function waitBudget({ maxWaiters, maxWaitersPerAddress, maxWaitingConnections }: MetadSettings): Budget {
+  return new Budget({
+    things: 'waiting requests',
+    limit: maxWaiters,
+    maxShare: maxWaitersPerAddress,
+    limitWithConnections: maxWaitingConnections,
+  });
 }

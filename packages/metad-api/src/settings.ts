@@ -27,6 +27,8 @@ export interface MetadSettings {
   readonly maxPathBytes: number;
   /** Maximum number of long polls and streams. Further ones get status 503. */
   readonly maxWaiters: number;
+  /** A lower maximum for those with a connection of their own, as file descriptors may be scarce. */
+  readonly maxWaitingConnections?: number | undefined;
   /** Maximum number of long polls and streams per client address (0 = no limit). Further ones get status 429. */
   readonly maxWaitersPerAddress: number;
   /** Duration of a long poll without a `timeout` parameter. */

@@ -13,6 +13,8 @@ export interface BudgetAccount {
    * - `stranger`: an unknown client, which may see no data. All unknown clients together get a quarter of a budget.
    */
   readonly rank: 'proxy' | 'client' | 'stranger';
+  /** Whether its requests are streams of a gateway's connection, so that they take no file descriptor. */
+  readonly sharesConnection?: boolean;
 }
 
 /** Returns the budget account of a client of which only the address is known. */
@@ -44,11 +46,12 @@ export class Budget {
   readonly #shareExceeded: Problem;
   readonly #exhausted: Problem;
   readonly #maxShare: number;
-  readonly #unknownClientsLimit: number;
+  readonly #limitWithConnections: number;
   readonly #clients = new Map<string, Share>();
   readonly #unknownClients = new Map<string, Share>();
   #used = 0;
   #usedByUnknownClients = 0;
+  #usedWithConnections = 0;
 
   constructor(options: {
     /** The name of the resource for error messages, in the plural: `connections`. */
@@ -56,12 +59,14 @@ export class Budget {
     readonly limit: number;
     /** Maximum for one client. Default: `limit`. 0: one client may use everything. */
     readonly maxShare?: number;
+    /** A lower limit for all accounts together that have connections of their own. */
+    readonly limitWithConnections?: number | undefined;
   }) {
     this.limit = options.limit;
     this.#shareExceeded = tooManyRequests(`this address has too many ${options.things}`);
     this.#exhausted = unavailable(`there are too many ${options.things}`);
     this.#maxShare = options.maxShare ?? options.limit;
-    this.#unknownClientsLimit = Math.ceil(options.limit * UNKNOWN_CLIENTS_FRACTION);
+    this.#limitWithConnections = options.limitWithConnections ?? options.limit;
   }
 
   get used(): number {
@@ -79,6 +84,7 @@ export class Budget {
     share.used += amount;
     this.#used += amount;
     if (isUnknown) this.#usedByUnknownClients += amount;
+    if (!share.claimant.sharesConnection) this.#usedWithConnections += amount;
     return ok(share);
   }
 
@@ -88,6 +94,7 @@ export class Budget {
     share.used -= amount;
     this.#used -= amount;
     if (isUnknown) this.#usedByUnknownClients -= amount;
+    if (!share.claimant.sharesConnection) this.#usedWithConnections -= amount;
     if (share.used === 0) (isUnknown ? this.#unknownClients : this.#clients).delete(name);
   }
 
@@ -100,10 +107,14 @@ export class Budget {
     return hasShareLimit && used > left ? this.#shareExceeded : null;
   }
 
-  #leftFor({ rank }: BudgetAccount): number {
-    const left = this.limit - this.#used;
+  #leftFor({ rank, sharesConnection }: BudgetAccount): number {
+    const limit = sharesConnection ? this.limit : this.#limitWithConnections;
+    const left = Math.min(
+      this.limit - this.#used,
+      limit - (sharesConnection ? 0 : this.#usedWithConnections),
+    );
     return rank === 'stranger'
-      ? Math.min(left, this.#unknownClientsLimit - this.#usedByUnknownClients)
+      ? Math.min(left, Math.ceil(limit * UNKNOWN_CLIENTS_FRACTION) - this.#usedByUnknownClients)
       : left;
   }
 }

@@ -2,8 +2,10 @@ import type { Socket } from 'node:net';
 
 // What a gateway and a node say to each other. The other side is integrations/gateway/relay.
 
-/** The ALPN protocol with which a connection to the manage port asks for the metadata API. */
+/** The ALPN protocol with which a connection to the manage port asks for the metadata API, over HTTP/1.1. */
 export const GATEWAY_PROTOCOL = 'metad-gateway/1';
+/** The same over HTTP/2. Gateways offer both, and release 0.6.0 knows only the first. */
+export const MULTIPLEXED_PROTOCOL = 'metad-gateway/2';
 
 /** The guest's NIC, as `MAC@NETWORK`. An answer repeats it, and a gateway relays no answer without it. */
 export const NIC_HEADER = 'x-metad-gateway-nic';
@@ -21,6 +23,8 @@ export const GUEST_FORWARDED_HEADER = 'x-metad-gateway-forwarded';
 export const QUERY_HEADER = 'x-metad-gateway-query';
 /** In an answer: the name of the host that has the NIC, percent-encoded. */
 export const HOST_HEADER = 'x-metad-gateway-host';
+/** In an answer over HTTP/2: the node is about to stop. Over HTTP/1.1, `Connection: close` says that. */
+export const DRAINING_HEADER = 'x-metad-gateway-draining';
 
 export const GATEWAY_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 export const EXPECTED_GATEWAY =

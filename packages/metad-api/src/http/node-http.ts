@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { type Answer, CONNECTION_RESET, wireFormOf } from './answer.ts';
+import type { Writable } from 'node:stream';
+import { type Answer, type Body, CONNECTION_RESET, wireFormOf } from './answer.ts';
 import type { ApiRequest, BodySource, BudgetAccountOf, EventSink, ResponseWriter } from './api-request.ts';
 import type { BudgetAccount } from './budget.ts';
 import { gatewayKeyOf } from './gateway-protocol.ts';
@@ -86,11 +87,7 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
     this.#outgoing.writeHead(answer.status, [...fields, REQUEST_ID_HEADER, requestId]);
     if (answer.length > FREE_BYTES) this.#outgoing.setTimeout(MAX_PAUSE_MS);
     if (method === 'HEAD') this.#outgoing.end();
-    // ASCII needs no encoding.
-    else if (typeof body === 'string')
-      this.#outgoing.end(body, body.length === answer.length ? 'latin1' : 'utf8');
-    else if (Buffer.isBuffer(body)) this.#outgoing.end(body);
-    else sendPieces(this.#outgoing, body);
+    else sendBody(this.#outgoing, body, answer.length);
     if (method !== 'GET' && method !== 'HEAD' && !this.#incoming.complete) dropRest(this.#incoming);
   }
 
@@ -106,8 +103,16 @@ export function resetConnection(socket: Socket): void {
   else socket.resetAndDestroy();
 }
 
+/** Sends a body of `length` bytes, and ends the response. */
+export function sendBody(outgoing: Writable, body: Body | Buffer, length: number): void {
+  // ASCII needs no encoding.
+  if (typeof body === 'string') outgoing.end(body, body.length === length ? 'latin1' : 'utf8');
+  else if (Buffer.isBuffer(body)) outgoing.end(body);
+  else sendPieces(outgoing, body);
+}
+
 /** Sends the pieces as fast as the client reads, at most one per turn of the event loop, and ends the response. */
-export function sendPieces(outgoing: ServerResponse, pieces: readonly Buffer[]): void {
+export function sendPieces(outgoing: Writable, pieces: readonly Buffer[]): void {
   let next = 0;
   const send = (): void => {
     const piece = pieces[next];
@@ -120,10 +125,10 @@ export function sendPieces(outgoing: ServerResponse, pieces: readonly Buffer[]):
   send();
 }
 
-class NodeSink implements EventSink {
-  readonly #outgoing: ServerResponse;
+export class NodeSink implements EventSink {
+  readonly #outgoing: Writable;
 
-  constructor(outgoing: ServerResponse) {
+  constructor(outgoing: Writable) {
     this.#outgoing = outgoing;
   }
 

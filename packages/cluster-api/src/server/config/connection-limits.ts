@@ -46,8 +46,8 @@ export function connectionLimits(openFiles: number, maxWaiters: number): Connect
 }
 
 /**
- * Returns how many long polls and streams the node accepts: `max_waiters`, or fewer if there are not enough
- * connections.
+ * Returns how many long polls and streams may have a connection of their own: `max_waiters`, or fewer if there are not
+ * enough connections.
  */
 export function waitersWithin(
   { metadata }: ConnectionLimits,

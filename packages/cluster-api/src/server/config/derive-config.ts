@@ -179,7 +179,7 @@ function deriveConnectionLimits({ settings, withOrigin, warn }: SettingsCheck): 
   const waiters = waitersWithin(connections, settings);
   if (waiters < settings.max_waiters / 2) {
     warn(
-      `${withOrigin('max_waiters')}: this node accepts only ${waiters} waits, not ${settings.max_waiters}, because it can open ` +
+      `${withOrigin('max_waiters')}: this node accepts only ${waiters} waits with a connection of their own, not ${settings.max_waiters}, because it can open ` +
         `only ${openFiles} files; raise the limit with ulimit -n`,
     );
   }
@@ -355,7 +355,8 @@ function nodeConfig(settings: Settings, derived: Derived): NodeConfig {
       maxUndoBytes: settings.max_undo_size,
       diskReserveBytes: settings.disk_reserve,
       cacheBytes: settings.cache_size ?? defaultCacheBytes(),
-      maxWaiters: waitersWithin(connections, settings),
+      maxWaiters: settings.max_waiters,
+      maxWaitingConnections: waitersWithin(connections, settings),
       maxWaitersPerAddress: settings.max_waiters_per_address,
     },
   };

@@ -146,6 +146,8 @@ export interface NodeLimits {
   /** Memory for all caches. Default: see `defaultCacheBytes`. */
   readonly cacheBytes?: number;
   readonly maxWaiters: number;
+  /** As many of them as may have a connection of their own. */
+  readonly maxWaitingConnections?: number;
   readonly maxWaitersPerAddress: number;
 }
 
@@ -177,6 +179,7 @@ export function metadSettings({
     maxPathDepth: limits.maxPathDepth,
     maxPathBytes: limits.maxPathBytes,
     maxWaiters: limits.maxWaiters,
+    maxWaitingConnections: limits.maxWaitingConnections,
     maxWaitersPerAddress: limits.maxWaitersPerAddress,
     waitTimeoutSeconds: limits.waitTimeoutMs / 1000,
     maxWaitTimeoutSeconds: limits.maxWaitTimeoutMs / 1000,

@@ -399,7 +399,7 @@ export const SETTINGS = z.object({
     integer({ min: 1, max: 1_000_000 }),
     '<count>',
     '20000',
-    'Maximum number of waits and streams. The node uses a lower limit if ulimit -n is too low',
+    'Maximum number of waits and streams. Without gateways, ulimit -n limits them too',
   ),
   max_waiters_per_address: limits(
     integer({ min: 0, max: 1_000_000 }),

@@ -1,10 +1,13 @@
 import type { Socket } from 'node:net';
 import type { SecureContextOptions, TLSSocket, Server as TlsServer } from 'node:tls';
-import { fingerprintOf, GATEWAY_PROTOCOL } from '@metad/metad-api/internal';
+import { fingerprintOf, GATEWAY_PROTOCOL, MULTIPLEXED_PROTOCOL } from '@metad/metad-api/internal';
 import type { Certificate } from '../config/tls.ts';
+import { HandshakeQueue } from './handshake-queue.ts';
 
-/** The protocol as it stands in a ClientHello: its length, then its name. */
-const OFFERED_PROTOCOL = Buffer.from(String.fromCharCode(GATEWAY_PROTOCOL.length) + GATEWAY_PROTOCOL);
+/** The preferred one first. */
+const PROTOCOLS = [MULTIPLEXED_PROTOCOL, GATEWAY_PROTOCOL];
+/** As they stand in a ClientHello: the length, then the name. */
+const OFFERS = PROTOCOLS.map((name) => Buffer.from(String.fromCharCode(name.length) + name));
 
 /** Takes the connections of gateways away from the port at which they arrive. */
 export interface GatewayReceiver {
@@ -19,7 +22,7 @@ export interface GatewayReceiver {
  * grants nothing: that handshake then fails.
  */
 export function isFromGateway(clientHello: Buffer): boolean {
-  return clientHello.includes(OFFERED_PROTOCOL);
+  return OFFERS.some((offer) => clientHello.includes(offer));
 }
 
 /**
@@ -30,15 +33,17 @@ export function isFromGateway(clientHello: Buffer): boolean {
 export class GatewayHandshakes {
   readonly #server: TlsServer;
   readonly #receiver: GatewayReceiver;
+  readonly #queue: HandshakeQueue;
   /** By the client's address and port. The TLS server doesn't say which plain socket it has secured. */
   readonly #pending = new Map<string, Socket>();
 
   constructor(certificate: Certificate, receiver: GatewayReceiver, handshakeTimeout: number) {
     this.#receiver = receiver;
+    this.#queue = new HandshakeQueue((socket) => this.#server.emit('connection', socket), handshakeTimeout);
     this.#server = process.getBuiltinModule('node:tls').createServer({
       ...contextOptions(certificate),
       handshakeTimeout,
-      ALPNProtocols: [GATEWAY_PROTOCOL],
+      ALPNProtocols: PROTOCOLS,
       requestCert: true,
       rejectUnauthorized: false,
     });
@@ -57,7 +62,7 @@ export class GatewayHandshakes {
       if (this.#pending.get(client) === socket) this.#pending.delete(client);
     });
     socket.allowHalfOpen = false;
-    this.#server.emit('connection', socket);
+    this.#queue.add(socket);
   }
 
   /** Open connections stay, as on the metadata port. */
@@ -69,11 +74,10 @@ export class GatewayHandshakes {
     const client = remoteEndpointOf(secure);
     const socket = this.#pending.get(client);
     this.#pending.delete(client);
-    if (socket === undefined || secure.alpnProtocol !== GATEWAY_PROTOCOL) {
+    if (socket === undefined || !PROTOCOLS.includes(secure.alpnProtocol || '')) {
       secure.destroy();
       return;
     }
-    secure.allowHalfOpen = true;
     const publicKey = secure.getPeerX509Certificate()?.publicKey;
     this.#receiver.take(socket, secure, publicKey === undefined ? '' : fingerprintOf(publicKey));
   }

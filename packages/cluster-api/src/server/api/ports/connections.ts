@@ -58,7 +58,7 @@ interface Counted {
   readonly openedAt: number;
 }
 
-/** Marks a link to another node, which no longer carries HTTP. */
+/** Marks a connection that is never idle: a link to another node, or the shared connection of a gateway. */
 const LINKED = Number.POSITIVE_INFINITY;
 
 /**
@@ -149,6 +149,12 @@ export class Connections {
     const share = this.budget.take(PEERS);
     if (share.type === 'ok') this.#counted.set(socket, { share: share.value, openedAt: LINKED });
     return share.type === 'ok';
+  }
+
+  /** Keeps a counted connection from being closed as idle. */
+  keepOpen(socket: Socket): void {
+    const counted = this.#counted.get(socket);
+    if (counted !== undefined) this.#counted.set(socket, { ...counted, openedAt: LINKED });
   }
 
   /** Closes connections without any request so far. Node.js does not close them as idle. */

@@ -1,11 +1,14 @@
 import type { MetadApps } from '@metad/metad-api';
+import { MULTIPLEXED_PROTOCOL } from '@metad/metad-api/internal';
 import type { GatewayReceiver } from '../../tls/gateway-handshakes.ts';
 import type { Connections } from './connections.ts';
+import { refuseSession, serveSession } from './gateway-sessions.ts';
 import type { ServerPort } from './server-port.ts';
 
 export interface HandOver {
   readonly connections: Readonly<Record<'metadata' | 'manage', Connections>>;
-  readonly metadataPort: Pick<ServerPort, 'isAccepting' | 'adopt' | 'serve'>;
+  readonly metadataPort: Pick<ServerPort, 'isAccepting' | 'isDraining' | 'adopt' | 'adoptSession' | 'serve'>;
+  readonly serveStream: MetadApps['serveStream'];
   /** Returns null until the node serves, and if the state can't be read. */
   readonly admit: (
     ...connection: Parameters<MetadApps['admitGateway']>
@@ -17,7 +20,12 @@ export interface HandOver {
  * has a certificate. From their first TLS record on, they count towards the limits of the metadata port, so they leave
  * the manage port to operators. They are refused, drained and closed together with the metadata port.
  */
-export function handOverGateways({ connections, metadataPort, admit }: HandOver): GatewayReceiver {
+export function handOverGateways({
+  connections,
+  metadataPort,
+  admit,
+  serveStream,
+}: HandOver): GatewayReceiver {
   const { metadata, manage } = connections;
   return {
     begin(socket) {
@@ -35,7 +43,16 @@ export function handOverGateways({ connections, metadataPort, admit }: HandOver)
       }
       metadata.release(socket);
       metadata.addAs(secure, account.type === 'ok' ? account.value : account.problem);
-      metadataPort.serve(secure);
+      if (secure.alpnProtocol !== MULTIPLEXED_PROTOCOL) {
+        secure.allowHalfOpen = true;
+        metadataPort.serve(secure);
+        return;
+      }
+      metadata.keepOpen(secure);
+      const problem = metadata.refusalOf(secure);
+      metadataPort.adoptSession(
+        problem === null ? serveSession(secure, metadataPort, serveStream) : refuseSession(secure, problem),
+      );
     },
   };
 }

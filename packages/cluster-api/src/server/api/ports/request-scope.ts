@@ -1,14 +1,14 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
-import type { Socket } from 'node:net';
 import { StoreError } from '@metad/kv-store';
+import type { GatewayStream } from '@metad/metad-api/internal';
 import { AssertionError } from '@metad/raft-core';
 
 // Finds the request that caused an uncaught exception, so that a bug in one request closes one connection and does not
 // end the process.
 
-/** The connection of the current request. Code in timers, promises and events of the request has it too. */
-const connections = new AsyncLocalStorage<Socket>();
+/** The connection or the HTTP/2 stream of the current request. Code in timers, promises and events of the request has it too. */
+const connections = new AsyncLocalStorage<{ destroy(): void }>();
 
 /** Runs the listener so that `failRequest` can find the request of an exception. */
 export function runInScope(
@@ -19,6 +19,10 @@ export function runInScope(
   connections.run(request.socket, run, listener, request, response);
 }
 
+export function runStreamInScope(listener: (request: GatewayStream) => void, request: GatewayStream): void {
+  connections.run(request.stream, run, listener, request, undefined);
+}
+
 /**
  * Runs work that a request triggers but does not own. An exception in its timers or promises does not count as the
  * request's.
@@ -27,7 +31,7 @@ export function outsideRequest(work: () => void): void {
   connections.exit(work);
 }
 
-function run(listener: RequestListener, request: IncomingMessage, response: ServerResponse): void {
+function run<In, Out>(listener: (request: In, response: Out) => void, request: In, response: Out): void {
   try {
     listener(request, response);
   } catch (error) {

@@ -1,4 +1,5 @@
 import type { Server } from 'node:http';
+import type { Http2Session } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';
 import { formatAddress, type ListenAddress } from '../../../common/values/address.ts';
 import type { SecureConnections, ServerTls } from '../../tls/server.ts';
@@ -34,6 +35,7 @@ export class ServerPort {
   readonly serve: (socket: Socket) => void;
   /** The open connections that another port has accepted for this one. */
   readonly #adopted = new Set<Socket>();
+  readonly #sessions = new Set<Http2Session>();
   #number: number;
   #isAccepting = false;
   #isDraining = false;
@@ -74,6 +76,13 @@ export class ServerPort {
   adopt(socket: Socket): void {
     this.#adopted.add(socket);
     socket.once('close', () => this.#adopted.delete(socket));
+  }
+
+  /** Makes `close` end the HTTP/2 of an adopted connection in order. */
+  adoptSession(session: Http2Session): void {
+    if (this.#isClosing) session.close();
+    this.#sessions.add(session);
+    session.once('close', () => this.#sessions.delete(session));
   }
 
   /** Whether to close each connection after its next answer. */
@@ -117,10 +126,14 @@ export class ServerPort {
   async close(graceMs: number): Promise<void> {
     this.#isClosing = true;
     this.drain();
+    for (const session of this.#sessions) session.close();
     await this.#acceptAll(Math.min(ACCEPTING_MS, graceMs));
     const { server } = this;
     const idle = setInterval(() => server.closeIdleConnections(), IDLE_CHECK_MS);
-    const grace = setTimeout(() => server.closeAllConnections(), graceMs);
+    const grace = setTimeout(() => {
+      server.closeAllConnections();
+      for (const socket of this.#adopted) socket.destroy();
+    }, graceMs);
     // The first request of a new connection may still arrive.
     const unused = setTimeout(() => this.#connections.closeUnused(), Math.min(FIRST_REQUEST_MS, graceMs));
     this.#isAccepting = false;

@@ -68,6 +68,7 @@ interface Service {
   readonly accounts: BudgetAccounts;
   /** Returns null if the state can't be read. */
   readonly admitGateway: HandOver['admit'];
+  readonly serveStream: MetadApps['serveStream'];
   readonly noteMalformed: MetadApps['noteMalformed'];
   readonly receive: (message: ToHttp) => void;
   readonly report: (error: unknown) => void;
@@ -170,6 +171,7 @@ async function openAll(config: NodeConfig, ports: Ports, service: () => Service 
       connections: ports.connections,
       metadataPort: metadata,
       admit: (socket, fingerprint) => service()?.admitGateway(socket, fingerprint) ?? null,
+      serveStream: (request) => service()?.serveStream(request),
     }),
     handler: (request, response) => (service()?.manage ?? answerStarting)(request, response),
   });
@@ -263,11 +265,16 @@ function serveNode(
       report(error);
     }
   };
-  const withFreshChanges = (listener: RequestListener): RequestListener =>
-    demand.noting((request, response) => {
-      if (replica.isAheadOfBatches) outsideRequest(takeChanges);
+  const beforeRead = (): void => {
+    demand.noteRequest();
+    if (replica.isAheadOfBatches) outsideRequest(takeChanges);
+  };
+  const withFreshChanges =
+    (listener: RequestListener): RequestListener =>
+    (request, response) => {
+      beforeRead();
       listener(request, response);
-    });
+    };
   followStatus();
   post({ type: 'serving' });
   return {
@@ -284,6 +291,10 @@ function serveNode(
         onError(error);
         return null;
       }
+    },
+    serveStream(request) {
+      beforeRead();
+      apps.serveStream(request);
     },
     noteMalformed: apps.noteMalformed,
     receive: (message) => replica.receive(message),

@@ -7,10 +7,17 @@ import { handOverGateways } from '../../../../src/server/api/ports/gateway-hand-
 /** The metadata port has room for 300 connections and 100 refused ones. One unknown address gets 38 of the 300. */
 function openPorts() {
   const connections = { metadata: new Connections(400), manage: new Connections(8) };
-  const metadataPort = { isAccepting: true, adopt: () => undefined, serve: vi.fn() };
+  const metadataPort = {
+    isAccepting: true,
+    isDraining: false,
+    adopt: vi.fn(),
+    adoptSession: vi.fn(),
+    serve: vi.fn(),
+  };
   const receiver = handOverGateways({
     connections,
     metadataPort,
+    serveStream: vi.fn(),
     admit: (_, key) =>
       key === 'known'
         ? { type: 'ok', value: { name: 'gateway hv1', rank: 'proxy' } }

@@ -1,0 +1,168 @@
+package relay
+
+import (
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http/httptest"
+	"slices"
+	"testing"
+	"time"
+)
+
+func TestRequestsThatArriveTogetherShareOneHandshake(t *testing.T) {
+	for spoken, handshakes := range map[string]int64{protocol: 1, oldProtocol: 50} {
+		n := startNode(t, "a", spoken)
+		n.onGuest(hang)
+		r := newRelay(t, n)
+		g := openGuest(t, r, web)
+		for range 50 {
+			g.send(get(longPoll))
+		}
+		n.untilOpen(t, 50)
+		equal(t, r.metrics.handshakes.Load(), handshakes)
+	}
+}
+
+func TestAFullConnectionIsJoinedByASecondOneForAsLongAsNeeded(t *testing.T) {
+	n := startNode(t, "a", protocol)
+	n.onGuest(hang)
+	r := newRelay(t, n)
+	r.Check(t.Context())
+	room := r.nodes[0].conns[0].Available()
+	r.limits.connections = int64(room) + 1
+	g := openGuest(t, r, web)
+	for range room {
+		g.send(get(longPoll))
+	}
+	n.untilOpen(t, room)
+	last := g.send(get(longPoll))
+	n.untilOpen(t, room+1)
+	equal(t, r.metrics.handshakes.Load(), 2)
+	last.Close()
+	until(t, "one connection", func() bool {
+		r.Check(t.Context())
+		r.nodes[0].closeIdle(0)
+		return len(r.nodes[0].conns) == 1
+	})
+	n.untilOpen(t, room)
+}
+
+func TestAnOldNodeDrainsByClosingTheConnection(t *testing.T) {
+	n := startNode(t, "a", oldProtocol)
+	n.onProbe(plain(200, `{"name":"hv1","current":true}`, "Connection", "close"))
+	equal(t, newRelay(t, n).Check(t.Context())[0].State, "draining")
+}
+
+// rawNode completes handshakes. It hands over each connection at its first request, and sends nothing by itself.
+func rawNode(t *testing.T, like *fakeNode) (*fakeNode, <-chan net.Conn) {
+	listener, err := tls.Listen("tcp", "127.0.0.1:0", like.TLS)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { listener.Close() })
+	asked := make(chan net.Conn, 10)
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			_, err = io.CopyN(io.Discard, conn, int64(len("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")))
+			const headersFrame = 1
+			for head := make([]byte, 9); err == nil && head[3] != headersFrame; {
+				io.ReadFull(conn, head)
+				_, err = io.CopyN(io.Discard, conn, int64(head[1])<<8|int64(head[2]))
+			}
+			asked <- conn
+		}
+	}()
+	return &fakeNode{Server: &httptest.Server{URL: "https://" + listener.Addr().String(), TLS: like.TLS}}, asked
+}
+
+func TestARequestThatANodeHasNotReadGoesOn(t *testing.T) {
+	b := startNode(t, "b", protocol)
+	a, asked := rawNode(t, b)
+	posted := openGuest(t, newRelay(t, a, b), web).send(report)
+	conn := <-asked
+	defer conn.Close()
+	const settings, goAwayBeforeAnyStream = "\x00\x00\x00\x04\x00\x00\x00\x00\x00", "\x00\x00\x08\x07\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"
+	io.WriteString(conn, settings+goAwayBeforeAnyStream)
+	posted.expect(200, "b")
+}
+
+func TestAConnectionThatAnswersNoPingIsGivenUp(t *testing.T) {
+	a, asked := rawNode(t, startNode(t, "b", protocol))
+	r := newRelay(t, a)
+	r.limits.pingTimeout = 50 * time.Millisecond
+	g := openGuest(t, r, web)
+	g.send(get(longPoll)).expect(503, unavailable)
+	contains(t, g.Last().Problem, errSilent.Error())
+	(<-asked).Close()
+}
+
+func TestGuestsOfALostNodeSpreadOverTheOthers(t *testing.T) {
+	r, _ := New(Config{Key: configFor().Key, Nodes: []string{"https://a", "https://b", "https://c", "https://d"}})
+	choices := func() (chosen []int) {
+		for i := range 4000 {
+			index, _ := r.healthiest(r.orderFor(NIC{MAC: fmt.Sprintf("52:54:00:00:%02x:%02x", i>>8, i&255), Network: "lan"}), 0)
+			chosen = append(chosen, index)
+		}
+		return chosen
+	}
+	before := choices()
+	r.nodes[0].state.Store(&nodeState{health: down})
+	gained := make([]int, 4)
+	for i, now := range choices() {
+		if now != before[i] {
+			equal(t, before[i], 0)
+			gained[now]++
+		}
+	}
+	if slices.Min(gained[1:]) < 280 || slices.Max(gained) > 390 {
+		t.Errorf("the nodes have gained %v", gained)
+	}
+}
+
+func TestAStreamGoesBackBetweenTwoEvents(t *testing.T) {
+	a, b, r := twoNodes(t)
+	events := make(chan string)
+	a.onProbe(reset)
+	b.onGuest(stream(events))
+	run(t, r)
+	untilStates(t, r, "down", "current")
+	body := openGuest(t, r, web).send(get("/", "Accept: text/event-stream")).head().Body
+	pass := func(piece string) {
+		events <- piece
+		io.ReadFull(body, make([]byte, len(piece)))
+	}
+	pass("data: 1\n\n")
+	pass("data: ")
+	a.onProbe(status(true))
+	untilStates(t, r, "current", "current")
+	pass("2")
+	events <- "\n\n"
+	rest, err := io.ReadAll(body)
+	equal(t, fmt.Sprint(string(rest), err), "\n\n<nil>")
+}
+
+func TestASlowNodeIsLeftOnlyForAFasterOne(t *testing.T) {
+	a, b, r := twoNodes(t)
+	a.onAll(hang)
+	for _, n := range r.nodes {
+		n.state.Store(&nodeState{health: current})
+	}
+	r.limits.probeTimeout = 20 * time.Millisecond
+	poll := openGuest(t, r, web).send(get(longPoll))
+	a.untilOpen(t, 1)
+	// The probe of b has begun earlier, and is still open.
+	r.nodes[1].pace.begin()
+	go r.watch(t.Context(), r.nodes[0])
+	until(t, "a late probe", func() bool { return r.nodes[0].pace.delay() > 10*r.limits.probeTimeout })
+	untilStates(t, r, "current", "current")
+	equal(t, len(b.requests()), 0)
+	r.nodes[1].pace.askedAt.Store(nil)
+	poll.expect(200, "b")
+	equal(t, r.Nodes()[0], NodeState{a.URL, "down", "does not answer"})
+}

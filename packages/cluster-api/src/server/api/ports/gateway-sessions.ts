@@ -1,0 +1,73 @@
+import type { ServerHttp2Session, ServerOptions } from 'node:http2';
+import type { Socket } from 'node:net';
+import { type Problem, STATUS_OF } from '@metad/metad-api';
+import type { GatewayStream } from '@metad/metad-api/internal';
+import { runStreamInScope } from './request-scope.ts';
+
+// The HTTP/2 connections of gateways.
+
+/** A gateway probes or pings far more often. */
+const MAX_SILENCE_MS = 75_000;
+/** A refused connection lasts this long, so that the requests that have waited for it all get the reason. */
+const REFUSED_MS = 1000;
+
+const NO_LIMIT = 2 ** 31 - 1;
+
+/**
+ * The library's limits count for all guests of a connection together, and end it. So one guest could end the requests of
+ * the others. Instead the gateway limits each guest's requests, and the node's budgets limit its memory.
+ */
+const ADMITTED: ServerOptions = {
+  // The gateway sizes its windows by this number. It opens another connection for more.
+  settings: { maxConcurrentStreams: 4096 },
+  maxSessionMemory: NO_LIMIT,
+  maxSessionInvalidFrames: NO_LIMIT,
+  maxSessionRejectedStreams: NO_LIMIT,
+  streamResetBurst: NO_LIMIT,
+  streamResetRate: NO_LIMIT,
+};
+
+/** Anybody can open such a connection. */
+const REFUSED: ServerOptions = { settings: { maxConcurrentStreams: 100 }, maxSessionMemory: 1 };
+
+const ignore = (): void => undefined;
+
+function openSession(socket: Socket, options: ServerOptions): ServerHttp2Session {
+  socket.setNoDelay(true);
+  // Loaded on demand, like node:tls.
+  const session = process.getBuiltinModule('node:http2').performServerHandshake(socket, options);
+  // Each error also closes the session.
+  return session.on('error', ignore);
+}
+
+/** Passes on each request of a connection. */
+export function serveSession(
+  socket: Socket,
+  port: GatewayStream['port'],
+  handler: (request: GatewayStream) => void,
+): ServerHttp2Session {
+  const session = openSession(socket, ADMITTED);
+  session.setTimeout(MAX_SILENCE_MS, () => socket.destroy());
+  // Only with a listener does a ping count as a sign of life.
+  session.on('ping', ignore);
+  return session.on('stream', (stream, headers) => {
+    stream.on('error', ignore);
+    runStreamInScope(handler, { stream, headers, socket, port });
+  });
+}
+
+/** Answers the requests of a connection with a problem, and closes it. */
+export function refuseSession(socket: Socket, problem: Problem): ServerHttp2Session {
+  const session = openSession(socket, REFUSED);
+  const timers = [
+    setTimeout(() => session.close(), REFUSED_MS),
+    setTimeout(() => socket.destroy(), 2 * REFUSED_MS),
+  ];
+  socket.once('close', () => timers.forEach(clearTimeout));
+  return session.on('stream', (stream) => {
+    stream.on('error', ignore).resume();
+    if (stream.closed) return;
+    stream.respond({ ':status': STATUS_OF[problem.reason], 'x-metad-error': problem.reason });
+    if (!stream.writableEnded) stream.end(`${problem.message}\n`);
+  });
+}

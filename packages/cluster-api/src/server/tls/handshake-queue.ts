@@ -1,0 +1,49 @@
+import type { Socket } from 'node:net';
+
+/** A handshake takes about a millisecond of the thread. */
+const PER_TURN = 8;
+
+/**
+ * Begins only a few TLS handshakes in each turn of the event loop. Thousands of them at once would block the thread for
+ * seconds, and established connections would get no answer.
+ */
+export class HandshakeQueue {
+  readonly #begin: (socket: Socket) => void;
+  readonly #maxWaitMs: number;
+  /** With the time at which each has arrived. The port's limit of connections bounds them. */
+  readonly #waiting = new Map<Socket, number>();
+  #isScheduled = false;
+
+  constructor(begin: (socket: Socket) => void, maxWaitMs: number) {
+    this.#begin = begin;
+    this.#maxWaitMs = maxWaitMs;
+  }
+
+  /** Takes a paused connection whose first bytes have arrived. */
+  add(socket: Socket): void {
+    socket.on('error', () => socket.destroy());
+    this.#waiting.set(socket, performance.now());
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#waiting.size === 0) return;
+    this.#isScheduled = true;
+    setImmediate(() => this.#turn());
+  }
+
+  #turn(): void {
+    let begun = 0;
+    for (const [socket, arrivedAt] of this.#waiting) {
+      if (begun === PER_TURN) break;
+      this.#waiting.delete(socket);
+      if (socket.destroyed || performance.now() - arrivedAt > this.#maxWaitMs) socket.destroy();
+      else {
+        begun += 1;
+        this.#begin(socket);
+      }
+    }
+    this.#isScheduled = false;
+    this.#schedule();
+  }
+}
