@@ -22,6 +22,7 @@ const FOR_EACH_CHANGE: Patterns = {
     'test/operators/previews',
     'test/e2e/api/any-node',
     'test/e2e/failures/fail-over',
+    'test/e2e/gateway/shared-connections',
     'test/e2e/identity/tokens',
     'test/e2e/learners/metadctl',
     'test/e2e/membership/join',

@@ -20,6 +20,7 @@ import { measureFailover } from './suites/failover.ts';
 import { measureFirstReads } from './suites/first-reads.ts';
 import { measureFleet } from './suites/fleet.ts';
 import { measureGateway } from './suites/gateway.ts';
+import { measureGateways, measureOldGateways } from './suites/gateways.ts';
 import { measureIdentity } from './suites/identity.ts';
 import { measureLargeValues } from './suites/large-values.ts';
 import { measureLastRelease } from './suites/last-release.ts';
@@ -43,6 +44,8 @@ const SUITES = {
   wake: measureWakes,
   agent: measureAgent,
   gateway: measureGateway,
+  gateways: measureGateways,
+  'old-gateways': measureOldGateways,
   first: measureFirstReads,
   read: measureReads,
   fleet: measureFleet,
@@ -76,6 +79,9 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
               variable BENCH_CONFD names its binary); needs Go
   gateway     metad-gateway with 250 ports: time until a new one is served, memory, a read compared with the HAProxy
               recipe, and what other traffic loses; needs Go, root, nft and haproxy
+  gateways    10,000 waiting guests behind 100 gateways while nodes crash, hang and restart, compared with the same on
+              the metadata port, and with 30,000; needs Go
+  old-gateways  the same with 4,000 guests, and with gateways or nodes of release 0.6.0
   first       each host's first read, on kept and new connections, compared with a minimal server on SQLite, and
               with yunify-metad (if it is on the PATH)
   read        metadata reads, compared with a node:http server that sends the same bytes; linearizable reads

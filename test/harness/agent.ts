@@ -18,20 +18,20 @@ let builtGateway: Promise<string> | undefined;
  * metadata address of this machine.
  */
 export function buildAgent(): Promise<string> {
-  built ??= build('metad-agent');
+  built ??= buildProgram('metad-agent');
   return built;
 }
 
 /** Builds `metad-gateway`. It changes the network, so run it only in a network namespace of the test. */
 export function buildGateway(): Promise<string> {
-  builtGateway ??= build('metad-gateway');
+  builtGateway ??= buildProgram('metad-gateway');
   return builtGateway;
 }
 
 /** Test files take turns. The first one compiles, and the others find that the program is up to date. */
-async function build(program: string): Promise<string> {
+export async function buildProgram(program: string, source = `./cmd/${program}`): Promise<string> {
   const file = join(CACHE, program);
-  const args = go.programBuild(`./cmd/${program}`, file);
+  const args = go.programBuild(source, file);
   mkdirSync(CACHE, { recursive: true });
   await promisify(execFile)('flock', [join(CACHE, 'lock'), go.pathOf('go'), ...args], {
     cwd: go.MODULE,

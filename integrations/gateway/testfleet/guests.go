@@ -1,0 +1,152 @@
+package main
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"metad/integrations/gateway/relay"
+)
+
+const bootsAtOnce = 100
+
+// What cloud-init's OpenStack source asks for, each on a new connection.
+var bootPaths = []string{
+	"", "", "/2018-08-27/meta_data.json", "/2018-08-27/user_data", "/2018-08-27/vendor_data.json",
+	"/2018-08-27/vendor_data2.json", "/2018-08-27/network_data.json", "/latest/meta_data.json",
+}
+
+type fleet struct {
+	guests          []*guest
+	errors, spreads atomic.Int64
+	lastError       atomic.Value
+}
+
+func (f *fleet) wait() {
+	for _, g := range f.guests {
+		go g.follow()
+	}
+}
+
+func (f *fleet) until(value string) {
+	for _, g := range f.guests {
+		for g.value.Load() != value {
+			time.Sleep(2 * time.Millisecond)
+		}
+	}
+}
+
+func (f *fleet) boot() {
+	var next atomic.Int64
+	var group sync.WaitGroup
+	for range bootsAtOnce {
+		group.Go(func() {
+			for i := next.Add(1); i <= int64(len(f.guests)); i = next.Add(1) {
+				g := f.guests[i-1]
+				for _, path := range bootPaths {
+					g.get("/openstack" + path)
+					g.hangUp()
+				}
+			}
+		})
+	}
+	group.Wait()
+}
+
+type guest struct {
+	fleet *fleet
+	// Gets the number of failures so far.
+	dial     func(failures int) (net.Conn, error)
+	failures int
+	header   string
+	conn     net.Conn
+	reader   *bufio.Reader
+	value    atomic.Value
+}
+
+// useMetadataPorts makes a guest that goes to the next node after each failure.
+func (g *guest) useMetadataPorts(ports []string, first int, address string) {
+	g.header = "X-Forwarded-For: " + address + "\r\n"
+	g.dial = func(failures int) (net.Conn, error) { return net.Dial("tcp", ports[(first+failures)%len(ports)]) }
+}
+
+func (g *guest) useGateway(r *relay.Relay, nic relay.NIC) {
+	listener := make(pipeListener)
+	r.Open(nic, listener)
+	g.dial = func(int) (net.Conn, error) {
+		own, other := net.Pipe()
+		listener <- other
+		return own, nil
+	}
+}
+
+func (g *guest) follow() {
+	for query, spreads := "", int64(0); ; {
+		if g.fleet.spreads.Load() != spreads && g.failures > 0 {
+			g.hangUp()
+			g.failures = 0
+		}
+		spreads = g.fleet.spreads.Load()
+		version, body := g.get("/self/cluster/release" + query)
+		g.value.Store(body)
+		query = "?wait=true&timeout=600&prev_version=" + version
+	}
+}
+
+// get repeats a failed request after 0.5 to 1 s.
+func (g *guest) get(target string) (version, body string) {
+	for {
+		version, body, err := g.try(target)
+		if err == nil {
+			return version, body
+		}
+		g.hangUp()
+		g.failures++
+		g.fleet.errors.Add(1)
+		g.fleet.lastError.Store(err.Error())
+		time.Sleep(500*time.Millisecond + rand.N(500*time.Millisecond))
+	}
+}
+
+func (g *guest) try(target string) (version, body string, err error) {
+	if g.conn == nil {
+		if g.conn, err = g.dial(g.failures); err != nil {
+			return "", "", err
+		}
+		g.reader = bufio.NewReaderSize(g.conn, 1024)
+	}
+	fmt.Fprintf(g.conn, "GET %s HTTP/1.1\r\nHost: metad\r\n%s\r\n", target, g.header)
+	response, err := http.ReadResponse(g.reader, nil)
+	if err != nil {
+		return "", "", err
+	}
+	text, err := io.ReadAll(response.Body)
+	if response.Close {
+		g.hangUp()
+	}
+	lacksFile := response.StatusCode == http.StatusNotFound && (strings.Contains(target, "vendor_") || strings.Contains(target, "network_"))
+	if err == nil && response.StatusCode != http.StatusOK && !lacksFile {
+		err = fmt.Errorf("%s: %d %s", target, response.StatusCode, text)
+	}
+	return response.Header.Get("X-Metad-Version"), string(text), err
+}
+
+func (g *guest) hangUp() {
+	if g.conn != nil {
+		g.conn.Close()
+		g.conn = nil
+	}
+}
+
+type pipeListener chan net.Conn
+
+func (l pipeListener) Accept() (net.Conn, error) { return <-l, nil }
+func (pipeListener) Close() error                { return nil }
+func (pipeListener) Addr() net.Addr              { return &net.TCPAddr{} }

@@ -1,0 +1,104 @@
+// Command testfleet runs real relays for tests and benchmarks, with pipes in place of taps. It changes no network.
+//
+// It reads a line of JSON with its settings, and then one for each command, and answers each with a line.
+// test/harness/guest-fleet.ts is the other side. It uses only what the relay of release 0.6.0 has too.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log"
+	"net"
+	"os"
+	"strings"
+
+	"metad/integrations/gateway/relay"
+)
+
+type settings struct {
+	// The manage ports, and a key for each gateway. Without keys, guests use the metadata ports.
+	Nodes, Keys, MetadataPorts []string
+	CA                         string
+	Guests                     []struct{ MAC, Address string }
+}
+
+type command struct {
+	// `Do` is the name of a method of GuestFleet, which describes it.
+	Do, Value, MAC, Network string
+}
+
+func main() {
+	input, output := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
+	var given settings
+	check(input.Decode(&given))
+	var relays []*relay.Relay
+	for _, key := range given.Keys {
+		r, err := relay.New(relay.Config{Nodes: given.Nodes, CA: []byte(given.CA), Key: []byte(key)})
+		check(err)
+		relays = append(relays, r)
+		go r.Run(context.Background())
+	}
+	all := &fleet{}
+	for i, one := range given.Guests {
+		g := &guest{fleet: all}
+		if len(relays) == 0 {
+			g.useMetadataPorts(given.MetadataPorts, i, one.Address)
+		} else {
+			g.useGateway(relays[i%len(relays)], relay.NIC{MAC: one.MAC, Network: "lan"})
+		}
+		all.guests = append(all.guests, g)
+	}
+	commands := make(chan command)
+	go func() {
+		for next := (command{}); input.Decode(&next) == nil; {
+			commands <- next
+		}
+		// Also in the middle of a command.
+		os.Exit(0)
+	}()
+	for next := range commands {
+		answer := map[string]any{}
+		switch next.Do {
+		case "wait":
+			all.wait()
+		case "until":
+			all.until(next.Value)
+		case "boot":
+			all.boot()
+		case "spread":
+			all.spreads.Add(1)
+		case "listen":
+			listener, err := net.Listen("tcp", "127.0.0.1:0")
+			check(err)
+			relays[0].Open(relay.NIC{MAC: next.MAC, Network: next.Network}, listener)
+			answer["port"] = listener.Addr().(*net.TCPAddr).Port
+		}
+		answer["errors"], answer["lastError"] = all.errors.Load(), all.lastError.Load()
+		answer["handshakes"], answer["states"] = survey(relays)
+		check(output.Encode(answer))
+	}
+}
+
+// survey counts the handshakes of all relays, and how many see a node in each state.
+func survey(relays []*relay.Relay) (handshakes int, states map[string]int) {
+	states = map[string]int{}
+	for _, r := range relays {
+		var metrics strings.Builder
+		r.WriteMetrics(&metrics)
+		_, rest, _ := strings.Cut(metrics.String(), "\nmetad_gateway_handshakes_total ")
+		own := 0
+		fmt.Sscan(rest, &own)
+		handshakes += own
+		for _, n := range r.Nodes() {
+			states[n.State]++
+		}
+	}
+	return handshakes, states
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}

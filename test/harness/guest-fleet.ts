@@ -1,0 +1,148 @@
+import { type ChildProcessByStdio, execFileSync, spawn } from 'node:child_process';
+import { generateKeyPairSync } from 'node:crypto';
+import { cpSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { Readable, Writable } from 'node:stream';
+import {
+  addressOf,
+  batchesOf,
+  hostOf,
+  nameOf,
+  SHARED_PATH,
+  send,
+} from '../../examples/learner-capacity/fleet.ts';
+import * as go from '../../release/go.ts';
+import { buildRelease, type Release } from '../e2e/upgrades/earlier-releases.ts';
+import { buildProgram } from './agent.ts';
+
+// Many guests behind real relays, in one process: integrations/gateway/testfleet.
+
+const PACKAGE = './gateway/testfleet';
+
+/** Returns the program, with the relay of the current sources or of a release. */
+export async function buildFleet(release?: Release): Promise<string> {
+  if (release === undefined) return await buildProgram('testfleet', PACKAGE);
+  const module = join(dirname(buildRelease(release)), 'integrations');
+  cpSync(join(go.MODULE, PACKAGE), join(module, PACKAGE), { recursive: true });
+  const file = join(module, 'testfleet');
+  execFileSync(go.pathOf('go'), go.programBuild(PACKAGE, file), { cwd: module, env: go.GO_ENV });
+  return file;
+}
+
+export const macOf = (n: number): string =>
+  `52:54:00${n.toString(16).padStart(6, '0').replace(/../g, ':$&')}`;
+
+const urlOf = (port: number): string => `http://127.0.0.1:${port}`;
+
+/** Sets the value that all guests wait for. */
+export function publish(managePort: number, release: string): Promise<void> {
+  return send('PUT', `${urlOf(managePort)}/v1/data${SHARED_PATH}`, { release });
+}
+
+/** Gives each host an address, and a NIC in the network `lan`. */
+export async function registerGuests(managePort: number, count: number): Promise<void> {
+  await publish(managePort, 'first');
+  const cloudInit = { 'user-data': '#cloud-config\npackage_update: true\n' };
+  for (const numbers of batchesOf({ from: 0, count }, 250)) {
+    const puts = numbers.map((n) => ({
+      put: `/v1/hosts/${nameOf(n)}`,
+      value: { ...hostOf(n), macs: [`${macOf(n)}@lan`], cloudInit },
+    }));
+    await send('POST', `${urlOf(managePort)}/v1/batch`, { do: puts });
+  }
+}
+
+/** Adds the gateways `hv0` and so on, and returns their private keys. */
+export async function addGateways(managePort: number, count: number, networks = ['lan']): Promise<string[]> {
+  const keys: string[] = [];
+  for (let i = 0; i < count; i += 1) {
+    const { publicKey, privateKey } = generateKeyPairSync('ed25519', {
+      publicKeyEncoding: { type: 'spki', format: 'pem' },
+      privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+    });
+    await send('PUT', `${urlOf(managePort)}/v1/gateways/hv${i}`, { networks, publicKey });
+    keys.push(privateKey);
+  }
+  return keys;
+}
+
+export interface FleetOptions {
+  readonly nodes: readonly { readonly manage: number; readonly metadata: number }[];
+  /** Without any, the guests use the metadata ports. */
+  readonly keys: readonly string[];
+  /** PEM. */
+  readonly ca: string;
+  readonly guests: number;
+}
+
+export interface FleetReport {
+  /** The failed requests of all guests so far. */
+  readonly errors: number;
+  readonly lastError: string | null;
+  /** Of all gateways so far. Those of 0.6.0 count none. */
+  readonly handshakes: number;
+  /** How many pairs of a gateway and a node are in each state, such as `current`. */
+  readonly states: Readonly<Record<string, number>>;
+}
+
+export class GuestFleet implements Disposable {
+  readonly #child: ChildProcessByStdio<Writable, Readable, null>;
+  readonly #lines: AsyncIterator<string>;
+
+  constructor(program: string, { nodes, keys, ca, guests }: FleetOptions) {
+    this.#child = spawn(program, { stdio: ['pipe', 'pipe', 'inherit'] });
+    this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
+    this.#send({
+      nodes: nodes.map(({ manage }) => `https://127.0.0.1:${manage}`),
+      metadataPorts: nodes.map(({ metadata }) => `127.0.0.1:${metadata}`),
+      guests: Array.from({ length: guests }, (_, n) => ({ mac: macOf(n), address: addressOf(n) })),
+      keys,
+      ca,
+    });
+  }
+
+  report(): Promise<FleetReport> {
+    return this.#ask({ do: 'report' });
+  }
+
+  /** From now on, each guest follows the value of `publish` with long polls. */
+  wait(): Promise<FleetReport> {
+    return this.#ask({ do: 'wait' });
+  }
+
+  /** Resolves when all guests have the value. */
+  until(value: string): Promise<FleetReport> {
+    return this.#ask({ do: 'until', value });
+  }
+
+  /** Resolves when each guest has read its boot files. Call it before `wait`. */
+  boot(): Promise<FleetReport> {
+    return this.#ask({ do: 'boot' });
+  }
+
+  /** Sends each guest of the metadata ports back to its first node, with its next request. */
+  spread(): Promise<FleetReport> {
+    return this.#ask({ do: 'spread' });
+  }
+
+  /** Returns a TCP port at which the first gateway serves this NIC. */
+  async listen(mac: string, network = 'lan'): Promise<number> {
+    return (await this.#ask({ do: 'listen', mac, network })).port;
+  }
+
+  [Symbol.dispose](): void {
+    this.#child.kill('SIGKILL');
+  }
+
+  #send(document: object): void {
+    this.#child.stdin.write(`${JSON.stringify(document)}\n`);
+  }
+
+  async #ask(command: object): Promise<FleetReport & { readonly port: number }> {
+    this.#send(command);
+    const { done, value } = await this.#lines.next();
+    if (done) throw new Error('the fleet has ended');
+    return JSON.parse(value);
+  }
+}
