@@ -11,7 +11,7 @@ import { LONG_ONLY } from '../skips.ts';
 
 const BENCH = fileURLToPath(new URL('bench.mjs', import.meta.url));
 const TINY = ['--scale', '0.001', '--seconds', '0.1', '--passes', '1'];
-const LIMIT_MS = 180_000;
+const LIMIT_MS = 15 * 60_000;
 
 /** The first cells in the tables of each suite. */
 const TABLES = {
@@ -27,6 +27,9 @@ const TABLES = {
   ...(missingGo === null && {
     agent: ['from a write to the replaced file', 'a waiting agent', 'metad-agent'],
   }),
+  ...(missingGo === null && { gateways: ['10 waiting guests', 'crash of the leader, errors', 'comparison'] }),
+  ...(missingGo === null &&
+    whyNoReleases() === null && { 'old-gateways': ['4 waiting guests', 'restart of all'] }),
   ...(!isShortPass &&
     whyNoHypervisor() === null && { gateway: ['a gateway with', 'a read, median', 'TCP between two VMs'] }),
   first: ['first GET /self', 'kept connections', 'new connections', 'CPU of a first read'],

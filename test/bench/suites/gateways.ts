@@ -172,7 +172,10 @@ class Run {
     // On the plain port, a guest notices a hang only at its own time limit.
     if (!variant.isPlain) {
       const hung = await cluster.leader();
-      await this.#fault('hang of the leader', () => hung.child.kill('SIGSTOP') && this.#wake(hung));
+      await this.#fault('hang of the leader', () => {
+        hung.child.kill('SIGSTOP');
+        return this.#wake(hung);
+      });
       hung.child.kill('SIGCONT');
     }
     await this.#fault('rolling restart', async () => {
@@ -236,7 +239,7 @@ class Run {
 
   /** Returns the milliseconds of all nodes for each guest. */
   async #cpuOf(action: () => Promise<unknown>): Promise<number> {
-    const used = (): number => sum(this.#nodes.map(({ child }) => cpuSeconds(child)));
+    const used = (): number => sum(this.#nodes.map(({ child }) => cpuSeconds({ pid: child.pid })));
     const before = used();
     await action();
     return ((used() - before) * 1000) / this.#parts.variant.guests;

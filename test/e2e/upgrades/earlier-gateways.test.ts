@@ -1,8 +1,10 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { isLong, isShortPass } from '../../effort.ts';
-import { useCluster } from '../../harness/cluster.ts';
+import { missingGo } from '../../harness/agent.ts';
+import { Cluster, useCluster } from '../../harness/cluster.ts';
+import { addGateways, buildFleet, GuestFleet, publish, registerGuests } from '../../harness/guest-fleet.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 import { METAD, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
@@ -70,5 +72,45 @@ test('a node of 0.5.0 never answers a gateway, and serves it after its upgrade',
     expect(await process.exited).toMatchObject({ code: 0 });
     expect(process.log).toContain(shown);
     expect(process.log).not.toContain('hv1');
+  }
+});
+
+test('guests behind gateways of 0.6.0 and new ones get no error while the nodes are upgraded', {
+  ...skipFor(isLong || isShortPass ? (whyNoReleases() ?? missingGo) : LONG_RUN),
+  timeout: 20 * 60_000,
+}, async () => {
+  const programs = [await buildFleet('0.6.0'), await buildFleet()];
+  const mixed = new Cluster();
+  onTestFinished(() => mixed.close());
+  const tls = await writeManageCertificate(mixed.scratch('tls'));
+  for (const id of [1, 2, 3]) {
+    await mixed.add(id, ...tls.flags);
+    mixed.install(id, buildRelease('0.6.0'));
+  }
+  await mixed.form(3);
+  await waitUntil(
+    async () => (await mixed.client([1]).cluster.status()).feature_level >= 6,
+    'feature level 6',
+  );
+  const nodes = mixed.ids.map((id) => mixed.node(id).ports);
+  const { manage } = mixed.node(1).ports;
+  await registerGuests(manage, 30);
+  const options = { nodes, keys: await addGateways(manage, 2), ca: readFileSync(tls.ca, 'utf8'), guests: 30 };
+  await mixed.converged();
+  const fleets = programs.map((program) => new GuestFleet(program, options));
+  for (const fleet of fleets) {
+    onTestFinished(() => fleet[Symbol.dispose]());
+    await fleet.boot();
+    await fleet.wait();
+  }
+  for (const id of mixed.ids) {
+    await mixed.stop(id);
+    mixed.install(id, METAD);
+    await mixed.start(id);
+    for (const fleet of fleets)
+      await waitUntil(async () => (await fleet.report()).states.current === 6, 'current nodes');
+    await publish(manage, `after ${id}`);
+    for (const fleet of fleets)
+      expect(await fleet.until(`after ${id}`)).toMatchObject({ errors: 0, lastError: null });
   }
 });

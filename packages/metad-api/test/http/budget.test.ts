@@ -74,3 +74,17 @@ describe('a budget', () => {
     );
   });
 });
+
+test('only accounts with connections of their own have the lower limit', () => {
+  const budget = new Budget({ things: 'waits', limit: 10, maxShare: 0, limitWithConnections: 3 });
+  const takeAll = (name: string, sharesConnection: boolean) => {
+    const tries = Array.from({ length: 20 }, () => budget.take({ name, rank: 'client', sharesConnection }));
+    return tries.flatMap((one) => (one.type === 'ok' ? [one.value] : []));
+  };
+  const [own, shared] = [takeAll('a', false), takeAll('b', true)];
+  expect([own.length, shared.length]).toEqual([3, 7]);
+  for (const share of shared) budget.giveBack(share);
+  expect(takeAll('c', false)).toEqual([]);
+  for (const share of own) budget.giveBack(share);
+  expect(takeAll('c', false)).toHaveLength(3);
+});

@@ -160,7 +160,9 @@ describe.for(Object.entries(EXAMPLES))('%s', ([, { words, metad = {}, raft = {} 
   });
 
   test('changes only the expected settings of the metadata and the manage API', () => {
-    expect(metadSettings(config)).toEqual({ ...metadSettings(standard), ...metad });
+    // It depends on this machine's limit of open files.
+    const maxWaitingConnections = expect.any(Number);
+    expect(metadSettings(config)).toEqual({ ...metadSettings(standard), maxWaitingConnections, ...metad });
   });
 
   test('changes only the expected settings of the Raft core', () => {
