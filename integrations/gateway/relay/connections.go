@@ -7,11 +7,14 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -19,8 +22,8 @@ const (
 	maxIdleTime = 30 * time.Second
 	// A learner may be less trusted than the hypervisor.
 	maxResponseHeadBytes = 64 << 10
-	// The most that waits here for a guest that reads slowly. A node allows 4,096 streams on a connection. So all of
-	// them together can't use up the connection's window, which would stall the other guests.
+	// The most that waits here for a guest that reads slowly. A node allows 4,096 streams on a connection. So all of them
+	// together take only half of the connection's window, and don't stall the other guests. `lostResponses` has the rest.
 	streamWindowBytes     = 128 << 10
 	connectionWindowBytes = 1 << 30
 )
@@ -45,6 +48,20 @@ type nodeConn struct {
 	*http.ClientConn
 	isShared bool
 	usedAt   time.Time
+	// It gets no more requests, and is closed after its last one.
+	isRetired bool
+	// Responses that have arrived, but were not returned. If a request is cancelled at that moment, Go never gives the
+	// bytes of its response back to the connection's window.
+	lost  atomic.Int64
+	trace httptrace.ClientTrace
+}
+
+func (c *nodeConn) roundTrip(ctx context.Context, r *request) (*http.Response, error) {
+	got, err := c.RoundTrip(r.outgoing(httptrace.WithClientTrace(ctx, &c.trace)))
+	if err == nil {
+		c.lost.Add(-1)
+	}
+	return got, err
 }
 
 type dialing struct {
@@ -57,7 +74,7 @@ type dialing struct {
 func (p *pool) reserve(ctx context.Context, r *request, l *limits, payer *bucket) (conn *nodeConn, isNew bool, err error) {
 	for {
 		p.mutex.Lock()
-		if conn := p.reserveOpen(r); conn != nil {
+		if conn := p.reserveOpen(r, l); conn != nil {
 			p.mutex.Unlock()
 			return conn, isNew, nil
 		}
@@ -68,7 +85,7 @@ func (p *pool) reserve(ctx context.Context, r *request, l *limits, payer *bucket
 				p.dialing = own
 			}
 			p.mutex.Unlock()
-			conn, err := p.dialFor(ctx, own, l, payer)
+			conn, err := p.dialFor(ctx, r, own, l, payer)
 			return conn, true, err
 		}
 		p.mutex.Unlock()
@@ -83,10 +100,15 @@ func (p *pool) reserve(ctx context.Context, r *request, l *limits, payer *bucket
 	}
 }
 
-func (p *pool) reserveOpen(r *request) *nodeConn {
+// suits keeps a request that can't be repeated from an idle HTTP/1.1 connection, which a node closes without notice.
+func (c *nodeConn) suits(r *request) bool {
+	return c.isShared || r.isRepeatable
+}
+
+func (p *pool) reserveOpen(r *request, l *limits) *nodeConn {
 	for _, conn := range p.conns {
-		// A node closes an idle HTTP/1.1 connection without notice. Only a request that can be repeated takes that risk.
-		if (conn.isShared || r.isRepeatable) && conn.Err() == nil && conn.Reserve() == nil {
+		conn.isRetired = conn.isRetired || conn.lost.Load() >= l.lostResponses
+		if !conn.isRetired && conn.suits(r) && conn.Err() == nil && conn.Reserve() == nil {
 			conn.usedAt = time.Now()
 			return conn
 		}
@@ -95,7 +117,7 @@ func (p *pool) reserveOpen(r *request) *nodeConn {
 }
 
 // dialFor returns a new connection, reserved. Those who wait for it share its failure, unless only its request has ended.
-func (p *pool) dialFor(ctx context.Context, own *dialing, l *limits, payer *bucket) (*nodeConn, error) {
+func (p *pool) dialFor(ctx context.Context, r *request, own *dialing, l *limits, payer *bucket) (*nodeConn, error) {
 	conn, err := p.dial(ctx, l)
 	if payer != nil && !errors.Is(err, syscall.ECONNREFUSED) {
 		payer.charge(handshakeCost)
@@ -110,6 +132,8 @@ func (p *pool) dialFor(ctx context.Context, own *dialing, l *limits, payer *buck
 		p.dialing = nil
 	}
 	if err == nil {
+		// Otherwise each such request would leave one more connection behind.
+		conn.isRetired = !conn.suits(r)
 		p.conns, p.isOldRelease = append(p.conns, conn), !conn.isShared
 	} else if ctx.Err() == nil {
 		own.err = err
@@ -119,7 +143,14 @@ func (p *pool) dialFor(ctx context.Context, own *dialing, l *limits, payer *buck
 }
 
 func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
-	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: l.dialTimeout}, Config: p.secure}
+	// The kernel of a node that is slow or hangs still acknowledges each probe. If not, the path is lost, or a firewall
+	// has forgotten the connection.
+	limitUnacknowledged := func(_, _ string, socket syscall.RawConn) error {
+		return socket.Control(func(fd uintptr) {
+			unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(l.dialTimeout.Milliseconds()))
+		})
+	}
+	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: l.dialTimeout, Control: limitUnacknowledged}, Config: p.secure}
 	dialed, err := dialer.DialContext(ctx, "tcp", p.address)
 	if err != nil {
 		// Go has no type for the alerts of a peer. This is no_application_protocol.
@@ -151,12 +182,14 @@ func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
 	}
 	transport.Protocols.SetUnencryptedHTTP2(chosen == protocol)
 	transport.Protocols.SetHTTP1(chosen == oldProtocol)
-	conn, err := transport.NewClientConn(context.Background(), "http", p.address)
+	client, err := transport.NewClientConn(context.Background(), "http", p.address)
 	if err != nil {
 		secured.Close()
 		return nil, err
 	}
-	return &nodeConn{conn, chosen == protocol, time.Now()}, nil
+	conn := &nodeConn{ClientConn: client, isShared: chosen == protocol, usedAt: time.Now()}
+	conn.trace.GotFirstResponseByte = func() { conn.lost.Add(1) }
+	return conn, nil
 }
 
 // abruptConn closes without TLS's farewell, which could wait for a node that hangs.
@@ -164,12 +197,21 @@ type abruptConn struct{ *tls.Conn }
 
 func (c abruptConn) Close() error { return c.NetConn().Close() }
 
+// retireAll makes the next request open a new connection.
+func (p *pool) retireAll() {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	for _, conn := range p.conns {
+		conn.isRetired = true
+	}
+}
+
 // closeIdle closes the connections without a request that have got none for at least this long. Probes keep one in use.
 func (p *pool) closeIdle(age time.Duration) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	p.conns = slices.DeleteFunc(p.conns, func(conn *nodeConn) bool {
-		isDone := conn.Err() != nil || conn.InFlight() == 0 && time.Since(conn.usedAt) >= age
+		isDone := conn.Err() != nil || conn.InFlight() == 0 && (conn.isRetired || time.Since(conn.usedAt) >= age)
 		if isDone {
 			conn.Close()
 		}

@@ -1,11 +1,14 @@
 package relay
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"slices"
 	"testing"
 	"time"
@@ -165,4 +168,82 @@ func TestASlowNodeIsLeftOnlyForAFasterOne(t *testing.T) {
 	r.nodes[1].pace.askedAt.Store(nil)
 	poll.expect(200, "b")
 	equal(t, r.Nodes()[0], NodeState{a.URL, "down", "does not answer"})
+}
+
+func TestAConnectionIsReplacedBeforeLostResponsesUseUpItsWindow(t *testing.T) {
+	n := startNode(t, "a", protocol)
+	n.onGuest(hang)
+	r := newRelay(t, n)
+	r.limits.lostResponses = 3
+	kept := openGuest(t, r, web).send(get("/?wait=true"))
+	n.untilOpen(t, 1)
+	n.onGuest(confirmed(200, "a"))
+	first := r.nodes[0].conns[0]
+	// The guest leaves at the moment at which its response arrives.
+	for tries := 0; r.metrics.handshakes.Load() == 1; tries++ {
+		ctx, cancel := context.WithCancel(t.Context())
+		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: cancel})
+		if got, err := r.nodes[0].exchange(ctx, newRequest("GET", "/"), &r.limits, nil); err == nil {
+			got.close()
+		}
+		if tries > 10_000 {
+			t.Fatal("the connection stays")
+		}
+	}
+	r.nodes[0].closeIdle(never)
+	equal(t, first.Err(), nil)
+	kept.Close()
+	until(t, "its end", func() bool {
+		r.nodes[0].closeIdle(never)
+		return first.Err() != nil
+	})
+}
+
+func TestOrdinaryRequestsNeverRetireAConnection(t *testing.T) {
+	n, g := oneNode(t)
+	g.relay.limits.lostResponses = 1
+	for range 5 {
+		n.onGuest(hang)
+		abandoned := g.send(get(longPoll))
+		n.untilOpen(t, 1)
+		abandoned.Close()
+		n.untilOpen(t, 0)
+		n.onGuest(confirmed(200, "a"))
+		g.send(get("/")).expect(200, "a")
+	}
+	equal(t, g.relay.metrics.handshakes.Load(), 1)
+}
+
+func TestAConnectionOnWhichProbesGetNoAnswerIsReplaced(t *testing.T) {
+	n := startNode(t, "a", protocol)
+	r := newRelay(t, n)
+	r.Check(t.Context())
+	n.onProbe(hang)
+	r.limits.probeTimeout, r.limits.slowProbeTimeout = 10*time.Millisecond, 200*time.Millisecond
+	run(t, r)
+	until(t, "a second connection", func() bool { return r.metrics.handshakes.Load() > 1 })
+}
+
+func TestALateAnswerCountsIfNoOtherNodeIsUsable(t *testing.T) {
+	n := startNode(t, "a", protocol)
+	r := newRelay(t, n)
+	r.limits.probeTimeout, r.limits.probeInterval = time.Millisecond, never
+	mayAnswer := make(chan struct{})
+	n.onProbe(func(w http.ResponseWriter, r *http.Request) {
+		<-mayAnswer
+		status(true)(w, r)
+	})
+	run(t, r)
+	untilStates(t, r, "down")
+	close(mayAnswer)
+	untilStates(t, r, "current")
+}
+
+func TestAPostLeavesNoConnectionToAnOldNodeBehind(t *testing.T) {
+	r := newRelay(t, startNode(t, "a", oldProtocol))
+	openGuest(t, r, web).send(report).expect(200, "a")
+	until(t, "no connection", func() bool {
+		r.nodes[0].closeIdle(never * 2)
+		return len(r.nodes[0].conns) == 0
+	})
 }

@@ -32,7 +32,7 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 		got, err := p.ask(ctx, n, r)
 		if err != nil {
 			// The nodes that had failed before a long wait may be back by now.
-			if r.isHeld && !errors.Is(err, errSilent) && time.Since(began) > p.relay.limits.probeTimeout {
+			if r.isHeld && time.Since(began) > p.relay.limits.probeTimeout {
 				tried, problems = 1<<index, nil
 			}
 			problems = append(problems, failure{n.url, err.Error()})

@@ -15,7 +15,7 @@ type limits struct {
 	ratePerSecond, burst float64
 	// For a guest to send a request, to send its next one, and to take one piece of a response.
 	requestTimeout, idleTimeout, writeTimeout time.Duration
-	// For a node to complete a handshake, and to send the next part of a response.
+	// For a node to complete a handshake or to acknowledge a packet, and to send the next part of a response.
 	dialTimeout, responseTimeout time.Duration
 	// Longer than the highest max_wait_timeout.
 	holdTimeout                 time.Duration
@@ -24,6 +24,8 @@ type limits struct {
 	slowProbeTimeout time.Duration
 	// A connection is pinged after this much silence, and closed after as much again.
 	pingTimeout time.Duration
+	// A connection is replaced after this many; see nodeConn.
+	lostResponses int64
 	// For the answer to a boot request. boot.go has the reasons.
 	bootTimeout, noCloudTimeout time.Duration
 }
@@ -34,7 +36,8 @@ var defaultLimits = limits{
 	requestTimeout: 10 * time.Second, idleTimeout: 75 * time.Second, writeTimeout: 30 * time.Second,
 	dialTimeout: 5 * time.Second, responseTimeout: 30 * time.Second, holdTimeout: 62 * time.Minute,
 	probeInterval: time.Second, probeTimeout: 3 * time.Second, slowProbeTimeout: 15 * time.Second, pingTimeout: 10 * time.Second,
-	bootTimeout: 8 * time.Second, noCloudTimeout: 30 * time.Second,
+	lostResponses: 2048,
+	bootTimeout:   8 * time.Second, noCloudTimeout: 30 * time.Second,
 }
 
 const (

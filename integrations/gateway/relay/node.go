@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -96,7 +97,7 @@ func (n *node) send(ctx context.Context, r *request, got *response, payer *bucke
 		if err != nil {
 			return notTaken{explain(ctx, err)}
 		}
-		if got.Response, err = conn.RoundTrip(r.outgoing(ctx)); err == nil {
+		if got.Response, err = conn.roundTrip(ctx, r); err == nil {
 			err = got.readIfSmall()
 		}
 		if err == nil {
@@ -115,12 +116,13 @@ func explain(ctx context.Context, err error) error {
 		err = context.Cause(ctx)
 	}
 	switch text := err.Error(); {
-	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded), text == "http2: client connection lost":
+	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded), errors.Is(err, syscall.ETIMEDOUT),
+		text == "http2: client connection lost":
 		return errSilent
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF), strings.HasPrefix(text, "http2: server sent GOAWAY"):
 		return errClosed
 	// The request was not sent, or the node has said that it stopped reading before it.
-	case text == "http2: client conn not usable", strings.HasSuffix(text, "graceful shutdown GOAWAY"):
+	case text == "http2: client conn not usable", strings.HasSuffix(text, "graceful shutdown GOAWAY"), strings.Contains(text, "REFUSED_STREAM"):
 		return notTaken{errClosed}
 	case strings.HasPrefix(text, "stream error"):
 		return errReset

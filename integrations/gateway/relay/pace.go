@@ -33,15 +33,13 @@ func (p *pace) delay() time.Duration {
 	return time.Duration(p.last.Load())
 }
 
-// isAmongSlowNodes tells whether other nodes are usable, but none of them is much faster than this one.
-func (r *Relay) isAmongSlowNodes(n *node) bool {
-	hasOthers, delay := false, n.pace.delay()
+// rivalsOf tells whether other nodes are usable, and whether one of them is much faster than this one.
+func (r *Relay) rivalsOf(n *node) (exist, areFaster bool) {
+	delay := n.pace.delay()
 	for _, other := range r.nodes {
 		if other != n && other.state.Load().health >= stale {
-			if hasOthers = true; other.pace.delay()*paceFactor < delay {
-				return false
-			}
+			exist, areFaster = true, areFaster || other.pace.delay()*paceFactor < delay
 		}
 	}
-	return hasOthers
+	return exist, areFaster
 }

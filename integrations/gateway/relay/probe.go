@@ -159,6 +159,10 @@ func (r *Relay) watch(ctx context.Context, n *node) {
 		if ctx.Err() != nil {
 			return
 		}
+		// The fault may lie in the connection.
+		if silent := errSilent.Error(); state.problem == silent && n.state.Load().problem == silent {
+			n.retireAll()
+		}
 		r.setState(n, state)
 		n.closeIdle(maxIdleTime)
 		gap := min(minProbeGap, r.limits.probeInterval)
@@ -171,7 +175,7 @@ func (r *Relay) watch(ctx context.Context, n *node) {
 	}
 }
 
-// awaitProbe returns the result of a probe. It waits beyond the usual time only while the other nodes are as slow.
+// awaitProbe returns the result of a probe. It waits beyond the usual time only while no other node is much faster.
 func (r *Relay) awaitProbe(ctx context.Context, n *node) *nodeState {
 	n.pace.begin()
 	defer n.pace.end()
@@ -184,8 +188,11 @@ func (r *Relay) awaitProbe(ctx context.Context, n *node) *nodeState {
 		case state := <-result:
 			return state
 		case <-time.After(wait):
-			if !r.isAmongSlowNodes(n) {
+			if hasRivals, areFaster := r.rivalsOf(n); areFaster {
 				cancel(errSilent)
+			} else if !hasRivals {
+				// This moves no request, and a late answer still counts.
+				r.setState(n, &nodeState{health: down, problem: errSilent.Error()})
 			}
 		}
 	}

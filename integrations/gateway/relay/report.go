@@ -52,14 +52,14 @@ func (r *Relay) SetVMs(vms []VM) {
 	r.report.Store(&vmReport{vms, digest, post})
 }
 
-// sendReport does not wait, because that would delay the probes. After a failure, the node asks again.
+// sendReport outlasts the probe: waiting for it would delay the next one. After a failure, the node asks again.
 func (r *Relay) sendReport(ctx context.Context, n *node, vms *vmReport) {
 	if !n.isReporting.CompareAndSwap(false, true) {
 		return
 	}
 	go func() {
 		defer n.isReporting.Store(false)
-		if got, err := n.exchange(ctx, vms.request, &r.limits, nil); err == nil {
+		if got, err := n.exchange(context.WithoutCancel(ctx), vms.request, &r.limits, nil); err == nil {
 			got.close()
 		}
 	}()

@@ -50,3 +50,16 @@ func TestANodeGetsTheReportThatItLacks(t *testing.T) {
 	untilReported(`{"vms":[]}`)
 	equal(t, len(nodes[1].requests()), 0)
 }
+
+func TestAReportOutlastsItsProbe(t *testing.T) {
+	n := startNode(t, "a", protocol)
+	r := newRelay(t, n)
+	n.onGuest(hang)
+	n.onProbe(plain(200, `{"name":"hv1","current":true,"wantsVms":true}`))
+	r.SetVMs(nil)
+	for range 20 {
+		r.awaitProbe(t.Context(), r.nodes[0])
+	}
+	n.untilOpen(t, 1)
+	equal(t, len(n.requests()), 1)
+}

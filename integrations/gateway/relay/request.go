@@ -88,6 +88,10 @@ func readRequest(incoming *http.Request, nic NIC) (*request, *refusal) {
 			}
 		}
 	}
+	// Over HTTP/2, a node reads only the first of these lines.
+	if tags := r.header["If-None-Match"]; len(tags) > 1 {
+		r.header.Set("If-None-Match", strings.Join(tags, ", "))
+	}
 	if headBytes > maxHeadBytes || headers > maxHeaders {
 		return nil, &largeHead
 	}

@@ -23,6 +23,7 @@ func TestRequestsArriveUnchanged(t *testing.T) {
 		{get("/self", "X-Metad-Stale: refuse"), "GET /self", "X-Metad-Stale: refuse", ""},
 		{get("/self", "X-aws-ec2-metadata-token: a=="), "GET /self", "X-aws-ec2-metadata-token: a==", ""},
 		{"PUT /latest/api/token HTTP/1.0\nX-aws-ec2-metadata-token-ttl-seconds: 5\n\n", "PUT /latest/api/token", "X-aws-ec2-metadata-token-ttl-seconds: 5", ""},
+		{get("/a", `If-None-Match: "1"`, `If-None-Match: "2"`), "GET /a", `If-None-Match: "1", "2"`, ""},
 		{report, "POST /phone-home", "Content-Length: 4", "keys"},
 		{"POST /identity HTTP/1.1\nHost: a\nOrigin: b\nConnection: origin\nTransfer-Encoding: chunked\n\n1\n{\n1\n}\n0\n\n", "POST /identity", "Origin: b", "{}"},
 	} {

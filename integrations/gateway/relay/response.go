@@ -30,14 +30,14 @@ type response struct {
 
 func (r *response) readIfSmall() error {
 	if r.StatusCode < http.StatusOK || r.StatusCode > 599 {
-		r.Body.Close()
+		r.closeBody()
 		return fmt.Errorf("answered with the status %d", r.StatusCode)
 	}
 	hasBody := r.Request.Method != http.MethodHead && r.StatusCode != http.StatusNotModified
 	if hasBody && (r.ContentLength < 0 || r.ContentLength > maxBufferedBytes) {
 		return nil
 	}
-	defer r.Body.Close()
+	defer r.closeBody()
 	// It reads to the end of the stream: closing it any earlier would send a reset.
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxBufferedBytes+1))
 	r.body, r.isWhole = body, err == nil
@@ -48,8 +48,14 @@ func (r *response) close() {
 	r.silence.Stop()
 	r.onClose()
 	if r.Response != nil {
-		r.Body.Close()
+		r.closeBody()
 	}
+}
+
+// closeBody closes it only once: each time, Go would add its unread bytes to the connection's window.
+func (r *response) closeBody() {
+	r.Body.Close()
+	r.Body = http.NoBody
 }
 
 // isDraining tells whether the node is about to stop. One of release 0.6.0 says that by closing the connection.

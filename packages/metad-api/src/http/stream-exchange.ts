@@ -5,8 +5,7 @@ import type { ApiRequest, BodySource, BudgetAccountOf, EventSink, ResponseWriter
 import type { BudgetAccount } from './budget.ts';
 import { DRAINING_HEADER, gatewayKeyOf } from './gateway-protocol.ts';
 import { REQUEST_ID_HEADER } from './headers.ts';
-import { MAX_PAUSE_MS, NodeSink, sendBody } from './node-http.ts';
-import { FREE_BYTES } from './transfers.ts';
+import { NodeSink, sendBody } from './node-http.ts';
 
 /** One request on the HTTP/2 connection of a gateway. */
 export interface GatewayStream {
@@ -17,7 +16,10 @@ export interface GatewayStream {
   readonly port: { readonly isDraining: boolean };
 }
 
-/** Like `NodeExchange`, for a stream. Where that class closes the connection, this one resets only its stream. */
+/**
+ * Like `NodeExchange`, for a stream. Where that class closes the connection, this one resets only its stream. It is the
+ * gateway that ends the request of a guest that does not read.
+ */
 export class StreamExchange implements ApiRequest, ResponseWriter {
   readonly method: string;
   readonly target: string;
@@ -84,14 +86,17 @@ export class StreamExchange implements ApiRequest, ResponseWriter {
 
   answer(answer: Answer, requestId: string): void {
     const stream = this.#stream;
-    if (answer === CONNECTION_RESET) stream.destroy();
     if (stream.destroyed || stream.closed) return;
+    if (answer === CONNECTION_RESET) {
+      // See `#respond` for the wait.
+      if (stream.endAfterHeaders || stream.readableEnded) stream.destroy();
+      else stream.resume().once('end', () => stream.destroy());
+      return;
+    }
     const { fields, body } = wireFormOf(answer);
     this.#respond(answer.status, fields, requestId);
     // Node.js has ended the response to a HEAD request, and one with the status 304.
-    if (stream.writableEnded) return;
-    if (answer.length > FREE_BYTES) stream.setTimeout(MAX_PAUSE_MS, () => stream.destroy());
-    sendBody(stream, body, answer.length);
+    if (!stream.writableEnded) sendBody(stream, body, answer.length);
   }
 
   open(fields: readonly string[], requestId: string): EventSink {

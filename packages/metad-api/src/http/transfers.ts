@@ -4,7 +4,7 @@ import { Budget, type BudgetAccount, type BudgetUse, type Share } from './budget
 import type { Problem } from './problem.ts';
 
 /**
- * The first bytes of each body and each answer are not charged to a budget. The number of connections bounds them, and
+ * The first bytes of each body and each answer are not charged to a budget. The number of open requests bounds them, and
  * most requests are smaller.
  */
 export const FREE_BYTES = 64 * 1024;

@@ -399,7 +399,7 @@ export const SETTINGS = z.object({
     integer({ min: 1, max: 1_000_000 }),
     '<count>',
     '20000',
-    'Maximum number of waits and streams. Without gateways, ulimit -n limits them too',
+    'Maximum number of waits and streams. ulimit -n also limits those with a connection of their own',
   ),
   max_waiters_per_address: limits(
     integer({ min: 0, max: 1_000_000 }),

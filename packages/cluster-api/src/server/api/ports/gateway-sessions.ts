@@ -15,7 +15,7 @@ const NO_LIMIT = 2 ** 31 - 1;
 
 /**
  * The library's limits count for all guests of a connection together, and end it. So one guest could end the requests of
- * the others. Instead the gateway limits each guest's requests, and the node's budgets limit its memory.
+ * the others. Instead the gateway limits each guest's requests, and the node's budgets its long polls and large bodies.
  */
 const ADMITTED: ServerOptions = {
   // The gateway sizes its windows by this number. It opens another connection for more.
