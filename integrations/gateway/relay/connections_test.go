@@ -5,11 +5,13 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httptrace"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -246,4 +248,18 @@ func TestAPostLeavesNoConnectionToAnOldNodeBehind(t *testing.T) {
 		r.nodes[0].closeIdle(never * 2)
 		return len(r.nodes[0].conns) == 0
 	})
+}
+
+func TestTheLogGetsANewReasonOfADownNode(t *testing.T) {
+	var log strings.Builder
+	r := newRelay(t, startNode(t, "a", protocol))
+	r.log = slog.New(slog.NewTextHandler(&log, nil))
+	for _, problem := range []string{"refused", "certificate", "", "certificate", "certificate", "", "certificate"} {
+		if problem == "" {
+			r.nodes[0].loggedAt = time.Now().Add(-logInterval)
+		} else {
+			r.setState(r.nodes[0], &nodeState{health: down, problem: problem})
+		}
+	}
+	equal(t, fmt.Sprint(strings.Count(log.String(), "refused"), strings.Count(log.String(), "certificate")), "1 1")
 }

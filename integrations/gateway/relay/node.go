@@ -38,6 +38,9 @@ type node struct {
 	pace  pace
 	// Asks for a probe before its time.
 	wake chan struct{}
+	// The last problem in the log, and its time. Only `watch` uses them.
+	loggedProblem string
+	loggedAt      time.Time
 	// Whether a report is on its way.
 	isReporting atomic.Bool
 

@@ -227,9 +227,14 @@ func (n *node) probeSoon() {
 }
 
 func (r *Relay) logChange(n *node, before, now *nodeState) {
+	// Some problems differ each time, by a port number.
+	hasNewReason := now.problem != n.loggedProblem && time.Since(n.loggedAt) >= logInterval
+	if now.health == before.health && !hasNewReason {
+		return
+	}
+	n.loggedProblem, n.loggedAt = now.problem, time.Now()
 	message := "a node is " + healthNames[now.health]
 	switch {
-	case now.health == before.health:
 	case now.health >= draining:
 		r.log.Info(message, "node", n.url)
 	case now.problem == "":

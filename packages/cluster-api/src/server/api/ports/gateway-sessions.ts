@@ -6,8 +6,10 @@ import { runStreamInScope } from './request-scope.ts';
 
 // The HTTP/2 connections of gateways.
 
-/** A gateway probes or pings far more often. */
-const MAX_SILENCE_MS = 75_000;
+/** A gateway that has not answered one ping by the next is gone, and so are its requests. */
+const PING_EVERY_MS = 15_000;
+/** After its last bytes, a connection waits this long for the gateway to close it. */
+const LINGER_MS = 1000;
 /** A refused connection lasts this long, so that the requests that have waited for it all get the reason. */
 const REFUSED_MS = 1000;
 
@@ -47,9 +49,14 @@ export function serveSession(
   handler: (request: GatewayStream) => void,
 ): ServerHttp2Session {
   const session = openSession(socket, ADMITTED);
-  session.setTimeout(MAX_SILENCE_MS, () => socket.destroy());
-  // Only with a listener does a ping count as a sign of life.
-  session.on('ping', ignore);
+  let hasAnswered = true;
+  const pings = setInterval(() => {
+    if (!hasAnswered) socket.destroy();
+    else if (!session.destroyed && !session.closed) session.ping(() => (hasAnswered = true));
+    hasAnswered = session.closed;
+  }, PING_EVERY_MS);
+  socket.once('close', () => clearInterval(pings));
+  socket.once('finish', () => setTimeout(() => socket.destroy(), LINGER_MS).unref());
   return session.on('stream', (stream, headers) => {
     stream.on('error', ignore);
     runStreamInScope(handler, { stream, headers, socket, port });
