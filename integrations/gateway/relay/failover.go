@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// forward asks each node at most once, the healthiest first, and returns a response that confirms the NIC. It returns a
+// forward asks one node after the other, the healthiest first, and returns a response that confirms the NIC. It returns a
 // stale response or a node's 503 only if no other node promises a better one.
 func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 	var best *response
@@ -33,7 +33,7 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 		if err != nil {
 			// The nodes that had failed before a long wait may be back by now.
 			if r.isHeld && time.Since(began) > p.relay.limits.probeTimeout {
-				tried, problems = 1<<index, nil
+				tried = tried&^p.relay.usable() | 1<<index
 			}
 			problems = append(problems, failure{n.url, err.Error()})
 			if !r.isRepeatable && !isWithoutEffect(err) {
@@ -72,7 +72,7 @@ func (f failures) Error() string {
 	var parts []string
 	for reason, list := range urls {
 		slices.Sort(list)
-		parts = append(parts, strings.Join(list, ", ")+": "+reason)
+		parts = append(parts, strings.Join(slices.Compact(list), ", ")+": "+reason)
 	}
 	slices.Sort(parts)
 	return strings.Join(parts, "; ")
@@ -123,6 +123,15 @@ func isWithoutEffect(err error) bool {
 
 // nodeSet has a bit for the index of each node.
 type nodeSet uint64
+
+func (r *Relay) usable() (nodes nodeSet) {
+	for i, n := range r.nodes {
+		if n.state.Load().health >= stale {
+			nodes |= 1 << i
+		}
+	}
+	return nodes
+}
 
 // orderFor shuffles the nodes in a way that is the NIC's own. So the guests of a lost node spread over all others, and go
 // back to it with their next request.

@@ -172,6 +172,10 @@ func TestALongPollGoesBackToANodeThatHasRecovered(t *testing.T) {
 	a.onGuest(confirmed(200, "a"))
 	b.crash()
 	poll.expect(200, "a")
+
+	a.crash()
+	r.Check(t.Context())
+	openGuest(t, r, web).send(get(longPoll)).expect(503, unavailable)
 }
 
 func TestRequestsLeaveAHungNode(t *testing.T) {
