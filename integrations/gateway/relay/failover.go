@@ -31,8 +31,8 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 		began := time.Now()
 		got, err := p.ask(ctx, n, r)
 		if err != nil {
-			// The nodes that had failed before a long wait may be back by now.
-			if r.isHeld && time.Since(began) > p.relay.limits.probeTimeout {
+			// The nodes that had failed earlier may be back by now.
+			if errors.Is(err, errEvicted) || r.isHeld && time.Since(began) > p.relay.limits.probeTimeout {
 				tried = tried&^p.relay.usable() | 1<<index
 			}
 			problems = append(problems, failure{n.url, err.Error()})

@@ -178,6 +178,20 @@ func TestALongPollGoesBackToANodeThatHasRecovered(t *testing.T) {
 	openGuest(t, r, web).send(get(longPoll)).expect(503, unavailable)
 }
 
+func TestAnEvictedRequestGoesBackToANodeThatItHasLeft(t *testing.T) {
+	a, b, r := twoNodes(t)
+	r.Check(t.Context())
+	a.onGuest(hang)
+	b.onGuest(hang)
+	poll := openGuest(t, r, web).send(get(longPoll))
+	a.untilOpen(t, 1)
+	r.nodes[0].evict()
+	b.untilOpen(t, 1)
+	a.onGuest(confirmed(200, "a"))
+	r.nodes[1].evict()
+	poll.expect(200, "a")
+}
+
 func TestRequestsLeaveAHungNode(t *testing.T) {
 	a, _, r := twoNodes(t)
 	a.onAll(hang)
