@@ -80,7 +80,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   gateway     metad-gateway with 250 ports: time until a new one is served, memory, a read compared with the HAProxy
               recipe, and what other traffic loses; needs Go, root, nft and haproxy
   gateways    10,000 waiting guests behind 100 gateways while nodes crash, hang and restart, compared with the same on
-              the metadata port, and with 30,000; needs Go
+              the metadata port, and with 30,000; needs Go, and a quarter of an hour
   old-gateways  the same with 4,000 guests, and with gateways or nodes of release 0.6.0
   first       each host's first read, on kept and new connections, compared with a minimal server on SQLite, and
               with yunify-metad (if it is on the PATH)

@@ -11,7 +11,7 @@ import { timeOf } from './operator.ts';
 const COMPARED_RELEASE = '0.6.0';
 const HOSTS = 100_000;
 const WAITING_HOSTS = 10_000;
-const READS_PER_PASS = 5;
+const TURNS_PER_PASS = 5;
 const WRITERS = 16;
 
 /** Measures cached reads, writes, backups, and the memory with long polls, beside the last release. */
@@ -35,15 +35,15 @@ export async function measureLastRelease({ dir, seconds, passes, scale }: SuiteO
     }
   await warmUp(nodes, work);
   const speeds: number[] = [];
-  for (let pass = 0; pass < READS_PER_PASS * passes; pass += 1) {
+  for (let pass = 0; pass < TURNS_PER_PASS * passes; pass += 1) {
     // At the same time, because the machine's speed changes more between two turns than the releases differ.
     const [ours, theirs] = await Promise.all([read(own, work), read(earlier, work)]);
     speeds.push(theirs / ours);
   }
   const [writes, backups]: [number[], number[]] = [[], []];
-  for (let pass = 0; pass < passes; pass += 1)
+  for (let pass = 0; pass < TURNS_PER_PASS * passes; pass += 1)
     backups.push((await backupMs(own)) / (await backupMs(earlier)));
-  for (let pass = 0; pass < READS_PER_PASS * passes; pass += 1) {
+  for (let pass = 0; pass < TURNS_PER_PASS * passes; pass += 1) {
     const [ours, theirs] = await Promise.all([countWrites(own, seconds), countWrites(earlier, seconds)]);
     writes.push(ours / theirs);
   }
