@@ -48,11 +48,6 @@ type gateway struct {
 	failure lastFailure
 }
 
-// NewRelay checks the nodes, the CA and the key of a file.
-func NewRelay(c *config.Config, log *slog.Logger) (*relay.Relay, error) {
-	return relay.New(relay.Config{Nodes: c.Nodes, CA: []byte(c.CA), Key: []byte(c.Key), Log: log})
-}
-
 // Run serves until the context ends. It then removes everything but the guard.
 func Run(ctx context.Context, c *config.Config, nodes *relay.Relay, options Options) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
@@ -80,7 +75,7 @@ func Run(ctx context.Context, c *config.Config, nodes *relay.Relay, options Opti
 	if err := g.sync(); err != nil {
 		return err
 	}
-	for _, warning := range warnings(g.topology, c.Networks) {
+	for _, warning := range g.warnings() {
 		g.Log.Warn(warning)
 	}
 	g.Log.Info("the gateway is ready", "name", c.Name, "ports", len(g.ports.open), "withstands_flush", g.guard.State().WithstandsFlush)
@@ -112,6 +107,7 @@ func (g *gateway) loop(ctx context.Context) {
 
 // sync compares everything with how it should be. No step depends on which event came, or on having seen all events.
 func (g *gateway) sync() error {
+	defer g.report()
 	if g.isStale {
 		t, err := topology.Read()
 		if err != nil {

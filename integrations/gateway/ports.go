@@ -72,7 +72,6 @@ func (p *ports) serve(nics []discovery.NIC) error {
 	}
 	p.nics, p.failures = nics, failures
 	p.warnOfUnserved()
-	p.reportVMs()
 	return p.wires.Sweep()
 }
 
@@ -88,16 +87,6 @@ func (p *ports) add(nic discovery.NIC) error {
 
 func relayNIC(nic discovery.NIC) relay.NIC {
 	return relay.NIC{MAC: nic.MAC, Network: nic.Network, VM: nic.VM, UUID: nic.UUID}
-}
-
-func (p *ports) reportVMs() {
-	var vms []relay.VM
-	for _, nic := range p.nics {
-		if nic.State == discovery.Served {
-			vms = append(vms, relay.VM{NIC: relayNIC(nic), HasSMBIOS: nic.IsKnown, Product: nic.Product, AssetTag: nic.AssetTag, NoCloud: nic.NoCloud})
-		}
-	}
-	p.relay.SetVMs(vms)
 }
 
 // close ends the connections while the wire can still tell the guest.

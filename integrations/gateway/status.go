@@ -57,7 +57,7 @@ type Answer struct {
 
 func (g *gateway) status() Status {
 	status := Status{Name: g.config.Name, Version: g.Version, Key: g.relay.Fingerprint, Networks: g.config.Networks,
-		Nodes: g.relay.Nodes(), Guard: g.guard.State(), Ports: []Port{}, Warnings: warnings(g.topology, g.config.Networks)}
+		Nodes: g.relay.Nodes(), Guard: g.guard.State(), Ports: []Port{}, Warnings: append(g.warnings(), g.relay.Warnings()...)}
 	for _, nic := range g.ports.nics {
 		port := Port{NIC: nic}
 		if open := g.ports.open[nic.Index]; open != nil {
@@ -90,6 +90,11 @@ func addHosts(ctx context.Context, nodes *relay.Relay, ports []Port) error {
 	}
 	group.Wait()
 	return cmp.Or(failures...)
+}
+
+// warnings are those about this machine. `status` shows them, and the nodes get them.
+func (g *gateway) warnings() []string {
+	return warnings(g.topology, g.config.Networks)
 }
 
 // warnings names what is probably a mistake in the machine's setup.

@@ -71,8 +71,10 @@ type Relay struct {
 	// Connections of guests beyond those that each port has for certain.
 	sharedConnections atomic.Int64
 	metrics           *metrics
-	// Nil until SetVMs.
-	report atomic.Pointer[vmReport]
+	// The SHA-256 of each certificate in Config.CA, in hex.
+	authorities []string
+	// Nil until SetCondition.
+	report atomic.Pointer[conditionReport]
 }
 
 // New checks the settings. It opens no connection.
@@ -90,6 +92,11 @@ func New(config Config) (*Relay, error) {
 	}
 	r := &Relay{log: config.Log, limits: defaultLimits, metrics: newMetrics()}
 	r.Fingerprint = fmt.Sprintf("%x", sha256.Sum256(certificate.Leaf.RawSubjectPublicKeyInfo))
+	for block, rest := pem.Decode(config.CA); block != nil; block, rest = pem.Decode(rest) {
+		if _, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" {
+			r.authorities = append(r.authorities, fmt.Sprintf("%x", sha256.Sum256(block.Bytes)))
+		}
+	}
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
 	}

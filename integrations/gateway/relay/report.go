@@ -7,12 +7,27 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 )
 
-// As many as a node accepts.
-const maxReportedNICs = 2000
+// As much as a node accepts.
+const (
+	maxReportedNICs = 2000
+	maxWarnings     = 32
+	maxAuthorities  = 32
+	maxReasonBytes  = 512
+)
 
-// VM is a running VM, by one of its NICs.
+// Condition is what the cluster learns about the hypervisor.
+type Condition struct {
+	Release  string
+	HasGuard bool
+	Warnings []string
+	VMs      []VM
+	Unserved []Unserved
+}
+
+// VM is a running VM, by one of its served NICs.
 type VM struct {
 	NIC
 	// Without it, the following fields are unknown.
@@ -22,44 +37,90 @@ type VM struct {
 	NoCloud bool
 }
 
-// vmReport tells the nodes of all VMs, also of those that never ask. Each probe names its digest, and a node that lacks
-// it asks for the rest.
-type vmReport struct {
-	vms     []VM
-	digest  string
-	request *request
+// Unserved is a NIC that gets no metadata.
+type Unserved struct {
+	NIC
+	Tap, State, Reason string
 }
 
-// SetVMs replaces the list of running VMs. The nodes have it after their next probe.
-func (r *Relay) SetVMs(vms []VM) {
-	vms = vms[:min(len(vms), maxReportedNICs)]
-	if last := r.report.Load(); last != nil && slices.Equal(last.vms, vms) {
+// conditionReport tells the nodes of all VMs, also of those that never ask. Each probe names its digest, and a node that
+// lacks it asks for the rest. So it has only facts that rarely change.
+type conditionReport struct {
+	Condition
+	findings findings
+	digest   string
+	request  *request
+}
+
+// SetCondition replaces the condition. The nodes have it after their next probe.
+func (r *Relay) SetCondition(c Condition) {
+	c.VMs = first(c.VMs, maxReportedNICs)
+	c.Unserved = first(c.Unserved, maxReportedNICs-len(c.VMs))
+	found := r.findings()
+	if last := r.report.Load(); last != nil && last.equals(c) && last.findings.equals(found) {
 		return
 	}
-	rows := make([]map[string]any, len(vms))
-	for i, vm := range vms {
-		rows[i] = map[string]any{"nic": vm.String(), "name": shortened(vm.VM), "uuid": vm.UUID}
-		if vm.HasSMBIOS {
-			rows[i]["smbios"] = map[string]any{"product": shortened(vm.Product), "assetTag": shortened(vm.AssetTag), "noCloud": vm.NoCloud}
-		}
-	}
-	body, _ := json.Marshal(map[string]any{"vms": rows})
+	body, _ := json.Marshal(object{
+		"release": shortened(c.Release), "guard": c.HasGuard, "authorities": each(first(r.authorities, maxAuthorities), shortened),
+		"warnings": each(first(c.Warnings, maxWarnings), shortReason), "vms": each(c.VMs, VM.row), "unserved": each(c.Unserved, Unserved.row),
+		"otherClusters": each(found.otherClusters, shortened),
+		"unreachable": each(found.unreachable, func(f failure) object {
+			return object{"url": shortened(f.url), "reason": shortReason(f.reason)}
+		}),
+	})
 	digest := fmt.Sprintf("%.16x", sha256.Sum256(body))
 	post := newRequest(http.MethodPost, "/")
 	post.header.Set(queryHeader, "vms")
 	post.header.Set(reportHeader, digest)
 	post.body = body
-	r.report.Store(&vmReport{vms, digest, post})
+	r.report.Store(&conditionReport{c, found, digest, post})
+}
+
+func (c Condition) equals(other Condition) bool {
+	return c.HasGuard == other.HasGuard && slices.Equal(c.Warnings, other.Warnings) &&
+		slices.Equal(c.VMs, other.VMs) && slices.Equal(c.Unserved, other.Unserved)
+}
+
+type object = map[string]any
+
+func (vm VM) row() object {
+	row := object{"nic": vm.String(), "name": shortened(vm.VM), "uuid": vm.UUID}
+	if vm.HasSMBIOS {
+		row["smbios"] = object{"product": shortened(vm.Product), "assetTag": shortened(vm.AssetTag), "noCloud": vm.NoCloud}
+	}
+	return row
+}
+
+func (u Unserved) row() object {
+	return object{"tap": shortened(u.Tap), "mac": shortened(u.MAC), "network": shortened(u.Network), "name": shortened(u.VM),
+		"state": u.State, "reason": shortReason(u.Reason)}
+}
+
+func shortReason(text string) string {
+	return strings.ToValidUTF8(text[:min(len(text), maxReasonBytes)], "")
+}
+
+func first[T any](list []T, count int) []T {
+	return list[:min(len(list), count)]
+}
+
+// each never returns nil, which JSON would have as null.
+func each[T, R any](list []T, convert func(T) R) []R {
+	results := make([]R, len(list))
+	for i, one := range list {
+		results[i] = convert(one)
+	}
+	return results
 }
 
 // sendReport outlasts the probe: waiting for it would delay the next one. After a failure, the node asks again.
-func (r *Relay) sendReport(ctx context.Context, n *node, vms *vmReport) {
+func (r *Relay) sendReport(ctx context.Context, n *node, report *conditionReport) {
 	if !n.isReporting.CompareAndSwap(false, true) {
 		return
 	}
 	go func() {
 		defer n.isReporting.Store(false)
-		if got, err := n.exchange(context.WithoutCancel(ctx), vms.request, &r.limits, nil); err == nil {
+		if got, err := n.exchange(context.WithoutCancel(ctx), report.request, &r.limits, nil); err == nil {
 			got.close()
 		}
 	}()

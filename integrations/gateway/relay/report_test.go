@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"strings"
@@ -34,20 +35,26 @@ func TestANodeGetsTheReportThatItLacks(t *testing.T) {
 		})
 	}
 	vms := []VM{{NIC: NIC{web.MAC, "lan", strings.Repeat("x", 200), uuid}, HasSMBIOS: true, Product: "OpenStack Nova"}, {NIC: web}}
-	r.SetVMs(vms)
+	condition := Condition{Release: "0.7.0", HasGuard: true, Warnings: []string{strings.Repeat("w", 600)}, VMs: vms,
+		Unserved: []Unserved{{NIC{MAC: web.MAC}, "tap1", "ignored", "on no bridge"}}}
+	start := fmt.Sprintf(`{"authorities":["%x"],`, sha256.Sum256(n.TLS.Certificates[0].Certificate[0]))
+	r.SetCondition(condition)
 	run(t, r)
-	untilReported(`{"vms":[{"name":"` + strings.Repeat("x", maxVMBytes) + `","nic":"52:54:00:00:00:13@lan",` +
-		`"smbios":{"assetTag":"","noCloud":false,"product":"OpenStack Nova"},"uuid":"` + uuid + `"},{"name":"web-3","nic":"52:54:00:00:00:13@lan","uuid":""}]}`)
+	untilReported(start + `"guard":true,"otherClusters":[],"release":"0.7.0","unreachable":[],` +
+		`"unserved":[{"mac":"52:54:00:00:00:13","name":"","network":"","reason":"on no bridge","state":"ignored","tap":"tap1"}],` +
+		`"vms":[{"name":"` + strings.Repeat("x", maxVMBytes) + `","nic":"52:54:00:00:00:13@lan",` +
+		`"smbios":{"assetTag":"","noCloud":false,"product":"OpenStack Nova"},"uuid":"` + uuid + `"},{"name":"web-3","nic":"52:54:00:00:00:13@lan","uuid":""}],` +
+		`"warnings":["` + strings.Repeat("w", maxReasonBytes) + `"]}`)
 	untilProbed()
 	sent := len(n.requests())
-	r.SetVMs(vms)
+	r.SetCondition(condition)
 	untilProbed()
 	equal(t, len(n.requests()), sent)
 
 	n.update(func() { has = "" })
 	untilAsked(t, n, sent+1)
-	r.SetVMs(nil)
-	untilReported(`{"vms":[]}`)
+	r.SetCondition(Condition{})
+	untilReported(start + `"guard":false,"otherClusters":[],"release":"","unreachable":[],"unserved":[],"vms":[],"warnings":[]}`)
 	equal(t, len(nodes[1].requests()), 0)
 }
 
@@ -56,7 +63,7 @@ func TestAReportOutlastsItsProbe(t *testing.T) {
 	r := newRelay(t, n)
 	n.onGuest(hang)
 	n.onProbe(plain(200, `{"name":"hv1","current":true,"wantsVms":true}`))
-	r.SetVMs(nil)
+	r.SetCondition(Condition{})
 	for range 20 {
 		r.awaitProbe(t.Context(), r.nodes[0])
 	}

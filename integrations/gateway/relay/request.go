@@ -167,11 +167,11 @@ func affectsSharing(name string) bool {
 }
 
 // statusRequest asks a node about the gateway itself, and about a NIC and a report unless they are nil.
-func statusRequest(nic *NIC, vms *vmReport) *request {
+func statusRequest(nic *NIC, report *conditionReport) *request {
 	r := newRequest(http.MethodGet, "/")
 	r.header.Set(queryHeader, "status")
-	if vms != nil {
-		r.header.Set(reportHeader, vms.digest)
+	if report != nil {
+		r.header.Set(reportHeader, report.digest)
 	}
 	if nic != nil {
 		r.setNIC(*nic)
