@@ -83,7 +83,20 @@ export type {
   NewCredential,
   OwnCredential,
 } from './managed-credentials.ts';
-export type { ManagedGateway, ManagedGateways, NewGateway } from './managed-gateways.ts';
+export {
+  GATEWAY_PROBLEMS,
+  GATEWAY_STATES,
+  type GatewayDetails,
+  type GatewayNic,
+  type GatewayProblem,
+  type GatewayProblemKind,
+  type GatewayState,
+  type GatewayStatus,
+  type GatewayStatusList,
+  type ManagedGateway,
+  type ManagedGateways,
+  type NewGateway,
+} from './managed-gateways.ts';
 export type {
   BootFile,
   ClientListOptions,

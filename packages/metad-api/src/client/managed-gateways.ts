@@ -1,3 +1,5 @@
+import type { CallOptions } from './call.ts';
+import type { SilentNode } from './delivery.ts';
 import { isList, isRecord } from './documents.ts';
 import { targetOf } from './exchange.ts';
 import {
@@ -36,6 +38,105 @@ export interface GatewayListBody {
   readonly gateways: readonly ManagedGateway[];
 }
 
+/**
+ * - `up`: a node has heard it within 30 seconds, with a valid key.
+ * - `refused`: it is heard, but only with a key that is revoked or has expired. Its VMs are not served.
+ * - `silent`: it was heard once, but not within 30 seconds.
+ * - `off`: it is not heard, and is marked as off on purpose.
+ * - `new`: it has a key, but was never heard. It is probably not installed yet.
+ * - `unknown`: it is not heard, but this node can't tell yet. It has just started, or can't ask the other members.
+ */
+export const GATEWAY_STATES = ['up', 'refused', 'silent', 'off', 'new', 'unknown'] as const;
+export type GatewayState = (typeof GATEWAY_STATES)[number];
+
+/**
+ * - `silent`: its state is `silent`. A gateway that is not heard has no other problem.
+ * - `unguarded`: it has no guard, so its VMs may reach another metadata server while it is stopped.
+ * - `key`: it still uses a key that is revoked or has expired.
+ * - `connection`: it could not open a new connection to a living member.
+ * - `clusters`: current voters of several clusters answer it.
+ * - `duplicate`: one of its NICs is also active on another hypervisor, and that is no migration.
+ */
+export const GATEWAY_PROBLEMS = [
+  'silent',
+  'unguarded',
+  'key',
+  'connection',
+  'clusters',
+  'duplicate',
+] as const;
+export type GatewayProblemKind = (typeof GATEWAY_PROBLEMS)[number];
+
+export interface GatewayProblem {
+  readonly kind: GatewayProblemKind;
+  /** Continues "the gateway NAME …", as in "has no guard". It names a few VMs, nodes or NICs, so it is untrusted text. */
+  readonly message: string;
+}
+
+/** The condition of one gateway. Fields from its report are null if it has sent none, as with release 0.6.0. */
+export interface GatewayStatus {
+  readonly name: string;
+  readonly state: GatewayState;
+  /** At most one of each kind, in the order of `GATEWAY_PROBLEMS`. Empty if all is well. */
+  readonly problems: readonly GatewayProblem[];
+  /** True if all its keys are revoked. Such a gateway is listed only while it is heard. */
+  readonly removed: boolean;
+  /** When it was marked as off, in ISO 8601. Null if it has no mark. A gateway that still runs is `up` despite its mark. */
+  readonly markedOff: string | null;
+  /** The time since any node last heard it. Null if none has since all nodes were restarted. */
+  readonly lastContactMs: number | null;
+  /** The IP addresses from which it is heard, or was last heard. Several may mean that hypervisors share its file. */
+  readonly addresses: readonly string[];
+  /** The fingerprint of the key that it last used: see `ManagedGateway`. Null if `lastContactMs` is. */
+  readonly key: string | null;
+  /** Its release, such as `0.7.0`. Untrusted text. */
+  readonly release: string | null;
+  /** Whether its guard is in place. */
+  readonly guard: boolean | null;
+  /** The SHA-256 of each CA certificate (DER) that it trusts, in lower-case hex. Empty: it trusts the system's. */
+  readonly authorities: readonly string[] | null;
+  /** The number of its NICs in each state, and of its own warnings. */
+  readonly counts: Readonly<Record<GatewayNic['state'] | 'warnings', number>> | null;
+}
+
+/** One NIC on a hypervisor. All texts but `host` come from the gateway, and are untrusted. Each may be empty. */
+export interface GatewayNic {
+  /** `ignored`: it is in none of the gateway's networks. `unserved`: it should be served, but is not. */
+  readonly state: 'served' | 'unserved' | 'ignored';
+  readonly mac: string;
+  readonly network: string;
+  /** The hypervisor's name for its VM. */
+  readonly vm: string;
+  /** The UUID of its VM. Empty unless it is served. */
+  readonly uuid: string;
+  /** Its device on the hypervisor. Empty if it is served. */
+  readonly tap: string;
+  /** Why it is not served. Empty if it is served. */
+  readonly reason: string;
+  /** The host that has this NIC. Null if there is none, or if the NIC is not served. */
+  readonly host: string | null;
+}
+
+/** The response body of `GET /v1/gateway-status`. */
+export interface GatewayStatusList {
+  /** By name. */
+  readonly gateways: readonly GatewayStatus[];
+  /** The members that have not said which gateways they hear. */
+  readonly unresponsive: readonly SilentNode[];
+}
+
+/** The response body of `GET /v1/gateway-status/{name}`. For a gateway that is not heard, it has the last report. */
+export interface GatewayDetails extends GatewayStatus {
+  /** The served NICs come first. */
+  readonly nics: readonly GatewayNic[];
+  /** The gateway's own warnings. Untrusted text. */
+  readonly warnings: readonly string[];
+  /** The living members to which it can't open a new connection. Untrusted text. */
+  readonly unreachable: readonly { readonly url: string; readonly reason: string }[];
+  /** The URLs of current voters of another cluster than the one that it uses. Untrusted text. */
+  readonly otherClusters: readonly string[];
+}
+
 /** The gateways on hypervisors, which name guests by their NICs: `manage.gateways`. It needs feature level 6. */
 export class ManagedGateways {
   readonly #calls: ManageCalls;
@@ -67,6 +168,44 @@ export class ManagedGateways {
   ): Promise<WriteResult> {
     return this.#calls.write({ method: 'DELETE', target: targetOfName(name, keep) }, options);
   }
+
+  /** Returns the condition of all gateways. It needs no quorum. A node of release 0.6.0 or older gives `notFound`. */
+  async status(options: CallOptions = {}): Promise<GatewayStatusList> {
+    const document = await this.#calls.ask({ method: 'GET', target: STATUS_PATH }, options);
+    return expectDocument(document, isStatusList, 'the status of gateways');
+  }
+
+  /** Returns the condition of one gateway, with its NICs. It needs no quorum. An unknown name gives `notFound`. */
+  async show(name: string, options: CallOptions = {}): Promise<GatewayDetails> {
+    const document = await this.#calls.ask({ method: 'GET', target: statusTargetOf(name) }, options);
+    return expectDocument(document, isDetails, 'the status of a gateway');
+  }
+
+  /**
+   * Marks a gateway as off on purpose, so that its silence is no problem, or removes the mark. The mark ends by itself
+   * when the gateway is heard more than an hour later. It needs feature level 7, and makes no version.
+   */
+  async setOff(name: string, off: boolean, options: WriteOptions = {}): Promise<WriteResult> {
+    return this.#calls.write({ method: 'PUT', target: statusTargetOf(name), body: { off } }, options);
+  }
+}
+
+const STATUS_PATH = '/v1/gateway-status';
+
+function statusTargetOf(name: string): string {
+  return targetOf(STATUS_PATH, `/${segmentOf(name)}`, {});
+}
+
+function isStatus(document: unknown): document is GatewayStatus {
+  return isRecord(document) && typeof document.name === 'string' && Array.isArray(document.problems);
+}
+
+function isStatusList(document: unknown): document is GatewayStatusList {
+  return isRecord(document) && isList(document.gateways, isStatus);
+}
+
+function isDetails(document: unknown): document is GatewayDetails {
+  return isRecord(document) && Array.isArray(document.nics) && isStatus(document);
 }
 
 function targetOfName(name: string, keep?: 'newest'): string {
