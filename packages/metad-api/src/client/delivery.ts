@@ -73,7 +73,7 @@ export interface SilentNode {
   readonly awaySince?: string;
 }
 
-/** The latest request of one address for one path, at one node. */
+/** The latest request of one address for one path, at one node. A NIC has one for each of its VMs and gateways. */
 export interface GuestRequest {
   /** ISO 8601: the last response, or the start of an open request. */
   readonly time: string;
@@ -83,7 +83,7 @@ export interface GuestRequest {
   readonly identified: boolean;
   /** The host that has the address now, if it already had it at the time of the request. */
   readonly host: string | null;
-  /** Only for a MAC address: the gateway through which it has last asked this node. */
+  /** Only for a MAC address: the gateway of this request. A node of release 0.6.0 knows that only of the last one. */
   readonly gateway?: string;
   /** The name that the gateway has given for its VM. Any text, and not always a valid name of a host. */
   readonly vm?: string;

@@ -46,7 +46,7 @@ export interface SeenRequest {
   readonly claims: Claims | null;
   /** Whether a long poll or a stream is open that has made a claim. */
   readonly waitsWithClaim: boolean;
-  /** Only for a NIC: where this node has last seen it. */
+  /** Only for a NIC: where it has made the request. A node of release 0.6.0 knows that only of its last request. */
   readonly place?: NicPlace | undefined;
 }
 
@@ -206,6 +206,8 @@ function addPage(
   member.version = answer.version;
   member.loss = loss && { cause: loss.cause, version: loss.version, time: timeOf(loss.ageMs) };
   member.overflows = new Map(answer.overflows.map(({ group, ageMs }) => [group, timeOf(ageMs)]));
+  // The newest request of a client comes first.
+  const placed = new Set<string>();
   for (const record of answer.records) {
     const { client, machine = client, since = 0, requests, forgotten } = record;
     const known = seen.get(machine) ?? { requests: [], forgotten: [] };
@@ -239,8 +241,9 @@ function addPage(
         earlierVersions: details?.[3] ?? null,
         claims,
         waitsWithClaim: open > 0 && claims !== null && !record.openWithoutClaim?.includes(index),
-        place: record.place,
+        place: placed.has(client) ? undefined : record.place,
       });
+      if (!answer.exactPlaces) placed.add(client);
     }
   }
 }

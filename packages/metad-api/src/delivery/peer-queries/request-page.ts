@@ -102,7 +102,7 @@ const RECORD = z.object({
     .optional(),
   /** The requests that have claims and are open, although no open one has made a claim. */
   openWithoutClaim: z.array(COUNT).max(REQUEST_LIMITS.maxPaths).optional(),
-  /** Only for a NIC: see `NicPlace`. */
+  /** Only for a NIC: see `NicPlace`. A NIC has a record for each place. Release 0.6.0 reads those correctly too. */
   place: z
     .object({
       gateway: NAME,
@@ -129,6 +129,8 @@ const ANSWER = z.object({
    * Null if there is no such span. Absent from a release that never keeps such reads.
    */
   untracked: z.object({ after: COUNT, version: COUNT }).nullable().optional(),
+  /** Absent from release 0.6.0, which gives all requests of a NIC the place of its last one. */
+  exactPlaces: z.literal(true).optional(),
   /** The cursor to pass as `from` in the next query; null if the answer is complete. */
   next: COUNT.nullable(),
   records: z.array(RECORD),
@@ -153,6 +155,7 @@ export function* writeRequestPage(query: RequestQuery, log: RequestLog, version:
     loss: loss && { cause: loss.cause, version: loss.version, ageMs: log.now() - loss.time },
     overflows: log.overflows().map(([group, time]) => ({ group, ageMs: log.now() - time })),
     untracked: log.former.untracked,
+    exactPlaces: true,
     next,
   };
   return `${JSON.stringify(head).slice(0, -1)},"records":[${page.texts.join()}]}`;
@@ -255,6 +258,23 @@ class Page {
       now = this.#log.now(),
     }: { readonly entries?: PathEntry[]; readonly machine?: string; readonly now?: number } = {},
   ): boolean {
+    const isAtOnePlace = entries.every(({ place }) => place === entries[0]?.place);
+    const groups = isAtOnePlace ? [entries] : [...Map.groupBy(entries, ({ place }) => place).values()];
+    const text = groups
+      .map((group) => JSON.stringify(this.#recordOf(source, group, { machine, now })))
+      .join();
+    this.#bytes += Buffer.byteLength(text);
+    if (this.#bytes > MAX_ANSWER_BYTES && this.texts.length > 0) return false;
+    this.texts.push(text);
+    return true;
+  }
+
+  /** The entries are from one place. */
+  #recordOf(
+    source: ClientRecord,
+    entries: readonly PathEntry[],
+    { machine, now }: { readonly machine: string | undefined; readonly now: number },
+  ): WireRecord {
     const record: WireRecord = {
       client: source.client,
       requests: entries.map((one) =>
@@ -262,19 +282,14 @@ class Page {
       ),
     };
     if (machine !== undefined) record.machine = machine;
-    if (source.place !== null)
-      record.place = { gateway: source.place.gateway, vm: source.place.vm, uuid: source.place.uuid };
+    if (entries[0]?.place) record.place = entries[0].place;
     if (source.since > 0) record.since = source.since;
     if (this.#isDetailed) addClaimNotes(record, entries, now);
     if (source.forgotten !== null) {
       const { time, ...forgotten } = source.forgotten;
       record.forgotten = { ...forgotten, ageMs: now - time };
     }
-    const text = JSON.stringify(record);
-    this.#bytes += Buffer.byteLength(text);
-    if (this.#bytes > MAX_ANSWER_BYTES && this.texts.length > 0) return false;
-    this.texts.push(text);
-    return true;
+    return record;
   }
 }
 

@@ -72,9 +72,12 @@ export interface FirstFailure {
   readonly appliedAt: number;
 }
 
-/** The latest request of one client for one path. It is updated in place, so a repeated request allocates nothing. */
+/**
+ * The latest request of one client for one path, from one place. It is updated in place, so a repeated request allocates
+ * nothing.
+ */
 export class PathEntry implements TokenAndProxy {
-  // The fast path (`repeat`) uses only the first seven fields. They are declared together so that they are adjacent in
+  // The fast path (`repeat`) uses only the first eight fields. They are declared together so that they are adjacent in
   // memory.
   /**
    * Whether the next read may take the fast path, `repeat`, which reaches this entry through the `Bookmark` of a cached
@@ -95,6 +98,8 @@ export class PathEntry implements TokenAndProxy {
   count = 0;
   hasToken = false;
   proxy: string | null = null;
+  /** Null for a client that is no NIC. The entries of a record share one object for each place. */
+  readonly place: NicPlace | null;
   /** The answer was the same from this version up to `sentVersion`. */
   sameSince = 0;
   /**
@@ -128,7 +133,8 @@ export class PathEntry implements TokenAndProxy {
   /** The next older entry. A linked list takes less memory than an array, and most clients repeat their last request. */
   next: PathEntry | null = null;
 
-  constructor(method: string, path: string) {
+  constructor(method: string, path: string, place: NicPlace | null = null) {
+    this.place = place;
     this.method = method;
     this.path = path;
   }
@@ -180,11 +186,20 @@ export interface ClientCategory {
   readonly group: string;
 }
 
-/** Where a NIC is: its gateway, and the name and the UUID of its VM. */
+/**
+ * Where a NIC is: its gateway, and the name and the UUID of its VM. A copy of a VM has the same NIC at another place. A
+ * node can't tell a copy from a VM that has migrated or was renamed, so it keeps the requests of each place apart.
+ */
 export interface NicPlace {
   readonly gateway: string;
   readonly vm?: string | undefined;
   readonly uuid?: string | undefined;
+}
+
+export function isSamePlace(place: NicPlace | null, { gateway, vm, uuid }: Partial<NicPlace>): boolean {
+  return place === null
+    ? gateway === undefined
+    : place.gateway === gateway && place.vm === vm && place.uuid === uuid;
 }
 
 /** The latest requests of one client. */
@@ -218,8 +233,10 @@ export class ClientRecord implements GuestStatus {
   refusal: Refusal | null = null;
   /** Its requests for boot files that it lacks. They are apart from `refusal`, because served guests probe for them too. */
   emptyBoot: Refusal | null = null;
-  /** As of its last request. Null for a client that is no NIC. `key` is the fingerprint of the gateway's key. */
-  place: (NicPlace & { readonly key: string }) | null = null;
+  /** As of its last request. Null for a client that is no NIC. */
+  place: NicPlace | null = null;
+  /** The fingerprint of the key that the gateway used for that request. */
+  gatewayKey: string | null = null;
 
   constructor(
     client: string,
@@ -232,10 +249,10 @@ export class ClientRecord implements GuestStatus {
   }
 
   /** Finds an entry and makes it the newest. */
-  touch(method: string, path: string): PathEntry | null {
+  touch(method: string, path: string, place: NicPlace | null): PathEntry | null {
     let newer: PathEntry | null = null;
     for (let entry = this.newest; entry !== null; newer = entry, entry = entry.next) {
-      if (entry.path !== path || entry.method !== method) continue;
+      if (entry.path !== path || entry.method !== method || entry.place !== place) continue;
       if (newer !== null) {
         newer.next = entry.next;
         entry.next = this.newest;
@@ -259,18 +276,40 @@ export class ClientRecord implements GuestStatus {
     return entries.sort((a, b) => b.time - a.time);
   }
 
-  /** Drops the oldest entry that has no open request, if it is older than `before`. Returns whether it dropped one. */
-  maybeDropOldest(before = Number.POSITIVE_INFINITY): boolean {
-    const oldest = this.entries().findLast(({ open }) => open === null);
-    if (oldest === undefined || oldest.time >= before) return false;
-    this.touch(oldest.method, oldest.path);
+  /**
+   * Drops the oldest entry that has no open request, and is older than `before`. Returns whether it dropped one. A
+   * superseded entry goes first, and is no loss: otherwise each migration would leave a gap in later rollouts.
+   * `coming` is the entry that needs the space.
+   */
+  maybeDropOldest({
+    before = Number.POSITIVE_INFINITY,
+    coming,
+  }: {
+    before?: number;
+    coming?: PathEntry;
+  }): boolean {
+    const entries = this.entries();
+    const closed = entries.filter(({ open, time }) => open === null && time < before);
+    if (coming !== undefined) entries.push(coming);
+    const superseded = closed.findLast((entry) => this.#isSuperseded(entry, entries));
+    const oldest = superseded ?? closed.at(-1);
+    if (oldest === undefined) return false;
+    this.touch(oldest.method, oldest.path, oldest.place);
     this.newest = oldest.next;
     this.size -= 1;
-    this.forget(oldest);
+    if (superseded === undefined) this.forget(oldest);
     // The bookmark of a cached answer may still refer to the entry.
     this.endRepeat(oldest);
     oldest.next = null;
     return true;
+  }
+
+  /** Whether an entry is from another place, and one of `entries` has the same request from the present place. */
+  #isSuperseded({ method, path, place }: PathEntry, entries: readonly PathEntry[]): boolean {
+    return (
+      place !== this.place &&
+      entries.some((other) => other.place === this.place && other.path === path && other.method === method)
+    );
   }
 
   /** Turns off the fast path for all entries, so that the next request for each path is recorded in full. */
@@ -330,6 +369,7 @@ export class ClientRecord implements GuestStatus {
     copy.forgotten = this.forgotten !== null && this.forgotten.version >= this.since ? this.forgotten : null;
     const reads = this.entries()
       .filter(({ method, version, open }) => method === 'GET' && (version >= this.since || open !== null))
+      .filter((entry, _, all) => all.length <= maxPaths || !this.#isSuperseded(entry, all))
       .sort((a, b) => Number(isSourcePath(a.path)) - Number(isSourcePath(b.path)));
     for (const entry of reads.slice(maxPaths)) copy.forget(entry);
     for (const entry of reads.slice(0, maxPaths)) {

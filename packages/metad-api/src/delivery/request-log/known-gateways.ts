@@ -1,5 +1,5 @@
 import type { Caller } from '../../hosts/callers.ts';
-import type { ClientRecord } from './client-record.ts';
+import { type ClientRecord, isSamePlace } from './client-record.ts';
 import { GRACE_MS, NEVER, RECENT_MS } from './refusal.ts';
 
 /** A gateway probes each node every second. After this long without a refusal, it has a new key, or has stopped. */
@@ -16,10 +16,17 @@ export class KnownGateways {
   readonly #refusals = new Map<string, { since: number; last: number }>();
 
   /** Notes where a NIC is. A VM may be renamed, or move to another hypervisor. */
-  notePlace(record: ClientRecord | undefined, { gateway, vm, uuid }: Caller, key: string | undefined): void {
+  notePlace(record: ClientRecord | undefined, caller: Caller, key: string | undefined): void {
+    const { gateway, vm, uuid } = caller;
     if (record === undefined || gateway === undefined || key === undefined) return;
-    if (record.place?.key === key && record.place.vm === vm && record.place.uuid === uuid) return;
-    record.place = { gateway, vm, uuid, key };
+    if (!isSamePlace(record.place, caller))
+      record.place = record.entries().find(({ place }) => isSamePlace(place, caller))?.place ?? {
+        gateway,
+        vm,
+        uuid,
+      };
+    if (record.gatewayKey === key) return;
+    record.gatewayKey = key;
     if (!this.#refusals.has(key)) this.#refusals.set(key, { since: NEVER, last: -Infinity });
   }
 
@@ -35,7 +42,7 @@ export class KnownGateways {
    * migrated counts as served once any node has served it.
    */
   refusedAt(record: ClientRecord, now: number): number {
-    const series = record.place === null ? undefined : this.#refusals.get(record.place.key);
+    const series = record.gatewayKey === null ? undefined : this.#refusals.get(record.gatewayKey);
     if (series === undefined || now - series.last >= SILENCE_MS) return NEVER;
     const isLasting = series.last - series.since >= GRACE_MS;
     return isLasting && !record.isSilentSince(series.since - RECENT_MS) ? series.since : NEVER;

@@ -14,6 +14,7 @@ import type { ChangeFeed } from '../../wait/change-feed.ts';
 import { noteClaim } from './claims.ts';
 import {
   type ClientRecord,
+  isSamePlace,
   NEUTRON,
   type OpenRequest,
   PathEntry,
@@ -104,7 +105,7 @@ export class Recorder {
       status === 200 && request.method === 'GET' && tracked.entry === undefined && !isWithdrawn;
     if (!isImmediateSuccess || bookmark === null || version === null || tracked.claim !== null)
       this.#note(tracked, answer, isWithdrawn);
-    else if (bookmark.entry instanceof PathEntry && bookmark.entry.mayRepeat) {
+    else if (bookmark.entry instanceof PathEntry && mayRepeat(bookmark.entry, tracked)) {
       bookmark.entry.repeat(version, this.#log.now(), tracked.sameSince);
       if (noteTokenAndProxy(bookmark.entry, tracked)) this.#parts.statuses.noteProxy(tracked);
       if (tracked.caller?.via === 'gateway')
@@ -237,11 +238,12 @@ export class Recorder {
 
   /** Finds or creates the entry of a request, and counts the request in it. */
   #enter(record: ClientRecord | null, tracked: TrackedRequest, path: string): PathEntry | null {
-    const entry = record && this.#log.entryFor(record, tracked.request.method, path);
-    if (record === null || entry === null) return null;
-    noteTokenAndProxy(entry, tracked);
+    if (record === null) return null;
     if (tracked.caller?.via === 'gateway')
       this.#parts.statuses.gateways.notePlace(record, tracked.caller, tracked.request.gatewayKey);
+    const entry = this.#log.entryFor(record, tracked.request.method, path);
+    if (entry === null) return null;
+    noteTokenAndProxy(entry, tracked);
     record.endRepeat(entry);
     entry.count += 1;
     entry.time = this.#log.now();
@@ -310,6 +312,11 @@ interface ErrorResponse {
   readonly isWithdrawn: boolean;
   readonly record: ClientRecord | null;
   readonly entry: PathEntry | null;
+}
+
+/** The copies of a VM share a cached answer, and so its bookmark. */
+function mayRepeat(entry: PathEntry, { caller }: TrackedRequest): boolean {
+  return entry.mayRepeat && (entry.place === null || (caller !== null && isSamePlace(entry.place, caller)));
 }
 
 /**

@@ -36,7 +36,8 @@ const REGISTERED: ClientCategory = { type: 'registered', group: '' };
  * The latest request of each client for each path, on the metadata ports of this node. It is in memory only. `Recorder`
  * writes it, and the members query it for the list of requests, the states of hosts, rollouts and previews of writes.
  *
- * - A *record* (`ClientRecord`) belongs to one address, and has an *entry* (`PathEntry`) for each method and path.
+ * - A *record* (`ClientRecord`) belongs to one address, and has an *entry* (`PathEntry`) for each method and path. A NIC
+ *   has such entries for each of its places (`NicPlace`).
  * - An address is *registered* if it has a host, a mapping or rules of its own. Otherwise it is in a range, or it is an
  *   unknown client. Each of these *categories* has its own `Quota`.
  * - An entry names no host. It belongs to the host that has the address, unless the host got the address at a later
@@ -137,23 +138,23 @@ export class RequestLog {
   }
 
   /**
-   * Finds or creates the entry for a new request. A new path takes free quota, or else replaces the oldest entry of the
-   * same client. Returns null if it can't, because all entries of the client have open requests.
+   * Finds or creates the entry for a new request from the record's present place. A new path takes free quota, or else
+   * replaces the oldest entry of the same client. Returns null if it can't, because all its entries have open requests.
    */
   entryFor(record: ClientRecord, method: string, path: string): PathEntry | null {
-    const known = record.touch(method, path);
+    const known = record.touch(method, path, record.place);
     if (known !== null) return known;
+    const entry = new PathEntry(this.intern(method), this.intern(path), record.place);
     const { ownPaths, maxPaths, sharedPaths } = this.#limits;
     if (record.size >= ownPaths) {
       const mayGrow =
         record.category.type === 'registered' && record.size < maxPaths && this.#sharedPaths < sharedPaths;
       if (mayGrow) this.#sharedPaths += 1;
-      else if (!record.maybeDropOldest()) {
+      else if (!record.maybeDropOldest({ coming: entry })) {
         record.forget({ method, path, version: this.#feed.version, time: this.now() });
         return null;
       }
     }
-    const entry = new PathEntry(this.intern(method), this.intern(path));
     record.add(entry);
     return entry;
   }
@@ -311,7 +312,7 @@ export class RequestLog {
       if (done || !this.#maybeRenew(record)) continue;
       // Otherwise the paths of earlier boots would use up the shared quota forever.
       while (record.size > ownPaths && this.#sharedPaths > sharedPaths / 2) {
-        if (!record.maybeDropOldest(this.#expiryTime)) break;
+        if (!record.maybeDropOldest({ before: this.#expiryTime })) break;
         this.#sharedPaths -= 1;
       }
     }

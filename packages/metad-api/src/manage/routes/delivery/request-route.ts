@@ -55,7 +55,7 @@ const REQUEST = z
       .boolean()
       .describe('False: the request names no client, and `address` is that of its proxy'),
     host: z.string().nullable().describe('The host that has the address, if it had it then'),
-    gateway: z.string().optional().describe('For a MAC address: the gateway through which it has last asked'),
+    gateway: z.string().optional().describe('For a MAC address: the gateway through which this request came'),
     vm: z.string().optional().describe("The hypervisor's name for the VM. Any text"),
     uuid: z.string().optional().describe('The UUID of the VM'),
     method: z.string(),
