@@ -38,6 +38,8 @@ export interface Finding extends Partial<Fault> {
   readonly passed: boolean;
   /** A warning counts as passed, so it does not change the exit code. */
   readonly warning?: true;
+  /** What a test has found although nothing is wrong. */
+  readonly note?: string;
 }
 
 /** Each test returns what is wrong and what to do, or null. */
@@ -232,7 +234,7 @@ export function warningsOf(view: ClusterView, guestFaults: readonly Fault[] = []
   ];
 }
 
-function warningOf(test: string, { fault, remedy }: Fault): Finding {
+export function warningOf(test: string, { fault, remedy }: Fault): Finding {
   return { test, passed: true, warning: true, fault, remedy };
 }
 

@@ -2,6 +2,8 @@ import type { CredentialScopes } from '@metad/metad-api/client';
 import { ClusterPage } from '../cluster/cluster-page.tsx';
 import { DataPage } from '../data/data-page.tsx';
 import { GuestsPage } from '../delivery/guests-page.tsx';
+import { GatewayPage } from '../gateways/gateway-page.tsx';
+import { GatewaysPage } from '../gateways/gateways-page.tsx';
 import { HistoryPage, VersionPage } from '../history/history-page.tsx';
 import { HostsPage } from '../host-list/hosts-page.tsx';
 import { AddHostPage } from '../hosts/add-host.tsx';
@@ -56,6 +58,14 @@ export const SECTIONS: readonly Section[] = [
     icon: 'networks',
     link: LINKS.networks,
     routes: ['networks'],
+    isOffered: maySeeHosts,
+    needs: 'the scope rules, or read for all paths',
+  },
+  {
+    title: 'Gateways',
+    icon: 'gateways',
+    link: LINKS.gateways,
+    routes: ['gateways', 'gateway'],
     isOffered: maySeeHosts,
     needs: 'the scope rules, or read for all paths',
   },
@@ -125,6 +135,10 @@ export function Page({ route: given }: { readonly route: Route }) {
       );
     case 'networks':
       return <NetworksPage />;
+    case 'gateways':
+      return <GatewaysPage />;
+    case 'gateway':
+      return <GatewayPage key={route.name} name={route.name} />;
     case 'data':
       return <DataPage path={route.path} />;
     case 'history':

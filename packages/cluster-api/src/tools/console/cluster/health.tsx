@@ -1,4 +1,5 @@
 import type { ClusterView } from '../../shared/cluster-view.ts';
+import { readGatewayFindings } from '../../shared/gateway-checks.ts';
 import { readGuestFaults } from '../../shared/guest-lockouts.ts';
 import { type Finding, testCluster, warningsOf } from '../../shared/health.ts';
 import { printable } from '../../shared/text.ts';
@@ -10,6 +11,7 @@ import { useRead } from '../state/use-read.ts';
 
 /** Each read makes the node query the request logs of all members, so it is rare. */
 const GUESTS = { everyMs: 10_000, isCostly: true };
+const GATEWAYS = { everyMs: 5000, isCostly: true };
 
 /** The text for each test in shared/health.ts when it passes. */
 const PASSED: Readonly<Record<string, string>> = {
@@ -25,15 +27,28 @@ const PASSED: Readonly<Record<string, string>> = {
   releases: 'The members run one release',
   threads: 'No thread is stuck',
   strays: 'No node of another cluster connects',
+  gateways: 'Gateways',
 };
+
+/** The findings about gateways. Empty while they load. */
+export function useGatewayFindings(): readonly Finding[] {
+  const { client } = useSession();
+  return (
+    useRead('gateways', (options) => readGatewayFindings(client.gateways, options), GATEWAYS).value ?? []
+  );
+}
 
 /** The card with the tests and warnings of `metadctl check health`. All results come from shared/health.ts. */
 export function Health({ view }: { readonly view: ClusterView }) {
   const { client } = useSession();
   const guests = useRead('guests', (options) => readGuestFaults(client.fleet, options), GUESTS);
-  const tests = testCluster(view);
+  const gateways = useGatewayFindings();
+  const tests = [...testCluster(view), ...gateways.filter(({ warning }) => !warning)];
   const failed = tests.filter(({ passed }) => !passed);
-  const warnings = byRemedy(warningsOf(view, guests.value));
+  const warnings = byRemedy([
+    ...gateways.filter(({ warning }) => warning),
+    ...warningsOf(view, guests.value),
+  ]);
   return (
     <Card
       title="Health"
@@ -55,10 +70,11 @@ export function Health({ view }: { readonly view: ClusterView }) {
         )}
         {tests
           .filter(({ passed }) => passed)
-          .map(({ test }) => (
+          .map(({ test, note }) => (
             <li key={test}>
               <Icon name="check" />
               {PASSED[test] ?? test}
+              {note && `: ${note}`}
             </li>
           ))}
         {view.invited.length > 0 && <li class="muted">These tests leave out invited learners.</li>}

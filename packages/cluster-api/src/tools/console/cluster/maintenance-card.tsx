@@ -23,7 +23,7 @@ const REFRESH_MS = 5000;
  * The card on the page Guests with everything that could stop the service soon: failed health tests, an overdue backup,
  * and certificates, invitations and credentials that expire.
  */
-export function MaintenanceCard() {
+export function MaintenanceCard({ hasGatewayWarnings }: { readonly hasGatewayWarnings: boolean }) {
   const { contact } = useSession();
   const read = useClusterView(REFRESH_MS);
   if (contact === 'lost') return null;
@@ -37,7 +37,11 @@ export function MaintenanceCard() {
           return (
             <ul class="findings">
               {failed.length === 0 ? (
-                <Line text="the cluster passes all tests" />
+                hasGatewayWarnings ? (
+                  <Line tone="warn" text="the nodes work, but gateways need attention" />
+                ) : (
+                  <Line text="the cluster passes all tests" />
+                )
               ) : (
                 <Line
                   tone="bad"

@@ -1,10 +1,12 @@
 import { type FleetCounts, type FleetStates, MetadError, type StateFilter } from '@metad/metad-api/client';
 import { STATE_FILTERS } from '@metad/metad-api/internal/host-order';
 import { useState } from 'preact/hooks';
+import type { Finding } from '../../shared/health.ts';
+import { useGatewayFindings } from '../cluster/health.tsx';
 import { MaintenanceCard } from '../cluster/maintenance-card.tsx';
 import { Card, PageHead, Table } from '../parts/layout.tsx';
 import { NoHosts } from '../parts/no-hosts.tsx';
-import { Failure, Loaded, Notice, UnreachableNodes } from '../parts/notice.tsx';
+import { asSentence, Failure, Loaded, Notice, UnreachableNodes } from '../parts/notice.tsx';
 import { Ago, count } from '../parts/text.tsx';
 import { LINKS } from '../state/route.ts';
 import { hasScope } from '../state/scopes.ts';
@@ -35,6 +37,7 @@ export function GuestsPage() {
     async (options) => (haveCountsArrived ? client.fleet.states(options) : undefined),
     { everyMs: REQUESTS_REFRESH_MS },
   );
+  const gatewayWarnings = useGatewayFindings().filter(({ warning }) => warning);
   // When the node no longer answers, the last states are dropped, so that the page does not look healthy.
   const states = read.error === undefined && contact !== 'lost' ? read.value : undefined;
   // 409: the cluster is below feature level 3, and so has no records of hosts.
@@ -48,6 +51,7 @@ export function GuestsPage() {
           </span>
         )}
       </PageHead>
+      {gatewayWarnings.length > 0 && <GatewayWarnings of={gatewayWarnings} />}
       <WithoutHost of={states?.withoutHost ?? []} />
       {isLegacyCluster || countsRead.value?.hosts === 0 ? (
         <div class="card">
@@ -68,9 +72,23 @@ export function GuestsPage() {
       {(countsRead.value?.ranges ?? 0) > 0 && (
         <p class="muted">Guests that only a range serves are not counted here.</p>
       )}
-      {hasScope(scopes, 'metrics') && <MaintenanceCard />}
+      {hasScope(scopes, 'metrics') && <MaintenanceCard hasGatewayWarnings={gatewayWarnings.length > 0} />}
       {haveCountsArrived && <UnknownClients />}
     </>
+  );
+}
+
+/** The guests behind a stopped gateway count as served for some minutes, so its warning stands above the counts. */
+function GatewayWarnings({ of }: { readonly of: readonly Finding[] }) {
+  return (
+    <Notice tone="warn" title="Gateways need attention">
+      {of.map(({ fault = '' }) => (
+        <p key={fault}>{asSentence(fault)}</p>
+      ))}
+      <p>
+        <a href={LINKS.gateways}>Open Gateways</a> to see what to do.
+      </p>
+    </Notice>
   );
 }
 

@@ -1,7 +1,7 @@
 import type { GuestRequest, RequestOptions } from '@metad/metad-api/client';
 import { Badge, Card, Table } from '../parts/layout.tsx';
 import { Failure, Loaded, UnreachableNodes } from '../parts/notice.tsx';
-import { Ago, shortened, Text } from '../parts/text.tsx';
+import { Ago, GatewayLink, shortened, Text } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
@@ -50,6 +50,16 @@ export function Requests({ of }: { readonly of: Pick<RequestOptions, 'host' | 'a
   );
 }
 
+/** The VM and the gateway from which a NIC has made a request. */
+export function Place({ of: { vm, gateway } }: { readonly of: GuestRequest }) {
+  if (gateway === undefined) return null;
+  return (
+    <div class="muted">
+      {vm && <Text of={vm} />} on <GatewayLink name={gateway} />
+    </div>
+  );
+}
+
 function Row({ request, isOfHost }: { readonly request: GuestRequest; readonly isOfHost: boolean }) {
   const { time, address, identified, host, method, path, status, node, count, waiting, kind, reason } =
     request;
@@ -72,6 +82,7 @@ function Row({ request, isOfHost }: { readonly request: GuestRequest; readonly i
       <td>
         {!identified && 'via '}
         <Text of={address} />
+        <Place of={request} />
       </td>
       <td>
         <Text of={`${method} ${path}`} />

@@ -8,7 +8,7 @@ import { LINKS } from '../state/route.ts';
 import { hasScope } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
-import { REQUESTS_REFRESH_MS } from './requests.tsx';
+import { Place, REQUESTS_REFRESH_MS } from './requests.tsx';
 
 const MAX_CLIENTS = 50;
 const FIRST_CLIENTS = 3;
@@ -50,11 +50,8 @@ export function UnknownClients() {
  * If the request is not `identified`, `address` is that of a proxy, so the row does not offer to make it a host. A NIC
  * has the names of its VM and its gateway.
  */
-function UnknownClientRow({
-  request: { address, identified, time, path, reason, vm, uuid, gateway },
-}: {
-  readonly request: GuestRequest;
-}) {
+function UnknownClientRow({ request }: { readonly request: GuestRequest }) {
+  const { address, identified, time, path, reason, vm, uuid } = request;
   const mayAdd = hasScope(useSession().scopes, 'rules');
   return (
     <tr>
@@ -63,16 +60,7 @@ function UnknownClientRow({
         <a href={LINKS.client(address)}>
           <Text of={address} />
         </a>
-        {gateway && (
-          <div class="muted">
-            {vm && (
-              <>
-                <Text of={vm} />{' '}
-              </>
-            )}
-            on <Text of={gateway} />
-          </div>
-        )}
+        <Place of={request} />
       </th>
       <td class="when">
         <Ago iso={time} />

@@ -4,7 +4,7 @@ import type { Grant } from '../../shared/grant.ts';
 import { describeReboot } from '../../shared/hosts/reboots.ts';
 import { Badge, Card, Facts } from '../parts/layout.tsx';
 import { useEmptyTargets } from '../parts/path-hints.tsx';
-import { DataLink, shortened, Text, Time } from '../parts/text.tsx';
+import { DataLink, GatewayLink, shortened, Text, Time } from '../parts/text.tsx';
 
 // The read-only cards of a host's page.
 
@@ -36,7 +36,8 @@ export function Details({
           ['MAC addresses', lines(macs)],
           ['Networks', lines(allNetworksOf(host))],
           ['Instance id', lines([instanceId])],
-          ['VM', vm && lines([`${vm.name} on ${vm.gateway}`])],
+          ['VM', vm && lines([vm.name])],
+          ['Hypervisor', vm && <GatewayLink key="gateway" name={vm.gateway} />],
           ['UUID', vm?.uuid],
           ['SMBIOS product', vm?.product && lines([vm.product])],
           ['Reboot', listed && (vm || host.files.length > 0) && describeReboot(vm)],

@@ -5,6 +5,7 @@ const PATHS = {
   guests: 'M1.5 8.5h3l2-5.5 3 10 2-4.5h3',
   hosts: 'M2 2.5h12V7H2zM2 9h12v4.5H2zM4.5 4.75h.5M4.5 11.25h.5',
   networks: 'M6 2h4v3.5H6zM1.5 10.5h4V14h-4zM10.5 10.5h4V14h-4zM8 5.5V8M3.5 10.5V8h9v2.5',
+  gateways: 'M2 5.5h11M10.5 3 13 5.5 10.5 8M14 10.5H3M5.5 8 3 10.5 5.5 13',
   branch: 'M1.75 3.25h4.5l1.5 2h6.5v7.5H1.75z',
   value: 'M3.5 1.75h6l3 3v9.5h-9zM6 8h4M6 10.75h4',
   history: 'M2 8a6 6 0 1 0 1.8-4.3L2 5.5M2 2.5v3h3M8 5v3l2 1.5',

@@ -66,6 +66,14 @@ export function DataLink({ path, text = path }: { readonly path: string; readonl
   );
 }
 
+export function GatewayLink({ name }: { readonly name: string }) {
+  return (
+    <a href={LINKS.gateway(name)}>
+      <Text of={name} />
+    </a>
+  );
+}
+
 /** Puts item 10 of a list after item 9. */
 export const comparePaths = new Intl.Collator('en', { numeric: true }).compare;
 

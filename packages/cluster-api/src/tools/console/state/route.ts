@@ -27,7 +27,8 @@ export interface HostFilter {
 }
 
 export type Route =
-  | { readonly type: 'start' | 'guests' | 'cluster' | 'networks' | 'unknown' }
+  | { readonly type: 'start' | 'guests' | 'cluster' | 'networks' | 'gateways' | 'unknown' }
+  | { readonly type: 'gateway'; readonly name: string }
   /** `cursors` has the cursor of each page after the first, up to the shown one. */
   | { readonly type: 'hosts'; readonly filter: HostFilter; readonly cursors: readonly string[] }
   /** These prefill the form. `like` names a host to copy. */
@@ -61,6 +62,8 @@ export const LINKS = {
   guests: '#/guests',
   cluster: '#/cluster',
   networks: '#/networks',
+  gateways: '#/gateways',
+  gateway: (name: string) => `#/gateways/${encode(name)}`,
   addHost: (address = '', like = '', name = '', uuid = '') =>
     withQuery('#/add-host', { address, like, name, uuid }),
   history: ({ kind, name, author }: Partial<HistoryFilter> = {}) =>
@@ -99,6 +102,7 @@ export function routeOf(fragment: string): Route {
     return { type: 'hosts', filter: hostFilterOf(given), cursors: given('after').split(' ').filter(Boolean) };
   if (page === 'hosts') return { type: 'host', name, path };
   if (page === 'clients' && name !== '') return { type: 'client', address: name, path };
+  if (page === 'gateways') return name === '' ? { type: page } : { type: 'gateway', name };
   if (page === 'add-host')
     return {
       type: 'addHost',

@@ -103,8 +103,8 @@ async function addNodes(addresses: readonly string[], job: Job): Promise<void> {
   });
   await context.include(plan.nodes);
   options.print(
-    `\nThe context ${context.name} has the new nodes. On each hypervisor, add them to "nodes" in\n` +
-      `/etc/metad-gateway/gateway.yaml, and restart metad-gateway: ${plan.nodes.map(endpointOf).join(', ')}`,
+    `\nThe context ${context.name} has the new nodes. Gateways learn them by themselves.\n` +
+      `Only one with fixed_nodes, or of release 0.6.0, needs them in its file: ${plan.nodes.map(endpointOf).join(', ')}`,
   );
 }
 

@@ -1,9 +1,11 @@
 import { Command } from 'commander';
+import { readGatewayFindings } from '../../shared/gateway-checks.ts';
 import { readGuestFaults } from '../../shared/guest-lockouts.ts';
 import { type Finding, findingOf, testCluster, warningsOf } from '../../shared/health.ts';
 import { CommandError } from '../framework/command-error.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
+import { checkCaCommand } from './check-ca.ts';
 import { checkDataCommand } from './check-data.ts';
 import { readEndpoints } from './read-cluster.ts';
 
@@ -18,10 +20,11 @@ export function checkCommand(options: ProgramOptions): Command {
         const view = await readEndpoints(session);
         const results = [...testCluster(view), findingOf('endpoints', view.split)];
         const failed = results.filter(({ passed }) => !passed);
-        const report = [
-          ...results,
-          ...warningsOf(view, await readGuestFaults(session.client.fleet, session)),
-        ];
+        const [gateways, guestFaults] = await Promise.all([
+          readGatewayFindings(session.client.gateways, session),
+          readGuestFaults(session.client.fleet, session),
+        ]);
+        const report = [...results, ...gateways, ...warningsOf(view, guestFaults)];
         session.show(report, {
           table: () => formatTable(report.flatMap(rowsOf)),
           value: () => failed.map(({ test }) => test).join('\n'),
@@ -32,11 +35,12 @@ export function checkCommand(options: ProgramOptions): Command {
   return new Command('check')
     .description('Look for problems.')
     .addCommand(health)
-    .addCommand(checkDataCommand(options));
+    .addCommand(checkDataCommand(options))
+    .addCommand(checkCaCommand(options));
 }
 
-function rowsOf({ test, passed, warning, fault, remedy }: Finding): string[][] {
-  if (passed && !warning) return [['ok', test]];
+function rowsOf({ test, passed, warning, fault, remedy, note }: Finding): string[][] {
+  if (passed && !warning) return [['ok', note === undefined ? test : `${test}: ${note}`]];
   return [
     [warning ? 'WARNING' : 'FAILED', `${test}: ${fault}`],
     ['', `To repair it, ${remedy}.`],

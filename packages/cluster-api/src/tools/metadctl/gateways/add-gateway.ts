@@ -23,6 +23,10 @@ export interface GatewayPlan {
   readonly networks: readonly BridgedNetwork[];
   /** The manage ports, as `https://HOST:PORT`. */
   readonly nodes: readonly string[];
+  /** The manage ports that the gateway uses first while they are current. */
+  readonly prefer?: readonly string[] | undefined;
+  /** Whether the gateway learns no members, and keeps to its file. */
+  readonly hasFixedNodes?: boolean | undefined;
   /** The authorities of the nodes' certificates, as PEM. Null: those of the hypervisor's system. */
   readonly ca: string | null;
   readonly file: string;
@@ -91,7 +95,8 @@ function writeNewFile(plan: GatewayPlan): string {
   return publicKey;
 }
 
-function formatFile({ name, nodes, networks, ca }: GatewayPlan, privateKey: string): string {
+function formatFile(plan: GatewayPlan, privateKey: string): string {
+  const { name, nodes, prefer = [], hasFixedNodes, networks, ca } = plan;
   // Quotes keep a name such as `10` or `no` a string.
   const quote = JSON.stringify;
   const block = (pem: string): string =>
@@ -108,6 +113,9 @@ function formatFile({ name, nodes, networks, ca }: GatewayPlan, privateKey: stri
     '# To install it on the hypervisor: metad-gateway setup FILE',
     `name: ${quote(name)}`,
     `nodes: [${nodes.map((node) => quote(node)).join(', ')}]`,
+    // A gateway of release 0.6.0 refuses a file with these two.
+    ...(prefer.length > 0 ? [`prefer: [${prefer.map((node) => quote(node)).join(', ')}]`] : []),
+    ...(hasFixedNodes ? ['fixed_nodes: true'] : []),
     'networks:',
     ...entries,
     ...(ca === null ? [] : [`ca: ${block(ca)}`]),

@@ -1,13 +1,12 @@
 import { basename } from 'node:path';
-import type { ManagedGateway } from '@metad/metad-api/client';
 import { GATEWAY_NAME } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError } from 'commander';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { isLoopback } from '../../../common/values/address.ts';
+import { shortDigest } from '../../shared/gateway-checks.ts';
 import { printable, shellWord, shortTime } from '../../shared/text.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
-import { Listing } from '../framework/listing.ts';
+import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 import {
   connectionFlagsOf,
   type ManageSession,
@@ -16,20 +15,24 @@ import {
   withClient,
 } from '../framework/manage-command.ts';
 import { type AddedGateway, addGateway, type BridgedNetwork } from './add-gateway.ts';
+import { formatGateway, listGateways, readStatuses } from './show-gateway.ts';
 
 interface AddFlags {
   readonly network: readonly BridgedNetwork[];
   readonly out?: string;
   readonly nodes?: string;
+  readonly prefer?: string;
+  readonly fixed_nodes?: true;
   readonly expires?: string;
 }
 
 const NAME = ['<name>', 'Name of the gateway, such as that of its hypervisor', parseName] as const;
 
-/** `gateway`: the keys with which hypervisors ask for their VMs. */
+/** `gateway`: the keys with which hypervisors ask for their VMs, and the condition of each gateway. */
 export function gatewayCommand(options: ProgramOptions): Command {
   const gateway = new Command('gateway').description('Manage the gateways on hypervisors.');
-  for (const make of [addCommand, listCommand, removeCommand]) gateway.addCommand(make(options));
+  for (const make of [addCommand, listCommand, showCommand, offCommand, onCommand, removeCommand])
+    gateway.addCommand(make(options));
   return gateway;
 }
 
@@ -51,26 +54,38 @@ function addCommand(options: ProgramOptions): Command {
       addNetwork,
     )
     .option('--out <path>', 'File to write. Default: NAME.gateway.yaml', parseFile)
-    .option('--nodes <urls>', 'Manage ports that the gateway uses, separated by commas. Default: --endpoints')
+    .option(
+      '--nodes <urls>',
+      'Manage ports from which it learns the members, separated by commas. Default: --endpoints',
+    )
+    .option(
+      '--prefer <urls>',
+      "Manage ports to use first, such as that of its site's learner. An invited learner belongs only here",
+    )
+    .option('--fixed_nodes', 'Learn no members: use only the nodes in the file')
     .option('--expires <when>', 'A date such as 2027-01-31, or a time from now such as 90d. Default: never')
     .addHelpText('after', ADD_EXAMPLE)
     .action((name: string, flags: AddFlags, command: Command) =>
       withClient(command, options, async (session) => {
         const { endpoints, ca } = connectionFlagsOf(command);
         const nodes = readNodes(flags.nodes ?? endpoints);
+        const prefer = flags.prefer === undefined ? [] : readNodes(flags.prefer);
         const plan = {
           name,
           networks: flags.network,
           nodes: nodes.map(({ origin }) => origin),
-          ca: ca === undefined ? null : certificatesIn(ca),
+          prefer: prefer.map(({ origin }) => origin),
+          hasFixedNodes: flags.fixed_nodes,
+          ca: ca === undefined ? null : certificatesIn(ca).join('\n'),
           file: flags.out ?? `${name}.gateway.yaml`,
           expires: flags.expires,
         };
+        const isAlone = flags.fixed_nodes && new Set([...plan.nodes, ...plan.prefer]).size === 1;
         if (flags.nodes === undefined && nodes.every(isOnThisMachine))
           session.warn(
             'the file names only loopback addresses, so it works only on this machine; see --nodes',
           );
-        else if (flags.nodes === undefined && nodes.length === 1 && (await hasSeveralVoters(session)))
+        else if (flags.nodes === undefined && isAlone && (await hasSeveralVoters(session)))
           session.warn(
             'the file names only one node, so the gateway has no fail-over; add the others to its "nodes"',
           );
@@ -81,22 +96,63 @@ function addCommand(options: ProgramOptions): Command {
 }
 
 function listCommand(options: ProgramOptions): Command {
-  return manageCommand('list', 'List the gateways, with a line for each key.').action(
-    (_: unknown, command: Command) =>
-      withClient(command, options, async (session) => {
-        const keys = await session.client.gateways.list({ signal: session.signal });
-        const listing = new Listing(session, ['NAME', 'KEY', 'CREATED', 'EXPIRES', 'NETWORKS']);
-        const isFirst = (name: string, at: number): boolean => keys[at - 1]?.name !== name;
-        listing.add(
-          keys.map((one, at) => ({
-            document: one,
-            cells: cellsOf(one),
-            value: isFirst(one.name, at) ? one.name : null,
-          })),
-        );
-        listing.end('There is no gateway. To add one, run metadctl gateway add NAME --network NETWORK.');
-      }),
+  return manageCommand('list', 'List the gateways and their condition, with a line for each key.').action(
+    (_: unknown, command: Command) => withClient(command, options, listGateways),
   );
+}
+
+function showCommand(options: ProgramOptions): Command {
+  return manageCommand('show', 'Show the condition of a gateway, and each of its NICs.')
+    .argument(...NAME)
+    .action((name: string, _: unknown, command: Command) =>
+      withClient(command, options, async (session) => {
+        const gateway = await unlessOldNode(
+          session.client.gateways.show(name, { signal: session.signal }),
+          session,
+        );
+        session.show(gateway, { table: () => formatGateway(gateway), value: () => gateway.state });
+      }),
+    );
+}
+
+function offCommand(options: ProgramOptions): Command {
+  return markCommand(
+    manageCommand('off', 'Mark a gateway as off on purpose, so that its silence is no problem.'),
+    options,
+  );
+}
+
+function onCommand(options: ProgramOptions): Command {
+  return markCommand(manageCommand('on', 'Remove that mark.'), options);
+}
+
+function markCommand(mark: Command, options: ProgramOptions): Command {
+  const off = mark.name() === 'off';
+  return mark.argument(...NAME).action((name: string, _: unknown, command: Command) =>
+    withClient(command, options, async (session) => {
+      await unlessOldNode(session.client.gateways.setOff(name, off, { signal: session.signal }), session);
+      const text = off
+        ? `marked the gateway ${name} as off; this does not stop it. The mark ends with metadctl gateway on ${name}, or when it is heard more than an hour from now`
+        : `the gateway ${name} is not marked as off; health warns if it is silent`;
+      session.show({ name, off }, { table: () => text, value: () => name });
+    }),
+  );
+}
+
+/** A node of release 0.6.0 answers 404 too, which must not look like an unknown name. */
+async function unlessOldNode<T>(asking: Promise<T>, { client, signal }: ManageSession): Promise<T> {
+  try {
+    return await asking;
+  } catch (error) {
+    if (statusOf(error) !== 404) throw error;
+    const isOld = await client.gateways.status({ signal }).then(
+      () => false,
+      (other: unknown) => statusOf(other) === 404,
+    );
+    throw isOld
+      ? new CommandError('this node does not know the condition of gateways; upgrade all nodes')
+      : error;
+  }
 }
 
 function removeCommand(options: ProgramOptions): Command {
@@ -104,20 +160,28 @@ function removeCommand(options: ProgramOptions): Command {
     .argument(...NAME)
     .option('--keep_newest', 'Revoke only the older keys')
     .action((name: string, { keep_newest: keeps }: { keep_newest?: true }, command: Command) =>
-      withClient(command, options, async ({ client, signal, show }) => {
+      withClient(command, options, async (session) => {
+        const { client, signal, show } = session;
         await client.gateways.remove(name, { signal, keep: keeps && 'newest' });
         const text = keeps
-          ? describeKept(name, await client.gateways.list({ signal }))
+          ? await describeKept(name, session)
           : `removed the gateway ${name}; the VMs behind it get no more metadata`;
         show({ name }, { table: () => text, value: () => name });
       }),
     );
 }
 
-/** Names the key, because the hypervisor is cut off if it has another one. */
-function describeKept(name: string, keys: readonly ManagedGateway[]): string {
-  const kept = keys.filter((key) => key.name === name).map(shortKey);
-  return `the gateway ${name} now has only the key ${kept.join(', ')}; check that metad-gateway status shows it`;
+/** Names the key that is left. Warns if the hypervisor has another one, because it is cut off then. */
+async function describeKept(name: string, session: ManageSession): Promise<string> {
+  const keys = await session.client.gateways.list({ signal: session.signal });
+  const kept = keys.filter((key) => key.name === name).map(({ fingerprint }) => fingerprint);
+  const used = (await readStatuses(session)).get(name)?.key ?? null;
+  if (used !== null && !kept.includes(used))
+    session.warn(
+      `the gateway ${name} last used the key ${printable(shortDigest(used))}, which is now revoked; ` +
+        'its VMs get no metadata until you install its newest file with metad-gateway setup',
+    );
+  return `the gateway ${name} now has only the key ${kept.map(shortDigest).join(', ')}; check that metad-gateway status shows it`;
 }
 
 function parseName(text: string): string {
@@ -156,7 +220,7 @@ function readNodes(list: string): URL[] {
     if (url?.protocol === 'https:') return url;
     throw new CommandError(
       `${printable(written)}: a gateway reaches only a manage port with TLS, as https://HOST:PORT; ` +
-        'give the nodes certificates (metadctl cert), and use such --endpoints or --nodes',
+        'give the nodes certificates (metadctl cert), and use such --endpoints, --nodes or --prefer',
       EXIT.usage,
     );
   });
@@ -172,10 +236,10 @@ function isOnThisMachine({ hostname }: URL): boolean {
 }
 
 /** Leaves out all but the certificates: a file with authorities may also have a private key. */
-function certificatesIn(file: string): string {
+export function certificatesIn(file: string): string[] {
   const found = readUserText(file).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g);
-  if (found === null) throw new CommandError(`--ca: ${file} has no certificate`, EXIT.usage);
-  return found.join('\n');
+  if (found === null) throw new CommandError(`${file} has no certificate`, EXIT.usage);
+  return found;
 }
 
 function describeAdded({ name, networks, file, expires, createdNetworks }: AddedGateway): string {
@@ -188,16 +252,4 @@ function describeAdded({ name, networks, file, expires, createdNetworks }: Added
     'Copy the file to the hypervisor, and run there as root:',
     `  metad-gateway setup ${shellWord(basename(file))}`,
   ].join('\n');
-}
-
-const SHOWN_KEY_DIGITS = 12;
-
-function shortKey({ fingerprint }: ManagedGateway): string {
-  return fingerprint.slice(0, SHOWN_KEY_DIGITS);
-}
-
-function cellsOf(key: ManagedGateway): string[] {
-  const { name, created, expires, networks } = key;
-  const end = expires === null ? 'never' : shortTime(expires);
-  return [name, shortKey(key), shortTime(created), end, networks.join(' ')];
 }

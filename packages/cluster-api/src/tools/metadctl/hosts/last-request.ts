@@ -55,6 +55,7 @@ export async function readLastRequest(
 
 export function formatLastRequest({ request, hasGaps }: LastRequest): string {
   if (request === null) return hasGaps ? 'unknown' : 'never';
-  const { time, node, path, status, waiting, kind } = request;
-  return `${ago(time)} at node ${node}, for ${path}: ${waiting ? `its ${kind} is open` : status}`;
+  const { time, node, path, status, waiting, kind, vm, gateway } = request;
+  const place = gateway === undefined ? '' : `, from ${vm ?? 'a VM'} on ${gateway}`;
+  return `${ago(time)} at node ${node}, for ${path}: ${waiting ? `its ${kind} is open` : status}${place}`;
 }

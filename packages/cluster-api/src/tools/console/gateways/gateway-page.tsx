@@ -1,0 +1,81 @@
+import type { GatewayNic } from '@metad/metad-api/client';
+import { factsOf, faultOf, labelOf, nicsOf, notesOf } from '../../shared/gateway-checks.ts';
+import { Badge, Card, Facts, PageHead, Table } from '../parts/layout.tsx';
+import { asSentence, Failure, Loaded, Notice } from '../parts/notice.tsx';
+import { MachineLink, shortened, Text } from '../parts/text.tsx';
+import { LINKS } from '../state/route.ts';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+import { GATEWAYS_POLL, GatewayBadges } from './gateways-page.tsx';
+
+/** The page of one gateway, like `metadctl gateway show`. */
+export function GatewayPage({ name }: { readonly name: string }) {
+  const { client } = useSession();
+  const read = useRead(name, (options) => client.gateways.show(name, options), GATEWAYS_POLL);
+  return (
+    <>
+      <PageHead title={name} parent={['Gateways', LINKS.gateways]}>
+        {read.value && <GatewayBadges of={read.value} />}
+      </PageHead>
+      <Loaded read={read}>
+        {(gateway) => (
+          <>
+            <Failure error={read.error} />
+            {gateway.problems.map((problem) => {
+              const { fault, remedy } = faultOf(gateway, problem);
+              return (
+                <Notice key={problem.kind} tone="warn" title={`Problem: ${labelOf(problem)}`}>
+                  <p>{asSentence(fault)}</p>
+                  <p>To repair it, {remedy}.</p>
+                </Notice>
+              );
+            })}
+            {notesOf(gateway).length > 0 && (
+              <Notice tone="info" title="The gateway reports">
+                {notesOf(gateway).map((note, i) => (
+                  <p key={i}>{asSentence(note)}</p>
+                ))}
+              </Notice>
+            )}
+            <Card title="Details">
+              <Facts rows={factsOf(gateway).map(([label, text]) => [label, <bdi key={label}>{text}</bdi>])} />
+            </Card>
+            {gateway.nics.length > 0 && (
+              <Card title={gateway.state === 'up' ? 'NICs' : 'NICs, as last reported'}>
+                <Table
+                  label="NICs by VM"
+                  heads={['VM', 'MAC address', 'Network', 'Host', 'State', 'Tap', 'Reason']}
+                >
+                  {nicsOf(gateway).map((nic, i) => (
+                    <NicRow key={i} nic={nic} />
+                  ))}
+                </Table>
+              </Card>
+            )}
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+const TONES = { served: 'good', unserved: 'bad', ignored: 'plain' } as const;
+
+function NicRow({ nic: { vm, mac, network, host, state, tap, reason } }: { readonly nic: GatewayNic }) {
+  const cell = (text: string) => (text === '' ? '–' : <Text of={text} />);
+  return (
+    <tr>
+      <th scope="row">{cell(vm)}</th>
+      <td>{cell(mac)}</td>
+      <td>{cell(network)}</td>
+      <td>{host === null ? '–' : <MachineLink of={{ host, address: null, range: null }} />}</td>
+      <td>
+        <Badge tone={TONES[state]}>{state}</Badge>
+      </td>
+      <td>{cell(tap)}</td>
+      <td class="muted">
+        <bdi>{shortened(reason)}</bdi>
+      </td>
+    </tr>
+  );
+}

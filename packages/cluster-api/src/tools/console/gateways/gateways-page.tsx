@@ -1,0 +1,119 @@
+import type { GatewayStatus } from '@metad/metad-api/client';
+import { useState } from 'preact/hooks';
+import { listNodes } from '../../shared/cluster-view.ts';
+import { countByState, labelOf, stateOf, summaryOf } from '../../shared/gateway-checks.ts';
+import { SearchBox } from '../parts/controls.tsx';
+import { Badge, PageHead, Table } from '../parts/layout.tsx';
+import { Empty, Failure, Loaded, Notice } from '../parts/notice.tsx';
+import { comparePaths, count, GatewayLink, Text } from '../parts/text.tsx';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+
+/** A gateway's condition changes without a version. For each read, the node asks all members. */
+export const GATEWAYS_POLL = { everyMs: 3000, isCostly: true };
+const MAX_ROWS = 100;
+
+/** The page Gateways, like `metadctl gateway list`. Those with problems come first. */
+export function GatewaysPage() {
+  const { client } = useSession();
+  const [query, setQuery] = useState('');
+  const read = useRead('gateways', (options) => client.gateways.status(options), GATEWAYS_POLL);
+  const { gateways = [], unresponsive = [] } = read.value ?? {};
+  const matching = gateways
+    .filter(({ name }) => name.toLowerCase().includes(query.trim().toLowerCase()))
+    .sort((a, b) => b.problems.length - a.problems.length || comparePaths(a.name, b.name));
+  return (
+    <>
+      <PageHead title="Gateways">
+        <span class="muted">{countByState(gateways)}</span>
+      </PageHead>
+      {read.value && <Failure error={read.error} />}
+      {unresponsive.length > 0 && (
+        <Notice
+          tone="warn"
+          title={`No answer from ${listNodes(unresponsive.map(({ node }) => ({ id: node })))}`}
+        >
+          <p>A gateway that reaches no other node is not heard here.</p>
+        </Notice>
+      )}
+      <div class="card">
+        <Loaded read={read}>
+          {() =>
+            gateways.length === 0 ? (
+              <Empty icon="gateways" title="No gateway yet">
+                <p>
+                  A gateway serves the VMs of one hypervisor. Add one with <code>metadctl gateway add</code>.
+                </p>
+              </Empty>
+            ) : (
+              <>
+                <div class="toolbar">
+                  <SearchBox
+                    label="Search gateways"
+                    placeholder="Any part of a name"
+                    value={query}
+                    onInput={setQuery}
+                  />
+                </div>
+                <Table
+                  label="Gateways"
+                  heads={['Gateway', 'State', 'Last contact', 'Release', 'CA', 'Guard', 'NICs']}
+                >
+                  {matching.slice(0, MAX_ROWS).map((gateway) => (
+                    <Row key={gateway.name} gateway={gateway} />
+                  ))}
+                </Table>
+                {matching.length > MAX_ROWS && (
+                  <footer class="muted">
+                    The first of {count(matching.length, 'gateway')}. The search finds others.
+                  </footer>
+                )}
+              </>
+            )
+          }
+        </Loaded>
+      </div>
+    </>
+  );
+}
+
+function Row({ gateway }: { readonly gateway: GatewayStatus }) {
+  const { heard, release, ca, guard, nics } = summaryOf(gateway);
+  return (
+    <tr>
+      <th scope="row">
+        <GatewayLink name={gateway.name} />
+      </th>
+      <td>
+        <GatewayBadges of={gateway} />
+      </td>
+      <td class="when">{heard}</td>
+      <td>
+        <Text of={release} />
+      </td>
+      <td>
+        <Text of={ca} />
+      </td>
+      <td class="short">{guard}</td>
+      <td>{nics}</td>
+    </tr>
+  );
+}
+
+/** The state, and each problem that says more. */
+export function GatewayBadges({ of }: { readonly of: GatewayStatus }) {
+  const tone = of.state === 'up' ? 'good' : of.problems.length > 0 ? 'bad' : 'plain';
+  return (
+    <span>
+      <Badge tone={tone}>{stateOf(of)}</Badge>
+      {of.problems
+        .filter(({ kind }) => kind !== 'silent')
+        .map((problem) => [
+          ' ',
+          <Badge key={problem.kind} tone="warn">
+            {labelOf(problem)}
+          </Badge>,
+        ])}
+    </span>
+  );
+}

@@ -1,0 +1,96 @@
+import { X509Certificate } from 'node:crypto';
+import type { GatewayStatus } from '@metad/metad-api/client';
+import type { Command } from 'commander';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { stateOf } from '../../shared/gateway-checks.ts';
+import { plural, printable } from '../../shared/text.ts';
+import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../framework/manage-command.ts';
+import { formatTable } from '../framework/output.ts';
+import { certificatesIn } from '../gateways/gateway.ts';
+
+/** The result for one gateway. It is printed as JSON, so the field names are public. */
+interface Verdict {
+  readonly name: string;
+  readonly passed: boolean;
+  /** What is wrong, and what to do. A gateway that passes has one if it needs attention later. */
+  readonly note?: string;
+}
+
+const EDIT = 'add the CA to "ca" in /etc/metad-gateway/gateway.yaml';
+
+/** `check ca`: a gateway that lacks the new CA keeps its open connections, and fails only at the next restart. */
+export function checkCaCommand(options: ProgramOptions): Command {
+  return manageCommand('ca', 'Test that all gateways trust a CA, before the nodes get certificates from it.')
+    .argument('<file>', 'Certificate of the CA (PEM)')
+    .action((file: string, _: unknown, command: Command) => {
+      const wanted = fingerprintsIn(file);
+      return withClient(command, options, async (session) => {
+        const gateways = (await readGateways(session)).filter(({ removed }) => !removed);
+        const verdicts = gateways.map((gateway) => ({ name: gateway.name, ...judge(gateway, wanted) }));
+        const failed = verdicts.filter(({ passed }) => !passed);
+        const rows = verdicts.flatMap(({ name, passed, note }) =>
+          note === undefined ? [] : [[passed ? 'WARNING' : 'FAILED', printable(`${name}: ${note}`)]],
+        );
+        const trusting = [
+          'ok',
+          `the CA is trusted by ${gateways.length - rows.length} of ${plural(gateways.length, 'gateway')}`,
+        ];
+        session.show(verdicts, {
+          table: () => formatTable(failed.length === 0 ? [...rows, trusting] : rows),
+          value: () => failed.map(({ name }) => printable(name)).join('\n'),
+        });
+        if (failed.length > 0)
+          throw new CommandError(
+            `${failed.length} of ${plural(gateways.length, 'gateway')} may not trust the CA; don't go on with the rotation`,
+          );
+      });
+    });
+}
+
+async function readGateways({ client, signal }: ManageSession): Promise<readonly GatewayStatus[]> {
+  try {
+    return (await client.gateways.status({ signal })).gateways;
+  } catch (error) {
+    if (statusOf(error) !== 404) throw error;
+    throw new CommandError(
+      'this node does not know what the gateways trust; upgrade all nodes, or check each hypervisor',
+    );
+  }
+}
+
+function judge(gateway: GatewayStatus, wanted: readonly string[]): Omit<Verdict, 'name'> {
+  const { name, state, authorities, addresses } = gateway;
+  const fail = (note: string) => ({ passed: false, note });
+  if (state === 'off') return { passed: true, note: `it is off; ${EDIT} before it starts again` };
+  if (state === 'new')
+    return { passed: true, note: 'it was never installed; make its file again after the rotation' };
+  if (state !== 'up' && state !== 'refused')
+    return fail(
+      `it is not heard (${stateOf(gateway)}), so its trust is unknown; start it, or run metadctl gateway off ${name}`,
+    );
+  if (authorities === null) return fail('it does not report what it trusts; upgrade metad-gateway there');
+  if (!wanted.every((one) => authorities.includes(one)))
+    return fail(`it does not trust the CA; ${EDIT}, and restart metad-gateway`);
+  if (addresses.length <= 1) return { passed: true };
+  return {
+    passed: true,
+    note: `it is heard from ${addresses.join(', ')}; if hypervisors share its file, check each of them`,
+  };
+}
+
+/** The SHA-256 of each certificate, as gateways report it. */
+function fingerprintsIn(file: string): string[] {
+  return certificatesIn(file).map((pem) => {
+    try {
+      return new X509Certificate(pem).fingerprint256.replaceAll(':', '').toLowerCase();
+    } catch (error) {
+      throw new CommandError(`${file} has an invalid certificate: ${reasonOf(error)}`, EXIT.usage);
+    }
+  });
+}

@@ -1,0 +1,98 @@
+import {
+  type GatewayDetails,
+  type GatewayStatus,
+  type ManagedGateway,
+  MetadError,
+} from '@metad/metad-api/client';
+import {
+  factsOf,
+  faultOf,
+  isStatusUnavailable,
+  labelOf,
+  nicsOf,
+  notesOf,
+  shortDigest,
+  stateOf,
+  summaryOf,
+} from '../../shared/gateway-checks.ts';
+import { printable, shortTime } from '../../shared/text.ts';
+import { Listing } from '../framework/listing.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+import { formatTable } from '../framework/output.ts';
+
+// The output of `gateway list` and `gateway show`.
+
+const KEY_HEADINGS = ['NAME', 'KEY', 'CREATED', 'EXPIRES', 'NETWORKS'];
+/** These come last, so that scripts find the columns of the keys in their places. */
+const STATUS_HEADINGS = ['STATE', 'HEARD', 'RELEASE', 'CA', 'GUARD', 'NICS', 'PROBLEMS'];
+
+/** Returns the condition of each gateway by name. Without an answer it is empty: the keys can be managed all the same. */
+export async function readStatuses({
+  client,
+  signal,
+  warn,
+}: ManageSession): Promise<Map<string, GatewayStatus>> {
+  try {
+    return new Map((await client.gateways.status({ signal })).gateways.map((one) => [one.name, one]));
+  } catch (error) {
+    if (!(error instanceof MetadError)) throw error;
+    if (!isStatusUnavailable(error))
+      warn(`the condition of the gateways could not be read: ${printable(error.message)}`);
+    return new Map();
+  }
+}
+
+export async function listGateways(session: ManageSession): Promise<void> {
+  const keys = await session.client.gateways.list({ signal: session.signal });
+  const statuses = await readStatuses(session);
+  const listing = new Listing(session, [...KEY_HEADINGS, ...(statuses.size > 0 ? STATUS_HEADINGS : [])]);
+  const entries = [...Map.groupBy(keys, ({ name }) => name)].flatMap(([name, own]) => {
+    const status = statuses.get(name);
+    // The condition stands beside the key in use. If that is unknown or revoked, it stands beside the newest.
+    const main = own.find(({ fingerprint }) => fingerprint === status?.key) ?? own.at(-1);
+    return own.map((key, at) => ({
+      document: { ...key, ...(status && { status }) },
+      cells: [
+        ...keyCells(key),
+        ...(status === undefined ? [] : key === main ? statusCells(status) : ['unused']),
+      ],
+      value: at === 0 ? name : null,
+    }));
+  });
+  listing.add(entries);
+  listing.end('There is no gateway. To add one, run metadctl gateway add NAME --network NETWORK.');
+  for (const { name, removed } of statuses.values())
+    if (removed)
+      session.warn(
+        printable(`the gateway ${name} was removed, but still runs; see metadctl gateway show ${name}`),
+      );
+}
+
+function keyCells({ name, fingerprint, created, expires, networks }: ManagedGateway): string[] {
+  const end = expires === null ? 'never' : shortTime(expires);
+  return [name, shortDigest(fingerprint), shortTime(created), end, networks.join(' ')];
+}
+
+function statusCells(status: GatewayStatus): string[] {
+  const { heard, release, ca, guard, nics } = summaryOf(status);
+  return [stateOf(status), heard, release, ca, guard, nics, status.problems.map(labelOf).join(', ') || '-'];
+}
+
+export function formatGateway(gateway: GatewayDetails): string {
+  const facts = factsOf(gateway).map(([label, text]) => [`  ${label.toLowerCase()}:`, text]);
+  const nics = nicsOf(gateway).map(({ vm, mac, network, tap, state, host, reason }) =>
+    [vm, mac, network, host, state, tap, reason].map((cell) => printable(cell || '-')),
+  );
+  const warnings = gateway.problems
+    .map((problem) => faultOf(gateway, problem))
+    .map(({ fault, remedy }) => `warning: ${fault}\n  To repair it, ${remedy}.`);
+  return [
+    `${printable(gateway.name)}\n${formatTable(facts)}`,
+    nics.length === 0
+      ? ''
+      : formatTable([['VM', 'MAC', 'NETWORK', 'HOST', 'STATE', 'TAP', 'REASON'], ...nics]),
+    [...warnings, ...notesOf(gateway).map((note) => `it reports: ${note}`)].join('\n'),
+  ]
+    .filter((part) => part !== '')
+    .join('\n\n');
+}

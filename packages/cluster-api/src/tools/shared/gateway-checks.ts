@@ -1,0 +1,192 @@
+import {
+  type CallOptions,
+  GATEWAY_PROBLEMS,
+  GATEWAY_STATES,
+  type GatewayDetails,
+  type GatewayNic,
+  type GatewayProblem,
+  type GatewayProblemKind,
+  type GatewayState,
+  type GatewayStatus,
+  type ManagedGateways,
+  MetadError,
+} from '@metad/metad-api/client';
+import { type Finding, warningOf } from './health.ts';
+import type { Fault } from './member-checks.ts';
+import { ago, formatSpan, plural, printable, shellWord } from './text.ts';
+
+// The words for the condition of gateways. The node decides their states and problems, and this file adds the remedies.
+
+/** Of the gateways with one kind of problem, this many get a warning of their own. The others share one. */
+const MAX_WARNINGS = 3;
+const MAX_NAMES = 10;
+const TIMEOUT_MS = 15_000;
+const SHOWN_DIGITS = 12;
+
+const STATE_WORDS: Readonly<Record<GatewayState, string>> = {
+  up: 'up',
+  refused: 'refused',
+  silent: 'silent',
+  off: 'off',
+  new: 'never installed',
+  unknown: 'unknown',
+};
+
+const PROBLEMS: Readonly<
+  Record<GatewayProblemKind, { readonly label: string; readonly remedy: (name: string) => string }>
+> = {
+  silent: {
+    label: 'silent',
+    remedy: (name) =>
+      `start metad-gateway on its hypervisor, or see why in metad-gateway status there. If it is off on purpose, run metadctl gateway off ${name}`,
+  },
+  unguarded: {
+    label: 'no guard',
+    remedy: () =>
+      'see why in journalctl -u metad-gateway on its hypervisor, and keep the gateway running until then',
+  },
+  key: {
+    label: 'invalid key',
+    remedy: (name) =>
+      `install a new file from metadctl gateway add ${name} on its hypervisor. If that is retired, stop metad-gateway there`,
+  },
+  connection: {
+    label: 'no new connection',
+    remedy: (name) =>
+      `see the reasons in metadctl gateway show ${name}. Check "ca" in its file, the nodes' certificates, and the firewall. Do that before you restart it or a node`,
+  },
+  clusters: {
+    label: 'several clusters',
+    remedy: (name) =>
+      `stop the nodes that a restore has left behind. metadctl gateway show ${name} lists them`,
+  },
+  duplicate: {
+    label: 'duplicate NIC',
+    remedy: () =>
+      'stop the copy of the VM, or give it another MAC address. metadctl requests shows what each copy has read',
+  },
+};
+
+/** A later release may know more states and problems than this one. */
+export function stateOf({ state }: GatewayStatus): string {
+  return Object.hasOwn(STATE_WORDS, state) ? STATE_WORDS[state] : printable(state);
+}
+
+export function labelOf({ kind }: Pick<GatewayProblem, 'kind'>): string {
+  return GATEWAY_PROBLEMS.includes(kind) ? PROBLEMS[kind].label : printable(kind);
+}
+
+export function faultOf({ name }: Pick<GatewayStatus, 'name'>, { kind, message }: GatewayProblem): Fault {
+  const word = shellWord(printable(name));
+  return {
+    fault: printable(`the gateway ${name} ${message}`),
+    remedy: GATEWAY_PROBLEMS.includes(kind)
+      ? PROBLEMS[kind].remedy(word)
+      : `see metadctl gateway show ${word}`,
+  };
+}
+
+/** Whether the node is of release 0.6.0 or older, or the credential may not see gateways. */
+export function isStatusUnavailable(error: unknown): boolean {
+  return error instanceof MetadError && (error.kind === 'notFound' || error.kind === 'forbidden');
+}
+
+/**
+ * Returns the health warnings about gateways, or else one passed finding that counts them by state. Returns nothing if
+ * there is no gateway, or if `isStatusUnavailable`. Any other failure of the call is a warning.
+ */
+export async function readGatewayFindings(
+  gateways: Pick<ManagedGateways, 'status'>,
+  { signal }: Pick<CallOptions, 'signal'>,
+): Promise<Finding[]> {
+  try {
+    const all = (await gateways.status({ signal, timeoutMs: TIMEOUT_MS })).gateways;
+    const warnings = findFaults(all).map((fault) => warningOf('gateways', fault));
+    return all.length === 0 || warnings.length > 0
+      ? warnings
+      : [{ test: 'gateways', passed: true, note: countByState(all) }];
+  } catch (error) {
+    if (isStatusUnavailable(error)) return [];
+    if (!(error instanceof MetadError)) throw error;
+    const fault = `their condition could not be read: ${printable(error.message)}`;
+    return [warningOf('gateways', { fault, remedy: 'check again, or ask another node' })];
+  }
+}
+
+function findFaults(gateways: readonly GatewayStatus[]): Fault[] {
+  const all = gateways.flatMap(({ name, problems }) => problems.map((problem) => ({ name, ...problem })));
+  return [...Map.groupBy(all, ({ kind }) => kind)].flatMap(([kind, found]) => {
+    const faults = found.slice(0, MAX_WARNINGS).map((one) => faultOf(one, one));
+    const others = found.slice(MAX_WARNINGS);
+    if (others.length === 0) return faults;
+    const fault = `${plural(others.length, 'more gateway')} with the problem "${labelOf({ kind })}": ${listNames(others)}`;
+    return [...faults, { fault, remedy: 'find them in metadctl gateway list, and do the same for each' }];
+  });
+}
+
+/** Such as `12 up; 1 off: hv7; 2 never installed: hv8, hv9`. */
+export function countByState(gateways: readonly GatewayStatus[]): string {
+  const groups = Map.groupBy(gateways, ({ state }) => state);
+  return GATEWAY_STATES.flatMap((state) => {
+    const group = groups.get(state);
+    if (group === undefined) return [];
+    return `${group.length.toLocaleString('en')} ${STATE_WORDS[state]}${state === 'up' ? '' : `: ${listNames(group)}`}`;
+  }).join('; ');
+}
+
+export function listNames(gateways: readonly Pick<GatewayStatus, 'name'>[]): string {
+  const names = gateways.slice(0, MAX_NAMES).map(({ name }) => printable(name));
+  const more = gateways.length - MAX_NAMES;
+  return names.join(', ') + (more > 0 ? ` and ${more.toLocaleString('en')} more` : '');
+}
+
+/** The start of the fingerprint of a key or a CA, as `metad-gateway status` shows it. */
+export function shortDigest(fingerprint: string): string {
+  return fingerprint.slice(0, SHOWN_DIGITS);
+}
+
+/** The facts that each list of gateways has, as printable text. `-` stands for one that is not known. */
+export function summaryOf({ lastContactMs, release, guard, authorities, counts }: GatewayStatus) {
+  const nics = (['served', 'unserved', 'ignored'] as const).flatMap((state) =>
+    counts && (counts[state] > 0 || state === 'served') ? `${counts[state]} ${state}` : [],
+  );
+  return {
+    heard: lastContactMs === null ? '-' : `${formatSpan(lastContactMs)} ago`,
+    release: printable(release ?? '-'),
+    guard: guard === null ? '-' : guard ? 'in place' : 'missing',
+    ca: authorities === null ? '-' : printable(authorities.map(shortDigest).join(' ')) || "the system's",
+    nics: nics.join(', ') || '-',
+  };
+}
+
+/** The facts of one gateway, as labels and printable texts. */
+export function factsOf(gateway: GatewayStatus): [label: string, text: string][] {
+  const { removed, markedOff, addresses, key, counts, lastContactMs } = gateway;
+  const { heard, release, guard, ca, nics } = summaryOf(gateway);
+  const facts: [string, string][] = [
+    ['State', stateOf(gateway) + (removed ? '; all its keys are revoked' : '')],
+    ['Marked as off', markedOff === null ? '-' : ago(markedOff)],
+    ['Last contact', heard],
+    ['Addresses', printable(addresses.join(' ')) || '-'],
+    ['Release', counts === null && lastContactMs !== null ? 'not reported, as by release 0.6.0' : release],
+    ['Key', printable(shortDigest(key ?? '-'))],
+    ['CA', ca],
+    ['Guard', guard],
+    ['NICs', nics],
+  ];
+  return facts.filter(([, text]) => text !== '-');
+}
+
+/** The gateway's own warnings, and the reasons for two of its problems. The texts are printable. */
+export function notesOf({ warnings, unreachable, otherClusters }: GatewayDetails): string[] {
+  return [
+    ...unreachable.map(({ url, reason }) => `no new connection to ${url}: ${reason}`),
+    ...otherClusters.map((url) => `${url} is a voter of another cluster`),
+    ...warnings,
+  ].map(printable);
+}
+
+/** The NICs that need attention come first. */
+export function nicsOf({ nics }: GatewayDetails): GatewayNic[] {
+  return nics.toSorted((a, b) => Number(b.state === 'unserved') - Number(a.state === 'unserved'));
+}
