@@ -1,9 +1,12 @@
 import type { RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
+import type { GatewayStatus } from './client/managed-gateways.ts';
 import { type DeliveryOptions, DeliveryTracker } from './delivery/peer-queries/delivery-tracker.ts';
 import { type MalformedRequest, UNPARSED } from './delivery/request-log/recorder.ts';
 import { Scans } from './delivery/scan/scans.ts';
 import { StateReports } from './delivery/states/state-reports.ts';
+import { GatewayQueries } from './delivery/vms/gateway-queries.ts';
+import { GatewayWatch } from './delivery/vms/gateway-watch.ts';
 import { VmReports } from './delivery/vms/vm-reports.ts';
 import { type CompatibleMembers, compatibleMembers, type Route } from './deprecated.ts';
 import { Callers } from './hosts/callers.ts';
@@ -73,6 +76,11 @@ export interface MetadApps extends CompatibleMembers {
    * with `Replica.survey`.
    */
   readonly observations: Pick<DeliveryTracker, 'answer' | 'followStatus'> & Pick<StateReports, 'countGuests'>;
+  /**
+   * The condition of the gateways, as of the last answers of the members. Null while this node does not serve.
+   * @internal
+   */
+  gatewayStatus(): readonly GatewayStatus[] | null;
   /** Whether this node is out of touch with the leader, and the age of its last successful read barrier. */
   readonly staleness: Pick<Staleness, 'isStale' | 'ageMs'>;
   /** The use and the limit of each budget. */
@@ -126,6 +134,11 @@ export interface MetadDependencies extends DeliveryOptions {
    * passes no periodic read barriers.
    */
   readonly staleAfterMs?: number;
+  /**
+   * How often this node asks the members about the gateways, and notes new ones in the state. Default: it asks only for
+   * a request, and notes nothing.
+   */
+  readonly gatewayPollMs?: number | undefined;
   readonly clock?: Clock;
   /** Returns a number from 0 (included) to 1 (excluded), like `Math.random`. */
   readonly random?: () => number;
@@ -162,9 +175,16 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const callers = new Callers({ ...dependencies, settings, feed, networks, gateways });
   const claimants = createBudgetAccounts({ feed, profiles, callers, maxRecords });
   const common = { feed, clock };
-  const deliveryTracker = new DeliveryTracker({ ...dependencies, ...common, profiles, callers });
-  const stateReports = new StateReports({ ...common, deliveryTracker });
   const vmReports = new VmReports(clock);
+  const gatewayQueries = new GatewayQueries({ ...common, replica, gateways, vmReports });
+  const deliveryTracker = new DeliveryTracker({
+    ...dependencies,
+    ...common,
+    profiles,
+    callers,
+    gatewayQueries,
+  });
+  const stateReports = new StateReports({ ...common, deliveryTracker });
   const catchUp = new CatchUp({
     ...common,
     budget: waitBudget(settings),
@@ -181,6 +201,13 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const streams = new EventStreams({ feed, waiters, clock, random });
   const staleness = new Staleness(replica, clock, dependencies.staleAfterMs);
   const freshness = new Freshness({ replica, feed, catchUp, clock, staleness, networks });
+  const gatewayWatch = new GatewayWatch({
+    ...dependencies,
+    ...common,
+    freshness,
+    vmReports,
+    queries: gatewayQueries,
+  });
   const waits = waitBudget(settings);
   const trees = new TreeAnswers({ state: replica.state, feed, clock });
   const answers = new Answers({ feed, profiles, trees, settings });
@@ -241,6 +268,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       deliveryTracker,
       stateReports,
       vmReports,
+      gatewayWatch,
       scans: new Scans(replica.state, feed),
       settings,
       clock,
@@ -265,6 +293,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     admitGateway(socket, gatewayKey) {
       const account = gatewayConnections.admit(socket, gatewayKey);
       if (account.type === 'ok') return account;
+      relayed.noteRefusal(gatewayKey, { peerAddress: socket.remoteAddress });
       const refusal = { status: STATUS_OF[account.problem.reason], reason: account.problem.message };
       noteMalformed({ peerAddress: socket.remoteAddress, gatewayKey, ...refusal }, observer, deliveryTracker);
       return account;
@@ -284,6 +313,8 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       followStatus: () => deliveryTracker.followStatus(),
       countGuests: () => stateReports.countGuests(),
     },
+    gatewayStatus: () =>
+      freshness.findProblem() ? null : feed.read((view) => gatewayWatch.list(view).gateways),
     staleness,
     budgets: () => ({ waits: { used: held(), limit: waits.limit }, transfers, queue: trees.budget }),
     cache: () => answers.cacheUse,
@@ -294,6 +325,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       staleness.stop();
       permits.stop();
       gatewayConnections.stop();
+      gatewayWatch.stop();
       waiters.stop();
       streams.stop();
       catchUp.stop();

@@ -29,7 +29,7 @@ import { Preconditions } from './preconditions.ts';
 import { backupSettingsAfter } from './settings/backup-records.ts';
 import { settingsAfter, withdrawals } from './settings/key-set.ts';
 import { rejoinSettingsAfter } from './settings/rejoin-records.ts';
-import { SettingsTable } from './settings/settings-table.ts';
+import { areGatewayNotes, SettingsTable } from './settings/settings-table.ts';
 import { type ChangedRows, changesOf, clientsOf, joinChanges } from './tables/change.ts';
 import { findHidden } from './tables/hidden-rows.ts';
 import { LARGE_LIMITS, type LargeLimits } from './tables/large-edits.ts';
@@ -264,9 +264,17 @@ export class CommandApplier {
     return { type: 'preconditionFailed', version: before.version, precondition: failing };
   }
 
-  /** Applies a command that stands alone, except an undo. Returns null for other writes. */
+  /** Applies a command that stands alone, except an undo, or notes on gateways. Returns null for other writes. */
   #applyAlone(write: WriteCommand, time: number, before: Position): Effect | null {
-    const [only] = write.operations;
+    const [only, second] = write.operations;
+    const unversioned = () => ({
+      ...withoutChange({ type: 'applied', version: before.version }),
+      updates: { time },
+    });
+    if (only?.type === 'setSettings' && second === undefined && areGatewayNotes(only, before.featureLevel)) {
+      this.#settings.apply([only]);
+      return unversioned();
+    }
     if (only === undefined || !standsAlone(only) || only.type === 'undo') return null;
     if (isIssuerCommand(only)) {
       const context = { time, voters: voters(before.membership.membership) };
@@ -281,7 +289,7 @@ export class CommandApplier {
       const settings = backupSettingsAfter(this.#settings.reader, only, time);
       this.#settings.apply([{ type: 'setSettings', settings }]);
     }
-    return { ...withoutChange({ type: 'applied', version: before.version }), updates: { time } };
+    return unversioned();
   }
 
   #erase(

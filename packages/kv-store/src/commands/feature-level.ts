@@ -86,6 +86,9 @@ export const DIGEST_VERSIONS_LEVEL = 7;
 /** A repair is followed by a new version (the command `renewVersion`). */
 export const RENEWAL_LEVEL = 7;
 
+/** A write of only notes on gateways makes no version: see `GATEWAY_NOTE_SETTING`. */
+export const GATEWAY_NOTES_LEVEL = 7;
+
 /**
  * The highest level that this release knows. Raise it for a new feature, unless no release has this level yet. A new
  * command also needs a row in command-table.ts. Tests replace this value.

@@ -329,3 +329,9 @@ export function hasLayers(value: string): boolean {
 export function targetsOf(value: string): readonly string[] {
   return hasLayers(value) ? JSON.parse(value) : [value];
 }
+
+/**
+ * The prefix of the notes on gateways, such as that one was heard. Nodes write them by themselves, so they must not wake
+ * guests or fill the history. A write that is one `setSettings` of only such names makes no version.
+ */
+export const GATEWAY_NOTE_SETTING = 'gateway/note/';

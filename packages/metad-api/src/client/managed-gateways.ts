@@ -39,9 +39,9 @@ export interface GatewayListBody {
 }
 
 /**
- * - `up`: a node has heard it within 30 seconds, with a valid key.
+ * - `up`: a node has heard it within 20 seconds, with a valid key.
  * - `refused`: it is heard, but only with a key that is revoked or has expired. Its VMs are not served.
- * - `silent`: it was heard once, but not within 30 seconds.
+ * - `silent`: it was heard once, but not within 20 seconds.
  * - `off`: it is not heard, and is marked as off on purpose.
  * - `new`: it has a key, but was never heard. It is probably not installed yet.
  * - `unknown`: it is not heard, but this node can't tell yet. It has just started, or can't ask the other members.

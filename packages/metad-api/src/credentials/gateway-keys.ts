@@ -1,6 +1,6 @@
 import { hash, type KeyObject } from 'node:crypto';
 import type { Setting } from '@metad/kv-store';
-import type { SettingsReader } from '@metad/kv-store/internal';
+import { GATEWAY_NOTE_SETTING, type SettingsReader } from '@metad/kv-store/internal';
 
 // A gateway proves itself with a private key that only its hypervisor has. The state has the fingerprint of the public
 // key. These settings are apart from the credentials: a gateway's key opens no route of the manage API, and the first
@@ -8,6 +8,9 @@ import type { SettingsReader } from '@metad/kv-store/internal';
 
 /** The prefix of all settings that store the keys of gateways. */
 const GATEWAY_KEYS = 'gateway/key/';
+/** Revoked keys open nothing. They tell a gateway that has missed a rotation from a stranger. */
+const REVOKED_KEYS = 'gateway/revoked/';
+const MAX_REVOKED_KEYS = 4000;
 
 /** One key of a gateway. A gateway has two while its key is rotated. */
 export interface GatewayKey {
@@ -46,15 +49,53 @@ export function storedGatewayKey({ fingerprint, ...stored }: GatewayKey): Settin
   return [GATEWAY_KEYS + fingerprint, JSON.stringify(stored)];
 }
 
-/** An empty value removes a setting. */
-export function removedGatewayKey({ fingerprint }: GatewayKey): Setting {
-  return [GATEWAY_KEYS + fingerprint, ''];
+/** Returns the settings that revoke keys, and forget those that were revoked first. An empty value removes a setting. */
+export function revocationOf(view: SettingsReader, keys: readonly GatewayKey[], now: number): Setting[] {
+  const earlier = view
+    .settings(REVOKED_KEYS)
+    .map(([setting, text]) => ({ setting, at: JSON.parse(text).expiresAt }));
+  const forgotten = earlier.sort((a, b) => b.at - a.at).slice(MAX_REVOKED_KEYS - keys.length);
+  return [
+    ...forgotten.map(({ setting }): Setting => [setting, '']),
+    ...keys.flatMap(({ fingerprint, ...stored }): Setting[] => [
+      [GATEWAY_KEYS + fingerprint, ''],
+      [REVOKED_KEYS + fingerprint, JSON.stringify({ ...stored, expiresAt: now })],
+    ]),
+  ];
+}
+
+export function revokedKeyAt(view: SettingsReader, fingerprint: string): GatewayKey | null {
+  const text = view.setting(REVOKED_KEYS + fingerprint);
+  return text === undefined ? null : { fingerprint, ...JSON.parse(text) };
+}
+
+export function hasRevokedKeys(view: SettingsReader): boolean {
+  return view.settings(REVOKED_KEYS).length > 0;
+}
+
+/** `heard`: 1 if a node has ever heard the gateway. `off`: when an admin marked it as off, in ms since 1970. */
+type NoteKind = 'heard' | 'off';
+
+/** Returns the notes of one kind, by gateway. */
+export function gatewayNotesIn(view: SettingsReader, kind: NoteKind): Map<string, number> {
+  const prefix = `${GATEWAY_NOTE_SETTING}${kind}/`;
+  return new Map(
+    view.settings(prefix).map(([setting, text]) => [setting.slice(prefix.length), Number(text)]),
+  );
+}
+
+/** Null removes the note. */
+export function gatewayNote(kind: NoteKind, name: string, value: number | null): Setting {
+  return [`${GATEWAY_NOTE_SETTING}${kind}/${name}`, String(value ?? '')];
 }
 
 /**
  * Returns the keys of gateways among the settings of a backup. A restore keeps them: a backup has no private key, and
- * otherwise no VM would boot until every hypervisor had a new file.
+ * otherwise no VM would boot until every hypervisor had a new file. It also keeps the notes and the revoked keys, so that
+ * a gateway that does not find the restored cluster gets a warning.
  */
 export function restoredGatewayKeys(before: readonly Setting[]): Setting[] {
-  return before.filter(([name]) => name.startsWith(GATEWAY_KEYS));
+  const under = (prefix: string) => before.filter(([name]) => name.startsWith(prefix));
+  const keys = under(GATEWAY_KEYS);
+  return keys.length === 0 ? [] : [...keys, ...under(REVOKED_KEYS), ...under(GATEWAY_NOTE_SETTING)];
 }

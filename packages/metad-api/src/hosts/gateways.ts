@@ -1,5 +1,11 @@
 import type { StateView, Version } from '@metad/kv-store';
-import { type GatewayKey, gatewayKeyAt, gatewayKeysIn, hasExpired } from '../credentials/gateway-keys.ts';
+import {
+  type GatewayKey,
+  gatewayKeyAt,
+  gatewayKeysIn,
+  hasExpired,
+  revokedKeyAt,
+} from '../credentials/gateway-keys.ts';
 import type { Sender } from '../http/api-request.ts';
 import { inNetwork, NETWORK_NAME } from '../http/client-name.ts';
 import {
@@ -56,6 +62,11 @@ export class Gateways {
     if (!hasExpired(key, this.#now())) return ok(key);
     const message = `the key of the gateway ${key.name} has expired; make a new file with metadctl gateway add`;
     return refuse({ reason: 'unauthorized', message });
+  }
+
+  /** Returns a key even if it has expired or is revoked. Null for that of a stranger. Must not run inside a transaction. */
+  recall(fingerprint: string): GatewayKey | null {
+    return this.#find(fingerprint) ?? this.#feed.read((view) => revokedKeyAt(view, fingerprint));
   }
 
   /** Returns the NIC that a request names, if the key of its connection allows that. */

@@ -23,6 +23,7 @@ import { rolloutRoute } from './routes/delivery/rollout-route.ts';
 import { stateRoutes } from './routes/delivery/state-routes.ts';
 import { eraseRoutes } from './routes/erase-route.ts';
 import { gatewayRoutes } from './routes/gateway-routes.ts';
+import { gatewayStatusRoutes } from './routes/gateway-status-routes.ts';
 import { historyRoutes } from './routes/history-routes.ts';
 import { hostRoutes } from './routes/host-routes.ts';
 import { identityRoutes } from './routes/identity-routes.ts';
@@ -118,6 +119,7 @@ export function createManageApp(options: {
   eraseRoutes(app, parts);
   networkRoutes(app, parts);
   gatewayRoutes(app, parts);
+  gatewayStatusRoutes(app, parts);
   sessionRoutes(app, parts);
   identityRoutes(app, parts);
   credentialRoutes(app, parts, () => tokens.length > 0);

@@ -1,5 +1,6 @@
 import type { Recorder } from '../delivery/request-log/recorder.ts';
-import { MAX_REPORT_BYTES, readReport, type VmReports } from '../delivery/vms/vm-reports.ts';
+import { MAX_REPORT_BYTES, readReport } from '../delivery/vms/gateway-report.ts';
+import type { VmReports } from '../delivery/vms/vm-reports.ts';
 import type { Callers } from '../hosts/callers.ts';
 import type { Gateways } from '../hosts/gateways.ts';
 import { RecordCache } from '../hosts/record-cache.ts';
@@ -54,17 +55,25 @@ export class GatewayRequests {
 
   /** Answers one request of a connection that has proved the key `fingerprint`. Never throws. */
   handle(request: ApiRequest, writer: ResponseWriter, fingerprint: string): void {
-    const { metadata, callers } = this.#parts;
+    const { metadata, callers, vmReports } = this.#parts;
     try {
-      const client = request.header(QUERY_HEADER) === undefined ? callers.identify(request).client : null;
-      if (client !== null) metadata.handle(request, this.#confirming(request, writer, client));
-      else
+      const caller = request.header(QUERY_HEADER) === undefined ? callers.identify(request) : null;
+      if (caller?.client) {
+        vmReports.noteRequest(caller.gateway ?? '', addressOf(request), caller.client);
+        metadata.handle(request, this.#confirming(request, writer, caller.client));
+      } else
         this.#answerGateway(request, writer, fingerprint).catch((error) =>
           this.#fail(request, writer, error),
         );
     } catch (error) {
       this.#fail(request, writer, error);
     }
+  }
+
+  /** Notes a connection or a request whose key is refused. The key of a stranger leaves no trace. */
+  noteRefusal(fingerprint: string, peer: Pick<ApiRequest, 'peerAddress'>): void {
+    const key = this.#parts.gateways.recall(fingerprint);
+    if (key !== null) this.#parts.vmReports.noteRefusal(key, addressOf(peer));
   }
 
   #fail(request: ApiRequest, writer: ResponseWriter, error: unknown): void {
@@ -85,6 +94,7 @@ export class GatewayRequests {
     const status = freshness.findProblem() === null ? await respond() : ok(CONNECTION_RESET);
     const answer = status.type === 'ok' ? status.value : errorAnswer(status.problem, null);
     if (status.type === 'problem') {
+      if (status.problem.reason === 'unauthorized') this.noteRefusal(fingerprint, request);
       const refusal = { status: answer.status, reason: status.problem.message };
       recorder.noteMalformed(
         { peerAddress: request.peerAddress, gatewayKey: fingerprint, ...refusal },
@@ -107,8 +117,7 @@ export class GatewayRequests {
     const { name, networks } = key.value;
     const current = !freshness.isStale && !freshness.isLastState && !freshness.isStopping;
     const host = nic && { host: this.#hosts.get(nic.value.client) };
-    const digest = request.header(REPORT_HEADER);
-    const wantsVms = digest !== undefined && !vmReports.maybeConfirm(senderOf(request), digest);
+    const wantsVms = vmReports.noteProbe(key.value, addressOf(request), request.header(REPORT_HEADER));
     const answer = jsonAnswer({ name, networks, current, ...host, ...(wantsVms && { wantsVms }) });
     return ok(nic === null ? answer : withFields(answer, this.#confirmation(request, nic.value.client)));
   }
@@ -117,11 +126,11 @@ export class GatewayRequests {
     const { gateways, transfers, vmReports } = this.#parts;
     const key = gateways.check(fingerprint);
     if (key.type === 'problem') return key;
-    const [sender, digest = ''] = [senderOf(request), request.header(REPORT_HEADER)];
+    const [address, digest = ''] = [addressOf(request), request.header(REPORT_HEADER)];
     const body = await readBody(request, { maxBytes: MAX_REPORT_BYTES, budget: transfers.received });
-    const vms = body.type === 'ok' ? readReport(body.value, key.value) : body;
-    if (vms.type === 'problem') return vms;
-    vmReports.put(sender, { digest, vms: vms.value });
+    const report = body.type === 'ok' ? readReport(body.value, digest, key.value) : body;
+    if (report.type === 'problem') return report;
+    vmReports.noteReport(key.value, address, report.value);
     return ok(jsonAnswer({}));
   }
 
@@ -148,9 +157,9 @@ export class GatewayRequests {
   }
 }
 
-/** With the address, two hypervisors that were given the same file don't replace each other's report. */
-function senderOf({ gatewayKey, peerAddress }: ApiRequest): string {
-  return `${gatewayKey} ${peerAddress}`;
+/** All nodes must name an address alike, whether they listen on IPv4 or on IPv6. */
+function addressOf({ peerAddress = '' }: Pick<ApiRequest, 'peerAddress'>): string {
+  return peerAddress.startsWith('::ffff:') ? peerAddress.slice('::ffff:'.length) : peerAddress;
 }
 
 function jsonAnswer(document: object): Answer {

@@ -34,6 +34,18 @@ export function guideVm(nic: string, more: object = {}): object {
   return { ...vm, smbios: vm.smbios && { assetTag: '', noCloud: false, ...vm.smbios } };
 }
 
+/** The report of a gateway without VMs and problems. */
+export const HEALTHY = {
+  vms: [],
+  unserved: [],
+  release: '0.7.0',
+  guard: true,
+  authorities: ['c'.repeat(64)],
+  warnings: [],
+  unreachable: [],
+  otherClusters: [],
+};
+
 /** The gateway's own requests to one node. */
 export async function connectGateway(apps: MetadApps, key = GATEWAY_KEY) {
   const { server, port } = await listening(apps.metadataListener);
@@ -46,7 +58,7 @@ export async function connectGateway(apps: MetadApps, key = GATEWAY_KEY) {
   return {
     /** Returns the status of the answer. */
     report: async (vms: unknown, digest = 'a') =>
-      (await send('vms', digest, { method: 'POST', body: JSON.stringify({ vms }) })).status,
+      (await send('vms', digest, { method: 'POST', body: JSON.stringify({ ...HEALTHY, vms }) })).status,
     /** Returns whether the node asks for the report. */
     probe: async (digest = 'a') => 'wantsVms' in ((await (await send('status', digest)).json()) as object),
   };

@@ -157,7 +157,7 @@ export function askMetadata(apps: MetadApps, path: string, sent: Sent = {}): Pro
   return answered;
 }
 
-function askManage(apps: MetadApps, path: string, sent: Sent): Promise<Response> {
+export function askManage(apps: MetadApps, path: string, sent: Sent): Promise<Response> {
   const { promise: answered, resolve, reject } = Promise.withResolvers<Response>();
   const http = requestOf(path, { client: '127.0.0.1', ...sent }, { whenAnswered: answered });
   const { method = 'GET', headers = {} } = sent;

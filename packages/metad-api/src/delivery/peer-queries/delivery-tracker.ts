@@ -13,7 +13,7 @@ import { type ClusterGuests, queryGuests } from './cluster-guests.ts';
 import { ClusterRequests } from './cluster-requests.ts';
 import { listGuests } from './guest-page.ts';
 import type { Members } from './paging.ts';
-import { readQuery } from './peer-query.ts';
+import { type GatewayQuery, readQuery } from './peer-query.ts';
 import { writeRequestPage } from './request-page.ts';
 
 export interface DeliveryOptions {
@@ -31,6 +31,7 @@ interface DeliveryParts extends DeliveryOptions {
   readonly profiles: ClientProfiles;
   readonly callers: Callers;
   readonly clock: Clock;
+  readonly gatewayQueries: { answer(query: GatewayQuery): string };
 }
 
 /**
@@ -48,6 +49,7 @@ export class DeliveryTracker {
   readonly #clock: Clock;
   readonly #replica: Replica;
   readonly #feed: ChangeFeed;
+  readonly #gatewayQueries: DeliveryParts['gatewayQueries'];
   #members: readonly number[];
   /**
    * True after a restart, until the node has caught up. The restart has lost the log, and that loss is noted with the
@@ -61,6 +63,7 @@ export class DeliveryTracker {
     this.#replica = replica;
     this.#feed = feed;
     this.#clock = clock;
+    this.#gatewayQueries = parts.gatewayQueries;
     this.#log = new RequestLog({ feed, profiles: parts.profiles, clock, limits: parts.requestLimits });
     this.#statuses = new GuestStatusTracker({ ...parts, log: this.#log });
     this.recorder = new Recorder({ ...parts, log: this.#log, statuses: this.#statuses, onAccess });
@@ -85,6 +88,9 @@ export class DeliveryTracker {
     switch (query.kind) {
       case 'guests':
         return JSON.stringify(await stepwise(listGuests(query.guestsFrom, this.#log, this.#statuses)));
+      case 'gateways':
+      case 'gatewayReport':
+        return this.#gatewayQueries.answer(query);
       case 'clients':
       case 'unregistered':
       case 'latest':

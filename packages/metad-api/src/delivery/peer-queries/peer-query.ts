@@ -10,6 +10,9 @@ export const MAX_CLIENTS_PER_QUERY = 1000;
 /** The maximum `limit` of a query for the latest requests. */
 export const MAX_LATEST = 500;
 
+/** The maximum number of NICs in a query about gateways. */
+export const MAX_CONTESTED_NICS = 400;
+
 export const COUNT = z.int().min(0);
 export const NAME = z.string().max(128);
 export const MACHINE = z.string().max(512);
@@ -41,11 +44,17 @@ const QUERY = z.discriminatedUnion('kind', [
   REQUEST_QUERY.extend({ kind: z.literal('latest'), limit: COUNT.max(MAX_LATEST), ofNobody: z.boolean() }),
   /** Asks when the node last served and refused each registered address, from the cursor `guestsFrom` on. */
   z.object({ kind: z.literal('guests'), guestsFrom: COUNT }),
+  /** Asks when each gateway was last heard, and since when it has had these NICs: see vms/gateway-queries.ts. */
+  z.object({ kind: z.literal('gateways'), nics: z.array(NAME).max(MAX_CONTESTED_NICS), from: COUNT }),
+  /** Asks for the text of a gateway's report, from the character `from` on. */
+  z.object({ kind: z.literal('gatewayReport'), name: NAME, digest: NAME, from: COUNT }),
 ]);
 export type PeerQuery = z.output<typeof QUERY>;
 
+export type GatewayQuery = Extract<PeerQuery, { kind: 'gateways' | 'gatewayReport' }>;
+
 /** The queries that are answered with requests from the log. */
-export type RequestQuery = Exclude<PeerQuery, { kind: 'guests' }>;
+export type RequestQuery = Exclude<PeerQuery, { kind: 'guests' } | GatewayQuery>;
 
 /** Compiled, because a rollout sends each member the names of all hosts. */
 const COMPILED_QUERY = z.compile(QUERY);

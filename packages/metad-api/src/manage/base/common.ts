@@ -4,6 +4,7 @@ import type { ProblemBody } from '../../client/problem-details.ts';
 import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-tracker.ts';
 import type { Scans } from '../../delivery/scan/scans.ts';
 import type { StateReports } from '../../delivery/states/state-reports.ts';
+import type { GatewayWatch } from '../../delivery/vms/gateway-watch.ts';
 import type { VmReports } from '../../delivery/vms/vm-reports.ts';
 import type { Callers } from '../../hosts/callers.ts';
 import type { Networks } from '../../hosts/networks.ts';
@@ -56,6 +57,7 @@ export interface ManageParts {
   readonly deliveryTracker: DeliveryTracker;
   readonly stateReports: StateReports;
   readonly vmReports: VmReports;
+  readonly gatewayWatch: GatewayWatch;
   readonly scans: Scans;
   readonly settings: MetadSettings;
   readonly clock: Clock;

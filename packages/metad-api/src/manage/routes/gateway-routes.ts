@@ -8,8 +8,9 @@ import {
   fingerprintOf,
   type GatewayKey,
   gatewayKeysIn,
+  gatewayNote,
   hasExpired,
-  removedGatewayKey,
+  revocationOf,
   storedGatewayKey,
 } from '../../credentials/gateway-keys.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
@@ -66,10 +67,14 @@ const LIST = z.object({ gateways: z.array(GATEWAY) } satisfies ShapeOf<GatewayLi
 
 const GATEWAY_PATH = '/v1/gateways/:name{[^]+}';
 
-const TOO_LOW: Problem = {
-  reason: 'conflict',
-  message: `gateways need feature level ${GATEWAYS_LEVEL}: upgrade all nodes, and see metadctl status`,
-};
+export function levelTooLow(things: string, level: number): Problem {
+  const message = `${things} need feature level ${level}: upgrade all nodes, and see metadctl status`;
+  return { reason: 'conflict', message };
+}
+
+export function noGateway(name: string): Problem {
+  return { reason: 'notFound', message: `there is no gateway ${JSON.stringify(name)}` };
+}
 
 /** `/v1/gateways`: the keys with which hypervisors may ask for the NICs of some networks. */
 export function gatewayRoutes(app: PortApp, parts: ManageParts): void {
@@ -119,13 +124,15 @@ function addKeyRoute(app: PortApp, parts: ManageParts): void {
     if (wanted.type === 'problem') return respond(c, wanted.problem);
     const problem = await parts.freshness.passBarrier();
     if (problem !== null) return respond(c, problem);
-    if (parts.feed.read((view) => view.featureLevel()) < GATEWAYS_LEVEL) return respond(c, TOO_LOW);
+    if (parts.feed.read((view) => view.featureLevel()) < GATEWAYS_LEVEL)
+      return respond(c, levelTooLow('gateways', GATEWAYS_LEVEL));
     const stored = parts.feed.read(gatewayKeysIn);
     const key = keyToStore(wanted.value, stored);
     if (key.type === 'problem') return respond(c, key.problem);
     // Otherwise expired keys would add up when keys are changed regularly.
     const expired = stored.filter((one) => one.name === key.value.name && hasExpired(one, now));
-    const settings = [...expired.map(removedGatewayKey), storedGatewayKey(key.value)];
+    const revocation = parts.feed.read((view) => revocationOf(view, expired, now));
+    const settings = [...revocation, storedGatewayKey(key.value)];
     return write(c, { operations: [{ type: 'setSettings', settings }], document: show(key.value) }, parts);
   });
 }
@@ -152,14 +159,11 @@ function removeRoute(app: PortApp, parts: ManageParts): void {
     if (problem !== null) return respond(c, problem);
     const name = c.var.path.slice(1);
     const keys = parts.feed.read(sortedKeys).filter((key) => key.name === name);
-    if (keys.length === 0)
-      return respond(c, { reason: 'notFound', message: `there is no gateway ${JSON.stringify(name)}` });
+    if (keys.length === 0) return respond(c, noGateway(name));
     const revoked = c.req.valid('query').keep === undefined ? keys : keys.slice(0, -1);
-    return write(
-      c,
-      { operations: [{ type: 'setSettings', settings: revoked.map(removedGatewayKey) }] },
-      parts,
-    );
+    const settings = parts.feed.read((view) => revocationOf(view, revoked, clusterTimeOf(parts.replica)));
+    if (revoked === keys) settings.push(gatewayNote('heard', name, null), gatewayNote('off', name, null));
+    return write(c, { operations: [{ type: 'setSettings', settings }] }, parts);
   });
 }
 

@@ -44,13 +44,14 @@ test('a node asks for a report until it has it, and the report makes no version'
 test('a report lasts while its gateway probes', async () => {
   const { node, vmOf, gateway } = await open();
   await gateway.report([guideVm(NIC)]);
-  node.clock.advance(29_000);
+  node.clock.advance(19_000);
   await gateway.probe();
-  node.clock.advance(29_000);
+  node.clock.advance(19_000);
   expect(await vmOf()).toBeDefined();
   node.clock.advance(1000);
   expect(await vmOf()).toBeUndefined();
-  expect(await gateway.probe()).toBe(true);
+  expect(await gateway.probe()).toBe(false);
+  expect(await vmOf()).toBeDefined();
 });
 
 test('a gateway reports only with a valid key, and only for its networks', async () => {

@@ -30,6 +30,7 @@ import { cacheMetrics } from './cache-metrics.ts';
 import { ChangeDemand } from './change-demand.ts';
 import { ChannelReplica } from './channel-replica.ts';
 import { clusterRoutes } from './cluster-routes.ts';
+import { GATEWAY_POLL_MS, gatewaysText } from './gateway-metrics.ts';
 import { GuestMetrics } from './guest-metrics.ts';
 import { invitationRoutes } from './invitation-routes.ts';
 import type { HttpPorts, HttpThreadData, ServeMessage, ToConsensus, ToHttp } from './messages.ts';
@@ -360,6 +361,8 @@ function createApps(
     signer,
     settings: metadSettings(config),
     staleAfterMs: staleAfterMs(config),
+    // An invited learner can't ask the members, so it knows only its own gateways.
+    gatewayPollMs: config.start.type === 'invited' ? undefined : GATEWAY_POLL_MS,
     metrics: async () => {
       const httpMetrics = await metrics.text(apps.budgets(), ports.connections, apps.readsWithoutToken());
       const parts = [
@@ -369,6 +372,7 @@ function createApps(
         await cacheMetrics(apps),
         await signer.metricsText(),
         (await guests?.text()) ?? '',
+        config.start.type === 'invited' ? '' : await gatewaysText(apps.gatewayStatus()),
       ];
       return { contentType: metrics.contentType, body: parts.join('') };
     },

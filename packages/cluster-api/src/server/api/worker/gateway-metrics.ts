@@ -1,0 +1,30 @@
+import { GATEWAY_PROBLEMS, GATEWAY_STATES, type GatewayStatus } from '@metad/metad-api/client';
+import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';
+
+/** How often a node asks the members which gateways they hear. */
+export const GATEWAY_POLL_MS = 5000;
+
+/** The metrics of all gateways of the cluster. They name none, so their number is fixed. Null: the node does not serve. */
+export function gatewaysText(gateways: readonly GatewayStatus[] | null): Promise<string> {
+  const sample = new MetricRegistry();
+  const states = sample.gauge(
+    'metad_gateways',
+    'Gateways of the cluster by state: up, refused, silent, off, new or unknown.',
+    ['state'],
+  );
+  const problems = sample.gauge(
+    'metad_gateway_problems',
+    'Gateways by problem: silent, unguarded, key, connection, clusters or duplicate. Absent while this node cannot tell.',
+    ['problem'],
+  );
+  if (gateways === null) return metricsText(sample);
+  for (const state of GATEWAY_STATES)
+    states.set({ state }, gateways.filter((one) => one.state === state).length);
+  // The alerts take the minimum of all nodes. A zero from a node that has just started, or is cut off, would end them.
+  const isSure = gateways.every(({ state }) => state !== 'unknown');
+  for (const problem of GATEWAY_PROBLEMS) {
+    const count = gateways.filter((one) => one.problems.some(({ kind }) => kind === problem)).length;
+    if (isSure || count > 0) problems.set({ problem }, count);
+  }
+  return metricsText(sample);
+}

@@ -1,0 +1,83 @@
+import {
+  GATEWAY_PROBLEMS,
+  type GatewayProblem,
+  type GatewayProblemKind,
+} from '../../client/managed-gateways.ts';
+import { type Sender, SILENCE_MS, type VmReports } from './vm-reports.ts';
+
+// Decides what is wrong with a gateway. The metrics, health and the console all show this verdict.
+
+/** After a migrated VM has begun to run, its old hypervisor removes the tap within this time. */
+const HAND_OVER_MS = 30_000;
+/** A NIC that is on two hypervisors for longer is a duplicate, even if it never asks. */
+const MAX_MIGRATION_MS = 3_600_000;
+const MAX_NAMED = 5;
+
+/** Returns, by gateway, a text for each of its NICs that is also active elsewhere. */
+export function findDuplicates(reports: VmReports): Map<string, string[]> {
+  const found = new Map<string, string[]>();
+  for (const [client, senders] of reports.contested())
+    for (const one of senders) {
+      const other = senders.find((two) => two !== one && isDuplicate(client, one, two));
+      if (other === undefined) continue;
+      const texts = found.get(one.name) ?? [];
+      texts.push(`${one.report?.served.get(client)?.nic} also at ${other.name} (${other.address})`);
+      found.set(one.name, texts);
+    }
+  return found;
+}
+
+/**
+ * During a live migration both taps exist, but the VM runs only at the source until the last moment. So a NIC is a
+ * duplicate once its later place has made a request, and both places outlast the hand-over. If it is unknown which
+ * place is the later one, both must have made a request.
+ */
+function isDuplicate(client: string, one: Sender, other: Sender): boolean {
+  const presentSince = (sender: Sender) => sender.presentSince.get(client) ?? Infinity;
+  const latest = Math.max(presentSince(one), presentSince(other));
+  const runsSince = (sender: Sender) =>
+    latest - presentSince(sender) >= SILENCE_MS ? latest : (sender.askedSince.get(client) ?? Infinity);
+  const bothRunSince = Math.max(latest, runsSince(one), runsSince(other));
+  const confirmedAt = Math.min(one.confirmedAt, other.confirmedAt);
+  return confirmedAt >= Math.min(bothRunSince + HAND_OVER_MS, latest + MAX_MIGRATION_MS);
+}
+
+export function silenceOf(last: Sender | undefined): GatewayProblem {
+  const vms = last?.report?.body.vms.map(({ name, nic }) => name || nic) ?? [];
+  return { kind: 'silent', message: listing('is silent; its VMs were', vms) || 'is silent' };
+}
+
+/** `heard` are the senders of one gateway that are not silent. */
+export function problemsOf(heard: readonly Sender[], duplicates: readonly string[], reports: VmReports) {
+  const bodies = heard.flatMap(
+    ({ report, confirmedAt }) => (reports.isRecent(confirmedAt) && report?.body) || [],
+  );
+  const refused = heard.filter(({ refusedAt }) => reports.isRecent(refusedAt));
+  const messages: Partial<Record<GatewayProblemKind, string>> = {
+    unguarded: bodies.some(({ guard }) => !guard) ? 'has no guard' : '',
+    key: listing(
+      'still uses a revoked or expired key, at',
+      refused.map(({ address }) => address),
+    ),
+    connection: listing(
+      "can't open a new connection to",
+      bodies.flatMap(({ unreachable }) => unreachable.map(({ url, reason }) => `${url} (${reason})`)),
+    ),
+    clusters: listing(
+      'is also answered by another cluster, at',
+      bodies.flatMap(({ otherClusters }) => otherClusters),
+    ),
+    duplicate: listing('has NICs that are active on two hypervisors:', duplicates),
+  };
+  return GATEWAY_PROBLEMS.flatMap((kind): GatewayProblem | [] => {
+    const message = messages[kind];
+    return message ? { kind, message } : [];
+  });
+}
+
+/** Returns '' if there are no items. */
+function listing(start: string, items: readonly string[]): string {
+  const distinct = [...new Set(items)];
+  const more = distinct.length > MAX_NAMED ? ` and ${distinct.length - MAX_NAMED} more` : '';
+  return distinct.length === 0 ? '' : `${start} ${distinct.slice(0, MAX_NAMED).join(', ')}${more}`;
+}

@@ -1,0 +1,85 @@
+import { z } from 'zod';
+import type { GatewayKey } from '../../credentials/gateway-keys.ts';
+import { readNic } from '../../hosts/gateways.ts';
+import { MAX_VM_NAME_BYTES, UUID } from '../../http/gateway-protocol.ts';
+import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
+import { parseWithSchema } from '../peer-queries/parse-json.ts';
+
+// The body in which a gateway reports its condition and its NICs. All its texts are untrusted.
+
+const MAX_NICS_PER_REPORT = 2000;
+export const MAX_REPORT_BYTES = 4 * 1024 * 1024;
+
+/** Chosen by the gateway. Equal digests mean equal reports. */
+export const DIGEST = /^[\da-f]{1,64}$/;
+
+const TEXT = z.string().max(MAX_VM_NAME_BYTES);
+const REASON = z.string().max(512);
+
+/** Checks the length first, so that a long list of wrong items costs little. */
+export function listOf<Item extends z.ZodType>(item: Item, max: number) {
+  return z.array(z.any()).max(max).pipe(z.array(item));
+}
+
+/** One NIC of a running VM. */
+const SERVED_NIC = z.object({
+  nic: TEXT,
+  name: TEXT,
+  uuid: z.string().regex(UUID).or(z.literal('')),
+  /** `noCloud`: the serial number or a kernel option selects that data source. Absent if the hypervisor's files don't tell. */
+  smbios: z.object({ product: TEXT, assetTag: TEXT, noCloud: z.boolean() }).optional(),
+});
+
+const UNSERVED_NIC = z.object({
+  tap: TEXT,
+  mac: TEXT,
+  network: TEXT,
+  name: TEXT,
+  state: z.enum(['unserved', 'ignored']),
+  reason: REASON,
+});
+
+const REPORT = z
+  .object({
+    vms: listOf(SERVED_NIC, MAX_NICS_PER_REPORT),
+    unserved: listOf(UNSERVED_NIC, MAX_NICS_PER_REPORT),
+    release: TEXT,
+    guard: z.boolean(),
+    authorities: listOf(z.string().regex(/^[\da-f]{64}$/), 32),
+    warnings: listOf(REASON, 32),
+    unreachable: listOf(z.object({ url: TEXT, reason: REASON }), 64),
+    otherClusters: listOf(TEXT, 64),
+  })
+  .refine(({ vms, unserved }) => vms.length + unserved.length <= MAX_NICS_PER_REPORT);
+
+export type ServedNic = Readonly<z.output<typeof SERVED_NIC>>;
+
+export interface GatewayReport {
+  readonly digest: string;
+  readonly body: Readonly<z.output<typeof REPORT>>;
+  /** The served NICs, by the names of their clients. */
+  readonly served: ReadonlyMap<string, ServedNic>;
+  /** The length of its text. */
+  readonly size: number;
+}
+
+/** Parses a report. Served NICs in networks that the key does not allow are left out. */
+export function readReport(text: string, digest: string, key: GatewayKey): Checked<GatewayReport> {
+  const body = DIGEST.test(digest) ? parseWithSchema(REPORT, text) : null;
+  if (body === null)
+    return refuse(badRequest(`expected a digest, and a report of at most ${MAX_NICS_PER_REPORT} NICs`));
+  const served = new Map<string, ServedNic>();
+  for (const vm of body.vms) {
+    const client = readNic(vm.nic, key);
+    if (client.type === 'ok') served.set(client.value, vm);
+  }
+  return ok({ digest, body: { ...body, vms: [...served.values()] }, served, size: text.length });
+}
+
+/** Keeps the digest, so that the gateway does not send the report again, and enough to find its problems. */
+export function shortened({ digest, body }: GatewayReport): GatewayReport {
+  const warnings = ['the reports of all gateways are too large, so a node has dropped the NICs of this one'];
+  const [unreachable, otherClusters] = [body.unreachable.slice(0, 1), body.otherClusters.slice(0, 1)];
+  const rest = { ...body, vms: [], unserved: [], warnings, unreachable, otherClusters };
+  return { digest, body: rest, served: new Map(), size: 0 };
+}

@@ -1,0 +1,141 @@
+import { createRoute } from '@hono/zod-openapi';
+import type { StateView } from '@metad/kv-store';
+import { GATEWAY_NOTES_LEVEL } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import {
+  GATEWAY_PROBLEMS,
+  GATEWAY_STATES,
+  type GatewayDetails,
+  type GatewayNic,
+  type GatewayProblem,
+  type GatewayStatus,
+  type GatewayStatusList,
+} from '../../client/managed-gateways.ts';
+import { gatewayKeysIn, gatewayNote } from '../../credentials/gateway-keys.ts';
+import { ok } from '../../http/problem.ts';
+import { clusterTimeOf } from '../../replica.ts';
+import { addRoute } from '../../routing/add-route.ts';
+import type { PortApp, PortContext } from '../../routing/context.ts';
+import { FEW_VALUES } from '../../routing/json-shape.ts';
+import { respond } from '../../routing/respond.ts';
+import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../routing/schemas.ts';
+import { documentContent, FORMAT_QUERY, type ManageParts, WRITE_QUERY } from '../base/common.ts';
+import { respondWith, UNRESPONSIVE_NODES } from '../base/delivery-answer.ts';
+import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../write/write.ts';
+import { levelTooLow, noGateway } from './gateway-routes.ts';
+
+const PROBLEM = z.object({
+  kind: z.enum(GATEWAY_PROBLEMS),
+  message: z.string(),
+} satisfies ShapeOf<GatewayProblem>);
+
+const STATUS = {
+  name: z.string(),
+  state: z.enum(GATEWAY_STATES),
+  problems: z.array(PROBLEM),
+  removed: z.boolean().describe('Whether all its keys are revoked'),
+  markedOff: z.iso.datetime().nullable(),
+  lastContactMs: z.int().nullable().describe('The time since any node last heard it'),
+  addresses: z.array(z.string()),
+  key: z.string().nullable().describe('The fingerprint of the key that it last used'),
+  release: z.string().nullable().describe('Null, like the following fields, if it has sent no report'),
+  guard: z.boolean().nullable(),
+  authorities: z.array(z.string()).nullable().describe("The SHA-256 of each trusted CA. Empty: the system's"),
+  counts: z.object({ served: z.int(), unserved: z.int(), ignored: z.int(), warnings: z.int() }).nullable(),
+} satisfies ShapeOf<GatewayStatus>;
+
+const NIC = z.object({
+  state: z.enum(['served', 'unserved', 'ignored']),
+  mac: z.string(),
+  network: z.string(),
+  vm: z.string(),
+  uuid: z.string(),
+  tap: z.string(),
+  reason: z.string().describe('Why it is not served'),
+  host: z.string().nullable(),
+} satisfies ShapeOf<GatewayNic>);
+
+const LIST = z.object({
+  gateways: z.array(z.object(STATUS)),
+  unresponsive: UNRESPONSIVE_NODES,
+} satisfies ShapeOf<GatewayStatusList>);
+
+const DETAILS = z.object({
+  ...STATUS,
+  nics: z.array(NIC),
+  warnings: z.array(z.string()),
+  unreachable: z.array(z.object({ url: z.string(), reason: z.string() })),
+  otherClusters: z.array(z.string()),
+} satisfies ShapeOf<GatewayDetails>);
+
+const ONE_PATH = '/v1/gateway-status/:name{[^]+}';
+
+/** `/v1/gateway-status`: the condition of the gateways. Reading it needs no quorum. */
+export function gatewayStatusRoutes(app: PortApp, parts: ManageParts): void {
+  const { gatewayWatch, feed, freshness } = parts;
+  const read = {
+    method: 'get' as const,
+    tags: ['gateways'],
+    ...needs(['read', 'rules']),
+    request: { query: queryOf(z.object(FORMAT_QUERY)) },
+  };
+  const answer = async (c: PortContext, find: (view: StateView) => object | null) => {
+    if (freshness.findProblem() === null) await gatewayWatch.refresh();
+    const problem = freshness.findProblem();
+    if (problem !== null) return respond(c, problem);
+    const body = feed.read(find);
+    return body === null
+      ? respond(c, noGateway(nameIn(c)))
+      : respondWith(c, ok({ body, version: feed.version }));
+  };
+  const list = createRoute({
+    ...read,
+    path: '/v1/gateway-status',
+    operationId: 'listGatewayStatus',
+    summary: 'List the condition and the problems of each gateway',
+    responses: { 200: response('All gateways, by name', documentContent(LIST)) },
+  });
+  addRoute(app, list, (c) => answer(c, (view) => gatewayWatch.list(view)));
+  const show = createRoute({
+    ...read,
+    path: ONE_PATH,
+    operationId: 'getGatewayStatus',
+    summary: 'Show the condition of a gateway, with its NICs',
+    responses: { 200: response('The gateway', documentContent(DETAILS)) },
+  });
+  addRoute(app, show, (c) => answer(c, (view) => gatewayWatch.show(view, nameIn(c))));
+  markRoute(app, parts);
+}
+
+function markRoute(app: PortApp, parts: ManageParts): void {
+  const route = createRoute({
+    method: 'put',
+    path: ONE_PATH,
+    operationId: 'markGateway',
+    tags: ['gateways'],
+    summary: 'Mark a gateway as off on purpose, or remove the mark. It makes no version',
+    ...needs(['admin']),
+    request: {
+      query: WRITE_QUERY,
+      // A repeated request only renews the time of the mark.
+      headers: WRITE_HEADERS.omit({ 'idempotency-key': true }),
+      body: jsonBody(z.strictObject({ off: z.boolean('expected true or false') })),
+    },
+    'x-max-body-values': FEW_VALUES,
+    responses: WRITE_RESPONSES,
+  });
+  addRoute(app, route, async (c) => {
+    const problem = await parts.freshness.passBarrier();
+    if (problem !== null) return respond(c, problem);
+    if (parts.feed.read((view) => view.featureLevel()) < GATEWAY_NOTES_LEVEL)
+      return respond(c, levelTooLow('marks of gateways', GATEWAY_NOTES_LEVEL));
+    const name = nameIn(c);
+    if (!parts.feed.read(gatewayKeysIn).some((key) => key.name === name)) return respond(c, noGateway(name));
+    const note = gatewayNote('off', name, c.req.valid('json').off ? clusterTimeOf(parts.replica) : null);
+    return write(c, { operations: [{ type: 'setSettings', settings: [note] }] }, parts);
+  });
+}
+
+function nameIn(c: PortContext): string {
+  return c.var.path.slice(1);
+}

@@ -1,0 +1,180 @@
+import { hash } from 'node:crypto';
+import { EventEmitter, once } from 'node:events';
+import { Duplex } from 'node:stream';
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import { onTestFinished } from 'vitest';
+import type { GatewayDetails, GatewayStatusList } from '../../src/client/managed-gateways.ts';
+import { markAsGateway, NIC_HEADER, QUERY_HEADER, REPORT_HEADER } from '../../src/http/gateway-protocol.ts';
+import type { GatewayStream } from '../../src/http/stream-exchange.ts';
+import { createMetadApps, type MetadApps } from '../../src/metad-apps.ts';
+import type { Replica } from '../../src/replica.ts';
+import { DEFAULT_METAD_SETTINGS } from '../../src/settings.ts';
+import { newGatewayKey } from './gateway-node.ts';
+import { InProcessReplica } from './in-process-replica.ts';
+import { HEALTHY } from './test-gateway.ts';
+import { askManage, JSON_TYPE, ManualClock, settle } from './test-node.ts';
+
+export const TICK_MS = 5000;
+export const [VOTERS, LEARNER] = [[1, 2], 3] as const;
+export const NODES = [...VOTERS, LEARNER];
+
+/** A gateway's process. A test changes its fields. */
+export interface Hypervisor {
+  key: string;
+  address: string;
+  nodes: readonly number[];
+  /** Null: release 0.6.0. */
+  report: object | null;
+}
+
+/** Two voters and a learner that share one state, and the gateways that probe them at each tick. There are no sockets. */
+export class GatewayCluster {
+  readonly replica = new InProcessReplica();
+  readonly clock = new ManualClock();
+  readonly running = new Set<Hypervisor>();
+  /** These nodes have no link with any other. */
+  readonly cutOff = new Set<number>();
+  /** The length of each answer to a peer query, in bytes. */
+  readonly answers: { readonly kind: string; readonly bytes: number }[] = [];
+  /** Replaces the answers of the learner. */
+  forge: ((honest: string) => string) | null = null;
+  readonly #apps = new Map<number, MetadApps>();
+  #hypervisors = 0;
+
+  constructor(level = MAX_FEATURE_LEVEL) {
+    this.replica.applyAll([{ type: 'setFeatureLevel', level }]);
+    this.restart(...NODES);
+    onTestFinished(() => {
+      for (const apps of this.#apps.values()) apps.stop();
+      this.replica.close();
+    });
+  }
+
+  restart(...ids: number[]): void {
+    for (const id of ids) {
+      this.#apps.get(id)?.stop();
+      const parts = { replica: this.#replicaOf(id), clock: this.clock, settings: DEFAULT_METAD_SETTINGS };
+      const onError = (error: unknown) => void Promise.reject(error);
+      this.#apps.set(id, createMetadApps({ ...parts, onError, gatewayPollMs: TICK_MS }));
+    }
+  }
+
+  #replicaOf(id: number): Replica {
+    const { replica } = this;
+    return {
+      state: replica.state,
+      propose: (write) => replica.propose(write),
+      readBarrier: () => replica.readBarrier(),
+      version: () => replica.version(),
+      subscribe: (listener) => replica.subscribe(listener),
+      clusterTime: () => Date.UTC(2030, 0) + this.clock.now(),
+      status: () => ({
+        ...replica.status(),
+        ...(this.cutOff.has(id) && { caughtUp: false, showsLastState: true }),
+        id,
+        members: NODES,
+        isVoter: id !== LEARNER,
+      }),
+      survey: async (node, question) => {
+        if (this.cutOff.has(id) || this.cutOff.has(node)) return { type: 'silent', reason: 'it is down' };
+        const text = await this.apps(node).observations.answer(question);
+        this.answers.push({ kind: JSON.parse(question).kind, bytes: Buffer.byteLength(text) });
+        return { type: 'answered', text: node === LEARNER && this.forge ? this.forge(text) : text };
+      },
+    };
+  }
+
+  apps(id: number): MetadApps {
+    return this.#apps.get(id) as MetadApps;
+  }
+
+  manage(method: string, path: string, body?: unknown, at = 1): Promise<Response> {
+    return askManage(this.apps(at), path, { method, body, headers: JSON_TYPE });
+  }
+
+  /** Returns the fingerprint. */
+  async addKey(name: string, expires: string | null = null): Promise<string> {
+    const { publicKey, fingerprint } = newGatewayKey();
+    await this.manage('PUT', `/v1/gateways/${name}`, { networks: ['red'], publicKey, expires });
+    return fingerprint;
+  }
+
+  start(key: string, more: Partial<Hypervisor> = {}): Hypervisor {
+    this.#hypervisors += 1;
+    const hypervisor = { key, address: `10.0.0.${this.#hypervisors}`, nodes: NODES, report: {}, ...more };
+    this.running.add(hypervisor);
+    return hypervisor;
+  }
+
+  async pass(ms: number): Promise<void> {
+    for (let left = ms; left > 0; left -= TICK_MS) {
+      for (const hypervisor of this.running)
+        for (const node of hypervisor.nodes) await this.probe(hypervisor, node);
+      this.clock.advance(Math.min(left, TICK_MS));
+      await settle();
+    }
+  }
+
+  /** Returns the status of the last answer. */
+  async probe(hypervisor: Hypervisor, node: number): Promise<number> {
+    const body = hypervisor.report && JSON.stringify({ ...HEALTHY, ...hypervisor.report });
+    const digest = body && { [REPORT_HEADER]: hash('sha256', body) };
+    const answer = await this.#send(hypervisor, node, { [QUERY_HEADER]: 'status', ...digest });
+    if (body === null || !answer.text.includes('wantsVms')) return answer.status;
+    return (await this.#send(hypervisor, node, { ':method': 'POST', [QUERY_HEADER]: 'vms', ...digest }, body))
+      .status;
+  }
+
+  async askAsGuest(hypervisor: Hypervisor, nic: string): Promise<void> {
+    await this.#send(hypervisor, hypervisor.nodes[0] ?? 1, { [NIC_HEADER]: nic });
+  }
+
+  async #send({ key, address }: Hypervisor, node: number, headers: object, body = '') {
+    const answer = { status: 0, text: '' };
+    const stream = new Duplex({
+      read: () => undefined,
+      write(chunk, _, done) {
+        answer.text += chunk;
+        done();
+      },
+    });
+    stream.push(body);
+    stream.push(null);
+    const respond = ([, status]: [string, number]) => Object.assign(answer, { status });
+    const socket = Object.assign(new EventEmitter(), { remoteAddress: address });
+    const request = {
+      stream: Object.assign(stream, { respond }),
+      headers,
+      socket,
+      port: {},
+    } as unknown as GatewayStream;
+    markAsGateway(request.socket, key);
+    this.apps(node).serveStream(request);
+    await once(stream, 'finish');
+    stream.destroy();
+    return answer;
+  }
+
+  async list(at = 1): Promise<GatewayStatusList> {
+    return (await (
+      await this.manage('GET', '/v1/gateway-status', undefined, at)
+    ).json()) as GatewayStatusList;
+  }
+
+  async show(name: string, at = 1): Promise<GatewayDetails> {
+    return (await (
+      await this.manage('GET', `/v1/gateway-status/${name}`, undefined, at)
+    ).json()) as GatewayDetails;
+  }
+
+  /** The state and the problems of each gateway, as in `up key`. */
+  async verdicts(at = 1): Promise<Record<string, string>> {
+    const { gateways } = await this.list(at);
+    return Object.fromEntries(
+      gateways.map(({ name, state, problems }) => [
+        name,
+        [state, ...problems.map(({ kind }) => kind)].join(' '),
+      ]),
+    );
+  }
+}
