@@ -369,6 +369,37 @@ tests:
               action: metadctl check health names the step. The console lists the hosts, and their agents' logs have the error.
               page: docs/operations/incidents.md#guests-fail-to-apply-a-change
 
+  - name: gateways have problems while a node restarts, and one node alone raises no alert
+    interval: 1m
+    input_series:
+      - { series: 'metad_gateway_problems{job="metad", instance="a", problem="silent"}', values: "0 2x4 0x4" }
+      - {
+          series: 'metad_gateway_problems{job="metad", instance="b", problem="silent"}',
+          values: "0 2 2 stale 2 2 1x4",
+        }
+      - { series: 'metad_gateway_problems{job="metad", instance="a", problem="key"}', values: "0 1x4 0x4" }
+      - { series: 'metad_gateway_problems{job="metad", instance="b", problem="key"}', values: "0 1x4 0x4" }
+      - { series: 'metad_gateway_problems{job="metad", instance="a", problem="unguarded"}', values: "0x10" }
+      - { series: 'metad_gateway_problems{job="metad", instance="b", problem="unguarded"}', values: "1x10" }
+    promql_expr_test:
+      - expr: count by (alertname, problem) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="MetadGatewaySilent"}', value: 1 }
+          - { labels: '{alertname="MetadGatewayProblem", problem="key"}', value: 1 }
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 7m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: MetadGatewaySilent
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { job: metad, severity: critical }
+            exp_annotations:
+              summary: "2 gateways of metad are silent: their VMs get no metadata"
+              action: metadctl gateway list names them. Start them, or mark a hypervisor that is off on purpose.
+              page: docs/operations/monitoring.md#gateways
+
   - name: an invitation expires
     interval: 1m
     input_series:

@@ -52,6 +52,23 @@ groups:
           action: metadctl check health names the step. The console lists the hosts, and their agents' logs have the error.
           page: docs/operations/incidents.md#guests-fail-to-apply-a-change
 
+      - alert: MetadGatewaySilent
+        # Each node reports the gateways of all members, after 20 seconds of silence. All nodes that can tell must agree.
+        expr: min by (job) (metad_gateway_problems{problem="silent"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} gateways of {{ $labels.job }} are silent: their VMs get no metadata"
+          action: metadctl gateway list names them. Start them, or mark a hypervisor that is off on purpose.
+          page: docs/operations/monitoring.md#gateways
+
+      - alert: MetadGatewayProblem
+        expr: min by (job, problem) (metad_gateway_problems{problem!="silent"}) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} gateways of {{ $labels.job }} have the problem {{ $labels.problem }}"
+          action: metadctl gateway list names them, and metadctl gateway show has the details.
+          page: docs/operations/monitoring.md#gateways
+
       - alert: MetadNodeDown
         # Invited learners come and go. MetadInvitedLearnersAbsent covers them.
         expr: up{job=~"metad.*", invited!="true"} == 0

@@ -72,6 +72,12 @@ export async function writeSample(node: Node): Promise<string | null> {
     await write('PUT', `/v1/gateways/${CLIENT}`, { networks: ['red'], publicKey: GATEWAY_KEY });
     await write('PUT', '/v1/networks/held', { holdUnregistered: true });
   }
+  if ((await manage(node, 'GET', '/v1/gateway-status')).status === 200) {
+    await write('PUT', `/v1/gateway-status/${CLIENT}`, { off: true });
+    const publicKey = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' });
+    await write('PUT', '/v1/gateways/revoked', { networks: ['red'], publicKey });
+    await write('DELETE', '/v1/gateways/revoked');
+  }
   return (json(created) as { token: string }).token;
 }
 

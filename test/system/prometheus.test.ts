@@ -1,10 +1,12 @@
 import { execFileSync } from 'node:child_process';
+import { generateKeyPairSync } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { nodeId } from '@metad/raft-core';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { issueAuthority, issueNode } from '../../packages/cluster-api/src/common/certificates/issue.ts';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { issueNode } from '../../packages/cluster-api/src/common/certificates/issue.ts';
 import type { Credentials } from '../../packages/cluster-api/src/common/certificates/sign.ts';
+import { authority, TestGateway } from '../e2e/security/test-gateway.ts';
 import { FULL_RESERVE, SmallDisk } from '../faults/causes/small-disk.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { json, send } from '../harness/http.ts';
@@ -129,7 +131,6 @@ describe('Prometheus', () => {
   beforeAll(async () => {
     folder = cluster.scratch('prometheus');
     await install('prometheus', 'curl');
-    const authority = await issueAuthority({ name: 'test', days: 20 });
     write('ca.crt', authority.certificate.toString());
     for (const id of IDS) await cluster.add(id, ...FULL_RESERVE, ...(await secured(authority, id)));
     disk = new SmallDisk(cluster.node(LEARNER).dataDir, '64m');
@@ -182,6 +183,39 @@ describe('Prometheus', () => {
   test('reports the guests that are locked out', async () => {
     const firing = 'ALERTS{alertname="MetadGuestsLockedOut", alertstate="firing", network="default"}';
     await waitUntil(async () => (await query(firing)).length === 1, 'the alert');
+  });
+
+  test('reports the problems of a gateway that uses one node, until they end', async () => {
+    const { gateways } = cluster.client([1], { token: TOKEN });
+    const { publicKey, privateKey } = generateKeyPairSync('ed25519');
+    await gateways.add('hv', {
+      networks: ['red'],
+      publicKey: publicKey.export({ type: 'spki', format: 'pem' }).toString(),
+    });
+    const gateway = await TestGateway.withKey(privateKey);
+    onTestFinished(() => gateway.hangUp());
+    const untilFiring = (expected: string, report?: object) =>
+      waitUntil(async () => {
+        if (report) await gateway.report(cluster.node(LEARNER).ports.manage, report);
+        const firing = await query('ALERTS{alertname=~"MetadGateway.*", alertstate="firing"}');
+        return (
+          firing
+            .map(({ metric }) => metric.problem ?? metric.alertname)
+            .sort()
+            .join() === expected
+        );
+      }, `the alerts "${expected}"`);
+    const unreachable = [{ url: 'https://node-1', reason: 'unknown CA' }];
+    await untilFiring('clusters,connection,unguarded', {
+      guard: false,
+      unreachable,
+      otherClusters: ['https://old'],
+    });
+    await untilFiring('MetadGatewaySilent');
+    await untilFiring('', {});
+    await gateways.remove('hv');
+    await untilFiring('key', {});
+    await untilFiring('');
   });
 
   test('reports a full disk, and the learner that falls behind for it', async () => {

@@ -164,6 +164,12 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
       { at: 'hv1', body: { networks: [], publicKey: GATEWAY_KEY }, status: 400 },
     ],
     'GET /v1/gateways': [{}],
+    'PUT /v1/gateway-status/{name}': [
+      { at: 'hv1', body: { off: true } },
+      { at: 'hv1', body: { off: 'yes' }, status: 400 },
+    ],
+    'GET /v1/gateway-status': [{}],
+    'GET /v1/gateway-status/{name}': [{ at: 'hv1' }, { at: 'hv2', status: 404 }],
     'DELETE /v1/gateways/{name}': [{ at: 'hv1' }, { at: 'hv1', status: 404 }],
     'GET /v1/cluster/status': [{}],
     'GET /v1/cluster/members': [{}],

@@ -1,4 +1,4 @@
-import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
+import { createPrivateKey, generateKeyPairSync, hash, type KeyObject } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -9,10 +9,11 @@ import { text } from 'node:stream/consumers';
 import { nodeId } from '@metad/raft-core';
 import { issueAuthority, issueNode } from '../../../packages/cluster-api/src/common/certificates/issue.ts';
 import { signCertificate } from '../../../packages/cluster-api/src/common/certificates/sign.ts';
+import { HEALTHY } from '../../../packages/metad-api/test/support/test-gateway.ts';
 
 // A gateway's side of the protocol, without the packet path.
 
-const authority = await issueAuthority({ name: 'company', days: 1 });
+export const authority = await issueAuthority({ name: 'company', days: 20 });
 /** The nodes know nothing of this signer. They must go by the key alone. */
 const stranger = await issueAuthority({ name: 'stranger', days: 1 });
 
@@ -108,6 +109,17 @@ export class TestGateway {
 
   probe(port: number, nic?: string): Promise<Relayed> {
     return this.ask(port, { ...(nic && { nic }), headers: { 'X-Metad-Gateway-Query': 'status' } });
+  }
+
+  /** Probes a node as a gateway of this release does, and sends the report if the node asks for it. */
+  async report(port: number, changes: object = {}): Promise<void> {
+    const body = JSON.stringify({ ...HEALTHY, ...changes });
+    const headersOf = (query: string) => ({
+      'X-Metad-Gateway-Query': query,
+      'X-Metad-Gateway-Vms': hash('sha256', body),
+    });
+    const { text } = await this.ask(port, { headers: headersOf('status') });
+    if (text.includes('wantsVms')) await this.ask(port, { method: 'POST', headers: headersOf('vms'), body });
   }
 
   /** Closes its connections. Later requests open new ones. */
