@@ -14,9 +14,12 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"metad/integrations/gateway/background"
 )
 
-// The commands talk HTTP with the service, over a socket that only root can open.
+// The commands talk HTTP with the service, over a socket in the run folder that only root can open. The same name in the
+// abstract namespace works while that folder hangs. It has no permissions, so there each side checks that the other is root.
 const (
 	controlSocket  = "control.sock"
 	controlTimeout = 30 * time.Second
@@ -27,26 +30,26 @@ var ErrNotRunning = errors.New("the gateway is not running; see `systemctl statu
 
 // listen starts the servers for the commands and for the metrics.
 func (g *gateway) listen(ctx context.Context) (stop func(), err error) {
-	if err := os.MkdirAll(g.Folders.Run, 0o700); err != nil {
-		return nil, err
-	}
-	// This process owns the wires' table, so the socket is that of a dead one.
 	path := filepath.Join(g.Folders.Run, controlSocket)
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	listener, err := net.Listen("unix", path)
-	if err != nil {
-		return nil, err
-	}
 	commands := http.NewServeMux()
 	commands.HandleFunc("GET /status", func(w http.ResponseWriter, r *http.Request) { g.answerStatus(w, r, false) })
 	commands.HandleFunc("POST /sync", func(w http.ResponseWriter, r *http.Request) { g.answerStatus(w, r, true) })
-	stopCommands := serveHTTP(ctx, listener, commands)
+	var inFolder background.Task[error]
+	ctx, stopCommands := context.WithCancel(ctx)
+	inFolder.Run(g.discovery.Patience, func(error) error { return serveInFolder(ctx, path, commands) })
+	if inFolder.Last != nil {
+		stopCommands()
+		return nil, inFolder.Last
+	}
+	// Any user can take this name first. The commands then use the folder.
+	if listener, err := net.Listen("unix", "@"+path); err == nil {
+		context.AfterFunc(ctx, serveHTTP(ctx, rootListener{listener}, commands))
+	}
 	if g.config.MetricsListen == "" {
 		return stopCommands, nil
 	}
-	if listener, err = (&net.ListenConfig{Control: bindFreely}).Listen(ctx, "tcp", g.config.MetricsListen); err != nil {
+	listener, err := (&net.ListenConfig{Control: bindFreely}).Listen(ctx, "tcp", g.config.MetricsListen)
+	if err != nil {
 		stopCommands()
 		return nil, fmt.Errorf("metrics_listen: %w", err)
 	}
@@ -54,6 +57,44 @@ func (g *gateway) listen(ctx context.Context) (stop func(), err error) {
 	metrics.HandleFunc("GET /metrics", g.answerMetrics)
 	stopMetrics := serveHTTP(ctx, listener, metrics)
 	return func() { stopCommands(); stopMetrics() }, nil
+}
+
+func serveInFolder(ctx context.Context, path string, handler http.Handler) error {
+	// This process owns the wires' table, so the socket is that of a dead one.
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.RemoveAll(path)); err != nil {
+		return err
+	}
+	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: path})
+	if err == nil {
+		listener.SetUnlinkOnClose(false)
+		context.AfterFunc(ctx, serveHTTP(ctx, listener, handler))
+	}
+	return err
+}
+
+// rootListener accepts only the connections of root.
+type rootListener struct{ net.Listener }
+
+func (l rootListener) Accept() (net.Conn, error) {
+	for {
+		if conn, err := l.Listener.Accept(); err != nil || keepIfRoot(conn) {
+			return conn, err
+		}
+	}
+}
+
+// keepIfRoot closes a connection with any other peer.
+func keepIfRoot(conn net.Conn) (isRoot bool) {
+	if socket, err := conn.(*net.UnixConn).SyscallConn(); err == nil {
+		socket.Control(func(fd uintptr) {
+			peer, err := unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED)
+			isRoot = err == nil && peer.Uid == 0
+		})
+	}
+	if !isRoot {
+		conn.Close()
+	}
+	return isRoot
 }
 
 // bindFreely lets the gateway start before the machine has its addresses.
@@ -101,7 +142,13 @@ func Sync(ctx context.Context, runFolder string) (Status, error) {
 func askService(ctx context.Context, runFolder, method, path string) (status Status, err error) {
 	client := http.Client{Timeout: controlTimeout, Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(runFolder, controlSocket))
+			path := filepath.Join(runFolder, controlSocket)
+			if os.Geteuid() == 0 {
+				if conn, err := new(net.Dialer).DialContext(ctx, "unix", "@"+path); err == nil && keepIfRoot(conn) {
+					return conn, nil
+				}
+			}
+			return new(net.Dialer).DialContext(ctx, "unix", path)
 		},
 	}}
 	request, err := http.NewRequestWithContext(ctx, method, "http://gateway"+path, nil)

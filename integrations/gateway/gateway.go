@@ -22,6 +22,9 @@ const (
 	maxPollInterval = 2 * time.Second
 )
 
+// filePatience is how long a loop waits for a folder, before it goes on with what it knows.
+const filePatience = time.Second
+
 // Options are the surroundings of a gateway.
 type Options struct {
 	Folders discovery.Folders
@@ -43,9 +46,9 @@ type gateway struct {
 	// When a device last changed.
 	changedAt time.Time
 	// The topology is behind the kernel.
-	isStale bool
-	calls   chan func()
-	failure lastFailure
+	isStale                        bool
+	calls                          chan func()
+	failure, fileFailure, exposure lastFailure
 }
 
 // Run serves until the context ends. It then removes everything but the guard.
@@ -56,12 +59,13 @@ func Run(ctx context.Context, c *config.Config, nodes *relay.Relay, options Opti
 	if err != nil {
 		return err
 	}
-	g := &gateway{Options: options, config: c, relay: nodes, discovery: discovery.New(c.Networks, options.Folders),
-		ports: newPorts(wires, nodes, options.Log), isStale: true, calls: make(chan func())}
+	g := &gateway{Options: options, config: c, relay: nodes, ports: newPorts(wires, nodes, options.Log), isStale: true, calls: make(chan func())}
 	defer func() { err = errors.Join(err, g.ports.shutdown()) }()
 	if err := dropSysAdmin(); err != nil {
 		return err
 	}
+	// Not earlier: a thread in a hung file system would hold up the drop.
+	g.discovery = discovery.New(c.Networks, options.Folders)
 	if g.guard, err = newGuard(ctx, options.Log); err != nil {
 		return err
 	}
@@ -80,6 +84,7 @@ func Run(ctx context.Context, c *config.Config, nodes *relay.Relay, options Opti
 	}
 	g.Log.Info("the gateway is ready", "name", c.Name, "ports", len(g.ports.open), "withstands_flush", g.guard.State().WithstandsFlush)
 	options.Ready()
+	g.discovery.Patience = filePatience
 	g.loop(ctx)
 	return nil
 }
@@ -94,7 +99,8 @@ func (g *gateway) loop(ctx context.Context) {
 			call()
 			continue
 		case <-g.guard.rulesChanged:
-			g.failure.log(g.Log, g.guard.sync(g.topology.ForeignPorts(g.config.Networks)))
+			g.failure.log(g.Log, g.guard.sync(g.topology.Foreign(g.config.Networks)))
+			g.report()
 			continue
 		case <-g.guard.linksChanged:
 			g.isStale, g.changedAt = true, time.Now()
@@ -116,10 +122,14 @@ func (g *gateway) sync() error {
 		g.topology, g.isStale = t, false
 		g.ports.closeBroken(t)
 	}
-	guardErr := g.guard.sync(g.topology.ForeignPorts(g.config.Networks))
+	guardErr := g.guard.sync(g.topology.Foreign(g.config.Networks))
 	nics := g.discovery.Find(g.topology, time.Now())
-	saveErr := g.discovery.Save()
-	return errors.Join(guardErr, saveErr, g.ports.serve(nics))
+	saveErr := g.discovery.Save(g.topology)
+	serveErr := g.ports.serve(nics)
+	// These two don't fail a start.
+	g.fileFailure.log(g.Log, errors.Join(g.discovery.Hang(), saveErr))
+	g.exposure.log(g.Log, g.guard.check(g.ports.open))
+	return errors.Join(guardErr, serveErr)
 }
 
 // call runs a function in the goroutine that owns the gateway. It returns false if the context ends first.

@@ -3,19 +3,54 @@ package gateway
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
+	"metad/integrations/gateway/background"
 	"metad/integrations/gateway/config"
 	"metad/integrations/gateway/datapath"
 	"metad/integrations/gateway/topology"
 )
 
-// guard is the bridges' table, with the events after which it must be synced.
+// The two processes see a change of a device at different moments. A longer disagreement is a fault.
+const exposureDelay = 2 * time.Second
+
+// guard is the tables, with the events after which it must be synced.
 type guard struct {
 	*datapath.Guard
 	log                        *slog.Logger
 	linksChanged, rulesChanged <-chan struct{}
+	// When served taps were first seen unguarded, and whether that has lasted.
+	exposedSince time.Time
+	isExposed    bool
+}
+
+// State does not count a guard that leaves a served tap alone.
+func (g *guard) State() datapath.GuardState {
+	state := g.Guard.State()
+	state.Installed = state.Installed && !g.isExposed
+	return state
+}
+
+// check compares the kernel's table with the served taps. Its owner may be a guard that hangs, or that has a newer file.
+func (g *guard) check(open map[int]*port) error {
+	var taps []string
+	for _, index := range g.Unguarded() {
+		if port := open[index]; port != nil && !port.nic.NeedsGroup {
+			taps = append(taps, port.nic.Tap)
+		}
+	}
+	if taps == nil {
+		g.exposedSince = time.Time{}
+	} else if g.exposedSince.IsZero() {
+		g.exposedSince = time.Now()
+	}
+	if g.isExposed = taps != nil && time.Since(g.exposedSince) >= exposureDelay; !g.isExposed {
+		return nil
+	}
+	return fmt.Errorf("the guard leaves %s alone; restart metad-gateway-guard and metad-gateway", slices.Min(taps))
 }
 
 func newGuard(ctx context.Context, log *slog.Logger) (g *guard, err error) {
@@ -30,12 +65,30 @@ func newGuard(ctx context.Context, log *slog.Logger) (g *guard, err error) {
 	return g, err
 }
 
-func (g *guard) sync(foreignPorts []int) error {
-	restored, err := g.Sync(foreignPorts)
+func (g *guard) sync(foreign topology.Foreign) error {
+	restored, err := g.Sync(foreign)
 	if restored {
-		g.log.Warn("another program removed the nftables table bridge metad-gateway; it is back in place")
+		g.log.Warn("another program removed an nftables table metad-gateway; it is back in place")
 	}
 	return err
+}
+
+// guardFile has the last valid content of the gateway's file.
+type guardFile struct {
+	config *config.Config
+	err    error
+}
+
+func (last guardFile) reload(path string) guardFile {
+	text, err := background.ReadFile(path)
+	if err != nil {
+		return guardFile{last.config, err}
+	}
+	c, err := config.Parse(text)
+	if err != nil {
+		return guardFile{last.config, fmt.Errorf("%s: %w", path, err)}
+	}
+	return guardFile{config: c}
 }
 
 // RunGuard keeps only the guard, until the context ends. It runs from early boot on, and through restarts and outages
@@ -47,26 +100,26 @@ func RunGuard(ctx context.Context, path string, options Options) error {
 	}
 	defer g.Close()
 	var (
-		known   *config.Config
+		file    background.Task[guardFile]
 		t       *topology.Topology
 		failure lastFailure
 	)
 	sync := func() (err error) {
-		if c, err := config.Load(path); err == nil {
-			known = c
-		} else {
-			failure.log(options.Log, err)
+		file.Run(filePatience, func(last guardFile) guardFile { return last.reload(path) })
+		if file.Hangs() {
+			file.Last.err = fmt.Errorf("the file system hangs in %s", path)
 		}
+		failure.log(options.Log, file.Last.err)
 		// Any bridge may have guests if the file is unknown.
-		if known == nil {
-			return g.sync(nil)
+		if file.Last.config == nil {
+			return g.sync(topology.Foreign{})
 		}
 		if t == nil {
 			if t, err = topology.Read(); err != nil {
-				return errors.Join(err, g.sync(nil))
+				return errors.Join(err, g.sync(topology.Foreign{}))
 			}
 		}
-		return g.sync(t.ForeignPorts(known.Networks))
+		return g.sync(t.Foreign(file.Last.config.Networks))
 	}
 	if err := sync(); err != nil {
 		return err

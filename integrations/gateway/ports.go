@@ -1,7 +1,9 @@
 package gateway
 
 import (
+	"fmt"
 	"log/slog"
+	"net"
 	"time"
 
 	"metad/integrations/gateway/datapath"
@@ -76,7 +78,13 @@ func (p *ports) serve(nics []discovery.NIC) error {
 }
 
 func (p *ports) add(nic discovery.NIC) error {
-	wire, err := p.wires.Open(nic.Index, nic.Tap)
+	if nic.NeedsGroup {
+		if err := topology.SetGroup(nic.Index, topology.GuardedGroup); err != nil {
+			return fmt.Errorf("can't move it into the guard's device group: %w", err)
+		}
+	}
+	mac, _ := net.ParseMAC(nic.MAC)
+	wire, err := p.wires.Open(nic.Index, nic.Tap, mac)
 	if err != nil {
 		return err
 	}
@@ -99,10 +107,11 @@ func (p *ports) close(open *port) {
 	}
 }
 
-// closeBroken closes the ports whose veth another program has deleted or changed. The topology must be new.
+// closeBroken closes the ports whose veth or device group another program has deleted or changed. The topology must be new.
 func (p *ports) closeBroken(t *topology.Topology) {
 	for _, open := range p.open {
-		if link, _ := t.ByIndex(open.wire.Index); !link.Up || link.Name != open.wire.Name {
+		tap, _ := t.ByIndex(open.nic.Index)
+		if link, _ := t.ByIndex(open.wire.Index); !link.Up || link.Name != open.wire.Name || open.nic.NeedsGroup && tap.Group != topology.GuardedGroup {
 			p.close(open)
 		}
 	}

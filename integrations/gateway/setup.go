@@ -43,8 +43,12 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 		return err
 	}
 	var ports []Port
-	for _, nic := range discovery.New(c.Networks, options.Folders).Find(t, time.Now()) {
+	finder := discovery.New(c.Networks, options.Folders)
+	for _, nic := range finder.Find(t, time.Now()) {
 		ports = append(ports, Port{NIC: nic})
+	}
+	if err := finder.Hang(); err != nil {
+		return fmt.Errorf("can't list the running VMs: %w", err)
 	}
 	if err := addHosts(ctx, nodes, ports); err != nil {
 		return fmt.Errorf("can't look up the hosts of the running VMs: %w", err)
@@ -221,5 +225,12 @@ func Uninstall(folders discovery.Folders) error {
 	if err := guard.Remove(); err != nil {
 		return err
 	}
-	return discovery.Forget(folders.Run)
+	t, err := topology.Read()
+	if err != nil {
+		return err
+	}
+	for _, link := range t.Links {
+		err = errors.Join(err, link.SetGuarded(false))
+	}
+	return errors.Join(err, discovery.Forget(folders.Run))
 }

@@ -94,7 +94,11 @@ func addHosts(ctx context.Context, nodes *relay.Relay, ports []Port) error {
 
 // warnings are those about this machine. `status` shows them, and the nodes get them.
 func (g *gateway) warnings() []string {
-	return warnings(g.topology, g.config.Networks)
+	found := warnings(g.topology, g.config.Networks)
+	if err := g.discovery.Hang(); err != nil {
+		found = append(found, err.Error())
+	}
+	return found
 }
 
 // warnings names what is probably a mistake in the machine's setup.
@@ -126,7 +130,7 @@ func hasRecipe(t *topology.Topology, network config.Network) bool {
 // Print writes the status for a terminal.
 func (s Status) Print(w io.Writer, now time.Time) {
 	guard := "MISSING; see `journalctl -u metad-gateway`"
-	if s.Guard.WithstandsFlush {
+	if s.Guard.Installed && s.Guard.WithstandsFlush {
 		guard = "in place; withstands `nft flush ruleset`"
 	} else if s.Guard.Installed {
 		guard = "in place; put back after `nft flush ruleset`"

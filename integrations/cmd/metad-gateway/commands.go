@@ -154,6 +154,12 @@ func attach(in *invocation) (err error) {
 	if !device.IsTapOrVeth() {
 		return usagef("%s is neither a tap nor a veth; every machine behind it would get this NIC's data", a.Tap)
 	}
+	// The guard then protects the tap on any bridge or on none, also if the gateway is not running.
+	if a.Network != "" {
+		if err := device.SetGuarded(true); err != nil {
+			return err
+		}
+	}
 	if err := discovery.Attach(in.folders.Run, device.Index, a); err != nil {
 		return err
 	}
@@ -193,6 +199,9 @@ func detach(in *invocation) error {
 	}
 	if _, err := gateway.Sync(in.ctx, in.folders.Run); err != nil && !errors.Is(err, gateway.ErrNotRunning) {
 		return fmt.Errorf("%s is detached, but %w", tap, err)
+	}
+	if err := device.SetGuarded(false); err != nil {
+		return fmt.Errorf("%s is detached, but still guarded: %w", tap, err)
 	}
 	fmt.Fprintf(in.stdout, "%s is detached.\n", tap)
 	return nil

@@ -8,13 +8,23 @@ import (
 	"golang.org/x/sys/unix"
 
 	"metad/integrations/gateway/nft"
+	"metad/integrations/gateway/topology"
 )
 
-var guardTable = nft.Table{Family: unix.NFPROTO_BRIDGE, Name: "metad-gateway"}
+var (
+	guardTable = nft.Table{Family: unix.NFPROTO_BRIDGE, Name: "metad-gateway"}
+	// It protects the taps of topology.GuardedGroup that are on no bridge.
+	routerTable = nft.Table{Family: unix.NFPROTO_INET, Name: "metad-gateway"}
+	guardChains = map[nft.Table][]chain{guardTable: bridgeChains(), routerTable: routerChains()}
+)
 
-const foreignSet = "foreign_ports"
+// The sets of topology.Foreign.
+const (
+	foreignSet = "foreign_ports"
+	trunkSet   = "foreign_without_tag"
+)
 
-// Guard keeps the table that drops bridged frames to or from a metadata address. The table outlives the process.
+// Guard keeps the tables that drop frames to or from a metadata address. They outlive the process.
 //
 // It lists the ports that it leaves alone, not those that it guards. So a port that appears while no process runs is
 // guarded, on every kernel: matching a bridge by name would need an optional module, and could not tell VLANs apart.
@@ -23,125 +33,103 @@ const foreignSet = "foreign_ports"
 type Guard struct {
 	conn  *nft.Conn
 	flags uint32
-	// The rules and ports that this Guard has written last. Rules is 0 before that.
-	rules   int
-	foreign []int
+	// The tables and ports that this Guard has written.
+	written map[nft.Table]bool
+	foreign topology.Foreign
 }
 
 // NewGuard changes nothing yet.
 func NewGuard() (*Guard, error) {
 	conn, err := nft.Dial()
-	return &Guard{conn: conn, flags: nft.Owner | nft.Persist}, err
+	return &Guard{conn: conn, flags: nft.Owner | nft.Persist, written: map[nft.Table]bool{}}, err
 }
 
-// Close leaves the table in place.
+// Close leaves the tables in place.
 func (g *Guard) Close() error {
 	return g.conn.Close()
 }
 
-// Sync makes the table complete and current. It reports whether somebody had removed or emptied it.
-func (g *Guard) Sync(foreignPorts []int) (restored bool, err error) {
-	restored, err = g.sync(foreignPorts)
-	if errors.Is(err, unix.EEXIST) || errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EPERM) {
-		// The other process, or a flush, came between the look and the change.
-		restored, err = g.sync(foreignPorts)
-	}
-	if err != nil {
-		return false, fmt.Errorf("can't install the nftables table bridge %s: %w", guardTable.Name, err)
+// Sync makes the tables complete and current. It reports whether somebody had removed or emptied one.
+func (g *Guard) Sync(foreign topology.Foreign) (restored bool, failure error) {
+	for _, table := range []nft.Table{guardTable, routerTable} {
+		wasRestored, err := g.sync(table, foreign)
+		if errors.Is(err, unix.EEXIST) || errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EPERM) {
+			// The other process, or a flush, came between the look and the change.
+			wasRestored, err = g.sync(table, foreign)
+		}
+		if err != nil {
+			return false, fmt.Errorf("can't install the guard's nftables tables %s: %w", table.Name, err)
+		}
+		restored = restored || wasRestored
 	}
 	return restored, nil
 }
 
-func (g *Guard) sync(foreign []int) (restored bool, err error) {
-	ownership, err := g.conn.Ownership(guardTable)
+// isComplete is no equality: during an upgrade, two releases would replace each other's table without end.
+func (g *Guard) isComplete(table nft.Table) bool {
+	rules, err := g.conn.CountRules(table)
+	for _, chain := range guardChains[table] {
+		rules -= len(chain.rules)
+	}
+	return err == nil && rules >= 0
+}
+
+func (g *Guard) sync(table nft.Table, foreign topology.Foreign) (restored bool, err error) {
+	ownership, err := g.conn.Ownership(table)
 	if err != nil || ownership == nft.Theirs {
 		return false, err
 	}
-	intact := ownership == nft.Ours
-	if ownership == nft.Unowned && g.flags == 0 && g.rules > 0 {
-		rules, err := g.conn.CountRules(guardTable)
-		if err != nil {
-			return false, err
-		}
-		// Not an equality: during an upgrade, two releases would replace each other's table without end.
-		intact = rules >= g.rules
+	restored = g.written[table]
+	if intact := ownership == nft.Ours || ownership == nft.Unowned && g.flags == 0 && restored && g.isComplete(table); !intact {
+		return restored, g.replace(table, ownership != nft.Missing, foreign)
 	}
-	if !intact {
-		restored = g.rules > 0
-		return restored, g.replace(ownership != nft.Missing, foreign)
-	}
-	if slices.Equal(foreign, g.foreign) {
+	if table != guardTable || slices.Equal(foreign.Ports, g.foreign.Ports) && slices.Equal(foreign.Trunks, g.foreign.Trunks) {
 		return false, nil
 	}
-	batch := &nft.Batch{Table: guardTable}
-	batch.ReplaceIndexes(foreignSet, foreign)
-	if err := g.conn.Commit(batch); err != nil {
-		return false, err
-	}
-	g.foreign = foreign
-	return false, nil
+	return false, g.commit(&nft.Batch{Table: table}, foreign)
 }
 
-func (g *Guard) replace(exists bool, foreign []int) error {
-	batch := &nft.Batch{Table: guardTable}
+// commit also fills the sets, if the table has them.
+func (g *Guard) commit(batch *nft.Batch, foreign topology.Foreign) error {
+	if batch.Table != guardTable {
+		return g.conn.Commit(batch)
+	}
+	batch.ReplaceIndexes(foreignSet, foreign.Ports)
+	batch.ReplaceIndexes(trunkSet, foreign.Trunks)
+	err := g.conn.Commit(batch)
+	if err == nil {
+		g.foreign = foreign
+	}
+	return err
+}
+
+func (g *Guard) replace(table nft.Table, exists bool, foreign topology.Foreign) error {
+	batch := &nft.Batch{Table: table}
 	if exists {
 		batch.DeleteTable()
 	}
 	batch.CreateTable(g.flags)
 	batch.AddCounter(droppedCounter)
-	batch.AddSet(foreignSet, nft.IndexKey)
-	batch.ReplaceIndexes(foreignSet, foreign)
-	rules := addGuardChains(batch)
-	err := g.conn.Commit(batch)
+	if table == guardTable {
+		batch.AddSet(foreignSet, nft.IndexKey)
+		batch.AddSet(trunkSet, nft.IndexKey)
+	}
+	for _, chain := range guardChains[table] {
+		batch.AddChain(chain.name, chain.hook, chain.rules...)
+	}
+	err := g.commit(batch, foreign)
 	if g.flags != 0 && (errors.Is(err, unix.EOPNOTSUPP) || errors.Is(err, unix.EINVAL)) {
 		// Without Persist, an owned table would end with the process.
 		g.flags = 0
-		return g.replace(exists, foreign)
+		return g.replace(table, exists, foreign)
 	}
 	if err == nil {
-		g.rules, g.foreign = rules, foreign
+		g.written[table] = true
 	}
 	return err
 }
 
-// addGuardChains returns the number of rules.
-func addGuardChains(batch *nft.Batch) (count int) {
-	add := func(name string, hook *nft.Hook, rules ...nft.Rule) {
-		batch.AddChain(name, hook, rules...)
-		count += len(rules)
-	}
-	// A frame that enters or leaves by a foreign port is in none of our networks, even if the other port is a trunk.
-	add("metadata", nil,
-		nft.All(nft.InputDevice.In(foreignSet), nft.Accept),
-		nft.All(nft.OutputDevice.In(foreignSet), nft.Accept),
-		countAndDrop)
-	matching := func(kind []byte, conditions ...nft.Rule) (rules []nft.Rule) {
-		for _, condition := range conditions {
-			rules = append(rules, nft.All(nft.Protocol.Is(kind...), condition, nft.Goto("metadata")))
-		}
-		return rules
-	}
-	other := matching(typeARP, arpSender.Is(metadataIPv4...), arpTarget.Is(metadataIPv4...))
-	// A guest strips any number of tags with the id 0, but the rules look behind only one. Nothing else stacks such tags.
-	for _, tag := range [][]byte{type8021Q, type8021AD} {
-		other = append(other, matching(tag, outerVLAN.Is(0, 0), innerVLAN.Is(0, 0))...)
-	}
-	for _, address := range [][]byte{metadataIPv6, ec2IPv6} {
-		other = append(other, matching(typeIPv6, ipv6Source.Is(address...), ipv6Destination.Is(address...),
-			nft.All(isSolicitation, neighbourTarget.Is(address...)),
-			nft.All(isAdvertisement, neighbourTarget.Is(address...)))...)
-	}
-	add("not_ipv4", nil, other...)
-	// Input and output count too, because the hypervisor may be the guests' router.
-	for name, hook := range map[string]uint32{"input": unix.NF_INET_LOCAL_IN, "forward": unix.NF_INET_FORWARD, "output": unix.NF_INET_LOCAL_OUT} {
-		add(name, &nft.Hook{Number: hook, Priority: -300}, append(
-			matching(typeIPv4, ipv4Source.Is(metadataIPv4...), ipv4Destination.Is(metadataIPv4...)),
-			nft.All(nft.Protocol.IsNot(typeIPv4...), nft.Goto("not_ipv4")))...)
-	}
-	return count
-}
-
-// GuardState is what the kernel says of the table, whichever process keeps it.
+// GuardState is what the kernel says of the tables, whichever process keeps them.
 type GuardState struct {
 	Installed bool `json:"installed"`
 	// WithstandsFlush is false before Linux 6.9.
@@ -150,29 +138,47 @@ type GuardState struct {
 }
 
 func (g *Guard) State() GuardState {
-	ownership, err := g.conn.Ownership(guardTable)
-	dropped, counterErr := g.conn.Packets(guardTable, droppedCounter)
-	return GuardState{err == nil && counterErr == nil, ownership == nft.Ours || ownership == nft.Theirs, dropped}
+	state := GuardState{Installed: true, WithstandsFlush: true}
+	for table := range guardChains {
+		ownership, err := g.conn.Ownership(table)
+		dropped, counterErr := g.conn.Packets(table, droppedCounter)
+		state.Installed = state.Installed && err == nil && counterErr == nil && ownership != nft.Dormant && g.isComplete(table)
+		state.WithstandsFlush = state.WithstandsFlush && (ownership == nft.Ours || ownership == nft.Theirs)
+		state.DroppedFrames += dropped
+	}
+	return state
+}
+
+// Unguarded returns the ports whose untagged frames the table leaves alone. The other process may have written them.
+func (g *Guard) Unguarded() []int {
+	// State notices a table without its sets.
+	ports, _ := g.conn.Indexes(guardTable, foreignSet)
+	trunks, _ := g.conn.Indexes(guardTable, trunkSet)
+	return append(ports, trunks...)
 }
 
 // ErrRunning means that another process of the gateway owns a table.
 var ErrRunning = errors.New("another metad-gateway is running on this machine")
 
-// Remove deletes the table, and any wires that a killed gateway has left.
+// Remove deletes the tables, and any wires that a killed gateway has left.
 func (g *Guard) Remove() error {
 	if ownership, err := g.conn.Ownership(wireTable); err != nil {
 		return err
 	} else if ownership == nft.Theirs {
 		return ErrRunning
 	}
-	ownership, err := g.conn.Ownership(guardTable)
-	if ownership == nft.Theirs {
-		return ErrRunning
+	var failures []error
+	for table := range guardChains {
+		ownership, err := g.conn.Ownership(table)
+		if ownership == nft.Theirs {
+			return ErrRunning
+		}
+		if ownership != nft.Missing {
+			batch := &nft.Batch{Table: table}
+			batch.DeleteTable()
+			err = g.conn.Commit(batch)
+		}
+		failures = append(failures, err)
 	}
-	if ownership != nft.Missing {
-		batch := &nft.Batch{Table: guardTable}
-		batch.DeleteTable()
-		err = g.conn.Commit(batch)
-	}
-	return errors.Join(err, deleteGroup(wireGroup), deleteGroup(closedGroup))
+	return errors.Join(append(failures, deleteGroup(wireGroup), deleteGroup(closedGroup))...)
 }

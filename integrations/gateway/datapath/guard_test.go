@@ -2,11 +2,13 @@ package datapath
 
 import (
 	"runtime"
+	"slices"
 	"testing"
 
 	"golang.org/x/sys/unix"
 
 	"metad/integrations/gateway/nft"
+	"metad/integrations/gateway/topology"
 )
 
 // test/e2e/gateway sends frames through the rules. These tests cover what it can't choose: the kernel's version.
@@ -31,7 +33,7 @@ func guardsInNamespace(t *testing.T) (first, second *Guard) {
 
 func expectSync(t *testing.T, g *Guard, wantRestored bool, foreign ...int) {
 	t.Helper()
-	if restored, err := g.Sync(foreign); err != nil || restored != wantRestored || !g.State().Installed {
+	if restored, err := g.Sync(topology.Foreign{Ports: foreign}); err != nil || restored != wantRestored || !g.State().Installed {
 		t.Fatalf("restored: %v, %v, %+v", restored, err, g.State())
 	}
 }
@@ -46,6 +48,9 @@ func TestWithoutPersistTheGuardIsPutBack(t *testing.T) {
 		many[i] = i + 1
 	}
 	expectSync(t, g, false, many...)
+	if !slices.Equal(slices.Sorted(slices.Values(other.Unguarded())), many) {
+		t.Fatal("the kernel has other ports")
+	}
 	if g.State().WithstandsFlush {
 		t.Fatal("the table would end with the process")
 	}
@@ -56,6 +61,9 @@ func TestWithoutPersistTheGuardIsPutBack(t *testing.T) {
 		damage(batch)
 		if err := other.conn.Commit(batch); err != nil {
 			t.Fatal(err)
+		}
+		if g.State().Installed {
+			t.Fatal("a damaged guard counts as installed")
 		}
 		expectSync(t, g, true, 1)
 		expectSync(t, other, false, 1)

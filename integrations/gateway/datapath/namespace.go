@@ -25,7 +25,7 @@ const (
 var namespaceSettings = []string{
 	"ipv4/ip_unprivileged_port_start=0",
 	"ipv4/conf/all/forwarding=0",
-	// There are no routes: a socket that is bound to a device takes every address for a neighbour.
+	// Each wire has a default route, which only the sockets that are bound to it use.
 	"ipv4/conf/all/rp_filter=0", "ipv4/conf/default/rp_filter=0",
 	"ipv4/conf/all/arp_filter=0", "ipv4/conf/default/arp_filter=0",
 	"ipv4/conf/all/arp_ignore=0", "ipv4/conf/default/arp_ignore=0",
@@ -35,6 +35,11 @@ var namespaceSettings = []string{
 	"ipv6/conf/default/disable_ipv6=0", "ipv6/conf/default/addr_gen_mode=1",
 	"ipv6/conf/default/accept_dad=0", "ipv6/conf/default/accept_ra=0",
 }
+
+var (
+	everyIPv4 = &net.IPNet{IP: net.IPv4zero.To4(), Mask: net.CIDRMask(0, 32)}
+	linkLocal = &net.IPNet{IP: net.ParseIP("fe80::"), Mask: net.CIDRMask(64, 128)}
+)
 
 // namespace is a network namespace without a name, which holds the listeners. One thread lives in it. No thread
 // ever changes its namespace again, so the process needs CAP_SYS_ADMIN only at its start.
@@ -81,8 +86,13 @@ func (n *namespace) create() (err error) {
 			return err
 		}
 	}
-	n.links, err = netlink.NewHandle(unix.NETLINK_ROUTE)
-	return err
+	if n.links, err = netlink.NewHandle(unix.NETLINK_ROUTE); err != nil {
+		return err
+	}
+	// The first default route leads nowhere. A reset that belongs to no socket would otherwise reach some other guest.
+	loopback := &netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: 1}}
+	return errors.Join(n.links.LinkSetUp(loopback),
+		n.links.RouteAdd(&netlink.Route{LinkIndex: loopback.Index, Dst: everyIPv4, Scope: netlink.SCOPE_LINK}))
 }
 
 func (n *namespace) close() {
@@ -104,7 +114,8 @@ func sysctl(setting string) error {
 }
 
 // serve gives a device in the namespace the metadata addresses, and returns listeners that hear only that device.
-func (n *namespace) serve(name string) (listeners []net.Listener, err error) {
+// Responses are routed to a permanent neighbour with the NIC's MAC address, so the kernel never asks the guest for one.
+func (n *namespace) serve(name string, mac net.HardwareAddr) (listeners []net.Listener, err error) {
 	device, err := n.links.LinkByName(name)
 	if err != nil {
 		return nil, err
@@ -112,21 +123,26 @@ func (n *namespace) serve(name string) (listeners []net.Listener, err error) {
 	if err := n.links.LinkSetUp(device); err != nil {
 		return nil, err
 	}
-	add := func(family int, address net.IP, mask net.IPMask, wildcard unix.Sockaddr) error {
-		if err := n.links.AddrAdd(device, &netlink.Addr{IPNet: &net.IPNet{IP: address, Mask: mask}, Flags: unix.IFA_F_NODAD}); err != nil {
+	index := device.Attrs().Index
+	add := func(family int, address, nextHop net.IP, guests *net.IPNet, wildcard unix.Sockaddr) error {
+		if err := errors.Join(
+			n.links.AddrAdd(device, &netlink.Addr{IPNet: netlink.NewIPNet(address), Flags: unix.IFA_F_NODAD}),
+			n.links.NeighAdd(&netlink.Neigh{LinkIndex: index, IP: nextHop, HardwareAddr: mac, State: netlink.NUD_PERMANENT}),
+			n.links.RouteAdd(&netlink.Route{LinkIndex: index, Dst: guests, Gw: nextHop, Priority: index, Flags: unix.RTNH_F_ONLINK}),
+		); err != nil {
 			return err
 		}
 		return n.inside(func() error {
-			listener, err := listen(family, device.Attrs().Index, wildcard)
+			listener, err := listen(family, index, wildcard)
 			if err == nil {
 				listeners = append(listeners, listener)
 			}
 			return err
 		})
 	}
-	err = add(unix.AF_INET, metadataIPv4, net.CIDRMask(32, 32), &unix.SockaddrInet4{Port: httpPort})
+	err = add(unix.AF_INET, metadataIPv4, net.ParseIP("169.254.0.1"), everyIPv4, &unix.SockaddrInet4{Port: httpPort})
 	if err == nil && n.hasIPv6 {
-		err = add(unix.AF_INET6, metadataIPv6, net.CIDRMask(64, 128), &unix.SockaddrInet6{Port: httpPort})
+		err = add(unix.AF_INET6, metadataIPv6, net.ParseIP("fe80::1"), linkLocal, &unix.SockaddrInet6{Port: httpPort})
 	}
 	return listeners, err
 }

@@ -11,14 +11,20 @@ import (
 	"golang.org/x/sys/unix"
 
 	"metad/integrations/gateway/nft"
+	"metad/integrations/gateway/topology"
 )
 
 // Limits of one guest.
 const (
 	maxPacketsPerSecond = 20_000
-	// Each source address takes an entry in the neighbour table, whose limit all namespaces of the machine share.
+	// Each source address of ARP or neighbour discovery takes an entry in the neighbour table, whose limit all namespaces of the machine share.
 	maxSourceAddresses = 8
-	sourceTimeout      = time.Minute
+	// TCP's keep-alive probes renew the addresses of an idle connection.
+	sourceTimeout = time.Minute
+	// The wire follows a change of the guest's MAC address within this time. A SYN is repeated after a second.
+	senderInterval = 500 * time.Millisecond
+	// Beyond this many IP addresses, responses go to the NIC's own MAC address.
+	maxSenders = 64
 )
 
 // The kernel deletes a group of devices as quickly as one device. The numbers spell "mdg" and a digit.
@@ -69,7 +75,7 @@ func (w *Wires) start() error {
 		return ErrRunning
 	}
 	batch := &nft.Batch{Table: wireTable}
-	if ownership == nft.Unowned {
+	if ownership != nft.Missing {
 		batch.DeleteTable()
 	}
 	batch.CreateTable(nft.Owner)
@@ -93,7 +99,7 @@ func (w *Wires) Shutdown() error {
 }
 
 // Open diverts the metadata traffic of a tap to new listeners.
-func (w *Wires) Open(tapIndex int, tapName string) (*Wire, error) {
+func (w *Wires) Open(tapIndex int, tapName string, mac net.HardwareAddr) (*Wire, error) {
 	w.opened++
 	name := fmt.Sprintf("mdgw%d", w.opened)
 	attributes := netlink.NewLinkAttrs()
@@ -105,7 +111,7 @@ func (w *Wires) Open(tapIndex int, tapName string) (*Wire, error) {
 		return nil, fmt.Errorf("can't add the veth %s: %w", name, err)
 	}
 	wire := &Wire{Index: veth.Index, Name: name}
-	if err := w.connect(wire, veth, tapIndex, tapName); err != nil {
+	if err := w.connect(wire, veth, tapIndex, tapName, mac); err != nil {
 		for _, listener := range wire.Listeners {
 			listener.Close()
 		}
@@ -114,7 +120,7 @@ func (w *Wires) Open(tapIndex int, tapName string) (*Wire, error) {
 	return wire, nil
 }
 
-func (w *Wires) connect(wire *Wire, veth netlink.Link, tapIndex int, tapName string) (err error) {
+func (w *Wires) connect(wire *Wire, veth netlink.Link, tapIndex int, tapName string, mac net.HardwareAddr) (err error) {
 	// Any local user can bind a socket to a device. Without ARP and IPv6, its packets can't address the listeners.
 	if err := errors.Join(sysctl("ipv6/conf/"+wire.Name+"/disable_ipv6=1"), netlink.LinkSetARPOff(veth)); err != nil {
 		return err
@@ -122,7 +128,7 @@ func (w *Wires) connect(wire *Wire, veth netlink.Link, tapIndex int, tapName str
 	if err := netlink.LinkSetUp(veth); err != nil {
 		return err
 	}
-	if wire.Listeners, err = w.namespace.serve(wire.Name); err != nil {
+	if wire.Listeners, err = w.namespace.serve(wire.Name, mac); err != nil {
 		return err
 	}
 	return w.conn.Commit(wire.chains(tapIndex, tapName))
@@ -135,25 +141,39 @@ const (
 	admit       = "_admit"
 	ipv4Sources = "_ipv4"
 	ipv6Sources = "_ipv6"
+	// These follow one of the two above.
+	senders = "_senders"
+	checked = "_checked"
 )
+
+// followSender adds the sets by which a response goes to the MAC address that has sent the request. So the guest need not
+// answer ARP or neighbour discovery. An entry can't be changed, so it is made anew once in each interval.
+func followSender(batch *nft.Batch, name string, key nft.Key, source, destination nft.Field) (forget, learn, address nft.Rule) {
+	batch.AddDynamicSet(name+checked, key, maxSenders, senderInterval)
+	batch.AddSenderMap(name+senders, key, maxSenders, sourceTimeout)
+	return nft.All(source.NotIn(name+checked), source.Remember(name+checked), source.ForgetSender(name+senders)),
+		source.RememberSender(name + senders), nft.SetDestination(destination.Mapped(name + senders))
+}
 
 func (w *Wire) chains(tapIndex int, tapName string) *nft.Batch {
 	batch := &nft.Batch{Table: wireTable}
 	batch.AddDynamicSet(w.Name+ipv4Sources, nft.IPv4Key, maxSourceAddresses, sourceTimeout)
 	batch.AddDynamicSet(w.Name+ipv6Sources, nft.IPv6Key, maxSourceAddresses, sourceTimeout)
+	forget4, learn4, address4 := followSender(batch, w.Name+ipv4Sources, nft.IPv4Key, ipv4Source, ipv4Destination)
+	forget6, learn6, address6 := followSender(batch, w.Name+ipv6Sources, nft.IPv6Key, ipv6Source, ipv6Destination)
 
 	// A frame with a VLAN tag is none of these. It belongs to another network, and is left to the guard.
 	ipv4, arp, ipv6 := etherType.Is(typeIPv4...), etherType.Is(typeARP...), etherType.Is(typeIPv6...)
 	// The guest may have addressed its router.
-	pass := nft.All(nft.SetDestination(metadataMAC), nft.Forward(w.Index))
+	pass := nft.All(nft.SetDestination(nft.Constant(metadataMAC)), nft.Forward(w.Index))
 	fromIPv6 := nft.All(ipv6Source.Remember(w.Name+ipv6Sources), pass)
 	batch.AddChain(w.Name+admit, nil,
 		// Newer kernels attach the chain to any later device with the tap's name.
 		nft.All(nft.InputDevice.IsNot(nft.Index(tapIndex)...), nft.Accept),
 		nft.All(nft.Over(maxPacketsPerSecond), countAndDrop),
-		nft.All(ipv4, isHTTPOverIPv4, ipv4Source.Remember(w.Name+ipv4Sources), pass),
+		nft.All(ipv4, forget4), nft.All(ipv4, learn4), nft.All(ipv4, isHTTPOverIPv4, pass),
+		nft.All(ipv6, isHTTPOverIPv6, forget6), nft.All(ipv6, isHTTPOverIPv6, learn6), nft.All(ipv6, isHTTPOverIPv6, pass),
 		nft.All(arp, arpSender.Remember(w.Name+ipv4Sources), pass),
-		nft.All(ipv6, isHTTPOverIPv6, fromIPv6),
 		nft.All(ipv6, isSolicitation, fromIPv6),
 		nft.All(ipv6, isAdvertisement, fromIPv6),
 		countAndDrop)
@@ -165,7 +185,8 @@ func (w *Wire) chains(tapIndex int, tapName string) *nft.Batch {
 		nft.All(ipv6, ipv6Destination.Is(metadataIPv6...), divert),
 		// By its target, because other addresses share the multicast group.
 		nft.All(ipv6, isSolicitation, neighbourTarget.Is(metadataIPv6...), divert))
-	batch.AddChain(w.Name+toGuest, ingress(w.Name), nft.Forward(tapIndex))
+	batch.AddChain(w.Name+toGuest, ingress(w.Name),
+		nft.All(ipv4, address4), nft.All(ipv6, ipv6NextHeader.Is(unix.IPPROTO_TCP), address6), nft.Forward(tapIndex))
 	return batch
 }
 
@@ -180,8 +201,10 @@ func (w *Wires) Close(wire *Wire) error {
 		batch := &nft.Batch{Table: wireTable}
 		batch.DeleteChain(wire.Name + chain)
 		if chain == admit {
-			batch.DeleteSet(wire.Name + ipv4Sources)
-			batch.DeleteSet(wire.Name + ipv6Sources)
+			for _, suffix := range []string{"", senders, checked} {
+				batch.DeleteSet(wire.Name + ipv4Sources + suffix)
+				batch.DeleteSet(wire.Name + ipv6Sources + suffix)
+			}
 		}
 		// Older kernels delete a chain with its device.
 		if err := w.conn.Commit(batch); !errors.Is(err, unix.ENOENT) {
@@ -193,7 +216,7 @@ func (w *Wires) Close(wire *Wire) error {
 
 func (w *Wires) discard(wire *Wire) error {
 	w.hasClosed = true
-	return unlessGone(netlink.LinkSetGroup(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: wire.Index}}, closedGroup))
+	return unlessGone(topology.SetGroup(wire.Index, closedGroup))
 }
 
 // Sweep deletes the devices of closed wires. That takes tens of milliseconds, so it comes after opening new ones.

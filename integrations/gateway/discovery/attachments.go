@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -41,74 +41,71 @@ func Detach(runFolder string, index int) error {
 	return os.Remove(filepath.Join(attachmentFolder(runFolder), attachmentFile(index)))
 }
 
-type attachments struct {
-	folder string
-	files  files[Attachment]
-	// The files for which identify has seen no device since the last read.
-	unused map[string]bool
-}
+// attachments has the files by name.
+type attachments files[Attachment]
 
-func (a *attachments) read() {
-	a.files = a.files.refresh(a.folder, ".json", func(text []byte) (attachment Attachment, err error) {
-		if err = json.Unmarshal(text, &attachment); err == nil {
-			attachment.MAC, err = ParseMAC(attachment.MAC)
-		}
-		if err != nil {
-			return Attachment{}, err
-		}
-		return attachment, nil
-	})
-	a.unused = make(map[string]bool, len(a.files))
-	for name := range a.files {
-		a.unused[name] = true
+func parseAttachment(text []byte) (attachment Attachment, err error) {
+	if err = json.Unmarshal(text, &attachment); err == nil {
+		attachment.MAC, err = ParseMAC(attachment.MAC)
 	}
+	if err != nil {
+		return Attachment{}, err
+	}
+	return attachment, nil
 }
 
-func (a *attachments) identify(nic *NIC, networks []config.Network) bool {
-	name := attachmentFile(nic.Index)
-	attachment := a.files[name].value
+func (a attachments) identify(nic *NIC, t *topology.Topology, networks []config.Network) bool {
+	attachment := a[attachmentFile(nic.Index)].value
 	// A device that comes from another namespace can bring a used index with it.
 	if attachment.Tap != nic.Tap {
 		return false
 	}
-	delete(a.unused, name)
 	nic.Source, nic.VM, nic.MAC = "attach", attachment.VM, attachment.MAC
 	switch {
 	case attachment.Network == "" || attachment.Network == nic.Network:
 	case nic.Network != "":
 		nic.Refuse("it is attached to %s, but its bridge is in %s", attachment.Network, nic.Network)
 	default:
-		nic.Network = attachment.Network
+		nic.Network, nic.NeedsGroup = attachment.Network, true
+		link, _ := t.ByIndex(nic.Index)
 		if !slices.ContainsFunc(networks, func(n config.Network) bool { return n.Name == nic.Network }) {
 			nic.Refuse("the gateway has no network %s", nic.Network)
+		} else if master, exists := t.ByIndex(link.Master); exists && master.Kind != "bridge" && master.Kind != "vrf" {
+			nic.Refuse("the guard can't protect it on %s; put it on a Linux bridge, or on none", master.Name)
+		} else if link.Group != 0 && link.Group != topology.GuardedGroup {
+			nic.Refuse("the guard can't protect it in the device group %d; run `ip link set %s group default`", link.Group, link.Name)
 		}
 	}
 	return true
 }
 
 // explainRename names a device that has the index of an attachment, but another name.
-func (a *attachments) explainRename(nic *NIC) bool {
-	before := a.files[attachmentFile(nic.Index)].value.Tap
+func (a attachments) explainRename(nic *NIC) bool {
+	before := a[attachmentFile(nic.Index)].value.Tap
 	if before != "" {
 		nic.Refuse("it was attached as %s; after a rename, run `metad-gateway attach` again", before)
 	}
 	return before != ""
 }
 
-// prune asks the kernel again, because a tap can be made and attached after the topology was read.
-func (a *attachments) prune() error {
-	if len(a.unused) == 0 {
+// prune removes the files of devices that are gone. It asks the kernel again, because a tap can be made and attached
+// after the topology was read.
+func (a attachments) prune(folder string, t *topology.Topology) (err error) {
+	unused := maps.Clone(a)
+	keep := func() {
+		for _, link := range t.Links {
+			delete(unused, attachmentFile(link.Index))
+		}
+	}
+	if keep(); len(unused) == 0 {
 		return nil
 	}
-	t, err := topology.Read()
-	if err != nil {
+	if t, err = topology.Read(); err != nil {
 		return err
 	}
-	for _, link := range t.Links {
-		delete(a.unused, attachmentFile(link.Index))
-	}
-	for name := range a.unused {
-		if err := os.Remove(filepath.Join(a.folder, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	keep()
+	for name := range unused {
+		if err := os.RemoveAll(filepath.Join(folder, name)); err != nil {
 			return err
 		}
 	}

@@ -3,12 +3,15 @@
 package discovery
 
 import (
-	"cmp"
 	"fmt"
+	"maps"
 	"net"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
+	"metad/integrations/gateway/background"
 	"metad/integrations/gateway/config"
 	"metad/integrations/gateway/topology"
 )
@@ -38,6 +41,8 @@ type NIC struct {
 	Source string `json:"source,omitempty"`
 	State  State  `json:"state"`
 	Reason string `json:"reason,omitempty"`
+	// NeedsGroup is true if its place is in no network. Only topology.GuardedGroup then makes the guard protect it.
+	NeedsGroup bool `json:"-"`
 }
 
 // Name is the NIC's address in the cluster.
@@ -60,37 +65,76 @@ type Folders struct {
 // DefaultFolders are those of a real hypervisor.
 var DefaultFolders = Folders{Libvirt: "/run/libvirt/qemu", Proxmox: "/etc/pve/nodes", Run: "/run/metad-gateway"}
 
-// Discovery remembers files that it has read. It is not safe for concurrent use.
+// Discovery remembers files that it has read. While a folder hangs, it goes on with those. It is not safe for concurrent use.
 type Discovery struct {
+	// Patience is how long one call waits for one folder.
+	Patience time.Duration
 	networks []config.Network
-	libvirt  libvirt
-	proxmox  proxmox
-	attached attachments
+	folders  Folders
+	libvirt  background.Task[libvirt]
+	proxmox  background.Task[proxmox]
+	attached background.Task[attachments]
+	saved    background.Task[savedHolders]
 	holders  holders
+}
+
+type savedHolders struct {
+	holders holders
+	err     error
 }
 
 // New writes nothing.
 func New(networks []config.Network, folders Folders) *Discovery {
-	return &Discovery{networks: networks, libvirt: libvirt{folder: folders.Libvirt}, proxmox: proxmox{folder: folders.Proxmox},
-		attached: attachments{folder: attachmentFolder(folders.Run)}, holders: loadHolders(folders.Run)}
+	d := &Discovery{Patience: 3 * time.Second, networks: networks, folders: folders}
+	d.saved.Run(d.Patience, func(savedHolders) savedHolders { return savedHolders{holders: loadHolders(folders.Run)} })
+	d.holders = d.saved.Last.holders
+	return d
+}
+
+func (d *Discovery) read(t *topology.Topology, now time.Time) {
+	d.libvirt.Run(d.Patience, func(last libvirt) libvirt {
+		return libvirt{last.domains.refresh(d.folders.Libvirt, ".xml", parseDomain), t}
+	})
+	d.proxmox.Run(d.Patience, func(last proxmox) proxmox { return last.refresh(d.folders.Proxmox, t, now) })
+	d.attached.Run(d.Patience, func(last attachments) attachments {
+		return attachments(files[Attachment](last).refresh(attachmentFolder(d.folders.Run), ".json", parseAttachment))
+	})
+}
+
+// Hang names the folders that don't answer, if there are any.
+func (d *Discovery) Hang() error {
+	var hung []string
+	for folder, hangs := range map[string]bool{
+		d.folders.Libvirt: d.libvirt.Hangs(), d.folders.Proxmox: d.proxmox.Hangs(), d.folders.Run: d.attached.Hangs() || d.saved.Hangs(),
+	} {
+		if hangs {
+			hung = append(hung, folder)
+		}
+	}
+	if slices.Sort(hung); hung == nil {
+		return nil
+	}
+	return fmt.Errorf("new VMs wait, because the file system hangs in %s", strings.Join(hung, " and "))
 }
 
 // Find lists the NICs of all running VMs. No two served ones have the same name.
 func (d *Discovery) Find(t *topology.Topology, now time.Time) []NIC {
-	byTap, withoutTap := d.libvirt.read()
-	d.proxmox.forgetAllBut(t)
-	d.attached.read()
+	d.read(t, now)
+	byTap, withoutTap := d.libvirt.Last.claims()
+	hang := d.Hang()
 	var nics []NIC
 	for _, link := range t.Links {
 		place := t.PlaceOf(link)
 		nic := NIC{Index: link.Index, Tap: link.Name, Network: place.Network(d.networks), State: Served}
 		switch {
-		case d.attached.identify(&nic, d.networks):
-		case identifyByLibvirt(&nic, link, byTap[link.Name]):
-		case d.proxmox.identify(&nic, place, now):
-		case d.attached.explainRename(&nic):
+		case d.attached.Last.identify(&nic, t, d.networks):
+		case identifyByLibvirt(&nic, link, byTap[link.Index]):
+		case d.proxmox.Last.identify(&nic, place):
+		case d.attached.Last.explainRename(&nic):
 			nics = append(nics, nic)
 			continue
+		case hang != nil && (nic.Source != "" || link.Kind == "tuntap" && nic.Network != ""):
+			nic.Refuse("%v", hang)
 		case link.Kind == "tuntap" && nic.Network != "":
 			nic.Refuse("neither libvirt nor Proxmox names this tap; for another hypervisor, use `metad-gateway attach`")
 		default:
@@ -101,13 +145,22 @@ func (d *Discovery) Find(t *topology.Topology, now time.Time) []NIC {
 		}
 		nics = append(nics, nic)
 	}
-	d.holders.refuseDuplicates(nics)
+	d.holders = d.holders.refuseDuplicates(nics, hang != nil)
 	return append(nics, withoutTap...)
 }
 
 // Save keeps the last decisions of Find for the next process, and drops the attachments of devices that are gone.
-func (d *Discovery) Save() error {
-	return cmp.Or(d.holders.save(), d.attached.prune())
+func (d *Discovery) Save(t *topology.Topology) error {
+	current, attached := d.holders, d.attached.Last
+	d.saved.Run(d.Patience, func(last savedHolders) savedHolders {
+		if !maps.Equal(current, last.holders) {
+			if last.err = writeJSON(filepath.Join(d.folders.Run, holdersFile), current); last.err != nil {
+				return last
+			}
+		}
+		return savedHolders{current, attached.prune(attachmentFolder(d.folders.Run), t)}
+	})
+	return d.saved.Last.err
 }
 
 func explainPlace(nic *NIC, link topology.Link, place topology.Place) {

@@ -67,11 +67,14 @@ func (m *machine) attach(index int, attachment Attachment) {
 // expect compares one line for each NIC: its VM, and its name or its state with the start of the reason.
 func (m *machine) expect(taps []topology.Link, want ...string) {
 	m.Helper()
-	nics := m.discovery.Find(topology.New(append([]topology.Link{
+	t := topology.New(append([]topology.Link{
 		{Index: lan, Name: "br0", Kind: "bridge"}, {Index: blue, Name: "br1", Kind: "bridge"}, {Index: foreign, Name: "br2", Kind: "bridge"},
 		{Index: aware, Name: "aware", Kind: "bridge", VLANAware: true, DefaultVLAN: 1}, {Index: ovs, Name: "ovs-system", Kind: "openvswitch"},
-	}, taps...)), m.now)
-	if err := m.discovery.holders.save(); err != nil {
+	}, taps...))
+	nics := m.discovery.Find(t, m.now)
+	// The kernel has none of these devices, so their attachments would be dropped.
+	m.discovery.attached.Last = nil
+	if err := m.discovery.Save(t); err != nil {
 		m.Fatal(err)
 	}
 	if len(nics) != len(want) {
@@ -169,6 +172,24 @@ func TestTheLaterOfTwoNICsIsNotServed(t *testing.T) {
 	m.expect(together, "old "+mac+"@lan", "new unserved: vnet0 had")
 }
 
+func TestAHolderKeepsItsNameUntilItHasAnother(t *testing.T) {
+	m := newMachine(t)
+	m.domain("old", os.Getpid(), bridged(mac, "vnet0"))
+	m.domain("new", os.Getpid(), bridged(mac, "vnet1"))
+	const refused = "new unserved: vnet0 had"
+	for bridge, want := range []string{0: "old unserved: it is on no bridge", lan: "old " + mac + "@lan", foreign: "old ignored"} {
+		if want != "" {
+			m.expect(taps(tap(10, "vnet0", lan), tap(11, "vnet1", lan)), "old "+mac+"@lan", refused)
+			m.expect(taps(tap(10, "vnet0", bridge), tap(11, "vnet1", lan)), want, refused)
+			m.restart()
+		}
+	}
+	m.expect(taps(tap(10, "vnet0", blue), tap(11, "vnet1", lan)), "old "+mac+"@blue", "new "+mac+"@lan")
+	// The tap outlives its VM.
+	m.domain("new", 0)
+	m.expect(taps(tap(10, "vnet0", lan), tap(11, "vnet1", lan)), "old "+mac+"@lan", " unserved: neither")
+}
+
 func TestAnAttachmentHoldsForOneDevice(t *testing.T) {
 	m := newMachine(t)
 	m.attach(10, Attachment{Tap: "fc0", MAC: mac, VM: "web"})
@@ -180,6 +201,7 @@ func TestAnAttachmentHoldsForOneDevice(t *testing.T) {
 	m.attach(10, Attachment{Tap: "fc0", MAC: mac, VM: "web", Network: "lan"})
 	m.expect(taps(tap(10, "fc0", 0)), "web "+mac+"@lan")
 	m.expect(taps(tap(10, "fc0", blue)), "web unserved: it is attached to lan, but its bridge is in blue")
+	m.expect(taps(tap(10, "fc0", ovs)), "web unserved: the guard can't protect it on ovs-system")
 	m.attach(10, Attachment{Tap: "fc0", MAC: mac, VM: "web", Network: "green"})
 	m.expect(taps(tap(10, "fc0", 0)), "web unserved: the gateway has no network green")
 }

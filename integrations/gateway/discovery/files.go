@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"metad/integrations/gateway/background"
 )
 
 // files holds the parsed files of a folder by name, so that only changed ones are read again.
@@ -19,6 +21,7 @@ type parsedFile[T any] struct {
 }
 
 // refresh keeps what it knew if a read fails, so that a shortage of file descriptors cuts no guest off.
+// It returns a new map, and leaves the known one unchanged.
 func (known files[T]) refresh(folder, suffix string, parse func([]byte) (T, error)) files[T] {
 	entries, err := os.ReadDir(folder)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -29,14 +32,15 @@ func (known files[T]) refresh(folder, suffix string, parse func([]byte) (T, erro
 		if !strings.HasSuffix(entry.Name(), suffix) {
 			continue
 		}
-		info, err := entry.Info()
+		path := filepath.Join(folder, entry.Name())
+		info, err := os.Stat(path)
 		if err != nil {
 			continue
 		}
 		file := known[entry.Name()]
-		if file.err != nil || !isUnchanged(file.info, info) {
+		if !isUnchanged(file.info, info) {
 			var text []byte
-			if text, file.err = os.ReadFile(filepath.Join(folder, entry.Name())); file.err == nil {
+			if text, file.err = background.ReadFile(path); file.err == nil {
 				file.info = info
 				file.value, file.err = parse(text)
 			}

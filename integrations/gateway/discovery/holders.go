@@ -2,58 +2,52 @@ package discovery
 
 import (
 	"encoding/json"
-	"maps"
 	"os"
 	"path/filepath"
+	"strings"
+
+	"metad/integrations/gateway/background"
 )
 
 const holdersFile = "holders.json"
 
 // holders knows which device has each name. The order of indexes would not do: an old tap can move into a network.
-type holders struct {
-	path           string
-	current, saved map[string]int
-}
+type holders map[string]int
 
-func loadHolders(runFolder string) holders {
-	h := holders{path: filepath.Join(runFolder, holdersFile)}
-	// Without the file, the older device wins.
-	if text, err := os.ReadFile(h.path); err == nil && json.Unmarshal(text, &h.saved) == nil {
-		h.current = h.saved
+// loadHolders returns none for a missing or damaged file. The older device then wins.
+func loadHolders(runFolder string) (h holders) {
+	if text, err := background.ReadFile(filepath.Join(runFolder, holdersFile)); err != nil || json.Unmarshal(text, &h) != nil {
+		return nil
 	}
 	return h
 }
 
-// refuseDuplicates takes NICs in the order of their indexes.
-func (h *holders) refuseDuplicates(nics []NIC) {
-	winners := map[string]NIC{}
+// refuseDuplicates takes NICs in the order of their indexes, and returns the new holders. A holder keeps its name while
+// it is not served, as on its way between bridges, until it is gone or has another name. Otherwise a copy would take over.
+func (h holders) refuseDuplicates(nics []NIC, isIncomplete bool) holders {
+	byIndex, next := make(map[int]NIC, len(nics)), holders{}
 	for _, nic := range nics {
-		if _, taken := winners[nic.Name()]; nic.State == Served && (!taken || h.current[nic.Name()] == nic.Index) {
-			winners[nic.Name()] = nic
+		byIndex[nic.Index] = nic
+	}
+	for name, index := range h {
+		nic, exists := byIndex[index]
+		isAway := nic.State != Served && strings.HasPrefix(name, nic.MAC+"@")
+		isUnread := nic.MAC == "" && (isIncomplete || nic.Source != "" && nic.State == Unserved)
+		if exists && (nic.Name() == name || isAway || isUnread) {
+			next[name] = index
 		}
 	}
-	h.current = make(map[string]int, len(winners))
 	for i, nic := range nics {
 		if nic.State != Served {
 			continue
 		}
-		winner := winners[nic.Name()]
-		h.current[nic.Name()] = winner.Index
-		if winner.Index != nic.Index {
-			nics[i].Refuse("%s had this MAC address in %s first", winner.Tap, nic.Network)
+		if holder, isTaken := next[nic.Name()]; !isTaken {
+			next[nic.Name()] = nic.Index
+		} else if holder != nic.Index {
+			nics[i].Refuse("%s had this MAC address in %s first", byIndex[holder].Tap, nic.Network)
 		}
 	}
-}
-
-func (h *holders) save() error {
-	if maps.Equal(h.current, h.saved) {
-		return nil
-	}
-	err := writeJSON(h.path, h.current)
-	if err == nil {
-		h.saved = h.current
-	}
-	return err
+	return next
 }
 
 // writeJSON replaces a file in one step. The folder is in memory, so there is nothing to sync.

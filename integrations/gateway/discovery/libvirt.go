@@ -17,8 +17,9 @@ import (
 // stopped or busy, and reading them gives the gateway no power over the VMs. libvirt writes one before the VM's
 // processors start, also in a migration, and after each change of a device.
 type libvirt struct {
-	folder  string
 	domains files[domain]
+	// The devices before the files were read. An older file must not name a later device with a reused name.
+	devices *topology.Topology
 }
 
 type domain struct {
@@ -93,9 +94,9 @@ func parseDomain(text []byte) (d domain, err error) {
 	return d, nil
 }
 
-func (l *libvirt) read() (byTap map[string][]claim, withoutTap []NIC) {
-	l.domains = l.domains.refresh(l.folder, ".xml", parseDomain)
-	byTap = map[string][]claim{}
+// claims returns those for each tap by its index.
+func (l libvirt) claims() (byTap map[int][]claim, withoutTap []NIC) {
+	byTap = map[int][]claim{}
 	for _, name := range slices.Sorted(maps.Keys(l.domains)) {
 		file := l.domains[name]
 		if file.err != nil && file.value.Name == "" {
@@ -113,7 +114,8 @@ func (l *libvirt) read() (byTap map[string][]claim, withoutTap []NIC) {
 				kind = i.Actual.Type
 			}
 			if i.Target.Device != "" && kind != "vhostuser" {
-				byTap[i.Target.Device] = append(byTap[i.Target.Device], claim{file.value.Name, i.MAC.Address, file.value.smbios(), i.Target.Managed != "no"})
+				tap, _ := l.devices.ByName(i.Target.Device)
+				byTap[tap.Index] = append(byTap[tap.Index], claim{file.value.Name, i.MAC.Address, file.value.smbios(), i.Target.Managed != "no"})
 				continue
 			}
 			nic := NIC{VM: file.value.Name, Source: "libvirt"}

@@ -5,15 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
+	"metad/integrations/gateway/background"
 	"metad/integrations/gateway/config"
 	"metad/integrations/gateway/topology"
 )
@@ -27,13 +28,11 @@ var proxmoxPort = regexp.MustCompile(`^(tap|veth)(\d+)i(\d+)$`)
 
 var proxmoxBase64 = regexp.MustCompile(`(?i)^base64=(1|on|yes|true)$`)
 
-type proxmox struct {
-	folder string
-	taps   map[int]*proxmoxTap
-}
+// proxmox has the taps by their indexes.
+type proxmox map[int]proxmoxTap
 
 type proxmoxTap struct {
-	where             string
+	name, place       string
 	changedAt, readAt time.Time
 	nic               proxmoxNIC
 	err               error
@@ -45,17 +44,35 @@ type proxmoxNIC struct {
 	smbios          SMBIOS
 }
 
-func (p *proxmox) forgetAllBut(t *topology.Topology) {
-	if p.taps == nil {
-		p.taps = map[int]*proxmoxTap{}
+// refresh returns a new map, and leaves the known one unchanged.
+func (known proxmox) refresh(folder string, t *topology.Topology, now time.Time) proxmox {
+	current := proxmox{}
+	for _, link := range t.Links {
+		parts := proxmoxPort.FindStringSubmatch(link.Name)
+		if parts == nil || parts[1] == "veth" {
+			continue
+		}
+		tap := known[link.Index]
+		if tap.name != link.Name {
+			tap = proxmoxTap{name: link.Name}
+		}
+		if place := t.PlaceOf(link).String(); tap.changedAt.IsZero() || tap.place != place {
+			tap.place, tap.changedAt = place, now
+		}
+		if tap.err != nil || now.Sub(tap.changedAt) < proxmoxSettleTime || now.Sub(tap.readAt) >= proxmoxSettleTime {
+			// A tap is still the same NIC while /etc/pve is away, as during a restart of pve-cluster.
+			if found, err := readProxmoxNIC(folder, parts[2], parts[3]); err == nil || tap.nic.mac == "" {
+				tap.nic, tap.err = found, err
+			}
+			tap.readAt = now
+		}
+		current[link.Index] = tap
 	}
-	maps.DeleteFunc(p.taps, func(index int, _ *proxmoxTap) bool {
-		_, exists := t.ByIndex(index)
-		return !exists
-	})
+	return current
 }
 
-func (p *proxmox) identify(nic *NIC, place topology.Place, now time.Time) bool {
+// identify is false for a tap whose file has not been read yet.
+func (known proxmox) identify(nic *NIC, place topology.Place) bool {
 	parts := proxmoxPort.FindStringSubmatch(nic.Tap)
 	if parts == nil {
 		return false
@@ -65,17 +82,9 @@ func (p *proxmox) identify(nic *NIC, place topology.Place, now time.Time) bool {
 		nic.State, nic.Reason = Ignored, "it belongs to a container; `metad-gateway attach` can serve it"
 		return true
 	}
-	tap, where := p.taps[nic.Index], nic.Tap+" "+place.String()
-	if tap == nil || tap.where != where {
-		tap = &proxmoxTap{where: where, changedAt: now}
-		p.taps[nic.Index] = tap
-	}
-	if tap.err != nil || now.Sub(tap.changedAt) < proxmoxSettleTime || now.Sub(tap.readAt) >= proxmoxSettleTime {
-		// A tap is still the same NIC while /etc/pve is away, as during a restart of pve-cluster.
-		if found, err := p.read(parts[2], parts[3]); err == nil || tap.nic.mac == "" {
-			tap.nic, tap.err = found, err
-		}
-		tap.readAt = now
+	tap := known[nic.Index]
+	if tap.name != nic.Tap {
+		return false
 	}
 	if tap.err != nil {
 		nic.Refuse("%v", tap.err)
@@ -89,20 +98,20 @@ func (p *proxmox) identify(nic *NIC, place topology.Place, now time.Time) bool {
 	return true
 }
 
-// read looks in the folders of all nodes: during a migration, the file is still in that of the other one.
-func (p *proxmox) read(id, number string) (proxmoxNIC, error) {
-	nodes, err := os.ReadDir(p.folder)
-	if err != nil {
-		return proxmoxNIC{}, fmt.Errorf("can't read Proxmox's configuration: %w", err)
-	}
+// readProxmoxNIC looks in the folders of all nodes: during a migration, the file is still in that of the other one.
+func readProxmoxNIC(folder, id, number string) (proxmoxNIC, error) {
+	nodes, failure := os.ReadDir(folder)
 	for _, node := range nodes {
-		text, err := os.ReadFile(filepath.Join(p.folder, node.Name(), "qemu-server", id+".conf"))
+		text, err := background.ReadFile(filepath.Join(folder, node.Name(), "qemu-server", id+".conf"))
 		if err == nil {
 			return parseProxmoxNIC(string(text), id, "net"+number)
 		}
-		if !errors.Is(err, fs.ErrNotExist) {
-			return proxmoxNIC{}, fmt.Errorf("can't read Proxmox's configuration: %w", err)
+		if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
+			failure = err
 		}
+	}
+	if failure != nil {
+		return proxmoxNIC{}, fmt.Errorf("can't read Proxmox's configuration: %w", failure)
 	}
 	return proxmoxNIC{}, fmt.Errorf("Proxmox has no VM %s", id)
 }

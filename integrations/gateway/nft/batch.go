@@ -83,9 +83,20 @@ func (b *Batch) AddSet(name string, key Key, more ...*nl.RtAttr) {
 
 // AddDynamicSet adds a set that rules fill with Remember.
 func (b *Batch) AddDynamicSet(name string, key Key, size uint32, timeout time.Duration) {
-	b.AddSet(name, key, number(unix.NFTA_SET_FLAGS, unix.NFT_SET_TIMEOUT|unix.NFT_SET_EVAL),
+	b.AddSet(name, key, dynamic(0, size, timeout)...)
+}
+
+// AddSenderMap adds a map that rules fill with RememberSender.
+func (b *Batch) AddSenderMap(name string, key Key, size uint32, timeout time.Duration) {
+	const macType, macLength = 9, 6
+	b.AddSet(name, key, append(dynamic(unix.NFT_SET_MAP, size, timeout),
+		number(unix.NFTA_SET_DATA_TYPE, macType), number(unix.NFTA_SET_DATA_LEN, macLength))...)
+}
+
+func dynamic(flags, size uint32, timeout time.Duration) []*nl.RtAttr {
+	return []*nl.RtAttr{number(unix.NFTA_SET_FLAGS, flags|unix.NFT_SET_TIMEOUT|unix.NFT_SET_EVAL),
 		longNumber(unix.NFTA_SET_TIMEOUT, uint64(timeout.Milliseconds())),
-		nested(unix.NFTA_SET_DESC, number(unix.NFTA_SET_DESC_SIZE, size)))
+		nested(unix.NFTA_SET_DESC, number(unix.NFTA_SET_DESC_SIZE, size))}
 }
 
 func (b *Batch) DeleteSet(name string) {

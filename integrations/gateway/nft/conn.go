@@ -72,6 +72,8 @@ type Ownership int
 const (
 	Missing Ownership = iota
 	Unowned
+	// Dormant is unowned, with rules that see no frame.
+	Dormant
 	Ours
 	Theirs
 )
@@ -86,6 +88,8 @@ func (c *Conn) Ownership(table Table) (Ownership, error) {
 		return Missing, err
 	}
 	switch owner := find(answers[0], attrTableOwner); {
+	case len(owner) != 4 && binary.BigEndian.Uint32(find(answers[0], unix.NFTA_TABLE_FLAGS))&unix.NFT_TABLE_F_DORMANT != 0:
+		return Dormant, nil
 	case len(owner) != 4:
 		return Unowned, nil
 	case binary.BigEndian.Uint32(owner) == c.portID:
@@ -98,6 +102,20 @@ func (c *Conn) Ownership(table Table) (Ownership, error) {
 func (c *Conn) CountRules(table Table) (int, error) {
 	answers, err := c.exchange(table.message(unix.NFT_MSG_GETRULE, unix.NLM_F_DUMP))
 	return len(answers), err
+}
+
+// Indexes returns the devices in a set with an IndexKey.
+func (c *Conn) Indexes(table Table, set string) (indexes []int, err error) {
+	answers, err := c.exchange(table.message(unix.NFT_MSG_GETSETELEM, unix.NLM_F_DUMP, text(unix.NFTA_SET_ELEM_LIST_SET, set)))
+	for _, answer := range answers {
+		elements, _ := nl.ParseRouteAttr(find(answer, unix.NFTA_SET_ELEM_LIST_ELEMENTS))
+		for _, element := range elements {
+			if key := find(find(element.Value, unix.NFTA_SET_ELEM_KEY), unix.NFTA_DATA_VALUE); len(key) == 4 {
+				indexes = append(indexes, int(binary.NativeEndian.Uint32(key)))
+			}
+		}
+	}
+	return indexes, err
 }
 
 // Packets reads a named counter.

@@ -16,7 +16,7 @@ func All(parts ...Rule) Rule {
 	return slices.Concat(parts...)
 }
 
-// Field loads a value of the frame into the one register that all expressions here use.
+// Field loads a value of the frame into the register that all expressions here use.
 type Field Rule
 
 const register = unix.NFT_REG_1
@@ -26,6 +26,8 @@ var (
 	Protocol     = meta(unix.NFT_META_PROTOCOL)
 	InputDevice  = meta(unix.NFT_META_IIF)
 	OutputDevice = meta(unix.NFT_META_OIF)
+	InputGroup   = meta(unix.NFT_META_IIFGROUP)
+	OutputGroup  = meta(unix.NFT_META_OIFGROUP)
 
 	Accept = verdict(1)
 	Drop   = verdict(0)
@@ -46,7 +48,7 @@ func Transport(offset, length uint32) Field {
 	return Field(payload(unix.NFTA_PAYLOAD_DREG, unix.NFT_PAYLOAD_TRANSPORT_HEADER, offset, length))
 }
 
-// Index is a device's index as a value of InputDevice or OutputDevice.
+// Index is a device's index as a value of InputDevice or OutputDevice, or the number of its group.
 func Index(index int) []byte {
 	return binary.NativeEndian.AppendUint32(nil, uint32(index))
 }
@@ -68,14 +70,42 @@ func (f Field) Masked(mask ...byte) Field {
 }
 
 // In matches if the set has the field's value.
-func (f Field) In(set string) Rule {
-	return All(Rule(f), expression("lookup", text(unix.NFTA_LOOKUP_SET, set), number(unix.NFTA_LOOKUP_SREG, register)))
+func (f Field) In(set string) Rule { return f.lookUp(set) }
+
+func (f Field) NotIn(set string) Rule {
+	return f.lookUp(set, number(unix.NFTA_LOOKUP_FLAGS, unix.NFT_LOOKUP_F_INV))
+}
+
+// Mapped is the map's entry for the field's value. It does not match if there is none.
+func (f Field) Mapped(set string) Field {
+	return Field(f.lookUp(set, number(unix.NFTA_LOOKUP_DREG, register)))
+}
+
+func (f Field) lookUp(set string, more ...*nl.RtAttr) Rule {
+	return All(Rule(f), expression("lookup", append(more, text(unix.NFTA_LOOKUP_SET, set), number(unix.NFTA_LOOKUP_SREG, register))...))
 }
 
 // Remember adds the field's value to a dynamic set, or renews it. It does not match if the set is full.
-func (f Field) Remember(set string) Rule {
-	return All(Rule(f), expression("dynset", text(unix.NFTA_DYNSET_SET_NAME, set),
-		number(unix.NFTA_DYNSET_OP, unix.NFT_DYNSET_OP_UPDATE), number(unix.NFTA_DYNSET_SREG_KEY, register)))
+func (f Field) Remember(set string) Rule { return f.change(set, unix.NFT_DYNSET_OP_UPDATE) }
+
+// RememberSender maps the field's value to the frame's source MAC address. It renews an entry, but never changes one.
+func (f Field) RememberSender(set string) Rule { return f.changeSender(set, unix.NFT_DYNSET_OP_UPDATE) }
+
+// ForgetSender deletes an entry. It takes up space until the kernel collects it, about a second later.
+func (f Field) ForgetSender(set string) Rule {
+	const opDelete = 2
+	return f.changeSender(set, opDelete)
+}
+
+func (f Field) changeSender(set string, operation uint32) Rule {
+	sender := expression("payload", number(unix.NFTA_PAYLOAD_DREG, unix.NFT_REG_2), number(unix.NFTA_PAYLOAD_BASE, unix.NFT_PAYLOAD_LL_HEADER),
+		number(unix.NFTA_PAYLOAD_OFFSET, 6), number(unix.NFTA_PAYLOAD_LEN, 6))
+	return Field(All(Rule(f), sender)).change(set, operation, number(unix.NFTA_DYNSET_SREG_DATA, unix.NFT_REG_2))
+}
+
+func (f Field) change(set string, operation uint32, more ...*nl.RtAttr) Rule {
+	return All(Rule(f), expression("dynset", append(more, text(unix.NFTA_DYNSET_SET_NAME, set),
+		number(unix.NFTA_DYNSET_OP, operation), number(unix.NFTA_DYNSET_SREG_KEY, register))...))
 }
 
 // Over matches the packets beyond this many each second. A burst may have as many.
@@ -92,13 +122,13 @@ func Count(counter string) Rule {
 }
 
 // SetDestination rewrites the frame's destination MAC address.
-func SetDestination(mac []byte) Rule {
-	return All(load(mac), payload(unix.NFTA_PAYLOAD_SREG, unix.NFT_PAYLOAD_LL_HEADER, 0, 6))
+func SetDestination(mac Field) Rule {
+	return All(Rule(mac), payload(unix.NFTA_PAYLOAD_SREG, unix.NFT_PAYLOAD_LL_HEADER, 0, 6))
 }
 
 // Forward sends the frame out of a device. If no device has that index any more, the frame is dropped.
 func Forward(index int) Rule {
-	return All(load(Index(index)), expression("fwd", number(unix.NFTA_FWD_SREG_DEV, register)))
+	return All(Rule(Constant(Index(index))), expression("fwd", number(unix.NFTA_FWD_SREG_DEV, register)))
 }
 
 func Goto(chain string) Rule {
@@ -111,8 +141,8 @@ func verdict(code int32, more ...*nl.RtAttr) Rule {
 		number(unix.NFTA_IMMEDIATE_DREG, unix.NFT_REG_VERDICT), nested(unix.NFTA_IMMEDIATE_DATA, data))
 }
 
-func load(bytes []byte) Rule {
-	return expression("immediate", number(unix.NFTA_IMMEDIATE_DREG, register), value(unix.NFTA_IMMEDIATE_DATA, bytes))
+func Constant(bytes []byte) Field {
+	return Field(expression("immediate", number(unix.NFTA_IMMEDIATE_DREG, register), value(unix.NFTA_IMMEDIATE_DATA, bytes)))
 }
 
 func meta(key uint32) Field {

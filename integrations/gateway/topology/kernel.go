@@ -40,7 +40,7 @@ func read() (*Topology, error) {
 	for i, device := range devices {
 		a := device.Attrs()
 		links[i] = Link{Index: a.Index, Name: a.Name, Kind: device.Type(), MAC: a.HardwareAddr.String(),
-			Up: a.Flags&net.FlagUp != 0, Master: a.MasterIndex}
+			Up: a.Flags&net.FlagUp != 0, Master: a.MasterIndex, Group: int(a.Group)}
 		if bridge, ok := device.(*netlink.Bridge); ok && bridge.VlanFiltering != nil && *bridge.VlanFiltering {
 			links[i].VLANAware = true
 			if bridge.VlanDefaultPVID != nil {
@@ -79,13 +79,34 @@ func (l *Link) addVLANs(attributes []byte) {
 			if flags&nl.BRIDGE_VLAN_INFO_PVID != 0 {
 				l.PVID = id
 			}
-			if flags&nl.BRIDGE_VLAN_INFO_RANGE_END != 0 && len(l.VLANs) > 0 {
-				l.VLANs[len(l.VLANs)-1].Last = id
-			} else {
-				l.VLANs = append(l.VLANs, VLANRange{id, id})
+			add := func(ranges []VLANRange) []VLANRange {
+				if flags&nl.BRIDGE_VLAN_INFO_RANGE_END == 0 || len(ranges) == 0 {
+					return append(ranges, VLANRange{id, id})
+				}
+				ranges[len(ranges)-1].Last = id
+				return ranges
+			}
+			if l.VLANs = add(l.VLANs); flags&nl.BRIDGE_VLAN_INFO_UNTAGGED != 0 {
+				l.Untagged = add(l.Untagged)
 			}
 		}
 	}
+}
+
+// SetGuarded moves a device into GuardedGroup, or out of it. It leaves one in any other group alone.
+func (l Link) SetGuarded(isGuarded bool) error {
+	switch {
+	case isGuarded && l.Group == 0:
+		return SetGroup(l.Index, GuardedGroup)
+	case !isGuarded && l.Group == GuardedGroup:
+		return SetGroup(l.Index, 0)
+	}
+	return nil
+}
+
+// SetGroup moves a device into a device group.
+func SetGroup(index, group int) error {
+	return netlink.LinkSetGroup(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: index}}, group)
 }
 
 func valuesOf(attributes []byte, kind uint16) (values [][]byte) {

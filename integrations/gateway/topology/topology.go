@@ -15,9 +15,10 @@ type Link struct {
 	Index int
 	Name  string
 	// Kind is the driver: bridge, tuntap, veth, openvswitch …
-	Kind string
-	MAC  string
-	Up   bool
+	Kind  string
+	MAC   string
+	Up    bool
+	Group int
 	// Master is the index of the device's bridge, or 0.
 	Master int
 	// DefaultVLAN is the VLAN of a bridge's untagged ports. VLANAware says whether the bridge filters by VLAN.
@@ -26,7 +27,13 @@ type Link struct {
 	// VLANs are those that a port of a VLAN-aware bridge may carry. PVID is that of its untagged frames, or 0.
 	VLANs []VLANRange
 	PVID  int
+	// Untagged are the VLANs whose frames leave the port without a tag.
+	Untagged []VLANRange
 }
+
+// GuardedGroup is the device group of taps that the guard protects wherever they are. Unlike a file, a group reaches the
+// rules without any process, and ends with its device. The number spells "mdg2".
+const GuardedGroup = 0x6d646732
 
 // IsTapOrVeth is false for the devices that never lead to just one guest, such as a bridge or the machine's own NIC.
 func (l Link) IsTapOrVeth() bool {
@@ -80,13 +87,23 @@ type Place struct {
 	VLAN int
 }
 
-// PlaceOf looks through the bridge of pve-firewall.
-func (t *Topology) PlaceOf(link Link) Place {
-	bridge, _ := t.ByIndex(link.Master)
+// outerPort looks through the bridge of pve-firewall. It returns the port that stands for a device, and its bridge.
+func (t *Topology) outerPort(link Link) (port, bridge Link) {
+	bridge, _ = t.ByIndex(link.Master)
 	if ids := firewallBridge.FindStringSubmatch(bridge.Name); ids != nil {
+		// Towards Open vSwitch, Proxmox uses an internal port in place of a veth.
+		if port, exists := t.ByName("fwln" + ids[1] + "o" + ids[2]); exists {
+			return port, Link{Name: "Open vSwitch", Kind: "openvswitch"}
+		}
 		link, _ = t.ByName("fwpr" + ids[1] + "p" + ids[2])
 		bridge, _ = t.ByIndex(link.Master)
 	}
+	return link, bridge
+}
+
+// PlaceOf looks through the bridge of pve-firewall.
+func (t *Topology) PlaceOf(link Link) Place {
+	link, bridge := t.outerPort(link)
 	if !bridge.VLANAware {
 		return Place{Bridge: bridge}
 	}
@@ -124,21 +141,34 @@ func (p Place) String() string {
 	return config.Network{Bridge: p.Bridge.Name, VLAN: p.VLAN}.Place()
 }
 
-// ForeignPorts returns the indexes of the bridge ports that carry none of the networks, in ascending order.
-func (t *Topology) ForeignPorts(networks []config.Network) []int {
-	var foreign []int
+// Foreign lists bridge ports by their indexes, in ascending order.
+type Foreign struct {
+	// Ports carry none of the networks.
+	Ports []int
+	// Trunks carry networks only with a tag, as an untagged NIC of Proxmox does. Their untagged frames are foreign.
+	Trunks []int
+}
+
+// Foreign counts the ports of a bridge of pve-firewall like its outer port, because rules can rewrite a frame on that bridge.
+func (t *Topology) Foreign(networks []config.Network) (foreign Foreign) {
 	for _, link := range t.Links {
-		bridge, _ := t.ByIndex(link.Master)
-		carries := func(network config.Network) bool {
-			if !bridge.VLANAware {
-				return Place{Bridge: bridge}.Is(network.Bridge, network.VLAN)
-			}
-			vlan := cmp.Or(network.VLAN, bridge.DefaultVLAN)
-			return bridge.Name == network.Bridge &&
-				slices.ContainsFunc(link.VLANs, func(r VLANRange) bool { return r.First <= vlan && vlan <= r.Last })
+		if master, _ := t.ByIndex(link.Master); master.Kind != "bridge" {
+			continue
 		}
-		if bridge.Kind == "bridge" && !slices.ContainsFunc(networks, carries) {
-			foreign = append(foreign, link.Index)
+		port, bridge := t.outerPort(link)
+		hasNetworkIn := func(vlans []VLANRange) bool {
+			return slices.ContainsFunc(networks, func(network config.Network) bool {
+				vlan := cmp.Or(network.VLAN, bridge.DefaultVLAN)
+				return bridge.VLANAware && bridge.Name == network.Bridge &&
+					slices.ContainsFunc(vlans, func(r VLANRange) bool { return r.First <= vlan && vlan <= r.Last })
+			})
+		}
+		switch {
+		case t.PlaceOf(link).Network(networks) != "" || hasNetworkIn(port.Untagged):
+		case hasNetworkIn(port.VLANs):
+			foreign.Trunks = append(foreign.Trunks, link.Index)
+		default:
+			foreign.Ports = append(foreign.Ports, link.Index)
 		}
 	}
 	return foreign

@@ -24,29 +24,31 @@ func TestPortsAreInTheNetworkOfTheirBridgeAndVLAN(t *testing.T) {
 		{Index: 7, Name: "fwpr113p0", Master: 4, PVID: 20, VLANs: []VLANRange{{20, 20}}}, {Index: 8, Name: "bond0", Kind: "bond"},
 	}
 	for name, c := range map[string]struct {
-		port      Link
-		network   string
-		isForeign bool
+		port    Link
+		network string
+		foreign string
 	}{
-		"a plain bridge":                      {Link{Master: 1}, "lan", false},
-		"Proxmox's bridge for a tag":          {Link{Master: 2}, "red", false},
-		"its bridge for another tag":          {Link{Master: 3}, "", true},
-		"an untagged NIC that may send tags":  {Link{Master: 4, PVID: 1, VLANs: []VLANRange{{1, 1}, {2, 4094}}}, "office", false},
-		"a tag":                               {Link{Master: 4, PVID: 20, VLANs: []VLANRange{{20, 20}}}, "blue", false},
-		"another tag":                         {Link{Master: 4, PVID: 30, VLANs: []VLANRange{{30, 30}}}, "", true},
-		"another tag, and a trunk with ours":  {Link{Master: 4, PVID: 30, VLANs: []VLANRange{{10, 25}, {30, 30}}}, "", false},
-		"only tagged frames":                  {Link{Master: 4, VLANs: []VLANRange{{1, 20}}}, "", false},
-		"behind pve-firewall":                 {Link{Master: 5}, "blue", true},
-		"behind pve-firewall, not yet joined": {Link{Master: 6}, "", true},
-		"a bond":                              {Link{Master: 8}, "", false},
-		"no bridge":                           {Link{}, "", false},
+		"a plain bridge":                      {Link{Master: 1}, "lan", ""},
+		"Proxmox's bridge for a tag":          {Link{Master: 2}, "red", ""},
+		"its bridge for another tag":          {Link{Master: 3}, "", "port"},
+		"an untagged NIC that may send tags":  {Link{Master: 4, PVID: 1, VLANs: []VLANRange{{1, 1}, {2, 4094}}}, "office", ""},
+		"a tag":                               {Link{Master: 4, PVID: 20, VLANs: []VLANRange{{20, 20}}}, "blue", ""},
+		"another tag":                         {Link{Master: 4, PVID: 30, VLANs: []VLANRange{{30, 30}}}, "", "port"},
+		"another tag, and a trunk with ours":  {Link{Master: 4, PVID: 30, VLANs: []VLANRange{{10, 25}, {30, 30}}}, "", "trunk"},
+		"ours leaves it without a tag":        {Link{Master: 4, PVID: 30, VLANs: []VLANRange{{20, 30}}, Untagged: []VLANRange{{20, 30}}}, "", ""},
+		"only tagged frames":                  {Link{Master: 4, VLANs: []VLANRange{{1, 20}}}, "", "trunk"},
+		"behind pve-firewall":                 {Link{Master: 5}, "blue", ""},
+		"behind pve-firewall, not yet joined": {Link{Master: 6}, "", "port"},
+		"a bond":                              {Link{Master: 8}, "", ""},
+		"no bridge":                           {Link{}, "", ""},
 	} {
 		c.port.Index = 99
 		machine := New(append([]Link{c.port}, bridges...))
 		if got := machine.PlaceOf(c.port).Network(networks); got != c.network {
 			t.Errorf("%s: the network is %q, want %q", name, got, c.network)
 		}
-		if got := machine.ForeignPorts(networks); (len(got) == 1) != c.isForeign {
+		want := map[string]Foreign{"port": {Ports: []int{99}}, "trunk": {Trunks: []int{99}}}[c.foreign]
+		if got := machine.Foreign(networks); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: the foreign ports are %v", name, got)
 		}
 	}
@@ -63,7 +65,7 @@ func TestVLANsAreReadAsRanges(t *testing.T) {
 	}
 	var link Link
 	link.addVLANs(append(nl.NewRtAttr(unix.IFLA_IFNAME, []byte("tap0\x00")).Serialize(), spec.Serialize()...))
-	if want := (Link{PVID: 20, VLANs: []VLANRange{{2, 19}, {20, 20}, {4094, 4094}}}); !reflect.DeepEqual(link, want) {
+	if want := (Link{PVID: 20, VLANs: []VLANRange{{2, 19}, {20, 20}, {4094, 4094}}, Untagged: []VLANRange{{20, 20}}}); !reflect.DeepEqual(link, want) {
 		t.Fatalf("got %+v", link)
 	}
 }

@@ -71,6 +71,7 @@ const OTHER_FRAMES: Readonly<Record<string, string>> = {
   'a DHCP request': ipv4('0.0.0.0', '255.255.255.255', 17, udp(68, 67)),
   'a DHCP reply': ipv4(OTHER, '255.255.255.255', 17, udp(67, 68)),
   HTTP: ipv4(GUEST, OTHER, 6, tcp(40000, 80)),
+  "cloud-init's request to instance-data": ipv4(GUEST, OTHER, 6, tcp(40000, 8773)),
   'HTTP to another link-local address': ipv4(GUEST, '169.254.169.253', 6, tcp(40000, 80)),
   'HTTP with a VLAN tag': tagged(5, ipv4(GUEST, OTHER, 6, tcp(40000, 80))),
   'HTTP with two VLAN tags': tagged(5, tagged(6, ipv4(GUEST, OTHER, 6, tcp(40000, 80))), '88a8'),

@@ -7,6 +7,7 @@ import { buildGateway, missingGo } from '../../harness/agent.ts';
 import { METAD, METADCTL, testEnvironment } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { writeManageCertificate } from '../security/test-gateway.ts';
+import { ALL_FRAMES, HARMLESS, namesIn } from './frames.ts';
 
 const FUNCTIONS = readFileSync(join(import.meta.dirname, 'machines.sh'), 'utf8');
 const PATH = `${process.env.PATH}:/usr/sbin`;
@@ -15,7 +16,8 @@ const NEEDS = `
   mount -t tmpfs none /run; ip link add br0 type bridge; ip link add tap0 type veth; ip tuntap add tap1 mode tap
   nft 'table bridge b { chain c { type filter hook forward priority 0; }; }
     table netdev n { flags owner; chain c { type filter hook ingress device tap0 priority 0; fwd to br0; }; }'
-  test -e /proc/sys/net/ipv6; command -v curl perl`;
+  test -e /proc/sys/net/ipv6; test -e /proc/sys/net/bridge; test -c /dev/fuse
+  command -v curl perl`;
 
 /** The gateway's file, the node's manage port, and its metadata port. All are inside the hypervisor. */
 export const FILE = '/run/hv1.gateway.yaml';
@@ -25,7 +27,8 @@ export const METADATA_PORT = 8080;
 /** A reason for `skipFor`, or null if a hypervisor can be made here. */
 export function whyNoHypervisor(): string | null {
   const { status } = spawnSync('unshare', [...UNSHARE, 'bash', '-ec', NEEDS], { env: { PATH } });
-  const reason = 'the gateway needs root, ip, nft, curl, and a kernel with bridges, taps, IPv6 and nftables';
+  const reason =
+    'the gateway needs root, ip, nft, curl, and a kernel with bridges, taps, IPv6, FUSE and nftables';
   return missingGo ?? (status === 0 ? null : reason);
 }
 
@@ -125,6 +128,15 @@ export class Hypervisor {
       },
       `${tap} to have ${JSON.stringify(wanted)}`,
     );
+  }
+
+  /** Sends every kind of frame, and returns those that arrive. A new port of a bridge forwards nothing for a moment. */
+  passing(from: string, to: string): Promise<string[]> {
+    return waitUntil(async () => {
+      const names = namesIn(await this.run(`listen ${to}; send ${from} ${ALL_FRAMES}; heard ${to}`));
+      if (HARMLESS.every((name) => names.includes(name))) return names;
+      throw new Error(`only ${names}`);
+    }, `the harmless frames from ${from} at ${to}`);
   }
 
   async stop(): Promise<void> {

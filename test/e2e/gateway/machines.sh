@@ -67,3 +67,9 @@ sniff() {
   on $1 nft "flush ruleset; table netdev sniff { chain frames { type filter hook ingress device eth0 priority 0; $2 counter; }; }"
 }
 sniffed() { on $1 nft list table netdev sniff | grep -oP 'packets \K\d+'; }
+
+# hang FOLDER: covers it with a file system whose server never answers. unhang FOLDER: fails the waiting calls, and uncovers it.
+hang() {
+  { mount -i -t fuse -o fd=9,rootmode=40000,user_id=0,group_id=0 hung $1; sleep infinity & echo $! > /run/${1//\//_}.pid; } 9<> /dev/fuse &> /dev/null
+}
+unhang() { umount -lc $1; kill $(< /run/${1//\//_}.pid); }

@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
-import { ALL_FRAMES, arp, broadcast, EVERYTHING, HARMLESS, NOT_HTTP, namesIn } from './frames.ts';
+import { ALL_FRAMES, arp, broadcast, EVERYTHING, HARMLESS, NOT_HTTP } from './frames.ts';
 import { FILE, Hypervisor, MANAGE, METADATA_PORT, whyNoHypervisor } from './hypervisor.ts';
 
 // metad-gateway and a node, with no filter of a hypervisor. The tests build on each other.
@@ -23,14 +23,7 @@ let hypervisor: Hypervisor;
 const run = (script: string): Promise<string> => hypervisor.run(script);
 const outputOf = (command: string): Promise<string> => run(`${command} 2>&1 || echo "exit code $?"`);
 
-/** Sends every kind of frame, and returns those that arrive. A new port of a bridge forwards nothing for a moment. */
-async function passing(from: string, to: string): Promise<string[]> {
-  return waitUntil(async () => {
-    const names = namesIn(await run(`listen ${to}; send ${from} ${ALL_FRAMES}; heard ${to}`));
-    if (HARMLESS.every((name) => names.includes(name))) return names;
-    throw new Error(`only ${names}`);
-  }, `the harmless frames from ${from} at ${to}`);
-}
+const passing = (from: string, to: string): Promise<string[]> => hypervisor.passing(from, to);
 
 async function metric(url: string, name: string): Promise<number> {
   const lines = (await run(`curl -sf ${url}/metrics`)).split('\n');

@@ -1,0 +1,60 @@
+// Package background keeps files away from the loops. A call to a hung file system can't be cancelled, only left behind.
+package background
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"syscall"
+	"time"
+)
+
+// Task runs one piece of work at a time, each from the result of the last. It is not safe for concurrent use.
+type Task[T any] struct {
+	// Last is the newest result. The work must not change what it refers to.
+	Last    T
+	running chan T
+}
+
+// Run starts the work, and waits for it at most this long. While earlier work hangs, it returns at once.
+func (t *Task[T]) Run(patience time.Duration, work func(last T) T) {
+	if t.Hangs() {
+		select {
+		case t.Last = <-t.running:
+		default:
+			return
+		}
+	}
+	result := make(chan T, 1)
+	go func(last T) { result <- work(last) }(t.Last)
+	select {
+	case t.Last = <-result:
+		t.running = nil
+	case <-time.After(patience):
+		t.running = result
+	}
+}
+
+// Hangs says whether the last Run has left work behind.
+func (t *Task[T]) Hangs() bool {
+	return t.running != nil
+}
+
+const maxFileBytes = 4 << 20
+
+// ReadFile reads only a regular file of a sane size. It looks first, because even opening a FIFO or a device can block.
+func ReadFile(path string) ([]byte, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	if !info.Mode().IsRegular() || info.Size() > maxFileBytes {
+		return nil, fmt.Errorf("%s is not a regular file of at most %d MiB", path, maxFileBytes>>20)
+	}
+	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return io.ReadAll(io.LimitReader(file, maxFileBytes))
+}

@@ -1,0 +1,76 @@
+package datapath
+
+import (
+	"math"
+
+	"golang.org/x/sys/unix"
+
+	"metad/integrations/gateway/nft"
+	"metad/integrations/gateway/topology"
+)
+
+type chain struct {
+	name  string
+	hook  *nft.Hook
+	rules []nft.Rule
+}
+
+var (
+	fromGroup = nft.All(nft.InputGroup.Is(nft.Index(topology.GuardedGroup)...), countAndDrop)
+	toGroup   = nft.All(nft.OutputGroup.Is(nft.Index(topology.GuardedGroup)...), countAndDrop)
+	untagged  = nft.All(etherType.IsNot(type8021Q...), etherType.IsNot(type8021AD...))
+	// No other chain comes earlier, so none can rewrite a destination first. On a bridge, br_netfilter would apply DNAT.
+	beforeAll = &nft.Hook{Number: unix.NF_INET_PRE_ROUTING, Priority: math.MinInt32}
+)
+
+func matching(kind []byte, then nft.Rule, conditions ...nft.Rule) (rules []nft.Rule) {
+	for _, condition := range conditions {
+		rules = append(rules, nft.All(nft.Protocol.Is(kind...), condition, then))
+	}
+	return rules
+}
+
+func withMetadataAddress(ipv4, ipv6 nft.Field, then nft.Rule) []nft.Rule {
+	return append(matching(typeIPv4, then, ipv4.Is(metadataIPv4...)), matching(typeIPv6, then, ipv6.Is(metadataIPv6...), ipv6.Is(ec2IPv6...))...)
+}
+
+func routerChains() []chain {
+	return []chain{
+		{"prerouting", beforeAll, withMetadataAddress(ipv4Destination, ipv6Destination, fromGroup)},
+		{"postrouting", &nft.Hook{Number: unix.NF_INET_POST_ROUTING, Priority: math.MaxInt32}, withMetadataAddress(ipv4Source, ipv6Source, toGroup)},
+	}
+}
+
+func bridgeChains() []chain {
+	fromForeign, judge := nft.All(nft.InputDevice.In(foreignSet), nft.Accept), nft.Goto("metadata")
+	other := matching(typeARP, judge, arpSender.Is(metadataIPv4...), arpTarget.Is(metadataIPv4...))
+	// A guest strips any number of tags with the id 0, but the rules look behind only one. Nothing else stacks such tags.
+	for _, tag := range [][]byte{type8021Q, type8021AD} {
+		other = append(other, matching(tag, judge, outerVLAN.Is(0, 0), innerVLAN.Is(0, 0))...)
+	}
+	for _, address := range [][]byte{metadataIPv6, ec2IPv6} {
+		other = append(other, matching(typeIPv6, judge, ipv6Source.Is(address...), ipv6Destination.Is(address...),
+			nft.All(isSolicitation, neighbourTarget.Is(address...)),
+			nft.All(isAdvertisement, neighbourTarget.Is(address...)))...)
+	}
+	chains := []chain{
+		// A tagged frame may be on its way to a foreign port, which is known only later.
+		{"request", nil, []nft.Rule{fromGroup, fromForeign, nft.All(nft.InputDevice.NotIn(trunkSet), untagged, countAndDrop)}},
+		{"prerouting", beforeAll, withMetadataAddress(ipv4Destination, ipv6Destination, nft.Goto("request"))},
+		// A frame that enters or leaves by a foreign port is in none of our networks, even if the other port is a trunk.
+		{"metadata", nil, []nft.Rule{fromGroup, toGroup, fromForeign,
+			nft.All(nft.OutputDevice.In(foreignSet), nft.Accept),
+			// Here a frame has the tag with which it leaves. So the port by which it came counts only on the way to this machine.
+			nft.All(nft.OutputDevice.In(trunkSet), untagged, nft.Accept),
+			nft.All(nft.OutputDevice.Is(nft.Index(0)...), nft.InputDevice.In(trunkSet), untagged, nft.Accept),
+			countAndDrop}},
+		{"not_ipv4", nil, other},
+	}
+	// Input and output count too, because the hypervisor may be the guests' router.
+	for name, hook := range map[string]uint32{"input": unix.NF_INET_LOCAL_IN, "forward": unix.NF_INET_FORWARD, "output": unix.NF_INET_LOCAL_OUT} {
+		chains = append(chains, chain{name, &nft.Hook{Number: hook, Priority: -300}, append(
+			matching(typeIPv4, judge, ipv4Source.Is(metadataIPv4...), ipv4Destination.Is(metadataIPv4...)),
+			nft.All(nft.Protocol.IsNot(typeIPv4...), nft.Goto("not_ipv4")))})
+	}
+	return chains
+}
