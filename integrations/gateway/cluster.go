@@ -1,7 +1,10 @@
 package gateway
 
 import (
+	"cmp"
 	"log/slog"
+	"os"
+	"path/filepath"
 
 	"metad/integrations/gateway/config"
 	"metad/integrations/gateway/discovery"
@@ -10,7 +13,10 @@ import (
 
 // NewRelay checks the nodes, the CA and the key of a file.
 func NewRelay(c *config.Config, log *slog.Logger) (*relay.Relay, error) {
-	return relay.New(relay.Config{Nodes: c.Nodes, CA: []byte(c.CA), Key: []byte(c.Key), Log: log})
+	// systemd names the folder.
+	memory := filepath.Join(cmp.Or(os.Getenv("STATE_DIRECTORY"), "/var/lib/metad-gateway"), "members.json")
+	return relay.New(relay.Config{Nodes: c.Nodes, Prefer: c.Prefer, HasFixedNodes: c.FixedNodes, MemoryFile: memory,
+		CA: []byte(c.CA), Key: []byte(c.Key), Log: log})
 }
 
 // report hands the gateway's condition to the relay, whose probes bring it to the nodes.

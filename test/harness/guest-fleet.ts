@@ -24,7 +24,10 @@ const PACKAGE = './gateway/testfleet';
 export async function buildFleet(release?: Release): Promise<string> {
   if (release === undefined) return await buildProgram('testfleet', PACKAGE);
   const module = join(dirname(buildRelease(release)), 'integrations');
-  cpSync(join(go.MODULE, PACKAGE), join(module, PACKAGE), { recursive: true });
+  cpSync(join(go.MODULE, PACKAGE), join(module, PACKAGE), {
+    recursive: true,
+    filter: (path) => !path.endsWith('report.go'),
+  });
   const file = join(module, 'testfleet');
   execFileSync(go.pathOf('go'), go.programBuild(PACKAGE, file), { cwd: module, env: go.GO_ENV });
   return file;
@@ -74,6 +77,8 @@ export interface FleetOptions {
   /** PEM. */
   readonly ca: string;
   readonly guests: number;
+  /** Further members of the relays' `Config`, such as `HasFixedNodes`. */
+  readonly relay?: object;
 }
 
 export interface FleetReport {
@@ -90,7 +95,7 @@ export class GuestFleet implements Disposable {
   readonly #child: ChildProcessByStdio<Writable, Readable, null>;
   readonly #lines: AsyncIterator<string>;
 
-  constructor(program: string, { nodes, keys, ca, guests }: FleetOptions) {
+  constructor(program: string, { nodes, keys, ca, guests, relay }: FleetOptions) {
     this.#child = spawn(program, { stdio: ['pipe', 'pipe', 'inherit'] });
     this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
     this.#send({
@@ -99,6 +104,7 @@ export class GuestFleet implements Disposable {
       guests: Array.from({ length: guests }, (_, n) => ({ mac: macOf(n), address: addressOf(n) })),
       keys,
       ca,
+      relay,
     });
   }
 
@@ -124,6 +130,11 @@ export class GuestFleet implements Disposable {
   /** Sends each guest of the metadata ports back to its first node, with its next request. */
   spread(): Promise<FleetReport> {
     return this.#ask({ do: 'spread' });
+  }
+
+  /** Gives each gateway so many VMs to report. */
+  runVms(count: number): Promise<FleetReport> {
+    return this.#ask({ do: 'runVms', count });
   }
 
   /** Returns a TCP port at which the first gateway serves this NIC. */

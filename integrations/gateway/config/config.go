@@ -20,10 +20,12 @@ const DefaultPath = "/etc/metad-gateway/gateway.yaml"
 
 const maxFileBytes = 1 << 20
 
-// Config is the gateway's file. The relay checks Nodes, CA and Key.
+// Config is the gateway's file. The relay checks Nodes, Prefer, CA and Key.
 type Config struct {
 	Name          string    `yaml:"name"`
 	Nodes         []string  `yaml:"nodes"`
+	Prefer        []string  `yaml:"prefer,omitempty"`
+	FixedNodes    bool      `yaml:"fixed_nodes,omitempty"`
 	Networks      []Network `yaml:"networks"`
 	MetricsListen string    `yaml:"metrics_listen,omitempty"`
 	CA            string    `yaml:"ca"`
@@ -93,7 +95,7 @@ func withoutContent(err error) error {
 		case strings.HasSuffix(first, "not found in type config.Network"):
 			reason = "a network has only the members network, bridge and vlan"
 		case strings.HasSuffix(first, "not found in type config.Config"):
-			reason = "the file has only the members name, nodes, networks, metrics_listen, ca and key"
+			reason = "the file has only the members name, nodes, prefer, fixed_nodes, networks, metrics_listen, ca and key"
 		case strings.Contains(first, "already set in type"):
 			reason = "this member is there twice"
 		case strings.HasSuffix(first, "into config.Config"):

@@ -207,7 +207,8 @@ func (p *pool) retireAll() {
 }
 
 // closeIdle closes the connections without a request that have got none for at least this long. Probes keep one in use.
-func (p *pool) closeIdle(age time.Duration) {
+// It returns the number of the others.
+func (p *pool) closeIdle(age time.Duration) int {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	p.conns = slices.DeleteFunc(p.conns, func(conn *nodeConn) bool {
@@ -217,4 +218,14 @@ func (p *pool) closeIdle(age time.Duration) {
 		}
 		return isDone
 	})
+	return len(p.conns)
+}
+
+// closeAll also ends open requests.
+func (p *pool) closeAll() {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	for _, conn := range p.conns {
+		conn.Close()
+	}
 }

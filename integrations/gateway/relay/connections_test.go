@@ -35,7 +35,7 @@ func TestAFullConnectionIsJoinedByASecondOneForAsLongAsNeeded(t *testing.T) {
 	n.onGuest(hang)
 	r := newRelay(t, n)
 	r.Check(t.Context())
-	room := r.nodes[0].conns[0].Available()
+	room := r.listed[0].conns[0].Available()
 	r.limits.connections = int64(room) + 1
 	g := openGuest(t, r, web)
 	for range room {
@@ -48,8 +48,8 @@ func TestAFullConnectionIsJoinedByASecondOneForAsLongAsNeeded(t *testing.T) {
 	last.Close()
 	until(t, "one connection", func() bool {
 		r.Check(t.Context())
-		r.nodes[0].closeIdle(0)
-		return len(r.nodes[0].conns) == 1
+		r.listed[0].closeIdle(0)
+		return len(r.listed[0].conns) == 1
 	})
 	n.untilOpen(t, room)
 }
@@ -111,13 +111,13 @@ func TestGuestsOfALostNodeSpreadOverTheOthers(t *testing.T) {
 	r, _ := New(Config{Key: configFor().Key, Nodes: []string{"https://a", "https://b", "https://c", "https://d"}})
 	choices := func() (chosen []int) {
 		for i := range 4000 {
-			index, _ := r.healthiest(r.orderFor(NIC{MAC: fmt.Sprintf("52:54:00:00:%02x:%02x", i>>8, i&255), Network: "lan"}), 0)
-			chosen = append(chosen, index)
+			n, _ := r.healthiest(rankFor(NIC{MAC: fmt.Sprintf("52:54:00:00:%02x:%02x", i>>8, i&255), Network: "lan"}), nil)
+			chosen = append(chosen, slices.Index(r.listed, n))
 		}
 		return chosen
 	}
 	before := choices()
-	r.nodes[0].state.Store(&nodeState{health: down})
+	r.setState(r.listed[0], probeResult{health: down})
 	gained := make([]int, 4)
 	for i, now := range choices() {
 		if now != before[i] {
@@ -155,19 +155,19 @@ func TestAStreamGoesBackBetweenTwoEvents(t *testing.T) {
 func TestASlowNodeIsLeftOnlyForAFasterOne(t *testing.T) {
 	a, b, r := twoNodes(t)
 	a.onAll(hang)
-	for _, n := range r.nodes {
-		n.state.Store(&nodeState{health: current})
+	for _, n := range r.listed {
+		r.setState(n, probeResult{health: current})
 	}
 	r.limits.probeTimeout = 20 * time.Millisecond
 	poll := openGuest(t, r, web).send(get(longPoll))
 	a.untilOpen(t, 1)
 	// The probe of b has begun earlier, and is still open.
-	r.nodes[1].pace.begin()
-	go r.watch(t.Context(), r.nodes[0])
-	until(t, "a late probe", func() bool { return r.nodes[0].pace.delay() > 10*r.limits.probeTimeout })
+	r.listed[1].pace.begin()
+	go r.watch(t.Context(), r.listed[0])
+	until(t, "a late probe", func() bool { return r.listed[0].pace.delay() > 10*r.limits.probeTimeout })
 	untilStates(t, r, "current", "current")
 	equal(t, len(b.requests()), 0)
-	r.nodes[1].pace.askedAt.Store(nil)
+	r.listed[1].pace.askedAt.Store(nil)
 	poll.expect(200, "b")
 	equal(t, r.Nodes()[0], NodeState{a.URL, "down", "does not answer"})
 }
@@ -180,23 +180,23 @@ func TestAConnectionIsReplacedBeforeLostResponsesUseUpItsWindow(t *testing.T) {
 	kept := openGuest(t, r, web).send(get("/?wait=true"))
 	n.untilOpen(t, 1)
 	n.onGuest(confirmed(200, "a"))
-	first := r.nodes[0].conns[0]
+	first := r.listed[0].conns[0]
 	// The guest leaves at the moment at which its response arrives.
 	for tries := 0; r.metrics.handshakes.Load() == 1; tries++ {
 		ctx, cancel := context.WithCancel(t.Context())
 		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: cancel})
-		if got, err := r.nodes[0].exchange(ctx, newRequest("GET", "/"), &r.limits, nil); err == nil {
+		if got, err := r.listed[0].exchange(ctx, newRequest("GET", "/"), &r.limits, nil); err == nil {
 			got.close()
 		}
 		if tries > 10_000 {
 			t.Fatal("the connection stays")
 		}
 	}
-	r.nodes[0].closeIdle(never)
+	r.listed[0].closeIdle(never)
 	equal(t, first.Err(), nil)
 	kept.Close()
 	until(t, "its end", func() bool {
-		r.nodes[0].closeIdle(never)
+		r.listed[0].closeIdle(never)
 		return first.Err() != nil
 	})
 }
@@ -245,8 +245,8 @@ func TestAPostLeavesNoConnectionToAnOldNodeBehind(t *testing.T) {
 	r := newRelay(t, startNode(t, "a", oldProtocol))
 	openGuest(t, r, web).send(report).expect(200, "a")
 	until(t, "no connection", func() bool {
-		r.nodes[0].closeIdle(never * 2)
-		return len(r.nodes[0].conns) == 0
+		r.listed[0].closeIdle(never * 2)
+		return len(r.listed[0].conns) == 0
 	})
 }
 
@@ -256,9 +256,9 @@ func TestTheLogGetsANewReasonOfADownNode(t *testing.T) {
 	r.log = slog.New(slog.NewTextHandler(&log, nil))
 	for _, problem := range []string{"refused", "certificate", "", "certificate", "certificate", "", "certificate"} {
 		if problem == "" {
-			r.nodes[0].loggedAt = time.Now().Add(-logInterval)
+			r.listed[0].loggedAt = time.Now().Add(-logInterval)
 		} else {
-			r.setState(r.nodes[0], &nodeState{health: down, problem: problem})
+			r.setState(r.listed[0], probeResult{health: down, problem: problem})
 		}
 	}
 	equal(t, fmt.Sprint(strings.Count(log.String(), "refused"), strings.Count(log.String(), "certificate")), "1 1")

@@ -1,9 +1,10 @@
 package relay
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"net/http"
 	"slices"
@@ -16,24 +17,23 @@ import (
 func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 	var best *response
 	var problems failures
-	var tried nodeSet
-	for ctx.Err() == nil && (tried == 0 || !r.isLate()) {
+	var tried []*node
+	for ctx.Err() == nil && (tried == nil || !r.isLate()) {
 		// A long poll may have taken minutes, so each step looks at the present health.
-		index, health := p.relay.healthiest(p.order, tried)
-		if index < 0 || best != nil && health <= best.worth() {
+		n, state := p.relay.healthiest(p.rank, tried)
+		if n == nil || best != nil && state.health <= best.worth() {
 			break
 		}
-		if tried != 0 {
+		if tried != nil {
 			p.relay.metrics.failovers.Add(1)
 		}
-		tried |= 1 << index
-		n := p.relay.nodes[index]
+		tried = append(tried, n)
 		began := time.Now()
 		got, err := p.ask(ctx, n, r)
 		if err != nil {
 			// The nodes that had failed earlier may be back by now.
 			if errors.Is(err, errEvicted) || r.isHeld && time.Since(began) > p.relay.limits.probeTimeout {
-				tried = tried&^p.relay.usable() | 1<<index
+				tried = slices.DeleteFunc(tried, func(other *node) bool { return other != n && other.state.Load().health >= stale })
 			}
 			problems = append(problems, failure{n.url, err.Error()})
 			if !r.isRepeatable && !isWithoutEffect(err) {
@@ -65,6 +65,9 @@ type failures []failure
 
 // Error states each reason once, because the nodes usually fail alike.
 func (f failures) Error() string {
+	if len(f) == 0 {
+		return "all known nodes are unused"
+	}
 	urls := map[string][]string{}
 	for _, one := range f {
 		urls[one.reason] = append(urls[one.reason], one.url)
@@ -121,44 +124,41 @@ func isWithoutEffect(err error) bool {
 	return errors.As(err, new(notTaken)) || errors.As(err, new(denial))
 }
 
-// nodeSet has a bit for the index of each node.
-type nodeSet uint64
+// ranking gives each node a number. The lowest comes first.
+type ranking func(*node) uint64
 
-func (r *Relay) usable() (nodes nodeSet) {
-	for i, n := range r.nodes {
-		if n.state.Load().health >= stale {
-			nodes |= 1 << i
-		}
-	}
-	return nodes
-}
-
-// orderFor shuffles the nodes in a way that is the NIC's own. So the guests of a lost node spread over all others, and go
+// rankFor shuffles the nodes in a way that is the NIC's own. So the guests of a lost node spread over all others, and go
 // back to it with their next request.
-func (r *Relay) orderFor(nic NIC) []int {
-	order, ranks := make([]int, len(r.nodes)), make([][sha256.Size]byte, len(r.nodes))
-	for i, n := range r.nodes {
-		order[i], ranks[i] = i, sha256.Sum256([]byte(nic.String()+n.url))
+func rankFor(nic NIC) ranking {
+	seed := hashOf(nic.String())
+	return func(n *node) uint64 {
+		mixed := (seed ^ n.seed) * 0x9e3779b97f4a7c15
+		return (mixed ^ mixed>>32) * 0x9e3779b97f4a7c15
 	}
-	slices.SortFunc(order, func(a, b int) int { return bytes.Compare(ranks[a][:], ranks[b][:]) })
-	return order
 }
 
-// healthiest returns the index of the best node, or -1 if all are excepted. Among equals, it takes the first in the order.
-func (r *Relay) healthiest(order []int, except nodeSet) (int, health) {
-	best, bestHealth := -1, down
-	for _, index := range order {
-		if health := r.nodes[index].state.Load().health; except&(1<<index) == 0 && (best < 0 || health > bestHealth) {
-			best, bestHealth = index, health
+func hashOf(text string) uint64 {
+	sum := sha256.Sum256([]byte(text))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+// healthiest returns the best node, or nil if all are excepted or unused. Among equals, a preferred one wins.
+func (r *Relay) healthiest(rank ranking, except []*node) (best *node, bestState *nodeState) {
+	for _, n := range r.nodes() {
+		state := n.state.Load()
+		if state.health == unused || slices.Contains(except, n) {
+			continue
+		}
+		if best == nil || cmp.Or(cmp.Compare(state.health, bestState.health), compareBools(state.isPreferred, bestState.isPreferred),
+			cmp.Compare(rank(best), rank(n))) > 0 {
+			best, bestState = n, state
 		}
 	}
-	return best, bestHealth
+	return best, bestState
 }
 
 // hasRegainedNode tells whether the port would now choose another node, which has become current after that time.
 func (p *Port) hasRegainedNode(used *node, after time.Time) bool {
-	index, _ := p.relay.healthiest(p.order, 0)
-	n := p.relay.nodes[index]
-	state := n.state.Load()
-	return n != used && state.health == current && state.since.After(after)
+	n, state := p.relay.healthiest(p.rank, nil)
+	return n != nil && n != used && state.health == current && state.since.After(after)
 }

@@ -185,10 +185,10 @@ func TestAnEvictedRequestGoesBackToANodeThatItHasLeft(t *testing.T) {
 	b.onGuest(hang)
 	poll := openGuest(t, r, web).send(get(longPoll))
 	a.untilOpen(t, 1)
-	r.nodes[0].evict()
+	r.listed[0].evict()
 	b.untilOpen(t, 1)
 	a.onGuest(confirmed(200, "a"))
-	r.nodes[1].evict()
+	r.listed[1].evict()
 	poll.expect(200, "a")
 }
 
@@ -196,13 +196,13 @@ func TestRequestsLeaveAHungNode(t *testing.T) {
 	a, _, r := twoNodes(t)
 	a.onAll(hang)
 	// On a loaded machine the healthy node misses this limit too, so it is not probed.
-	r.nodes[0].state.Store(&nodeState{health: current})
-	r.nodes[1].state.Store(&nodeState{health: current})
+	r.setState(r.listed[0], probeResult{health: current})
+	r.setState(r.listed[1], probeResult{health: current})
 	r.limits.probeTimeout = 20 * time.Millisecond
 	g := openGuest(t, r, web)
 	read, poll := g.send(get("/")), g.send(get(longPoll))
 	a.untilOpen(t, 2)
-	go r.watch(t.Context(), r.nodes[0])
+	go r.watch(t.Context(), r.listed[0])
 	read.expect(200, "b")
 	poll.expect(200, "b")
 	equal(t, r.Nodes()[0], NodeState{a.URL, "down", "does not answer"})

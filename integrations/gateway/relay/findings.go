@@ -1,6 +1,15 @@
 package relay
 
-import "slices"
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+)
 
 // findings are the faults between this gateway and the cluster, which no node can see.
 type findings struct {
@@ -11,7 +20,30 @@ type findings struct {
 }
 
 func (r *Relay) findings() (found findings) {
-	return found
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	for _, n := range r.nodes() {
+		switch state := n.state.Load(); {
+		case n.isTeller() && n.who.Role == voter && n.who.Cluster != r.cluster:
+			found.otherClusters = append(found.otherClusters, n.url)
+		case state.health >= stale && n.trialProblem != "":
+			found.unreachable = append(found.unreachable, failure{n.url, n.trialProblem})
+		case state.health == down && time.Since(state.since) >= r.limits.downGrace && r.isAlive(n.who):
+			found.unreachable = append(found.unreachable, failure{n.url, steady(state.problem)})
+		}
+	}
+	return findings{first(found.unreachable, maxNodes), first(found.otherClusters, maxNodes)}
+}
+
+// isAlive tells whether a member answers its peers.
+func (r *Relay) isAlive(who identity) bool {
+	return slices.ContainsFunc(r.nodes(), func(n *node) bool {
+		if !n.isTeller() || n.who.Cluster != who.Cluster {
+			return false
+		}
+		m, _ := findMember(n.said.Members, who.ID)
+		return m.Address != ""
+	})
 }
 
 func (f findings) equals(other findings) bool {
@@ -20,5 +52,57 @@ func (f findings) equals(other findings) bool {
 
 // Warnings returns the findings for an operator.
 func (r *Relay) Warnings() (warnings []string) {
-	return warnings
+	found := r.findings()
+	if len(found.otherClusters) > 0 {
+		warnings = append(warnings, fmt.Sprintf("several clusters answer; the one with the highest version is in use, so stop %s",
+			strings.Join(found.otherClusters, ", ")))
+	}
+	for _, one := range found.unreachable {
+		warnings = append(warnings, fmt.Sprintf("can't open a new connection to %s: %s", one.url, one.reason))
+	}
+	return append(warnings, r.ownWarnings()...)
+}
+
+// ownWarnings are about this machine.
+func (r *Relay) ownWarnings() []string {
+	if problem := r.saveProblem.Load(); problem != nil && *problem != "" {
+		return []string{"can't store the cluster's members, so a restart would forget them: " + *problem}
+	}
+	return nil
+}
+
+// tryNewConnections finds what an old connection hides until the node restarts: a certificate that the gateway does not
+// trust, or a firewall. It reports the second failure in a row.
+func (r *Relay) tryNewConnections(ctx context.Context, n *node) {
+	l := &r.limits
+	hasFailed := false
+	// Gateways that have started together must not try together.
+	for wait := l.trialInterval/2 + rand.N(l.trialInterval/2); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(wait):
+		}
+		var err error
+		if n.state.Load().health >= stale {
+			fresh := newNode(n.url, r.secure, new(atomic.Int64))
+			_, _, err = r.askNode(ctx, fresh, statusRequest(nil, nil), l.slowProbeTimeout)
+			fresh.closeAll()
+		}
+		r.mutex.Lock()
+		if n.trialProblem = ""; err != nil && hasFailed {
+			n.trialProblem = steady(err.Error())
+		}
+		r.mutex.Unlock()
+		if wait, hasFailed = l.trialInterval, err != nil; hasFailed {
+			wait = 2 * l.probeInterval
+		}
+	}
+}
+
+var changingParts = regexp.MustCompile(`\S+->|: current time .*`)
+
+// steady leaves out the parts of an error that differ each time, such as the own port. They would cause a new report.
+func steady(problem string) string {
+	return changingParts.ReplaceAllString(problem, "")
 }

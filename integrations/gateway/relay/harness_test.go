@@ -196,6 +196,7 @@ func newRelay(t testing.TB, nodes ...*fakeNode) *Relay {
 	l := &r.limits
 	l.requestTimeout, l.writeTimeout, l.dialTimeout, l.responseTimeout, l.probeTimeout = never, never, never, never, never
 	l.bootTimeout, l.noCloudTimeout, l.slowProbeTimeout, l.pingTimeout = never, 2*never, never, never
+	l.downGrace, l.clusterGrace, l.trialInterval = never, never, 2*never
 	l.probeInterval = 5 * time.Millisecond
 	return r
 }
@@ -238,7 +239,7 @@ func openGuest(t testing.TB, r *Relay, nic NIC) guest {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := guest{r.open(nic, slices.Sorted(slices.Values(r.orderFor(nic))), listener), t, listener.Addr().String()}
+	g := guest{r.open(nic, func(n *node) uint64 { return uint64(slices.Index(r.nodes(), n)) }, listener), t, listener.Addr().String()}
 	t.Cleanup(g.Close)
 	return g
 }

@@ -22,6 +22,12 @@ type limits struct {
 	probeInterval, probeTimeout time.Duration
 	// For a probe while the other nodes are slow too.
 	slowProbeTimeout time.Duration
+	// A node must be down for this long before it is reported, and a cluster silent before a lower one replaces it.
+	downGrace, clusterGrace time.Duration
+	// Between two tests of a new connection.
+	trialInterval time.Duration
+	// For all nodes to answer their first probe.
+	startTimeout time.Duration
 	// A connection is pinged after this much silence, and closed after as much again.
 	pingTimeout time.Duration
 	// A connection is replaced after this many; see nodeConn.
@@ -36,6 +42,7 @@ var defaultLimits = limits{
 	requestTimeout: 10 * time.Second, idleTimeout: 75 * time.Second, writeTimeout: 30 * time.Second,
 	dialTimeout: 5 * time.Second, responseTimeout: 30 * time.Second, holdTimeout: 62 * time.Minute,
 	probeInterval: time.Second, probeTimeout: 3 * time.Second, slowProbeTimeout: 15 * time.Second, pingTimeout: 10 * time.Second,
+	downGrace: 20 * time.Second, clusterGrace: 30 * time.Second, trialInterval: 45 * time.Second, startTimeout: time.Second,
 	lostResponses: 2048,
 	bootTimeout:   8 * time.Second, noCloudTimeout: 30 * time.Second,
 }

@@ -59,7 +59,7 @@ func (r *Relay) WriteMetrics(w io.Writer) {
 	}
 	name = begin("failovers_total", "counter", "Times that a request went on to another node.")
 	fmt.Fprintf(w, "%s %d\n", name, m.failovers.Load())
-	name = begin("handshakes_total", "counter", "TLS connections that were opened to nodes.")
+	name = begin("handshakes_total", "counter", "TLS connections that were opened for guests and probes.")
 	fmt.Fprintf(w, "%s %d\n", name, m.handshakes.Load())
 	name = begin("guest_connections", "gauge", "Open connections of guests.")
 	fmt.Fprintf(w, "%s %d\n", name, m.connections.Load())

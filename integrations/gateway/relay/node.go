@@ -30,19 +30,22 @@ type notTaken struct{ error }
 
 func (e notTaken) Unwrap() error { return e.error }
 
-// node sends requests to one node, and has what the probes know of it.
+// node sends requests to one address, and has what the probes know of it.
 type node struct {
 	url string
+	// A hash of the URL; see rankFor.
+	seed uint64
+	// Whether the file has it in `nodes`, and in `prefer`.
+	isSeed, isPreferred bool
 	pool
+	// What requests go by. Only `settle` sets it.
 	state atomic.Pointer[nodeState]
 	pace  pace
 	// Asks for a probe before its time.
 	wake chan struct{}
-	// The last problem in the log, and its time. Only `watch` uses them.
-	loggedProblem string
-	loggedAt      time.Time
 	// Whether a report is on its way.
 	isReporting atomic.Bool
+	observations
 
 	stayMutex sync.Mutex
 	// Ends when open requests should move to a healthier node, and is then replaced.
@@ -50,9 +53,40 @@ type node struct {
 	endStay context.CancelFunc
 }
 
-func newNode(u *url.URL, secure *tls.Config, m *metrics) *node {
-	n := &node{url: "https://" + u.Host, wake: make(chan struct{}, 1)}
-	n.address, n.secure, n.handshakes = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443")), secure, &m.handshakes
+// observations need Relay.mutex.
+type observations struct {
+	probed probeResult
+	// The latest answer and its time. They outlast a failure.
+	said    *Status
+	heardAt time.Time
+	// Who has last answered here, or should by a roster.
+	who identity
+	// Whether a roster has the URL.
+	isAdvertised bool
+	// Why no new connection can be opened, although the old one works.
+	trialProblem string
+	// The last problem in the log, and its time.
+	loggedProblem string
+	loggedAt      time.Time
+	// Ends the probes.
+	stop func()
+}
+
+// nodeURL returns the URL of a manage port in the form https://HOST:PORT, or without the port if the text has none.
+func nodeURL(text string) (string, bool) {
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.RequestURI() != "/" {
+		return "", false
+	}
+	return "https://" + u.Host, true
+}
+
+// newNode takes a result of nodeURL.
+func newNode(text string, secure *tls.Config, handshakes *atomic.Int64) *node {
+	n := &node{url: text, seed: hashOf(text), wake: make(chan struct{}, 1)}
+	u := url.URL{Host: strings.TrimPrefix(text, "https://")}
+	n.address, n.secure, n.handshakes = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443")), secure, handshakes
+	n.probed.health, n.stop = unknown, func() {}
 	n.state.Store(&nodeState{health: unknown})
 	n.stay, n.endStay = context.WithCancel(context.Background())
 	return n

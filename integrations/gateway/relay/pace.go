@@ -36,7 +36,7 @@ func (p *pace) delay() time.Duration {
 // rivalsOf tells whether other nodes are usable, and whether one of them is much faster than this one.
 func (r *Relay) rivalsOf(n *node) (exist, areFaster bool) {
 	delay := n.pace.delay()
-	for _, other := range r.nodes {
+	for _, other := range r.nodes() {
 		if other != n && other.state.Load().health >= stale {
 			exist, areFaster = true, areFaster || other.pace.delay()*paceFactor < delay
 		}

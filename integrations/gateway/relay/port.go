@@ -16,8 +16,8 @@ const logInterval = time.Minute
 type Port struct {
 	relay *Relay
 	nic   NIC
-	// The order of equally healthy nodes, by their indexes. So its reads don't jump between nodes that lag differently.
-	order     []int
+	// Orders equally healthy nodes. So its reads don't jump between nodes that lag differently.
+	rank      ranking
 	server    *http.Server
 	listeners []net.Listener
 	// Ends with Close.
@@ -43,11 +43,11 @@ type Answer struct {
 
 // Open serves all connections of the listeners as those of one NIC. The port owns the listeners.
 func (r *Relay) Open(nic NIC, listeners ...net.Listener) *Port {
-	return r.open(nic, r.orderFor(nic), listeners...)
+	return r.open(nic, rankFor(nic), listeners...)
 }
 
-func (r *Relay) open(nic NIC, order []int, listeners ...net.Listener) *Port {
-	p := &Port{relay: r, nic: nic, order: order, listeners: listeners}
+func (r *Relay) open(nic NIC, rank ranking, listeners ...net.Listener) *Port {
+	p := &Port{relay: r, nic: nic, rank: rank, listeners: listeners}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.server = &http.Server{
 		Handler:                      http.HandlerFunc(p.serve),
@@ -92,6 +92,7 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 		p.refuse(w, *refused)
 		return
 	}
+	p.relay.awaitStart()
 	ctx, cancel := context.WithCancel(p.ctx)
 	defer cancel()
 	// A guest that has left looks like one that has only closed its sending half, as nc does. Like a node, the gateway

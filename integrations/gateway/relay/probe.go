@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 )
@@ -17,8 +18,10 @@ const minProbeGap = 100 * time.Millisecond
 type health int
 
 const (
+	// No guest may use it, whatever it answers. No probe has this result; see whyUnused.
+	unused health = iota
 	// It is unreachable or hangs, or it resets connections because it is quarantined or has not caught up.
-	down health = iota
+	down
 	// It does not know the key, perhaps because it was wiped, or its release has no gateways.
 	refusing
 	// No probe has ended yet.
@@ -29,21 +32,29 @@ const (
 	current
 )
 
-var healthNames = [...]string{"down", "refusing", "unknown", "stale", "draining", "current"}
+var healthNames = [...]string{"unused", "down", "refusing", "unknown", "stale", "draining", "current"}
+
+type probeResult struct {
+	health  health
+	problem string
+	// Nil without an answer.
+	status *Status
+}
 
 type nodeState struct {
 	health  health
 	problem string
-	// When it got this health. Only `watch` sets it.
-	since time.Time
+	// When it got this health.
+	since       time.Time
+	isPreferred bool
 }
 
 // NodeState is the result of a node's latest probe.
 type NodeState struct {
 	URL string `json:"url"`
-	// One of current, draining, stale, unknown, refusing and down.
+	// One of current, draining, stale, unknown, refusing, down and unused.
 	State string `json:"state"`
-	// Why it is refusing or down.
+	// Why it is refusing, down or unused.
 	Problem string `json:"problem,omitempty"`
 }
 
@@ -57,25 +68,32 @@ type Status struct {
 	Host string `json:"host"`
 	// The node lacks the report that the probe has named.
 	WantsVMs bool `json:"wantsVms"`
+	// The rest is only in the answer to a probe. An invited learner gives neither a version nor members.
+	Node    identity `json:"node"`
+	Version uint64   `json:"version"`
+	Members []member `json:"members"`
 }
 
-// Nodes returns the nodes in the order of the settings.
+// Nodes returns the nodes of the file in its order, and then the learned ones.
 func (r *Relay) Nodes() []NodeState {
-	states := make([]NodeState, len(r.nodes))
-	for i, n := range r.nodes {
+	return each(r.nodes(), func(n *node) NodeState {
 		state := n.state.Load()
-		states[i] = NodeState{n.url, healthNames[state.health], state.problem}
-	}
-	return states
+		return NodeState{n.url, healthNames[state.health], state.problem}
+	})
 }
 
 // Check probes each node once, and returns the same as Nodes. It is for commands that don't call Run.
 func (r *Relay) Check(ctx context.Context) []NodeState {
 	var group sync.WaitGroup
-	for _, n := range r.nodes {
-		group.Go(func() { n.state.Store(r.probe(ctx, n, r.limits.probeTimeout)) })
+	// The second round is for the members that the first has named.
+	for round := range 2 {
+		for _, n := range r.nodes() {
+			if round == 0 || n.state.Load().health == unknown {
+				group.Go(func() { r.setState(n, r.probe(ctx, n, r.limits.probeTimeout)) })
+			}
+		}
+		group.Wait()
 	}
-	group.Wait()
 	return r.Nodes()
 }
 
@@ -86,8 +104,12 @@ func (r *Relay) Ask(ctx context.Context, nic *NIC) (Status, error) {
 		status Status
 		err    error
 	}
-	results := make(chan result, len(r.nodes))
-	for _, n := range r.nodes {
+	nodes := slices.DeleteFunc(slices.Clone(r.nodes()), func(n *node) bool { return n.state.Load().health == unused })
+	if len(nodes) == 0 {
+		return Status{}, failures{}
+	}
+	results := make(chan result, len(nodes))
+	for _, n := range nodes {
 		go func() {
 			status, _, err := r.askNode(ctx, n, statusRequest(nic, nil), r.limits.probeTimeout)
 			if err != nil {
@@ -98,7 +120,7 @@ func (r *Relay) Ask(ctx context.Context, nic *NIC) (Status, error) {
 	}
 	var fallback *Status
 	var problems []error
-	for range r.nodes {
+	for range nodes {
 		switch next := <-results; {
 		case next.err != nil:
 			problems = append(problems, next.err)
@@ -132,38 +154,40 @@ func (r *Relay) askNode(ctx context.Context, n *node, question *request, timeout
 	return status, got.isDraining(), nil
 }
 
-func (r *Relay) probe(ctx context.Context, n *node, timeout time.Duration) *nodeState {
-	vms := r.report.Load()
-	status, isDraining, err := r.askNode(ctx, n, statusRequest(nil, vms), timeout)
-	if status.WantsVMs && vms != nil {
-		r.sendReport(ctx, n, vms)
+func (r *Relay) probe(ctx context.Context, n *node, timeout time.Duration) probeResult {
+	report := r.report.Load()
+	status, isDraining, err := r.askNode(ctx, n, statusRequest(nil, report), timeout)
+	if status.WantsVMs && report != nil {
+		r.sendReport(ctx, n, report)
 	}
 	switch {
 	case errors.As(err, new(denial)) || errors.Is(err, errNoGateways):
-		return &nodeState{health: refusing, problem: err.Error()}
+		return probeResult{health: refusing, problem: err.Error()}
 	case err != nil:
-		return &nodeState{health: down, problem: err.Error()}
+		return probeResult{health: down, problem: err.Error()}
 	case isDraining:
-		return &nodeState{health: draining}
+		return probeResult{health: draining, status: &status}
 	case !status.Current:
-		return &nodeState{health: stale}
+		return probeResult{health: stale, status: &status}
 	}
-	return &nodeState{health: current}
+	return probeResult{health: current, status: &status}
 }
 
 // watch probes a node until the context ends. The time of a request can't tell a hung node from a long poll, but a probe
 // beside it can. Requests leave a node only for one that does better, as in client/probe.go.
 func (r *Relay) watch(ctx context.Context, n *node) {
-	for {
-		state := r.awaitProbe(ctx, n)
+	for wasSilent := false; ; {
+		result := r.awaitProbe(ctx, n)
 		if ctx.Err() != nil {
 			return
 		}
 		// The fault may lie in the connection.
-		if silent := errSilent.Error(); state.problem == silent && n.state.Load().problem == silent {
+		isSilent := result.problem == errSilent.Error()
+		if isSilent && (wasSilent || n.state.Load().problem == result.problem) {
 			n.retireAll()
 		}
-		r.setState(n, state)
+		wasSilent = isSilent
+		r.setState(n, result)
 		n.closeIdle(maxIdleTime)
 		gap := min(minProbeGap, r.limits.probeInterval)
 		time.Sleep(gap)
@@ -176,12 +200,12 @@ func (r *Relay) watch(ctx context.Context, n *node) {
 }
 
 // awaitProbe returns the result of a probe. It waits beyond the usual time only while no other node is much faster.
-func (r *Relay) awaitProbe(ctx context.Context, n *node) *nodeState {
+func (r *Relay) awaitProbe(ctx context.Context, n *node) probeResult {
 	n.pace.begin()
 	defer n.pace.end()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	result := make(chan *nodeState, 1)
+	result := make(chan probeResult, 1)
 	go func() { result <- r.probe(ctx, n, r.limits.slowProbeTimeout) }()
 	for wait := r.limits.probeTimeout; ; wait = r.limits.probeInterval {
 		select {
@@ -192,26 +216,24 @@ func (r *Relay) awaitProbe(ctx context.Context, n *node) *nodeState {
 				cancel(errSilent)
 			} else if !hasRivals {
 				// This moves no request, and a late answer still counts.
-				r.setState(n, &nodeState{health: down, problem: errSilent.Error()})
+				r.setState(n, probeResult{health: down, problem: errSilent.Error()})
 			}
 		}
 	}
 }
 
-func (r *Relay) setState(n *node, state *nodeState) {
-	before := n.state.Load()
-	if state.since = before.since; state.health != before.health {
-		state.since = time.Now()
-	}
-	n.state.Store(state)
-	r.logChange(n, before, state)
-	best := down
-	for _, other := range r.nodes {
-		best = max(best, other.state.Load().health)
-	}
+func (r *Relay) setState(n *node, result probeResult) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
 	// After an election, the nodes are current again within moments of each other. So a stale one gets a second probe.
-	staysStale := state.health == stale && before.health == stale
-	if state.health < stale && best >= stale || staysStale && best == current {
+	staysStale := result.health == stale && n.probed.health == stale
+	if n.probed = result; result.status != nil {
+		n.said, n.heardAt, n.who = result.status, time.Now(), result.status.Node
+	}
+	r.learnFrom(n)
+	r.settle()
+	_, best := r.healthiest(func(*node) uint64 { return 0 }, nil)
+	if best != nil && (result.health < stale && best.health >= stale || staysStale && best.health == current) {
 		n.evict()
 	}
 }

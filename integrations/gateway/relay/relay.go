@@ -23,7 +23,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/url"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,13 +32,19 @@ import (
 // The ALPN protocols by which the manage port of a node recognizes a gateway: HTTP/2, and the HTTP/1.1 of release 0.6.0.
 const protocol, oldProtocol = "metad-gateway/2", "metad-gateway/1"
 
-// As many as a nodeSet holds.
+// In the file, and of each cluster.
 const maxNodes = 64
 
 // Config is the part of the gateway's file that the relay needs.
 type Config struct {
 	// URLs of manage ports, such as https://10.0.0.1:9611.
 	Nodes []string
+	// URLs of the nodes that guests use first. They need not be among Nodes.
+	Prefer []string
+	// Whether it uses only Nodes and Prefer, and no member that it learns of.
+	HasFixedNodes bool
+	// Where it keeps what it has learned. Empty: nowhere.
+	MemoryFile string
 	// PEM. Without it, the machine's authorities verify the nodes.
 	CA []byte
 	// PEM, PKCS#8, Ed25519.
@@ -65,7 +71,26 @@ type Relay struct {
 	// Fingerprint is the SHA-256 of the public key (SPKI) in hex, by which the nodes know the gateway.
 	Fingerprint string
 
-	nodes  []*node
+	// The nodes of the file.
+	listed []*node
+	// Those, followed by the learned ones; see `nodes`.
+	known         atomic.Pointer[[]*node]
+	hasFixedNodes bool
+	memoryFile    string
+	// Why the memory could not be stored.
+	saveProblem atomic.Pointer[string]
+	// Nil before Run.
+	startedAt atomic.Pointer[time.Time]
+	watchers  sync.WaitGroup
+
+	mutex   sync.Mutex
+	running context.Context
+	rosters []*roster
+	// The one in use. It is empty until a voter has answered, and confirmed by a current one.
+	cluster            string
+	isClusterConfirmed bool
+
+	secure *tls.Config
 	log    *slog.Logger
 	limits limits
 	// Connections of guests beyond those that each port has for certain.
@@ -82,6 +107,9 @@ func New(config Config) (*Relay, error) {
 	if len(config.Nodes) == 0 || len(config.Nodes) > maxNodes {
 		return nil, fmt.Errorf("nodes: must list 1 to %d URLs, but has %d", maxNodes, len(config.Nodes))
 	}
+	if len(config.Prefer) > maxNodes {
+		return nil, fmt.Errorf("prefer: must list at most %d URLs, but has %d", maxNodes, len(config.Prefer))
+	}
 	certificate, err := selfSigned(config.Key)
 	if err != nil {
 		return nil, fmt.Errorf("key: %w", err)
@@ -90,7 +118,8 @@ func New(config Config) (*Relay, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Relay{log: config.Log, limits: defaultLimits, metrics: newMetrics()}
+	r := &Relay{hasFixedNodes: config.HasFixedNodes, memoryFile: config.MemoryFile, secure: secure,
+		log: config.Log, limits: defaultLimits, metrics: newMetrics()}
 	r.Fingerprint = fmt.Sprintf("%x", sha256.Sum256(certificate.Leaf.RawSubjectPublicKeyInfo))
 	for block, rest := pem.Decode(config.CA); block != nil; block, rest = pem.Decode(rest) {
 		if _, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" {
@@ -100,30 +129,58 @@ func New(config Config) (*Relay, error) {
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
 	}
-	seen := map[string]bool{}
-	for _, text := range config.Nodes {
-		u, err := url.Parse(text)
-		if err != nil || u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.RequestURI() != "/" {
-			return nil, fmt.Errorf("nodes: %q is not the URL of a manage port with TLS, such as https://10.0.0.1:9611", text)
+	for i, text := range slices.Concat(config.Nodes, config.Prefer) {
+		isSeed, list := true, "nodes"
+		if i >= len(config.Nodes) {
+			isSeed, list = false, "prefer"
 		}
-		if !seen[u.Host] {
-			seen[u.Host] = true
-			r.nodes = append(r.nodes, newNode(u, secure, r.metrics))
+		url, ok := nodeURL(text)
+		if !ok {
+			return nil, fmt.Errorf("%s: %q is not the URL of a manage port with TLS, such as https://10.0.0.1:9611", list, text)
 		}
+		at := slices.IndexFunc(r.listed, func(n *node) bool { return n.url == url })
+		if at < 0 {
+			at, r.listed = len(r.listed), append(r.listed, newNode(url, secure, &r.metrics.handshakes))
+		}
+		n := r.listed[at]
+		n.isSeed, n.isPreferred = n.isSeed || isSeed, n.isPreferred || !isSeed
 	}
+	r.known.Store(&r.listed)
 	return r, nil
 }
 
-// Run probes the nodes until the context ends. Without it, a request does not leave a node that hangs.
+// nodes returns all that are known now. The list never changes.
+func (r *Relay) nodes() []*node {
+	return *r.known.Load()
+}
+
+// Run probes the nodes and follows the cluster until the context ends. Without it, a request does not leave a node that hangs.
 func (r *Relay) Run(ctx context.Context) {
-	var group sync.WaitGroup
-	for _, n := range r.nodes {
-		group.Go(func() {
-			r.watch(ctx, n)
-			n.closeIdle(0)
-		})
+	r.startedAt.Store(new(time.Now()))
+	// It may hang in the file system.
+	recalled := make(chan struct{})
+	go r.remember(ctx, recalled)
+	select {
+	case <-recalled:
+	case <-time.After(r.limits.startTimeout):
 	}
-	group.Wait()
+	r.mutex.Lock()
+	r.running = ctx
+	for _, n := range r.nodes() {
+		r.start(n)
+	}
+	r.mutex.Unlock()
+	r.watchers.Wait()
+}
+
+// awaitStart gives all nodes a moment to answer their first probe. Before that, the cluster in use may be the wrong one.
+func (r *Relay) awaitStart() {
+	isUnknown := func(n *node) bool { return n.state.Load().health == unknown }
+	for at := r.startedAt.Load(); at != nil && time.Since(*at) < r.limits.startTimeout; time.Sleep(5 * time.Millisecond) {
+		if !slices.ContainsFunc(r.nodes(), isUnknown) {
+			return
+		}
+	}
 }
 
 func tlsConfig(certificate *tls.Certificate, ca []byte) (*tls.Config, error) {

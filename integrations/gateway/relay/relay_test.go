@@ -59,13 +59,16 @@ func TestANodeOfAnotherAuthorityGetsNoRequest(t *testing.T) {
 func TestAskPrefersACurrentNode(t *testing.T) {
 	nodes := startNodes(t, "a", "b", "c")
 	r := newRelay(t, nodes...)
-	ask := func(nic *NIC) string { return fmt.Sprint(r.Ask(t.Context(), nic)) }
+	ask := func(nic *NIC) string {
+		got, err := r.Ask(t.Context(), nic)
+		return fmt.Sprint([]any{got.Name, got.Networks, got.Current, got.Host}, err)
+	}
 	nodes[0].onProbe(plain(401, "unknown\x1b[0m key\n"))
 	nodes[1].onProbe(status(false))
-	equal(t, ask(&web), "{hv1 [lan] true web-3 false} <nil>")
-	equal(t, ask(&db), "{hv1 [lan] true  false} <nil>")
+	equal(t, ask(&web), "[hv1 [lan] true web-3] <nil>")
+	equal(t, ask(&db), "[hv1 [lan] true ] <nil>")
 	nodes[2].onProbe(reset)
-	equal(t, ask(nil), "{hv1 [lan] false  false} <nil>")
+	equal(t, ask(nil), "[hv1 [lan] false ] <nil>")
 	nodes[1].onProbe(plain(200, "<html>"))
 	contains(t, ask(nil), nodes[0].URL+": unknown [0m key")
 	contains(t, ask(nil), nodes[1].URL+": serves no gateways")

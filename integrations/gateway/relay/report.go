@@ -56,6 +56,7 @@ type conditionReport struct {
 func (r *Relay) SetCondition(c Condition) {
 	c.VMs = first(c.VMs, maxReportedNICs)
 	c.Unserved = first(c.Unserved, maxReportedNICs-len(c.VMs))
+	c.Warnings = append(r.ownWarnings(), c.Warnings...)
 	found := r.findings()
 	if last := r.report.Load(); last != nil && last.equals(c) && last.findings.equals(found) {
 		return

@@ -65,7 +65,7 @@ func TestAReportOutlastsItsProbe(t *testing.T) {
 	n.onProbe(plain(200, `{"name":"hv1","current":true,"wantsVms":true}`))
 	r.SetCondition(Condition{})
 	for range 20 {
-		r.awaitProbe(t.Context(), r.nodes[0])
+		r.awaitProbe(t.Context(), r.listed[0])
 	}
 	n.untilOpen(t, 1)
 	equal(t, len(n.requests()), 1)

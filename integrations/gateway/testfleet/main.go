@@ -1,7 +1,7 @@
 // Command testfleet runs real relays for tests and benchmarks, with pipes in place of taps. It changes no network.
 //
 // It reads a line of JSON with its settings, and then one for each command, and answers each with a line.
-// test/harness/guest-fleet.ts is the other side. It uses only what the relay of release 0.6.0 has too.
+// test/harness/guest-fleet.ts is the other side. Apart from report.go, it uses only what the relay of release 0.6.0 has too.
 package main
 
 import (
@@ -21,11 +21,14 @@ type settings struct {
 	Nodes, Keys, MetadataPorts []string
 	CA                         string
 	Guests                     []struct{ MAC, Address string }
+	// Further members of relay.Config.
+	Relay json.RawMessage
 }
 
 type command struct {
 	// `Do` is the name of a method of GuestFleet, which describes it.
 	Do, Value, MAC, Network string
+	Count                   int
 }
 
 func main() {
@@ -34,7 +37,11 @@ func main() {
 	check(input.Decode(&given))
 	var relays []*relay.Relay
 	for _, key := range given.Keys {
-		r, err := relay.New(relay.Config{Nodes: given.Nodes, CA: []byte(given.CA), Key: []byte(key)})
+		config := relay.Config{Nodes: given.Nodes, CA: []byte(given.CA), Key: []byte(key)}
+		if given.Relay != nil {
+			check(json.Unmarshal(given.Relay, &config))
+		}
+		r, err := relay.New(config)
 		check(err)
 		relays = append(relays, r)
 		go r.Run(context.Background())
@@ -68,6 +75,8 @@ func main() {
 			all.boot()
 		case "spread":
 			all.spreads.Add(1)
+		case "runVms":
+			runVMs(relays, next.Count)
 		case "listen":
 			listener, err := net.Listen("tcp", "127.0.0.1:0")
 			check(err)
@@ -79,6 +88,9 @@ func main() {
 		check(output.Encode(answer))
 	}
 }
+
+// Nil in a build for release 0.6.0.
+var runVMs func(relays []*relay.Relay, count int)
 
 // survey counts the handshakes of all relays, and how many see a node in each state.
 func survey(relays []*relay.Relay) (handshakes int, states map[string]int) {

@@ -139,6 +139,8 @@ export interface MetadDependencies extends DeliveryOptions {
    * a request, and notes nothing.
    */
   readonly gatewayPollMs?: number | undefined;
+  /** Returns further members of the answer to a gateway's probe. */
+  readonly describeNode?: () => object;
   readonly clock?: Clock;
   /** Returns a number from 0 (included) to 1 (excluded), like `Math.random`. */
   readonly random?: () => number;
@@ -251,6 +253,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     recorder,
     vmReports,
     maxRecords,
+    describeNode: dependencies.describeNode,
   });
   const manage = createManageApp({
     parts: {

@@ -113,4 +113,10 @@ export interface ReplicaStatus {
   readonly id?: number;
   /** The ids of all members. Default: this node is alone. */
   readonly members?: readonly number[];
+  /** The members that are trusted like voters, voters first, as of the committed membership with this index in the log. */
+  readonly trusted?: {
+    readonly cluster: string;
+    readonly index: number;
+    readonly members: readonly number[];
+  };
 }

@@ -232,7 +232,9 @@ class Run {
   }
 
   #untilWaiting(): Promise<void> {
-    const waiting = async (node: Node) => Number(/^metad_waiters (\d+)/m.exec(await metricsOf(node))?.[1]);
+    // A flooded node may reset the connection.
+    const waiting = async (node: Node) =>
+      Number(/^metad_waiters (\d+)/m.exec(await metricsOf(node).catch(() => ''))?.[1]);
     const areAll = async () => sum(await Promise.all(this.#nodes.map(waiting))) >= this.#parts.variant.guests;
     return until(areAll, { what: 'all long polls', everyMs: 250, limitMs: LIMIT_MS });
   }

@@ -86,7 +86,7 @@ export class Hypervisor {
 
   /** Runs a script with the functions of machines.sh. Rejects with all output at the first command that fails. */
   async run(script: string): Promise<string> {
-    const env = testEnvironment({ PATH: this.#path, no_proxy: '*' });
+    const env = testEnvironment({ PATH: this.#path, no_proxy: '*', STATE_DIRECTORY: '/run/state' });
     const args = this.enter('bash', '-ec', FUNCTIONS + script);
     const { stdout } = await promisify(execFile)('nsenter', args, { env }).catch(
       ({ code, stdout, stderr }) => {

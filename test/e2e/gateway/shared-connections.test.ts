@@ -57,7 +57,8 @@ const untilCurrent = (fleet: GuestFleet) =>
 
 async function openFleet(ids: readonly number[], guests: number, ownKeys = keys) {
   const nodes = ids.map((id) => cluster.node(id).ports);
-  const fleet = new GuestFleet(program, { nodes, keys: ownKeys, ca: readFileSync(tls.ca, 'utf8'), guests });
+  const ca = readFileSync(tls.ca, 'utf8');
+  const fleet = new GuestFleet(program, { nodes, keys: ownKeys, ca, guests, relay: { HasFixedNodes: true } });
   onTestFinished(() => fleet[Symbol.dispose]());
   await untilCurrent(fleet);
   return fleet;

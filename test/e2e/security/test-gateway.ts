@@ -20,8 +20,11 @@ const stranger = await issueAuthority({ name: 'stranger', days: 1 });
 const pemOf = (key: KeyObject): string => key.export({ type: 'pkcs8', format: 'pem' }).toString();
 
 /** Writes a new certificate for manage ports. Returns the flags of the nodes, and the file of the authority. */
-export async function writeManageCertificate(folder: string): Promise<{ flags: string[]; ca: string }> {
-  const { certificate, key } = await issueNode(authority, { id: nodeId(1), addresses: [], days: 1 });
+export async function writeManageCertificate(
+  folder: string,
+  addresses: readonly string[] = [],
+): Promise<{ flags: string[]; ca: string }> {
+  const { certificate, key } = await issueNode(authority, { id: nodeId(1), addresses, days: 1 });
   const files = { cert: join(folder, 'cert'), key: join(folder, 'key'), ca: join(folder, 'ca') };
   await writeFile(files.ca, authority.certificate.toString());
   await writeFile(files.key, pemOf(key), { mode: 0o600 });

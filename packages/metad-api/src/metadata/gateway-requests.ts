@@ -32,6 +32,7 @@ interface RequestParts {
   readonly vmReports: VmReports;
   readonly transfers: Transfers;
   readonly maxRecords: number;
+  readonly describeNode: (() => object) | undefined;
 }
 
 /**
@@ -118,7 +119,8 @@ export class GatewayRequests {
     const current = !freshness.isStale && !freshness.isLastState && !freshness.isStopping;
     const host = nic && { host: this.#hosts.get(nic.value.client) };
     const wantsVms = vmReports.noteProbe(key.value, addressOf(request), request.header(REPORT_HEADER));
-    const answer = jsonAnswer({ name, networks, current, ...host, ...(wantsVms && { wantsVms }) });
+    const about = host ?? this.#parts.describeNode?.();
+    const answer = jsonAnswer({ name, networks, current, ...about, ...(wantsVms && { wantsVms }) });
     return ok(nic === null ? answer : withFields(answer, this.#confirmation(request, nic.value.client)));
   }
 

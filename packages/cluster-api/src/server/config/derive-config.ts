@@ -286,7 +286,7 @@ function allowedHosts(settings: Settings, advertised: string | null): string[] {
   const listenAddresses = [settings.listen, settings.listen_manage, settings.listen_cluster].map(
     formatAddress,
   );
-  const names = [...listenAddresses, advertised ?? '']
+  const names = [...listenAddresses, advertised ?? '', settings.advertise_manage ?? '']
     .map(hostNameIn)
     .filter((name) => name !== '' && isIP(name) === 0);
   return [...new Set([...names, ...(settings.allowed_hosts ?? [])])];
@@ -314,6 +314,7 @@ function nodeConfig(settings: Settings, derived: Derived): NodeConfig {
     networkListen: settings.network_listen ?? [],
     listenManage: settings.listen_manage,
     listenCluster: settings.listen_cluster,
+    advertiseManage: settings.advertise_manage,
     secretFiles: [...TOKEN_FILES, ...TLS_FILES].flatMap((name) => settings[name] ?? []),
     xff: settings.xff,
     listsEc2Versions: settings.aws_versions,

@@ -23,6 +23,7 @@ const TRUSTED_NODE_SETTINGS = [
   'found', // Allows the node to found (bootstrap) a new cluster.
   'restore',
   'advertise_cluster',
+  'advertise_manage',
   'cluster_token',
   'cluster_token_file',
   'manage_token',

@@ -54,6 +54,8 @@ export interface NodeConfig {
   readonly listenCluster: ListenAddress;
   /** `HOST:PORT` for the membership. Null when `listenCluster` has port 0: the port is known once it is open. */
   readonly advertiseCluster: string | null;
+  /** Null or absent: see `gatewayAddressOf`. */
+  readonly advertiseManage?: string | null;
 
   readonly start: Start;
   /** Whether a node with an empty data directory may found a cluster before an operator runs `metadctl found`. */

@@ -104,6 +104,12 @@ export const SETTINGS = z.object({
     null,
     'Address at which other nodes reach this node. Default: its address in initial_cluster, else listen_cluster',
   ),
+  advertise_manage: addresses(
+    nodeAddress().nullable(),
+    '<address>',
+    null,
+    'Address at which gateways reach the manage port. Default: listen_manage, with the host of advertise_cluster in place of a wildcard',
+  ),
 
   invitation_file: cluster(
     path().nullable(),

@@ -169,6 +169,7 @@ export class Daemon {
     return this.#ports.http.serve({
       node,
       stateFile: store.stateFile,
+      cluster: () => this.#parts.self.current.cluster,
       router,
       previews: this.#parts.previews,
       transport,

@@ -48,6 +48,7 @@ const EXAMPLES: Readonly<Record<SettingName, Example>> = {
   listen_manage: { words: ['--listen_manage', '127.0.0.1:1'] },
   listen_cluster: { words: ['--listen_cluster', '127.0.0.1:2'] },
   advertise_cluster: { words: ['--advertise_cluster', 'one:3'], metad: { allowedHosts: ['one'] } },
+  advertise_manage: { words: ['--advertise_manage', 'two:3'], metad: { allowedHosts: ['two'] } },
   invitation_file: { words: ['--invitation_file', invitationFile] },
   leave_on_stop: { words: ['--invitation_file', invitationFile, '--leave_on_stop'] },
   standby: { words: ['--standby'] },

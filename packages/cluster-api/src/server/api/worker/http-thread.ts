@@ -7,6 +7,7 @@ import type { NodeConfig } from '../../config/node-config.ts';
 import type { CallRouter } from '../../node/calls/call-router.ts';
 import type { Previews } from '../../node/calls/previews.ts';
 import { problemOf } from '../../node/calls/problem.ts';
+import { trustedNodes } from '../../node/consensus/members.ts';
 import type { Node } from '../../node/consensus/node.ts';
 import { removalMessage } from '../../node/consensus/node-state.ts';
 import type { WriteTrace } from '../../node/metrics/write-trace.ts';
@@ -48,6 +49,8 @@ export interface HttpThreadOptions {
 export interface ServedNode {
   readonly node: Node;
   readonly stateFile: string;
+  /** The id of the cluster; null if it is not known yet. */
+  readonly cluster: () => string | null;
   readonly router: CallRouter;
   readonly previews: Pick<Previews, 'run'>;
   readonly transport: Pick<TcpTransport, 'signToken' | 'queryPeer'>;
@@ -139,13 +142,13 @@ export class HttpThread {
     const serve: ServeMessage = {
       type: 'serve',
       stateFile,
-      status: replicaStatus(node),
+      status: replicaStatus(served),
       isRestart: node.version > 0,
     };
     this.#channel.postMessage(serve);
     this.#watch = new ThreadWatch('http', () => this.#channel.postMessage({ type: 'ping' }));
     node.onApplied((batch) => this.#postBatch(batch));
-    const postStatus = () => this.#outbox.post({ type: 'status', status: replicaStatus(node) });
+    const postStatus = () => this.#outbox.post({ type: 'status', status: replicaStatus(served) });
     node.onMembership(postStatus);
     node.onState((state, last) => {
       postStatus();
@@ -342,7 +345,8 @@ export class HttpThread {
   }
 }
 
-function replicaStatus(node: Node): ReplicaStatus {
+function replicaStatus(served: ServedNode): ReplicaStatus {
+  const { node } = served;
   const { caughtUp, showsLastState, leader, isRemoved, waitsFor, lackOfSpace, damage, quarantine } =
     node.state;
   const removal = isRemoved ? (node.state.refusal ?? removalMessage(node.id, node.isLeftBehind)) : null;
@@ -363,7 +367,16 @@ function replicaStatus(node: Node): ReplicaStatus {
     memberHosts,
     id: node.id,
     members: [...membership.nodes.keys()],
+    ...trustedMembers(served),
   };
+}
+
+/** Only a committed membership counts, so a later one always has a higher index. */
+function trustedMembers({ node, ...served }: ServedNode): Pick<ReplicaStatus, 'trusted'> {
+  const cluster = served.cluster();
+  const { membership, logId } = node.status().committedMembership;
+  const members = [...new Set([...membership.configs.flat(), ...trustedNodes(membership).keys()])];
+  return cluster === null ? {} : { trusted: { cluster, index: logId.index, members } };
 }
 
 function proposeOutcome(outcome: CallOutcome): ProposeOutcome {

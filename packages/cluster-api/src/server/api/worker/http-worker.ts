@@ -6,6 +6,7 @@ import { type BudgetAccounts, budgetAccountAt, gatewayKeyOf } from '@metad/metad
 import { saveCompiledCode } from '../../../common/process/program.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { cacheSizes } from '../../config/cache-sizes.ts';
+import { gatewayAddressOf } from '../../config/manage-address.ts';
 import { metadSettings, type NodeConfig, staleAfterMs } from '../../config/node-config.ts';
 import type { TlsConfig } from '../../config/tls.ts';
 import { entryBytesLimit } from '../../config/wire-limits.ts';
@@ -33,6 +34,7 @@ import { clusterRoutes } from './cluster-routes.ts';
 import { GATEWAY_POLL_MS, gatewaysText } from './gateway-metrics.ts';
 import { GuestMetrics } from './guest-metrics.ts';
 import { invitationRoutes } from './invitation-routes.ts';
+import { MemberDirectory } from './member-directory.ts';
 import type { HttpPorts, HttpThreadData, ServeMessage, ToConsensus, ToHttp } from './messages.ts';
 import { accessLog, answerPeerQueries } from './request-log.ts';
 import { logStaleness, stalenessMetrics } from './staleness.ts';
@@ -242,7 +244,14 @@ function serveNode(
     }
   };
   const signer = startSigner(replica, { config, logger, onError });
-  const apps = createApps(replica, { config, ports, logger, signer, onError, isRestart });
+  const gatewayAddress = gatewayAddressOf(config, ports.open.manage[0]?.number ?? 0);
+  const directory = new MemberDirectory({
+    replica,
+    ownAddress: gatewayAddress,
+    isInvited: config.start.type === 'invited',
+  });
+  const apps = createApps(replica, { config, ports, logger, signer, directory, onError, isRestart });
+  answerPeerQueries(replica.peerQueries, apps, { gatewayAddress, onError });
   const demand = new ChangeDemand({
     waiting: () => apps.waiters(),
     onChange: (isWatched) => replica.setWatched(isWatched),
@@ -250,6 +259,7 @@ function serveNode(
   /** Clients may take any answer of the metadata port for data. So it refuses connections while the node can't serve. */
   const followStatus = (): void => {
     apps.observations.followStatus();
+    directory.followStatus();
     const isServing = findServingProblem(replica.status()) === null;
     for (const port of ports.open.metadata)
       port
@@ -336,12 +346,14 @@ function createApps(
     ports,
     logger,
     signer,
+    directory,
     onError,
     isRestart,
   }: ServiceOptions & {
     readonly isRestart: boolean;
     readonly config: NodeConfig;
     readonly signer: Signer;
+    readonly directory: MemberDirectory;
     readonly onError: (error: unknown, requestId?: string) => void;
   },
 ): MetadApps {
@@ -363,6 +375,7 @@ function createApps(
     staleAfterMs: staleAfterMs(config),
     // An invited learner can't ask the members, so it knows only its own gateways.
     gatewayPollMs: config.start.type === 'invited' ? undefined : GATEWAY_POLL_MS,
+    describeNode: () => directory.describe(),
     metrics: async () => {
       const httpMetrics = await metrics.text(apps.budgets(), ports.connections, apps.readsWithoutToken());
       const parts = [
@@ -396,7 +409,6 @@ function createApps(
     isRestart,
     onError,
   });
-  answerPeerQueries(replica.peerQueries, apps, onError);
   logStaleness(apps.staleness, { replica, config, logger });
   clusterRoutes(apps.manage.app, (task, signal) => replica.runTask(task, signal));
   invitationRoutes(apps.manage.app, replica);

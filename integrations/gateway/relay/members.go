@@ -1,0 +1,247 @@
+package relay
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+)
+
+// Which nodes a gateway knows, and which of them it uses. All of this needs Relay.mutex. The other side is
+// member-directory.ts of the nodes.
+
+// A cluster's members are forgotten only when this many later clusters have answered. So a restore that was a mistake
+// does not cut the gateway off from the original.
+const maxRosters = 3
+
+const voter, learner, invited = "voter", "learner", "invited"
+
+// identity is what a node says of itself. That of a node of release 0.6.0 is empty.
+type identity struct {
+	Cluster string `json:"cluster"`
+	ID      uint64 `json:"id"`
+	Role    string `json:"role"`
+	// Of the latest membership that it knows. Later ones have higher indexes.
+	Index uint64 `json:"index"`
+}
+
+func (i identity) is(other identity) bool {
+	return i.Cluster != "" && i.Cluster == other.Cluster && i.ID == other.ID
+}
+
+type member struct {
+	ID uint64 `json:"id"`
+	// Of its manage port. In an answer, it is empty while the member does not answer its peers.
+	Address string `json:"address"`
+}
+
+// roster lists the members of one cluster that are trusted like voters.
+type roster struct {
+	Cluster string   `json:"cluster"`
+	Index   uint64   `json:"index"`
+	Members []member `json:"members"`
+}
+
+func findMember(members []member, id uint64) (member, bool) {
+	if i := slices.IndexFunc(members, func(m member) bool { return m.ID == id }); i >= 0 {
+		return members[i], true
+	}
+	return member{}, false
+}
+
+func (r *Relay) rosterOf(cluster string) *roster {
+	if i := slices.IndexFunc(r.rosters, func(one *roster) bool { return one.Cluster == cluster }); i >= 0 {
+		return r.rosters[i]
+	}
+	return nil
+}
+
+// hasSay tells whether the gateway believes what a node says of its cluster. A node that is only preferred can't gain
+// that by calling itself a voter.
+func (n *node) hasSay() bool {
+	return (n.isSeed || n.isAdvertised) && n.who.Cluster != "" && n.who.Role != invited
+}
+
+func (n *node) isTeller() bool {
+	return n.hasSay() && n.probed.health == current
+}
+
+// learnFrom takes the members from a node's latest answer, unless another node knows a later membership.
+func (r *Relay) learnFrom(n *node) {
+	knowsMore := func(other *node) bool {
+		return other.isTeller() && other.who.Cluster == n.who.Cluster && other.who.Index > n.who.Index
+	}
+	if !n.isTeller() || slices.ContainsFunc(r.nodes(), knowsMore) {
+		return
+	}
+	known := r.rosterOf(n.who.Cluster)
+	if known == nil {
+		if len(r.rosters) == maxRosters {
+			oldest := slices.IndexFunc(r.rosters, func(one *roster) bool { return one.Cluster != r.cluster })
+			r.rosters = slices.Delete(r.rosters, oldest, oldest+1)
+		}
+		known = &roster{Cluster: n.who.Cluster}
+		r.rosters = append(r.rosters, known)
+	}
+	members := slices.Clone(n.said.Members)
+	for i, m := range members {
+		before, _ := findMember(known.Members, m.ID)
+		members[i].Address = cmp.Or(m.Address, before.Address)
+	}
+	known.Index, known.Members = n.who.Index, members
+}
+
+// chooseCluster takes the cluster with the highest version among those whose voters are current. A cluster that has won
+// so stays in the race while it elects or restarts: the other one has older data. Stale voters count only without any such.
+func (r *Relay) chooseCluster() {
+	isConfirmed := func(n *node) bool {
+		isKept := r.isClusterConfirmed && n.who.Cluster == r.cluster && time.Since(n.heardAt) < r.limits.clusterGrace
+		return isKept || n.probed.health == current
+	}
+	voters := slices.DeleteFunc(slices.Clone(r.nodes()), func(n *node) bool {
+		return !n.hasSay() || n.who.Role != voter || n.said == nil || n.probed.health < stale && !isConfirmed(n)
+	})
+	if len(voters) == 0 {
+		r.isClusterConfirmed = false
+		return
+	}
+	best := slices.MaxFunc(voters, func(a, b *node) int {
+		return cmp.Or(compareBools(isConfirmed(a), isConfirmed(b)), cmp.Compare(a.said.Version, b.said.Version),
+			compareBools(a.who.Cluster == r.cluster, b.who.Cluster == r.cluster))
+	})
+	if r.cluster != "" && r.cluster != best.who.Cluster {
+		r.log.Warn("now using another cluster", "node", best.url, "version", best.said.Version)
+	}
+	r.cluster, r.isClusterConfirmed = best.who.Cluster, isConfirmed(best)
+}
+
+func compareBools(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return 1
+	}
+	return -1
+}
+
+// advertised returns the members of all rosters by their URLs. If clusters share a URL, the one in use has it.
+func (r *Relay) advertised() map[string]identity {
+	members := map[string]identity{}
+	for _, one := range r.rosters {
+		for _, m := range first(one.Members, maxNodes) {
+			if url, ok := nodeURL("https://" + m.Address); ok && (members[url].Cluster == "" || one.Cluster == r.cluster) {
+				members[url] = identity{Cluster: one.Cluster, ID: m.ID, Index: one.Index}
+			}
+		}
+	}
+	return members
+}
+
+// isListedAs tells whether an address of the file leads to a member. The advertised one is then not needed, and may not
+// even work from here.
+func (r *Relay) isListedAs(who identity) bool {
+	return slices.ContainsFunc(r.listed, func(n *node) bool {
+		// This may be a machine that another one has replaced.
+		isLeftBehind := n.probed.health == stale && n.who.Index < who.Index
+		return n.hasSay() && n.who.is(who) && n.probed.health >= unknown && !isLeftBehind
+	})
+}
+
+// updateNodes makes the nodes those of the file and of the rosters.
+func (r *Relay) updateNodes() {
+	advertised, before, nodes := r.advertised(), r.nodes(), slices.Clone(r.listed)
+	for _, url := range slices.Sorted(maps.Keys(advertised)) {
+		hasURL := func(n *node) bool { return n.url == url }
+		if r.hasFixedNodes || slices.ContainsFunc(r.listed, hasURL) || r.isListedAs(advertised[url]) {
+			continue
+		}
+		if i := slices.IndexFunc(before, hasURL); i >= 0 {
+			nodes = append(nodes, before[i])
+		} else {
+			n := newNode(url, r.secure, &r.metrics.handshakes)
+			nodes = append(nodes, n)
+			r.start(n)
+		}
+	}
+	for _, n := range nodes {
+		var who identity
+		if who, n.isAdvertised = advertised[n.url]; n.isAdvertised && n.probed.health < stale && !n.who.is(who) {
+			n.who, n.said = who, nil
+		}
+	}
+	r.known.Store(&nodes)
+	for _, n := range before {
+		if !slices.Contains(nodes, n) {
+			r.log.Info("forgot a node", "node", n.url)
+			n.stop()
+		}
+	}
+}
+
+// start probes a node until it is forgotten, or Run ends.
+func (r *Relay) start(n *node) {
+	if r.running == nil || r.running.Err() != nil {
+		return
+	}
+	running := r.running
+	ctx, stop := context.WithCancel(running)
+	n.stop = stop
+	r.watchers.Go(func() { r.tryNewConnections(ctx, n) })
+	r.watchers.Go(func() {
+		r.watch(ctx, n)
+		// A POST gets its time. A request that has chosen the node a moment ago is evicted in the second round.
+		for isLast := false; !isLast && running.Err() == nil; time.Sleep(min(minProbeGap, r.limits.probeInterval)) {
+			isLast = n.closeIdle(0) == 0
+			n.evict()
+		}
+		n.closeIdle(0)
+	})
+}
+
+// whyUnused returns "" for a node that guests may use.
+func (r *Relay) whyUnused(n *node) string {
+	known := r.rosterOf(n.who.Cluster)
+	answersElsewhere := func(other *node) bool { return other.hasSay() && other.who.is(n.who) && other.probed.health >= stale }
+	switch {
+	case n.who.Cluster == "":
+	case r.cluster != "" && n.who.Cluster != r.cluster:
+		return "it belongs to another cluster"
+	case n.who.Role == invited:
+		if !n.isSeed && !n.isPreferred {
+			return "it is an invited learner that the gateway's file does not name"
+		}
+	case known != nil && known.Index > n.who.Index && !slices.ContainsFunc(known.Members, func(m member) bool { return m.ID == n.who.ID }):
+		return "it was removed from the cluster"
+	case n.probed.health == down && slices.ContainsFunc(r.nodes(), answersElsewhere):
+		return "the member answers at another address"
+	}
+	return ""
+}
+
+// settle brings the nodes and their states in line with the latest probes.
+func (r *Relay) settle() {
+	r.chooseCluster()
+	r.updateNodes()
+	// Who lists only learners wants to spare the voters.
+	listsOnlyLearners := !slices.ContainsFunc(r.listed, func(n *node) bool {
+		return n.isSeed && n.who.Role != learner && n.who.Role != invited
+	})
+	for _, n := range r.nodes() {
+		before := n.state.Load()
+		state := nodeState{health: n.probed.health, problem: n.probed.problem, since: before.since}
+		state.isPreferred = n.isPreferred || n.isSeed && listsOnlyLearners
+		if reason := r.whyUnused(n); reason != "" {
+			state.health, state.problem = unused, reason
+		}
+		if state.health != before.health {
+			state.since = time.Now()
+		}
+		n.state.Store(&state)
+		r.logChange(n, before, &state)
+		if state.health == unused {
+			n.evict()
+		}
+	}
+}

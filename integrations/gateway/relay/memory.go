@@ -1,0 +1,123 @@
+package relay
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+)
+
+const maxMemoryBytes = 1 << 20
+
+// memory is what a gateway keeps over a restart. It does not say which cluster was in use.
+type memory struct {
+	Rosters []*roster `json:"clusters"`
+	// Who has last answered at each URL of the gateway's file.
+	Listed map[string]identity `json:"listed"`
+}
+
+// recall reads the memory. Without it, the gateway still has the nodes of its file.
+func (r *Relay) recall() {
+	if r.memoryFile == "" {
+		return
+	}
+	text, err := readSmallFile(r.memoryFile)
+	var known memory
+	if err == nil {
+		err = json.Unmarshal(text, &known)
+	}
+	if err != nil {
+		if !errors.Is(err, fs.ErrNotExist) {
+			r.log.Error("can't read the remembered members; using the nodes of the file", "file", r.memoryFile, "error", err)
+		}
+		return
+	}
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	for _, one := range known.Rosters {
+		if one != nil && len(r.rosters) < maxRosters && r.rosterOf(one.Cluster) == nil {
+			r.rosters = append(r.rosters, one)
+		}
+	}
+	for _, n := range r.listed {
+		if n.said == nil {
+			n.who = known.Listed[n.url]
+		}
+	}
+	r.settle()
+}
+
+// readSmallFile does not wait for the writer of a FIFO.
+func readSmallFile(path string) ([]byte, error) {
+	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	file.SetReadDeadline(time.Now().Add(time.Second))
+	return io.ReadAll(io.LimitReader(file, maxMemoryBytes))
+}
+
+// remember reads the memory, and then keeps its file up to date until the context ends. Nothing else waits for the disk.
+func (r *Relay) remember(ctx context.Context, recalled chan<- struct{}) {
+	r.recall()
+	close(recalled)
+	var saved []byte
+	var logged string
+	for tick := time.Tick(r.limits.probeInterval); r.memoryFile != ""; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick:
+		}
+		text := r.memoryText()
+		if text == nil || bytes.Equal(text, saved) {
+			continue
+		}
+		if err := replaceFile(r.memoryFile, text); err == nil {
+			saved, logged = text, ""
+		} else if err.Error() != logged {
+			logged = err.Error()
+			r.log.Error("can't store the members", "error", err)
+		}
+		r.saveProblem.Store(new(logged))
+	}
+}
+
+// memoryText returns nil while nothing has been learned.
+func (r *Relay) memoryText() []byte {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if len(r.rosters) == 0 {
+		return nil
+	}
+	known := memory{r.rosters, map[string]identity{}}
+	for _, n := range r.listed {
+		known.Listed[n.url] = n.who
+	}
+	text, _ := json.MarshalIndent(known, "", "  ")
+	return append(text, '\n')
+}
+
+func replaceFile(path string, text []byte) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	next := path + ".new"
+	os.Remove(next)
+	file, err := os.OpenFile(next, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(text)
+	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
+		return err
+	}
+	return os.Rename(next, path)
+}

@@ -1,0 +1,21 @@
+package main
+
+import (
+	"fmt"
+
+	"metad/integrations/gateway/relay"
+)
+
+func init() {
+	runVMs = func(relays []*relay.Relay, count int) {
+		for i, r := range relays {
+			condition := relay.Condition{Release: "test", HasGuard: true}
+			for n := i * count; n < (i+1)*count; n++ {
+				mac := fmt.Sprintf("52:54:00:%02x:%02x:%02x", n>>16, n>>8&255, n&255)
+				nic := relay.NIC{MAC: mac, Network: "lan", VM: fmt.Sprint("vm-", n), UUID: fmt.Sprintf("00000000-0000-4000-8000-%012x", n)}
+				condition.VMs = append(condition.VMs, relay.VM{NIC: nic})
+			}
+			r.SetCondition(condition)
+		}
+	}
+}
