@@ -21,6 +21,7 @@ import { measureFirstReads } from './suites/first-reads.ts';
 import { measureFleet } from './suites/fleet.ts';
 import { measureGateway } from './suites/gateway.ts';
 import { measureGateways, measureOldGateways } from './suites/gateways.ts';
+import { measureIdleGateways } from './suites/idle-gateways.ts';
 import { measureIdentity } from './suites/identity.ts';
 import { measureLargeValues } from './suites/large-values.ts';
 import { measureLastRelease } from './suites/last-release.ts';
@@ -46,6 +47,7 @@ const SUITES = {
   gateway: measureGateway,
   gateways: measureGateways,
   'old-gateways': measureOldGateways,
+  'idle-gateways': measureIdleGateways,
   first: measureFirstReads,
   read: measureReads,
   fleet: measureFleet,
@@ -81,7 +83,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
               recipe, and what other traffic loses; needs Go, root, nft and haproxy
   gateways    10,000 waiting guests behind 100 gateways while nodes crash, hang and restart, compared with the same on
               the metadata port, and with 30,000; needs Go, and a quarter of an hour
-  old-gateways  the same with 4,000 guests, and with gateways or nodes of release 0.6.0
+  old-gateways  the same with 2,000 guests, and with gateways or nodes of release 0.6.0
+  idle-gateways  the CPU that 1,000 gateways with 100 NICs cost each node while nothing changes
   first       each host's first read, on kept and new connections, compared with a minimal server on SQLite, and
               with yunify-metad (if it is on the PATH)
   read        metadata reads, compared with a node:http server that sends the same bytes; linearizable reads

@@ -28,8 +28,9 @@ const TABLES = {
     agent: ['from a write to the replaced file', 'a waiting agent', 'metad-agent'],
   }),
   ...(missingGo === null && { gateways: ['10 waiting guests', 'crash of the leader, errors', 'comparison'] }),
+  ...(missingGo === null && { 'idle-gateways': ['1 idle gateways', 'from then on'] }),
   ...(missingGo === null &&
-    whyNoReleases() === null && { 'old-gateways': ['4 waiting guests', 'restart of all'] }),
+    whyNoReleases() === null && { 'old-gateways': ['2 waiting guests', 'restart of all'] }),
   ...(!isShortPass &&
     whyNoHypervisor() === null && { gateway: ['a gateway with', 'a read, median', 'TCP between two VMs'] }),
   first: ['first GET /self', 'kept connections', 'new connections', 'CPU of a first read'],

@@ -66,9 +66,9 @@ export async function measureGateways(options: SuiteOptions): Promise<void> {
   );
 }
 
-/** The same with gateways of 0.6.0. With all guests, a crash keeps them busy for minutes. */
+/** The same with gateways of 0.6.0. With twice as many guests, they may never recover from a restart of all nodes. */
 export async function measureOldGateways(options: SuiteOptions): Promise<void> {
-  const guests = Math.ceil(0.4 * GUESTS * options.scale);
+  const guests = Math.ceil(0.2 * GUESTS * options.scale);
   await compare(options, [
     { name: 'all of 0.6.0', guests, gatewayRelease: '0.6.0', nodeRelease: '0.6.0' },
     { name: 'gateways of 0.6.0', guests, gatewayRelease: '0.6.0' },
