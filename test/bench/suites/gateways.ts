@@ -31,7 +31,7 @@ interface Node {
   readonly child: ChildProcess;
 }
 
-interface Cluster {
+export interface Cluster {
   readonly nodes: readonly [Node, Node, ...Node[]];
   leader(): Promise<Node>;
   addLearner(): Promise<Node>;

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { writeManageCertificate } from '../../e2e/security/test-gateway.ts';
 import { addGateways, buildFleet, GuestFleet } from '../../harness/guest-fleet.ts';
@@ -7,6 +7,7 @@ import { metricsOf, startCluster } from '../cluster.mjs';
 import type { SuiteOptions } from '../fleet/comparison.ts';
 import { cpuSeconds } from '../processes.mjs';
 import { digits, printTable } from '../report.mjs';
+import type { Cluster } from './gateways.ts';
 
 const GATEWAYS = 1000;
 const NICS = 100;
@@ -16,8 +17,9 @@ const WINDOW_MS = 45_000;
 /** Measures what gateways cost while nothing changes. */
 export async function measureIdleGateways({ dir, scale }: SuiteOptions): Promise<void> {
   const count = Math.ceil(GATEWAYS * scale);
+  mkdirSync(dir, { recursive: true });
   const { flags, ca } = await writeManageCertificate(dir);
-  const { nodes } = await startCluster(dir, { flags });
+  const { nodes } = (await startCluster(dir, { flags })) as unknown as Cluster;
   const [first] = nodes;
   const coresOfNodes = async (): Promise<string[]> => {
     const used = (): number[] => nodes.map(({ child }) => cpuSeconds({ pid: child.pid }));
