@@ -283,3 +283,25 @@ func TestAGuestsFailuresDoNotMarkANode(t *testing.T) {
 		contains(t, text.String(), "\nmetad_gateway_"+line+"\n")
 	}
 }
+
+func TestANodeGetsItsRestUntilAGuestReads(t *testing.T) {
+	n := startNode(t, "a", protocol)
+	r := newRelay(t, n)
+	r.limits.maxRest = never
+	probes := make(chan bool, 100)
+	n.onProbe(func(w http.ResponseWriter, r *http.Request) {
+		probes <- true
+		plain(200, `{"name":"hv1","current":true,"restMs":60000}`)(w, r)
+	})
+	run(t, r)
+	<-probes
+	g := openGuest(t, r, web)
+	for range 50 {
+		g.send(get(longPoll)).expect(200, "a")
+	}
+	equal(t, len(probes), 0)
+	g.send(get("/")).expect(200, "a")
+	until(t, "a probe", func() bool { return len(probes) == 1 })
+	r.SetCondition(Condition{})
+	until(t, "a probe", func() bool { return len(probes) == 2 })
+}

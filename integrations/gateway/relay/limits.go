@@ -20,6 +20,8 @@ type limits struct {
 	// Longer than the highest max_wait_timeout.
 	holdTimeout                 time.Duration
 	probeInterval, probeTimeout time.Duration
+	// The most that a node may add to probeInterval.
+	maxRest time.Duration
 	// For a probe while the other nodes are slow too.
 	slowProbeTimeout time.Duration
 	// A node must be down for this long before it is reported, and a cluster silent before a lower one replaces it.
@@ -43,8 +45,8 @@ var defaultLimits = limits{
 	dialTimeout: 5 * time.Second, responseTimeout: 30 * time.Second, holdTimeout: 62 * time.Minute,
 	probeInterval: time.Second, probeTimeout: 3 * time.Second, slowProbeTimeout: 15 * time.Second, pingTimeout: 10 * time.Second,
 	downGrace: 20 * time.Second, clusterGrace: 30 * time.Second, trialInterval: 45 * time.Second, startTimeout: time.Second,
-	lostResponses: 2048,
-	bootTimeout:   8 * time.Second, noCloudTimeout: 30 * time.Second,
+	maxRest: 3 * time.Second, lostResponses: 2048,
+	bootTimeout: 8 * time.Second, noCloudTimeout: 30 * time.Second,
 }
 
 const (

@@ -94,7 +94,7 @@ func remembering(t *testing.T, file string, nodes ...*fakeNode) *Relay {
 
 func untilStored(t *testing.T, r *Relay) {
 	until(t, "the file", func() bool {
-		text, _ := os.ReadFile(r.memoryFile)
+		text, _ := readSmallFile(r.memoryFile)
 		return len(text) > 0 && string(text) == string(r.memoryText())
 	})
 }

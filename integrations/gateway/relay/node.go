@@ -41,8 +41,8 @@ type node struct {
 	// What requests go by. Only `settle` sets it.
 	state atomic.Pointer[nodeState]
 	pace  pace
-	// Asks for a probe before its time.
-	wake chan struct{}
+	// The first asks for a probe before its time, the second for one at the usual time.
+	wake, endRest chan struct{}
 	// Whether a report is on its way.
 	isReporting atomic.Bool
 	observations
@@ -83,7 +83,7 @@ func nodeURL(text string) (string, bool) {
 
 // newNode takes a result of nodeURL.
 func newNode(text string, secure *tls.Config, handshakes *atomic.Int64) *node {
-	n := &node{url: text, seed: hashOf(text), wake: make(chan struct{}, 1)}
+	n := &node{url: text, seed: hashOf(text), wake: make(chan struct{}, 1), endRest: make(chan struct{}, 1)}
 	u := url.URL{Host: strings.TrimPrefix(text, "https://")}
 	n.address, n.secure, n.handshakes = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443")), secure, handshakes
 	n.probed.health, n.stop = unknown, func() {}
@@ -106,6 +106,9 @@ func (n *node) exchange(ctx context.Context, r *request, l *limits, payer *bucke
 	timeout := l.responseTimeout
 	if r.isHeld {
 		timeout = l.holdTimeout
+	} else if payer != nil {
+		// A boot must not wait long for a node that hangs.
+		signal(n.endRest)
 	}
 	got := &response{node: n, limits: l, silence: time.AfterFunc(r.within(timeout), func() { cancel(errSilent) })}
 	got.onClose = func() {

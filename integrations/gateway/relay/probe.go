@@ -72,6 +72,8 @@ type Status struct {
 	Node    identity `json:"node"`
 	Version uint64   `json:"version"`
 	Members []member `json:"members"`
+	// A node with many gateways asks for this much more time between two probes.
+	RestMs uint16 `json:"restMs"`
 }
 
 // Nodes returns the nodes of the file in its order, and then the learned ones.
@@ -195,7 +197,27 @@ func (r *Relay) watch(ctx context.Context, n *node) {
 		case <-ctx.Done():
 		case <-n.wake:
 		case <-time.After(r.limits.probeInterval - gap):
+			if result.health == current {
+				n.rest(ctx, min(time.Duration(result.status.RestMs)*time.Millisecond, r.limits.maxRest))
+			}
 		}
+	}
+}
+
+// rest puts off a probe, unless something depends on it.
+func (n *node) rest(ctx context.Context, duration time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-n.wake:
+	case <-n.endRest:
+	case <-time.After(duration):
+	}
+}
+
+func signal(channel chan<- struct{}) {
+	select {
+	case channel <- struct{}{}:
+	default:
 	}
 }
 
@@ -241,10 +263,7 @@ func (r *Relay) setState(n *node, result probeResult) {
 // probeSoon is for a node that has failed a request, or is about to stop, although it counts as usable.
 func (n *node) probeSoon() {
 	if n.state.Load().health >= stale {
-		select {
-		case n.wake <- struct{}{}:
-		default:
-		}
+		signal(n.wake)
 	}
 }
 

@@ -75,6 +75,9 @@ func (r *Relay) SetCondition(c Condition) {
 	post.header.Set(reportHeader, digest)
 	post.body = body
 	r.report.Store(&conditionReport{c, found, digest, post})
+	for _, n := range r.nodes() {
+		signal(n.endRest)
+	}
 }
 
 func (c Condition) equals(other Condition) bool {

@@ -44,6 +44,9 @@ export class Gateways {
   /** The keys that were found at `#version`. Misses are not cached, so unknown keys can't fill it. */
   readonly #found = new Map<string, GatewayKey>();
   #version: Version | null = null;
+  /** Several parts ask about one request in a row. */
+  #last: { readonly request: Sender; readonly key: GatewayKey; readonly nic: Checked<NamedNic> } | null =
+    null;
 
   /** `now` returns the cluster's time. */
   constructor(feed: Feed, now: () => number) {
@@ -73,7 +76,13 @@ export class Gateways {
   findNic(request: Sender, fingerprint: string): Checked<NamedNic> {
     const key = this.check(fingerprint);
     if (key.type === 'problem') return key;
-    const client = readNic(request.header(NIC_HEADER) ?? '', key.value);
+    if (this.#last?.request !== request || this.#last.key !== key.value)
+      this.#last = { request, key: key.value, nic: this.#readNic(request, key.value) };
+    return this.#last.nic;
+  }
+
+  #readNic(request: Sender, key: GatewayKey): Checked<NamedNic> {
+    const client = readNic(request.header(NIC_HEADER) ?? '', key);
     if (client.type === 'problem') return client;
     const guestAddress = canonicalAddress(request.header(GUEST_ADDRESS_HEADER) ?? '');
     const vm = readVmName(request.header(VM_HEADER) ?? '');
@@ -83,7 +92,7 @@ export class Gateways {
       ...(vm !== '' && { vm }),
       ...(UUID.test(uuid) && { uuid }),
     };
-    return ok({ client: client.value, gateway: key.value.name, ...notes });
+    return ok({ client: client.value, gateway: key.name, ...notes });
   }
 
   /** Whether a gateway with a valid key may name NICs of this network. It reads all keys. */

@@ -119,7 +119,7 @@ export class GatewayRequests {
     const current = !freshness.isStale && !freshness.isLastState && !freshness.isStopping;
     const host = nic && { host: this.#hosts.get(nic.value.client) };
     const wantsVms = vmReports.noteProbe(key.value, addressOf(request), request.header(REPORT_HEADER));
-    const about = host ?? this.#parts.describeNode?.();
+    const about = host ?? { ...this.#parts.describeNode?.(), ...restFor(vmReports.senders.size) };
     const answer = jsonAnswer({ name, networks, current, ...about, ...(wantsVms && { wantsVms }) });
     return ok(nic === null ? answer : withFields(answer, this.#confirmation(request, nic.value.client)));
   }
@@ -162,6 +162,11 @@ export class GatewayRequests {
 /** All nodes must name an address alike, whether they listen on IPv4 or on IPv6. */
 function addressOf({ peerAddress = '' }: Pick<ApiRequest, 'peerAddress'>): string {
   return peerAddress.startsWith('::ffff:') ? peerAddress.slice('::ffff:'.length) : peerAddress;
+}
+
+/** Asks gateways to probe less often than each second, so that a node gets about 250 probes a second at most. */
+function restFor(gateways: number): { restMs?: number } {
+  return gateways > 250 ? { restMs: Math.min(4 * gateways - 1000, 3000) } : {};
 }
 
 function jsonAnswer(document: object): Answer {

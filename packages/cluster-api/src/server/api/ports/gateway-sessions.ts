@@ -49,11 +49,14 @@ export function serveSession(
   handler: (request: GatewayStream) => void,
 ): ServerHttp2Session {
   const session = openSession(socket, ADMITTED);
-  let hasAnswered = true;
+  let awaitsPong = false;
   const pings = setInterval(() => {
-    if (!hasAnswered) socket.destroy();
-    else if (!session.destroyed && !session.closed) session.ping(() => (hasAnswered = true));
-    hasAnswered = session.closed;
+    if (awaitsPong) socket.destroy();
+    // A session that is closing takes no ping.
+    else if (!session.destroyed && !session.closed) {
+      awaitsPong = true;
+      session.ping(() => (awaitsPong = false));
+    }
   }, PING_EVERY_MS);
   socket.once('close', () => clearInterval(pings));
   socket.once('finish', () => setTimeout(() => socket.destroy(), LINGER_MS).unref());

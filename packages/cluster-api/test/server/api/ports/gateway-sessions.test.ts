@@ -1,0 +1,43 @@
+import { once } from 'node:events';
+import http2 from 'node:http2';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { serveSession } from '../../../../src/server/api/ports/gateway-sessions.ts';
+
+async function openSession() {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const gateway = connect((server.address() as AddressInfo).port, '127.0.0.1').on('error', () => undefined);
+  const [socket] = (await once(server, 'connection')) as [Socket];
+  onTestFinished(() => {
+    gateway.destroy();
+    server.close();
+    vi.useRealTimers();
+  });
+  serveSession(socket, { isDraining: false }, ({ stream }) => stream.respond({}, { endStream: true }));
+  return { gateway, socket };
+}
+
+test('closes the connection of a gateway that does not answer a ping', async () => {
+  const { socket } = await openSession();
+  vi.advanceTimersToNextTimer();
+  expect(socket.destroyed).toBe(false);
+  vi.advanceTimersToNextTimer();
+  expect(socket.destroyed).toBe(true);
+});
+
+test('keeps that of a gateway that does', async () => {
+  const { gateway, socket } = await openSession();
+  const client = http2
+    .connect('http://node', { createConnection: () => gateway })
+    .on('error', () => undefined);
+  await once(client, 'remoteSettings');
+  for (let round = 0; round < 3; round += 1) {
+    vi.advanceTimersToNextTimer();
+    await once(client, 'ping');
+    // The node reads the pong before this request.
+    await once(client.request(), 'response');
+  }
+  expect(socket.destroyed).toBe(false);
+});
