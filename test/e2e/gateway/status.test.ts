@@ -47,7 +47,8 @@ async function untilAllShow(verdicts: Record<string, string>): Promise<void> {
 }
 
 test('each voter knows the gateways, also after a restart of all nodes', async () => {
-  await cluster.form(3, ...tls.flags);
+  for (const node of VOTERS) await cluster.add(node, ...tls.flags);
+  await cluster.form(3);
   await waitUntil(async () => (await manage().cluster.status()).feature_level >= 7, 'feature level 7');
   const invitation = await metadctlOk('member', 'invite', '-o', 'value', ...cluster.endpoints(1));
   await cluster.addInvited(LEARNER, invitation.trim(), ...tls.flags);
@@ -60,7 +61,8 @@ test('each voter knows the gateways, also after a restart of all nodes', async (
   await addGateway('spare');
   await addGateway('parked');
   await manage().gateways.remove('removed');
-  const version = await cluster.converged(VOTERS);
+  await cluster.converged(VOTERS);
+  const version = await cluster.version(1);
 
   await manage(2).gateways.setOff('parked', true);
   const lasting = { remote: 'up unguarded', removed: 'refused key', spare: 'new', parked: 'off' };
@@ -76,7 +78,7 @@ test('each voter knows the gateways, also after a restart of all nodes', async (
   const { text } = await cluster.manage(1, 'GET', '/metrics');
   expect(text).toContain('metad_gateway_problems{problem="silent"} 1\n');
   expect(text).toContain('metad_gateways{state="off"} 1\n');
-  expect(await cluster.converged(VOTERS)).toBe(version);
+  expect(await cluster.version(1)).toBe(version);
 
   await cluster.kill9(2, 3);
   const { gateways, unresponsive } = await manage().gateways.status();

@@ -69,8 +69,8 @@ export function revokedKeyAt(view: SettingsReader, fingerprint: string): Gateway
   return text === undefined ? null : { fingerprint, ...JSON.parse(text) };
 }
 
-export function hasRevokedKeys(view: SettingsReader): boolean {
-  return view.settings(REVOKED_KEYS).length > 0;
+export function hasHadGateways(view: SettingsReader): boolean {
+  return [GATEWAY_KEYS, REVOKED_KEYS].some((prefix) => view.settings(prefix).length > 0);
 }
 
 /** `heard`: 1 if a node has ever heard the gateway. `off`: when an admin marked it as off, in ms since 1970. */

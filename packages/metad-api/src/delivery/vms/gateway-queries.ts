@@ -13,7 +13,8 @@ import { PROBE_INTERVAL_MS, type Sender, type VmReports } from './vm-reports.ts'
 
 /** An invited learner may send frames of 256 KiB. A character takes up to three bytes, and a row up to 60 KB. */
 const PAGE_CHARACTERS = 60_000;
-const MAX_PAGES = 250;
+/** Enough for the largest report, and for 20,000 senders. */
+const MAX_PAGES = 100;
 /** After this time, the remaining reports of a member wait for the next round, so that its contacts stay fresh. */
 const FETCH_TIME_MS = 2000;
 

@@ -12,7 +12,7 @@ import {
   gatewayKeysIn,
   gatewayNote,
   gatewayNotesIn,
-  hasRevokedKeys,
+  hasHadGateways,
 } from '../../credentials/gateway-keys.ts';
 import type { Freshness } from '../../read/freshness.ts';
 import { clusterTimeOf, type Replica } from '../../replica.ts';
@@ -81,7 +81,7 @@ export class GatewayWatch {
   /** Asks the members, unless the cluster has never had a gateway. */
   async refresh(): Promise<void> {
     const { feed, queries } = this.#parts;
-    if (!feed.read((view) => gatewayKeysIn(view).length > 0 || hasRevokedKeys(view))) return;
+    if (!feed.read(hasHadGateways)) return;
     await Promise.race([queries.askAll(), sleep(PEER_PATIENCE_MS, null, { ref: false })]);
   }
 
