@@ -86,7 +86,13 @@ export class GatewayWatch {
   }
 
   list(view: StateView): GatewayStatusList {
-    return { gateways: this.#judge(view).gateways, unresponsive: this.#parts.queries.unresponsive };
+    // Release 0.6.0 answers an unknown query like a node that does not serve.
+    const doubt = view.featureLevel() < GATEWAY_NOTES_LEVEL ? ', or its release is too old' : '';
+    const unresponsive = this.#parts.queries.unresponsive.map((one) => ({
+      ...one,
+      reason: one.reason + doubt,
+    }));
+    return { gateways: this.#judge(view).gateways, unresponsive };
   }
 
   show(view: StateView, name: string): GatewayDetails | null {

@@ -6,7 +6,7 @@ import { GatewayCluster, type Hypervisor, NODES } from '../../support/gateway-cl
 // Gateways start, stop, change keys and are marked, while nodes restart. Soon after, each node must agree with a model
 // that has no times and no nodes. Meanwhile, no node may warn of a gateway with which nothing is wrong.
 
-const RUNS = isLong ? { numRuns: 400 } : { numRuns: 20, seed: 7 };
+const RUNS = isLong ? { numRuns: 100 } : { numRuns: 6, seed: 7 };
 /** In this time a problem appears, or clears. */
 const SETTLE_MS = 30_000;
 

@@ -208,6 +208,7 @@ describe('a silent gateway', () => {
     // As a member of release 0.6.0, which may hear the gateway.
     cluster.cutOff.add(2);
     expect(await cluster.verdicts()).toEqual({ hv: 'unknown', spare: 'unknown' });
+    expect((await cluster.list()).unresponsive[0]?.reason).toContain('its release is too old');
   });
 });
 
