@@ -103,6 +103,8 @@ function bundleConsole(outDir) {
       target: ['chrome123', 'firefox124', 'safari17.5'],
       modulePreload: false,
       reportCompressedSize: false,
+      // The page is one file on purpose. test/console/files.test.ts limits its compressed size.
+      chunkSizeWarningLimit: 1000,
       rolldownOptions: {
         // On a busy machine, every plugin looks slow.
         checks: { bundlerTimings: false },

@@ -43,7 +43,7 @@ const PROBLEMS: Readonly<
   unguarded: {
     label: 'no guard',
     remedy: () =>
-      'see why in journalctl -u metad-gateway on its hypervisor, and keep the gateway running until then',
+      'see why in journalctl -u metad-gateway on its hypervisor, and check that no other program owns the nftables table metad-gateway',
   },
   key: {
     label: 'invalid key',
@@ -146,7 +146,14 @@ export function shortDigest(fingerprint: string): string {
 }
 
 /** The facts that each list of gateways has, as printable text. `-` stands for one that is not known. */
-export function summaryOf({ lastContactMs, release, guard, authorities, counts }: GatewayStatus) {
+export function summaryOf({
+  state: ownState,
+  lastContactMs,
+  release,
+  guard,
+  authorities,
+  counts,
+}: GatewayStatus) {
   const nics = (['served', 'unserved', 'ignored'] as const).flatMap((state) =>
     counts && (counts[state] > 0 || state === 'served') ? `${counts[state]} ${state}` : [],
   );
@@ -155,7 +162,7 @@ export function summaryOf({ lastContactMs, release, guard, authorities, counts }
     release: printable(release ?? '-'),
     guard: guard === null ? '-' : guard ? 'in place' : 'missing',
     ca: authorities === null ? '-' : printable(authorities.map(shortDigest).join(' ')) || "the system's",
-    nics: nics.join(', ') || '-',
+    nics: counts === null ? '-' : nics.join(', ') + (ownState === 'up' ? '' : ' (last report)'),
   };
 }
 

@@ -25,7 +25,7 @@ export function GatewayPage({ name }: { readonly name: string }) {
               const { fault, remedy } = faultOf(gateway, problem);
               return (
                 <Notice key={problem.kind} tone="warn" title={`Problem: ${labelOf(problem)}`}>
-                  <p>{asSentence(fault)}</p>
+                  <p class="warning">{asSentence(fault)}</p>
                   <p>To repair it, {remedy}.</p>
                 </Notice>
               );
@@ -33,7 +33,9 @@ export function GatewayPage({ name }: { readonly name: string }) {
             {notesOf(gateway).length > 0 && (
               <Notice tone="info" title="The gateway reports">
                 {notesOf(gateway).map((note, i) => (
-                  <p key={i}>{asSentence(note)}</p>
+                  <p key={i} class="warning">
+                    {asSentence(note)}
+                  </p>
                 ))}
               </Notice>
             )}
