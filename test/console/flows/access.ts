@@ -19,6 +19,7 @@ export function accessFlows(stage: Stage): void {
       'Cluster',
       'Hosts',
       'Networks',
+      'Gateways',
       'Data',
       'History',
     ]);
