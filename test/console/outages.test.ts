@@ -1,6 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { guideVm, VM_UUID } from '../../packages/metad-api/test/support/test-gateway.ts';
+import { REPORT_HEADER } from '../../packages/metad-api/src/http/gateway-protocol.ts';
+import { guideVm, HEALTHY, VM_UUID } from '../../packages/metad-api/test/support/test-gateway.ts';
 import { TestGateway, writeManageCertificate } from '../e2e/security/test-gateway.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { NEEDS_CHROMIUM } from './chromium.ts';
@@ -136,8 +137,8 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     const smbios = { product: '<i>PC', noCloud: true };
     await gateway.ask(ports.manage, {
       method: 'POST',
-      headers: { 'X-Metad-Gateway-Query': 'vms' },
-      body: JSON.stringify({ vms: [guideVm('52:54:00:00:00:13@lan', { smbios })] }),
+      headers: { 'X-Metad-Gateway-Query': 'vms', [REPORT_HEADER]: 'a' },
+      body: JSON.stringify({ ...HEALTHY, vms: [guideVm('52:54:00:00:00:13@lan', { smbios })] }),
     });
     await direct.go('#/hosts/b-web-2');
     await direct.sees('Its reboots depend on the cluster');

@@ -114,3 +114,48 @@ test('guests behind gateways of 0.6.0 and new ones get no error while the nodes 
       expect(await fleet.until(`after ${id}`)).toMatchObject({ errors: 0, lastError: null });
   }
 });
+
+test('beside a node of 0.6.0, no request is shown as that of another VM, and the tools work with both', {
+  ...skipFor(isLong || isShortPass ? whyNoReleases() : LONG_RUN),
+  timeout: 20 * 60_000,
+}, async () => {
+  const mixed = new Cluster();
+  onTestFinished(() => mixed.close());
+  const tls = await writeManageCertificate(mixed.scratch('tls'));
+  for (const id of [NEW, OLD]) await mixed.add(id, ...tls.flags);
+  mixed.install(OLD, buildRelease('0.6.0'));
+  await mixed.form(2);
+  await waitUntil(
+    async () => (await mixed.client([NEW]).cluster.status()).feature_level >= 6,
+    'feature level 6',
+  );
+  const run = (id: number, line: string) => metadctl(...line.split(' '), ...mixed.endpoints(id));
+  await run(NEW, `host add web ${NIC}`);
+  for (const name of ['hv1', 'hv2']) {
+    const file = join(mixed.scratch(name), 'gateway.yaml');
+    await run(NEW, `gateway add ${name} --network lan --nodes https://node:9611 --out ${file}`);
+    await mixed.converged();
+    const gateway = await TestGateway.fromFile(file);
+    onTestFinished(() => gateway.hangUp());
+    for (const id of [NEW, OLD])
+      await gateway.ask(mixed.node(id).ports.manage, { nic: NIC, path: `/${name}` });
+  }
+  const linesAt = async (id: number) => {
+    const { requests } = await mixed.client([id]).audience.requests({ host: 'web' });
+    return requests.map(({ node, path, gateway }) => `${node} ${path} ${gateway}`).sort();
+  };
+  const exact = [`${NEW} /hv1 hv1`, `${NEW} /hv2 hv2`];
+  expect(await linesAt(NEW)).toEqual([...exact, `${OLD} /hv1 undefined`, `${OLD} /hv2 hv2`]);
+  expect((await linesAt(OLD)).slice(0, 2)).toEqual(exact);
+
+  for (const id of [NEW, OLD]) {
+    expect((await run(id, 'check health')).output).not.toMatch(/WARNING +gateways/);
+    for (const line of ['gateway list', 'gateway remove hv1 --keep_newest'])
+      expect(await run(id, line)).toEqual({ code: 0, output: expect.not.stringContaining('warning') });
+    expect(await run(id, `check ca ${tls.ca}`)).toMatchObject({ code: 1 });
+    expect(await run(id, 'gateway off hv1')).toEqual({
+      code: expect.any(Number),
+      output: expect.stringContaining('upgrade'),
+    });
+  }
+});
