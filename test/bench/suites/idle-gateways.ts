@@ -34,7 +34,7 @@ export async function measureIdleGateways({ dir, scale }: SuiteOptions): Promise
   const isCalm = async () => (await fleet.report()).states.current === count * nodes.length;
   await until(isCalm, { what: 'current nodes', everyMs: 1000, limitMs: 300_000 });
   printTable(
-    [`${count} idle gateways with ${NICS} NICs, cores`, ...nodes.map(({ id }) => `node ${id}`)],
+    [`${count} idle gateways with ${NICS} NICs, cores`, ...nodes.map((_, i) => `node ${i + 1}`)],
     [
       ['after their start', ...(await coresOfNodes())],
       ['from then on', ...(await coresOfNodes())],

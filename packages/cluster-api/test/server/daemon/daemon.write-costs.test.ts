@@ -40,6 +40,7 @@ async function serve({ node, store }: Member) {
   await thread.serve({
     node,
     stateFile: store.stateFile,
+    cluster: () => null,
     router: { execute: ({ command }: { command: Uint8Array }) => node.propose(command) },
     now: Date.now,
     trace: new WriteTrace(),

@@ -4,13 +4,13 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, expect, test } from 'vitest';
-import { writeManageCertificate } from '../e2e/security/test-gateway.ts';
-import { buildGateway } from '../harness/agent.ts';
-import { METAD, METADCTL, testEnvironment } from '../harness/script-process.ts';
-import { waitUntil } from '../harness/wait-until.ts';
-import { APT_INSTALL } from './debian.ts';
-import { Machines } from './machines.ts';
-import { ROOT, sh } from './shell.ts';
+import { writeManageCertificate } from '../../e2e/security/test-gateway.ts';
+import { buildGateway } from '../../harness/agent.ts';
+import { METAD, METADCTL, testEnvironment } from '../../harness/script-process.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+import { APT_INSTALL } from '../debian.ts';
+import { Machines } from '../machines.ts';
+import { ROOT, sh } from '../shell.ts';
 
 // The gateway runs under systemd, in a container on a LAN without a way out. Node N has the address 10.0.0.3N, in the
 // network of the operator's machine.
