@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"metad/integrations/gateway"
+	"metad/integrations/gateway/background"
 	"metad/integrations/gateway/config"
 	"metad/integrations/gateway/discovery"
 	"metad/integrations/gateway/relay"
@@ -22,14 +23,16 @@ const maxVMNameBytes = 128
 
 var errNeedsRoot = errors.New("this command needs root")
 
-func (in *invocation) options() gateway.Options {
+// options are those of a service, which must call flush before it ends.
+func (in *invocation) options() (_ gateway.Options, flush func()) {
+	lines := background.NewLog(in.stderr)
 	// This handler quotes control characters, so the name of a VM can't forge a line.
-	log := slog.New(slog.NewTextHandler(in.stderr, nil))
+	log := slog.New(slog.NewTextHandler(lines, nil))
 	return gateway.Options{Folders: in.folders, Version: version, Log: log, Ready: func() {
 		if err := gateway.NotifySystemd(); err != nil {
 			log.Error("can't notify systemd", "error", err)
 		}
-	}}
+	}}, func() { lines.Flush(time.Second) }
 }
 
 func load(path string, log *slog.Logger) (*config.Config, *relay.Relay, error) {
@@ -52,7 +55,8 @@ func serve(in *invocation) error {
 	if _, err := in.parse(""); err != nil {
 		return err
 	}
-	options := in.options()
+	options, flush := in.options()
+	defer flush()
 	c, nodes, err := load(*path, options.Log)
 	if err != nil {
 		return err
@@ -66,7 +70,8 @@ func guard(in *invocation) error {
 	if _, err := in.parse(""); err != nil {
 		return err
 	}
-	options := in.options()
+	options, flush := in.options()
+	defer flush()
 	outliveHangups(options.Log)
 	return gateway.RunGuard(in.ctx, *path, options)
 }

@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"metad/integrations/gateway/background"
 )
 
 // says is a node's answer to a probe. The id of a node is its name's first byte.
@@ -94,7 +96,7 @@ func remembering(t *testing.T, file string, nodes ...*fakeNode) *Relay {
 
 func untilStored(t *testing.T, r *Relay) {
 	until(t, "the file", func() bool {
-		text, _ := readSmallFile(r.memoryFile)
+		text, _ := background.ReadFile(r.memoryFile)
 		return len(text) > 0 && string(text) == string(r.memoryText())
 	})
 }

@@ -5,15 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 	"time"
-)
 
-const maxMemoryBytes = 1 << 20
+	"metad/integrations/gateway/background"
+)
 
 // memory is what a gateway keeps over a restart. It does not say which cluster was in use.
 type memory struct {
@@ -27,7 +25,7 @@ func (r *Relay) recall() {
 	if r.memoryFile == "" {
 		return
 	}
-	text, err := readSmallFile(r.memoryFile)
+	text, err := background.ReadFile(r.memoryFile)
 	var known memory
 	if err == nil {
 		err = json.Unmarshal(text, &known)
@@ -51,17 +49,6 @@ func (r *Relay) recall() {
 		}
 	}
 	r.settle()
-}
-
-// readSmallFile does not wait for the writer of a FIFO.
-func readSmallFile(path string) ([]byte, error) {
-	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	file.SetReadDeadline(time.Now().Add(time.Second))
-	return io.ReadAll(io.LimitReader(file, maxMemoryBytes))
 }
 
 // remember reads the memory, and then keeps its file up to date until the context ends. Nothing else waits for the disk.
