@@ -120,3 +120,8 @@ export interface ReplicaStatus {
     readonly members: readonly number[];
   };
 }
+
+/** Whether a member is an invited learner, and so is not trusted. Default: this node. */
+export function isInvited({ id, trusted }: ReplicaStatus, node = id): boolean {
+  return node !== undefined && trusted !== undefined && !trusted.members.includes(node);
+}

@@ -36,8 +36,10 @@ export class GatewayCluster {
   readonly cutOff = new Set<number>();
   /** The length of each answer to a peer query, in bytes. */
   readonly answers: { readonly kind: string; readonly bytes: number }[] = [];
+  /** Whether the learner has joined by an invitation. */
+  isLearnerInvited = false;
   /** Replaces the answers of the learner. */
-  forge: ((honest: string) => string) | null = null;
+  forge: ((query: { readonly kind: string; readonly from: number }) => string) | null = null;
   readonly #apps = new Map<number, MetadApps>();
   #hypervisors = 0;
 
@@ -74,12 +76,18 @@ export class GatewayCluster {
         id,
         members: NODES,
         isVoter: id !== LEARNER,
+        trusted: { cluster: 'c', index: 1, members: this.isLearnerInvited ? VOTERS : NODES },
       }),
       survey: async (node, question) => {
-        if (this.cutOff.has(id) || this.cutOff.has(node)) return { type: 'silent', reason: 'it is down' };
+        const mayAsk = id !== LEARNER || !this.isLearnerInvited;
+        if (!mayAsk || this.cutOff.has(id) || this.cutOff.has(node))
+          return { type: 'silent', reason: 'it is down' };
         const text = await this.apps(node).observations.answer(question);
         this.answers.push({ kind: JSON.parse(question).kind, bytes: Buffer.byteLength(text) });
-        return { type: 'answered', text: node === LEARNER && this.forge ? this.forge(text) : text };
+        return {
+          type: 'answered',
+          text: node === LEARNER && this.forge ? this.forge(JSON.parse(question)) : text,
+        };
       },
     };
   }

@@ -18,7 +18,7 @@ export function findDuplicates(reports: VmReports): Map<string, string[]> {
   const found = new Map<string, string[]>();
   for (const [client, senders] of reports.contested())
     for (const one of senders) {
-      const other = senders.find((two) => two !== one && isDuplicate(client, one, two));
+      const other = senders.find((two) => two.name !== one.name && isDuplicate(client, one, two));
       if (other === undefined) continue;
       const texts = found.get(one.name) ?? [];
       texts.push(`${one.report?.served.get(client)?.nic} also at ${other.name} (${other.address})`);
@@ -47,7 +47,7 @@ export function silenceOf(last: Sender | undefined): GatewayProblem {
   return { kind: 'silent', message: listing('is silent; its VMs were', vms) || 'is silent' };
 }
 
-/** `heard` are the senders of one gateway that are not silent. */
+/** Returns the problems of a gateway that is not silent. `heard` are its senders. */
 export function problemsOf(heard: readonly Sender[], duplicates: readonly string[], reports: VmReports) {
   const bodies = heard.flatMap(
     ({ report, confirmedAt }) => (reports.isRecent(confirmedAt) && report?.body) || [],

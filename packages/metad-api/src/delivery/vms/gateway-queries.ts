@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { SilentNode } from '../../client/delivery.ts';
 import type { GatewayKey } from '../../credentials/gateway-keys.ts';
 import type { Gateways } from '../../hosts/gateways.ts';
-import type { Replica } from '../../replica.ts';
+import { isInvited, type Replica } from '../../replica.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { MALFORMED_ANSWER, type PageResult, queryPages } from '../peer-queries/paging.ts';
@@ -15,10 +15,12 @@ import { PROBE_INTERVAL_MS, type Sender, type VmReports } from './vm-reports.ts'
 const PAGE_CHARACTERS = 60_000;
 /** Enough for the largest report, and for 20,000 senders. */
 const MAX_PAGES = 100;
+/** An invited learner lists only its own gateways. This is enough for 2,000, and limits the work that it can cause. */
+const MAX_INVITED_PAGES = 10;
 /** After this time, the remaining reports of a member wait for the next round, so that its contacts stay fresh. */
 const FETCH_TIME_MS = 2000;
 
-/** Null: never. */
+/** The time since an event, in ms. Null: never. */
 const AGE = COUNT.nullable();
 
 /** One `Sender`. */
@@ -27,7 +29,7 @@ const ROW = z.object({
   address: z.string().regex(/^[\w.:%-]{0,64}$/),
   accepted: AGE,
   refused: AGE,
-  shared: AGE,
+  hearsay: z.boolean(),
   confirmed: AGE,
   digest: z.string().regex(DIGEST).nullable(),
   nics: listOf(z.object({ client: NAME, present: AGE, asked: AGE }), MAX_CONTESTED_NICS),
@@ -49,15 +51,19 @@ interface QueryParts {
 /** A report that a member has, and this node may lack. */
 interface Offer {
   readonly key: GatewayKey;
-  readonly address: string;
+  readonly sender: Sender;
   readonly digest: string;
   readonly confirmedAt: number;
+  readonly isHearsay: boolean;
 }
 
 /**
  * Copies what the other members know of gateways into `VmReports`, because a gateway may use only some nodes. Members
  * also pass on what they were told, so one broken link hides nothing, and a restarted node gets the last report of a
  * silent gateway back. A report travels only to a node that lacks it.
+ *
+ * The word of an invited learner is *hearsay*, also after a trusted member has passed it on. It counts only for a gateway
+ * that no trusted node hears.
  */
 export class GatewayQueries {
   readonly #parts: QueryParts;
@@ -78,11 +84,13 @@ export class GatewayQueries {
   }
 
   async askAll(): Promise<void> {
+    const contested = this.#parts.vmReports.contested().slice(0, MAX_CONTESTED_NICS);
+    const nics = contested.map(([client]) => client);
     for (const node of this.#others())
       if (!this.#running.has(node))
         this.#running.set(
           node,
-          this.#ask(node).finally(() => this.#running.delete(node)),
+          this.#ask(node, nics).finally(() => this.#running.delete(node)),
         );
     await Promise.all(this.#running.values());
   }
@@ -115,79 +123,114 @@ export class GatewayQueries {
     return members.filter((node) => node !== id);
   }
 
-  async #ask(node: number): Promise<void> {
-    const contested = this.#parts.vmReports.contested().slice(0, MAX_CONTESTED_NICS);
-    const nics = contested.map(([client]) => client);
+  /** `nics` are those that several gateways report. */
+  async #ask(node: number, nics: string[]): Promise<void> {
+    const isLearnerInvited = isInvited(this.#parts.replica.status(), node);
     const offers = new Map<Sender, Offer>();
     const failure = await this.#query(node, { kind: 'gateways', nics, from: 0 }, (text, askedAt) => {
       // After a stop, the state may be closed.
       const page = this.#parts.feed.isLive ? parseWithSchema(SENDER_PAGE, text) : null;
-      for (const row of page?.rows ?? []) this.#merge(row, askedAt, offers);
+      for (const row of page?.rows ?? []) {
+        const offer = this.#merge({ ...row, hearsay: row.hearsay || isLearnerInvited }, askedAt);
+        if (offer !== null) offers.set(offer.sender, offer);
+      }
       return page ?? MALFORMED_ANSWER;
     });
     if (failure === null) this.#failures.delete(node);
     else this.#failures.set(node, failure.reason);
     const deadline = performance.now() + FETCH_TIME_MS;
+    // Otherwise an invited learner could keep this thread busy with ever new reports.
+    let budget = isLearnerInvited ? MAX_REPORT_BYTES : Infinity;
     for (const offer of offers.values())
-      if (performance.now() < deadline && this.#lacking(offer) !== null) await this.#fetch(node, offer);
+      if (budget > 0 && performance.now() < deadline && this.#wants(offer))
+        budget -= await this.#fetch(node, offer);
   }
 
-  /** An age counts from `askedAt`, the earliest possible time. So a contact gets no younger by being passed around. */
-  #merge(row: Row, askedAt: number, offers: Map<Sender, Offer>): void {
-    const { gateways, vmReports } = this.#parts;
+  /**
+   * Takes over the times of a row. Returns an offer if the member has another report than this node. An age counts from
+   * `askedAt`, the earliest possible time, so a contact gets no younger by being passed around.
+   */
+  #merge(row: Row, askedAt: number): Offer | null {
     const timeOf = (age: number | null) => (age === null ? -Infinity : askedAt - age);
     const heardAt = Math.max(timeOf(row.accepted), timeOf(row.refused));
-    const key = gateways.recall(row.key);
-    if (key === null || heardAt === -Infinity) return;
-    const isPast = () =>
-      gateways.check(row.key).type === 'problem' ||
-      vmReports.senders.get(key.name)?.some((one) => vmReports.isRecent(one.acceptedAt));
-    const sender = !vmReports.isRecent(heardAt) && isPast() ? null : vmReports.admit(key.name, row.address);
-    if (sender === null) return;
+    const key = heardAt === -Infinity ? null : this.#parts.gateways.recall(row.key);
+    const sender = key && this.#admit(key.name, row, heardAt);
+    if (key === null || sender === null) return null;
     if (heardAt > sender.heardAt) sender.key = row.key;
     sender.acceptedAt = Math.max(sender.acceptedAt, timeOf(row.accepted));
     sender.refusedAt = Math.max(sender.refusedAt, timeOf(row.refused));
-    sender.sharedAt = Math.max(sender.sharedAt, timeOf(row.shared));
-    const { address, digest } = row;
+    const { digest, hearsay: isHearsay } = row;
     const confirmedAt = timeOf(row.confirmed);
-    if (digest === null) return;
-    if (digest !== sender.report?.digest)
-      return void offers.set(sender, { key, address, digest, confirmedAt });
+    if (digest === null) return null;
+    if (digest !== sender.report?.digest) return { key, sender, digest, confirmedAt, isHearsay };
     sender.confirmedAt = Math.max(sender.confirmedAt, confirmedAt);
-    for (const { client, present, asked } of vmReports.isRecent(confirmedAt) ? row.nics : []) {
-      if (!sender.presentSince.has(client)) continue;
-      // The latest possible time: the earliest would move further back with each round.
-      const keepFirst = (times: Map<string, number>, age: number | null) =>
-        age !== null &&
-        times.set(client, Math.min(times.get(client) ?? Infinity, this.#parts.clock.now() - age));
-      keepFirst(sender.presentSince, present);
-      keepFirst(sender.askedSince, asked);
+    if (this.#parts.vmReports.isRecent(confirmedAt)) mergeNics(sender, row.nics, this.#parts.clock.now());
+    return null;
+  }
+
+  /** Returns the sender that a row describes, or null if the row is to be ignored. */
+  #admit(name: string, row: Row, heardAt: number): Sender | null {
+    const { gateways, vmReports } = this.#parts;
+    const known = vmReports.senders.get(name) ?? [];
+    // An old contact matters only as the last one of a gateway that should still run.
+    const isObsolete =
+      !vmReports.isRecent(heardAt) &&
+      (known.some((one) => vmReports.isRecent(one.acceptedAt)) || gateways.check(row.key).type === 'problem');
+    if (isObsolete) return null;
+    if (!row.hearsay) {
+      const isOutdated = !vmReports.outweighsHearsay(heardAt) && known.some((one) => one.isHearsay);
+      return isOutdated ? null : vmReports.admitTrusted(name, row.address);
     }
+    const sender = vmReports.hasTrustedContact(name) ? null : vmReports.admit(name, row.address);
+    if (sender !== null) sender.isHearsay = true;
+    return sender;
   }
 
-  /** Returns the sender, if the offer is clearly newer than its report. So the gateway's own word to this node wins. */
-  #lacking({ key, address, confirmedAt }: Offer): Sender | null {
-    const sender = this.#parts.vmReports.at(key.name, address);
-    return sender !== undefined && confirmedAt > sender.confirmedAt + PROBE_INTERVAL_MS ? sender : null;
+  /** An offer must be clearly newer than the report of this node, so that the gateway's own word to this node wins. */
+  #wants({ sender, confirmedAt, isHearsay }: Offer): boolean {
+    const isCurrent = this.#parts.vmReports.at(sender.name, sender.address) === sender;
+    return (
+      isCurrent && sender.isHearsay === isHearsay && confirmedAt > sender.confirmedAt + PROBE_INTERVAL_MS
+    );
   }
 
-  async #fetch(node: number, offer: Offer): Promise<void> {
-    const { key, digest, confirmedAt } = offer;
+  /** Returns the length of the text that the member has sent. */
+  async #fetch(node: number, offer: Offer): Promise<number> {
+    const { key, sender, digest, confirmedAt } = offer;
     let whole = '';
     await this.#query(node, { kind: 'gatewayReport', name: key.name, digest, from: 0 }, (text) => {
       const page = parseWithSchema(REPORT_PAGE, text);
       whole += page?.text ?? '';
       return page !== null && whole.length <= MAX_REPORT_BYTES ? page : MALFORMED_ANSWER;
     });
-    const [report, sender] = [readReport(whole, digest, key), this.#lacking(offer)];
-    if (report.type === 'ok' && sender !== null) this.#parts.vmReports.put(sender, report.value, confirmedAt);
+    const report = readReport(whole, digest, key);
+    if (report.type === 'ok' && this.#wants(offer))
+      this.#parts.vmReports.put(sender, report.value, confirmedAt);
+    return whole.length;
   }
 
   #query(node: number, query: GatewayQuery, takePage: (text: string, askedAt: number) => PageResult) {
     const { replica, clock } = this.#parts;
     const members = { replica, answer: async () => '' };
     const queryAt = (from: number) => ({ ...query, from });
-    return queryPages(members, node, { maxPages: MAX_PAGES, now: () => clock.now(), queryAt, takePage });
+    const maxPages =
+      query.kind === 'gateways' && isInvited(replica.status(), node) ? MAX_INVITED_PAGES : MAX_PAGES;
+    return queryPages(members, node, { maxPages, now: () => clock.now(), queryAt, takePage });
+  }
+}
+
+/**
+ * Keeps the earlier of two times. Ages count from `now`, the latest possible time: otherwise a time would move further
+ * back with each round.
+ */
+function mergeNics({ presentSince, askedSince }: Sender, nics: Row['nics'], now: number): void {
+  const keepEarlier = (times: Map<string, number>, client: string, age: number | null) => {
+    if (age !== null) times.set(client, Math.min(times.get(client) ?? Infinity, now - age));
+  };
+  for (const { client, present, asked } of nics) {
+    if (!presentSince.has(client)) continue;
+    keepEarlier(presentSince, client, present);
+    keepEarlier(askedSince, client, asked);
   }
 }
 
@@ -199,7 +242,7 @@ function rowOf(sender: Sender, nics: readonly string[], now: number): Row {
     address,
     accepted: ageOf(sender.acceptedAt),
     refused: ageOf(sender.refusedAt),
-    shared: ageOf(sender.sharedAt),
+    hearsay: sender.isHearsay,
     confirmed: ageOf(sender.confirmedAt),
     digest: sender.report?.digest ?? null,
     nics: nics

@@ -15,14 +15,14 @@ import {
   hasHadGateways,
 } from '../../credentials/gateway-keys.ts';
 import type { Freshness } from '../../read/freshness.ts';
-import { clusterTimeOf, type Replica } from '../../replica.ts';
+import { clusterTimeOf, isInvited, type Replica } from '../../replica.ts';
 import { compareUtf8 } from '../../sort.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { findDuplicates, problemsOf, silenceOf } from './gateway-problems.ts';
 import type { GatewayQueries } from './gateway-queries.ts';
 import type { GatewayReport } from './gateway-report.ts';
-import type { Sender, VmReports } from './vm-reports.ts';
+import { type Sender, SILENCE_MS, type VmReports } from './vm-reports.ts';
 
 /** An admin has this long to shut a hypervisor down after marking it as off. A later contact ends the mark. */
 const SHUTDOWN_MS = 3_600_000;
@@ -70,7 +70,8 @@ export class GatewayWatch {
     else await this.refresh();
     if (!feed.isLive || freshness.findProblem() !== null) return;
     const { notes } = feed.read((view) => this.#judge(view));
-    if (notes.length === 0 || !replica.status().isVoter || this.#isWriting) return;
+    // A node that is out of touch would write notes for an old state, and could remove a newer mark.
+    if (notes.length === 0 || !replica.status().isVoter || freshness.isStale || this.#isWriting) return;
     this.#isWriting = true;
     // After a failure, the next round finds the same notes.
     await replica.propose(writeOf([{ type: 'setSettings', settings: notes }])).finally(() => {
@@ -171,12 +172,14 @@ export class GatewayWatch {
     senders: readonly Sender[],
     known: Record<'wasHeard' | 'hasNotes' | 'isOff', boolean>,
   ): GatewayState {
-    const { vmReports, queries, freshness, clock } = this.#parts;
+    const { replica, vmReports, queries, freshness, clock } = this.#parts;
     this.#servingSince ??= clock.now();
     const heardAt = senders[0]?.heardAt;
     if (vmReports.isRecent(heardAt ?? -Infinity))
       return senders.some((one) => one.acceptedAt > one.refusedAt) ? 'up' : 'refused';
     if (known.isOff) return 'off';
+    // An invited learner can't ask the members.
+    if (isInvited(replica.status())) return 'unknown';
     // The members that don't answer may hear it: this node is cut off, or they have release 0.6.0.
     if (queries.unresponsive.length > 0 && (freshness.isStale || !known.hasNotes)) return 'unknown';
     if (!known.wasHeard) return known.hasNotes ? 'new' : 'unknown';
@@ -192,9 +195,14 @@ export class GatewayWatch {
   }
 }
 
-/** One hypervisor may send its report from several addresses. */
+/**
+ * Returns each report once: a hypervisor may send it from several addresses. A report is left out if its gateway went on
+ * probing without it, as after a downgrade to release 0.6.0.
+ */
 function reportsOf(senders: readonly Sender[]): GatewayReport[] {
-  const reports = senders.flatMap(({ report }) => report ?? []);
+  const reports = senders.flatMap(({ report, acceptedAt, confirmedAt }) =>
+    report !== null && acceptedAt - confirmedAt < SILENCE_MS ? report : [],
+  );
   return [...new Map(reports.map((report) => [report.digest, report])).values()];
 }
 

@@ -7,11 +7,16 @@ import { type GatewayReport, type ServedNic, shortened } from './gateway-report.
 export const PROBE_INTERVAL_MS = 5000;
 /** A gateway that no node has heard for this long is silent. */
 export const SILENCE_MS = 4 * PROBE_INTERVAL_MS;
-/** The addresses from which one gateway is heard. */
+/**
+ * After a trusted node has heard a gateway, invited learners are not believed about it for this long. The time ends one
+ * round before the silence would begin, so a gateway that is left with only such a learner stays up.
+ */
+const TRUSTED_CONTACT_MS = SILENCE_MS - PROBE_INTERVAL_MS;
+/** The maximum number of addresses from which one gateway is heard. */
 const MAX_SENDERS = 4;
-/** The text of all reports together: about 350,000 served NICs. */
+/** The text of all reports together: about 350,000 served NICs. Invited learners can fill only half of it. */
 const MAX_TOTAL_SIZE = 64 * 1024 * 1024;
-/** A VM may ask before its gateway has reported it. */
+/** A VM may ask before its gateway has reported it. This many such NICs are remembered for one sender. */
 const MAX_UNREPORTED_NICS = 100;
 
 /** In a `Vm`, `nic` is the name of a client. */
@@ -29,15 +34,10 @@ export class Sender {
   acceptedAt = -Infinity;
   /** When it last came with a key that is revoked or has expired. */
   refusedAt = -Infinity;
-  /** When this node itself last accepted a probe. */
-  probedAt = -Infinity;
-  /**
-   * When one node last heard both this sender and another of its name. Only that proves two hypervisors: one hypervisor
-   * may use another address for each node.
-   */
-  sharedAt = -Infinity;
+  /** Whether only an invited learner says that it has heard this sender. */
+  isHearsay = false;
   report: GatewayReport | null = null;
-  /** When it last named the digest of `report`. */
+  /** When it last said that `report` is still current. */
   confirmedAt = -Infinity;
   /** By client: since when its reports have had that NIC. */
   readonly presentSince = new Map<string, number>();
@@ -59,7 +59,7 @@ export class VmReports {
   readonly #clock: Clock;
   readonly #byName = new Map<string, Sender[]>();
   readonly #byNic = new Groups<string, Sender>();
-  /** The NICs that several senders report. */
+  /** The NICs that several gateways report. */
   readonly #repeated = new Set<string>();
   #size = 0;
 
@@ -80,6 +80,23 @@ export class VmReports {
     return undefined;
   }
 
+  /** Whether a trusted node has heard the gateway so recently that invited learners are not believed about it. */
+  hasTrustedContact(name: string): boolean {
+    return (
+      this.#byName.get(name)?.some((one) => !one.isHearsay && this.outweighsHearsay(one.heardAt)) ?? false
+    );
+  }
+
+  outweighsHearsay(heardAt: number): boolean {
+    return this.#clock.now() - heardAt < TRUSTED_CONTACT_MS;
+  }
+
+  /** Like `admit`, for a contact with a trusted node. It replaces all that invited learners have said of the gateway. */
+  admitTrusted(name: string, address: string): Sender | null {
+    for (const one of this.#byName.get(name) ?? []) if (one.isHearsay) this.drop(one);
+    return this.admit(name, address);
+  }
+
   /** Finds or adds a sender. Returns null for a closed connection, and if the gateway has its limit of valid senders. */
   admit(name: string, address: string): Sender | null {
     const known = this.at(name, address);
@@ -97,14 +114,11 @@ export class VmReports {
 
   /** Notes a probe with a valid key. Returns whether this node wants the report with that digest. This is a hot path. */
   noteProbe(key: GatewayKey, address: string, digest: string | undefined): boolean {
-    const sender = this.admit(key.name, address);
+    const sender = this.admitTrusted(key.name, address);
     if (sender === null) return false;
     const now = this.#clock.now();
     sender.key = key.fingerprint;
     sender.acceptedAt = now;
-    sender.probedAt = now;
-    for (const other of this.#byName.get(key.name) ?? [])
-      if (other !== sender) sender.sharedAt = Math.max(sender.sharedAt, other.probedAt);
     if (digest === undefined) return false;
     if (sender.report?.digest !== digest) return true;
     sender.confirmedAt = now;
@@ -119,7 +133,7 @@ export class VmReports {
 
   /** Notes a connection or a probe with a key that was valid once. */
   noteRefusal(key: GatewayKey, address: string): void {
-    const sender = this.admit(key.name, address);
+    const sender = this.admitTrusted(key.name, address);
     if (sender === null) return;
     sender.key = key.fingerprint;
     sender.refusedAt = this.#clock.now();
@@ -136,7 +150,8 @@ export class VmReports {
   /** Replaces the report of a sender. If the node has no free space for it, its NICs stay unknown. */
   put(sender: Sender, report: GatewayReport | null, confirmedAt: number): void {
     this.#size -= sender.report?.size ?? 0;
-    sender.report = report !== null && this.#size + report.size > MAX_TOTAL_SIZE ? shortened(report) : report;
+    const limit = sender.isHearsay ? MAX_TOTAL_SIZE / 2 : MAX_TOTAL_SIZE;
+    sender.report = report !== null && this.#size + report.size > limit ? shortened(report) : report;
     this.#size += sender.report?.size ?? 0;
     sender.confirmedAt = confirmedAt;
     const { presentSince, askedSince } = sender;
@@ -144,13 +159,13 @@ export class VmReports {
       if (sender.report?.served.has(client)) continue;
       askedSince.delete(client);
       if (presentSince.delete(client)) this.#byNic.delete(client, sender);
-      if ([...this.#byNic.get(client)].length < 2) this.#repeated.delete(client);
+      if (!areSeveralGateways([...this.#byNic.get(client)])) this.#repeated.delete(client);
     }
     for (const client of sender.report?.served.keys() ?? []) {
       if (presentSince.has(client)) continue;
       presentSince.set(client, confirmedAt);
       this.#byNic.add(client, sender);
-      if ([...this.#byNic.get(client)].length > 1) this.#repeated.add(client);
+      if (areSeveralGateways([...this.#byNic.get(client)])) this.#repeated.add(client);
     }
   }
 
@@ -171,18 +186,19 @@ export class VmReports {
     );
   }
 
-  /** Returns the NICs that are on several hypervisors now, each with those. */
+  /** Returns the NICs that several gateways report now, each with its senders. */
   contested(): (readonly [client: string, senders: Sender[]])[] {
-    return [...this.#repeated].flatMap((client) => {
-      const senders = this.#runningAt(client).filter(
-        (one, at, all) =>
-          this.isRecent(one.sharedAt) || all.findIndex(({ name }) => name === one.name) === at,
-      );
-      return senders.length > 1 ? [[client, senders] as const] : [];
-    });
+    return [...this.#repeated]
+      .map((client) => [client, this.#runningAt(client)] as const)
+      .filter(([, senders]) => areSeveralGateways(senders));
   }
 
   #runningAt(client: string): Sender[] {
     return [...this.#byNic.get(client)].filter(({ confirmedAt }) => this.isRecent(confirmedAt));
   }
+}
+
+/** Senders of one name count as one gateway, because a hypervisor may use several source addresses. */
+function areSeveralGateways(senders: readonly Sender[]): boolean {
+  return senders.some(({ name }) => name !== senders[0]?.name);
 }

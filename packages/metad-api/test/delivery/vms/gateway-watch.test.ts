@@ -86,6 +86,15 @@ test('a gateway of release 0.6.0 has a contact and a key, and no problem', async
   expect(await cluster.show('hv')).toMatchObject({ state: 'up', problems: [], key, ...unknown });
 });
 
+test('a gateway that goes back to release 0.6.0 is not shown with its old report', async () => {
+  const cluster = new GatewayCluster();
+  const hv = cluster.start(await cluster.addKey('hv'));
+  await cluster.pass(TICK_MS);
+  hv.report = null;
+  await cluster.pass(MINUTE);
+  expect(await cluster.show('hv')).toMatchObject({ state: 'up', release: null, authorities: null });
+});
+
 test.each([
   ['unguarded', { guard: false }, 'has no guard'],
   [
@@ -155,6 +164,14 @@ describe('a silent gateway', () => {
     expect(await cluster.verdicts(2)).toEqual({ hv: 'unknown', spare: 'unknown' });
     expect(await cluster.verdicts(1)).toEqual({ hv: 'silent silent', spare: 'new' });
     expect((await cluster.list(1)).unresponsive).toEqual([{ node: 2, reason: 'it is down' }]);
+  });
+
+  test('is not noted by a voter that is cut off', async () => {
+    const cluster = new GatewayCluster();
+    cluster.start(await cluster.addKey('hv'), { nodes: [2] });
+    cluster.cutOff.add(2);
+    await cluster.pass(MINUTE);
+    expect(cluster.replica.writes).toHaveLength(1);
   });
 
   test('can be marked as off, until it is heard an hour later', async () => {
@@ -324,16 +341,16 @@ describe('a NIC on two hypervisors that use different nodes', () => {
 });
 
 test.each([
-  ['two hypervisors with one file have a duplicate', [LEARNER], 'up duplicate'],
-  ['one hypervisor with an address for each node has none', [1], 'up'],
-])('%s', async (_, nodes, verdict) => {
+  ['for each node', [1]],
+  ['for each of two names of one node', [LEARNER]],
+])('a hypervisor with an address %s has no duplicate', async (_, nodes) => {
   const cluster = new GatewayCluster();
   const key = await cluster.addKey('hv');
   const both = [[LEARNER], nodes].map((nodes) => cluster.start(key, { nodes, report: WITH_VM }));
   await cluster.pass(TICK_MS);
   for (const one of both) await cluster.askAsGuest(one, NIC);
   await cluster.pass(45_000);
-  await expectEverywhere(cluster, { hv: verdict });
+  await expectEverywhere(cluster, { hv: 'up' });
 });
 
 describe('between members', () => {
@@ -351,34 +368,6 @@ describe('between members', () => {
     for (let at = 0; at < 300; at += 1) cluster.start(await cluster.addKey(`hv${at}`), { nodes: [LEARNER] });
     await cluster.pass(TICK_MS);
     expect(Object.values(await cluster.verdicts())).toEqual(Array(300).fill('up'));
-  });
-
-  test("a learner can't invent a gateway, nor replace what a gateway tells a voter", async () => {
-    const cluster = new GatewayCluster();
-    const { key } = cluster.start(await cluster.addKey('hv'));
-    await cluster.pass(TICK_MS);
-    const row = {
-      key,
-      address: '10.0.0.1',
-      accepted: 0,
-      refused: null,
-      shared: null,
-      confirmed: 0,
-      digest: 'b',
-      nics: [],
-    };
-    const page = {
-      rows: [row, { ...row, key: 'e'.repeat(64) }],
-      text: JSON.stringify({ ...HEALTHY, guard: false }),
-      next: null,
-    };
-    cluster.forge = () => JSON.stringify(page);
-    await cluster.pass(MINUTE);
-    expect(await cluster.verdicts()).toEqual({ hv: 'up' });
-    cluster.forge = () => '{"rows":1}';
-    expect((await cluster.list()).unresponsive).toEqual([
-      { node: LEARNER, reason: 'its answer is malformed' },
-    ]);
   });
 });
 
