@@ -20,8 +20,8 @@ function gateway(name: string, more: Partial<GatewayDetails> = {}): GatewayDetai
   return {
     ...{ name, state: 'up', problems: [], removed: false, markedOff: null, lastContactMs: 500 },
     ...{ addresses: ['10.0.0.21'], key: null, release: '0.7.0', guard: true, authorities: [TRUSTED] },
-    counts: { served: 1, unserved: 0, ignored: 0, warnings: 0 },
-    ...{ nics: [], warnings: [], unreachable: [], otherClusters: [], ...more },
+    counts: { served: 1, unserved: 0, ignored: 0 },
+    ...{ nics: [], warnings: [], ...more },
   };
 }
 
@@ -107,7 +107,7 @@ test('no text of a gateway reaches the terminal as a control character', async (
       ...{ release: HOSTILE, authorities: [HOSTILE, TRUSTED], addresses: [HOSTILE, HOSTILE] },
       problems: [{ kind: 'connection', message: HOSTILE }],
       nics: [{ ...nic, state: 'unserved' }],
-      ...{ warnings: [HOSTILE], unreachable: [{ url: HOSTILE, reason: HOSTILE }], otherClusters: [HOSTILE] },
+      warnings: [HOSTILE],
     }),
   ];
   for (const line of ['gateway list', 'gateway show hv1', `check ca ${ca}`]) {
@@ -132,6 +132,7 @@ test('check ca passes only if each gateway that should run trusts the CA', async
   const unsafe: Partial<GatewayDetails>[] = [
     { state: 'silent' },
     { state: 'unknown' },
+    { state: 'refused' },
     OF_OLD_RELEASE,
     { authorities: [] },
     { authorities: ['0'.repeat(64)] },

@@ -95,8 +95,8 @@ export interface GatewayStatus {
   readonly guard: boolean | null;
   /** The SHA-256 of each CA certificate (DER) that it trusts, in lower-case hex. Empty: it trusts the system's. */
   readonly authorities: readonly string[] | null;
-  /** The number of its NICs in each state, and of its own warnings. */
-  readonly counts: Readonly<Record<GatewayNic['state'] | 'warnings', number>> | null;
+  /** The number of its NICs in each state. */
+  readonly counts: Readonly<Record<GatewayNic['state'], number>> | null;
 }
 
 /** One NIC on a hypervisor. All texts but `host` come from the gateway, and are untrusted. Each may be empty. */
@@ -127,14 +127,10 @@ export interface GatewayStatusList {
 
 /** The response body of `GET /v1/gateway-status/{name}`. For a gateway that is not heard, it has the last report. */
 export interface GatewayDetails extends GatewayStatus {
-  /** The served NICs come first. */
+  /** The unserved NICs come first. */
   readonly nics: readonly GatewayNic[];
-  /** The gateway's own warnings. Untrusted text. */
+  /** Its own warnings, each member that it can't connect to, and each voter of another cluster. Untrusted text. */
   readonly warnings: readonly string[];
-  /** The living members to which it can't open a new connection. Untrusted text. */
-  readonly unreachable: readonly { readonly url: string; readonly reason: string }[];
-  /** The URLs of current voters of another cluster than the one that it uses. Untrusted text. */
-  readonly otherClusters: readonly string[];
 }
 
 /** The gateways on hypervisors, which name guests by their NICs: `manage.gateways`. It needs feature level 6. */

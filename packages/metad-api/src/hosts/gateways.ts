@@ -44,7 +44,7 @@ export class Gateways {
   /** The keys that were found at `#version`. Misses are not cached, so unknown keys can't fill it. */
   readonly #found = new Map<string, GatewayKey>();
   #version: Version | null = null;
-  /** Several parts ask about one request in a row. */
+  /** The last result of `findNic`, which is called several times for one request. */
   #last: { readonly request: Sender; readonly key: GatewayKey; readonly nic: Checked<NamedNic> } | null =
     null;
 

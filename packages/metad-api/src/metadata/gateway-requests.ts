@@ -164,7 +164,10 @@ function addressOf({ peerAddress = '' }: Pick<ApiRequest, 'peerAddress'>): strin
   return peerAddress.startsWith('::ffff:') ? peerAddress.slice('::ffff:'.length) : peerAddress;
 }
 
-/** Asks gateways to probe less often than each second, so that a node gets about 250 probes a second at most. */
+/**
+ * A gateway probes each second, plus `restMs`. Up to 1,000 gateways, that keeps a node at 250 probes a second. The rest
+ * has a limit, because a gateway must probe within `PROBE_INTERVAL_MS`.
+ */
 function restFor(gateways: number): { restMs?: number } {
   return gateways > 250 ? { restMs: Math.min(4 * gateways - 1000, 3000) } : {};
 }

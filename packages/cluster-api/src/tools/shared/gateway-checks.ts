@@ -2,11 +2,8 @@ import {
   type CallOptions,
   GATEWAY_PROBLEMS,
   GATEWAY_STATES,
-  type GatewayDetails,
-  type GatewayNic,
   type GatewayProblem,
   type GatewayProblemKind,
-  type GatewayState,
   type GatewayStatus,
   type ManagedGateways,
   MetadError,
@@ -17,20 +14,11 @@ import { ago, formatSpan, plural, printable, shellWord } from './text.ts';
 
 // The words for the condition of gateways. The node decides their states and problems, and this file adds the remedies.
 
-/** Of the gateways with one kind of problem, this many get a warning of their own. The others share one. */
+/** For each kind of problem, this many gateways get a warning of their own. The others share one. */
 const MAX_WARNINGS = 3;
 const MAX_NAMES = 10;
 const TIMEOUT_MS = 15_000;
 const SHOWN_DIGITS = 12;
-
-const STATE_WORDS: Readonly<Record<GatewayState, string>> = {
-  up: 'up',
-  refused: 'refused',
-  silent: 'silent',
-  off: 'off',
-  new: 'never installed',
-  unknown: 'unknown',
-};
 
 const PROBLEMS: Readonly<
   Record<GatewayProblemKind, { readonly label: string; readonly remedy: (name: string) => string }>
@@ -67,11 +55,11 @@ const PROBLEMS: Readonly<
   },
 };
 
-/** A later release may know more states and problems than this one. */
-export function stateOf({ state }: GatewayStatus): string {
-  return Object.hasOwn(STATE_WORDS, state) ? STATE_WORDS[state] : printable(state);
+export function stateOf({ state }: Pick<GatewayStatus, 'state'>): string {
+  return state === 'new' ? 'never installed' : printable(state);
 }
 
+/** A later release may know more problems than this one. */
 export function labelOf({ kind }: Pick<GatewayProblem, 'kind'>): string {
   return GATEWAY_PROBLEMS.includes(kind) ? PROBLEMS[kind].label : printable(kind);
 }
@@ -130,11 +118,11 @@ export function countByState(gateways: readonly GatewayStatus[]): string {
   return GATEWAY_STATES.flatMap((state) => {
     const group = groups.get(state);
     if (group === undefined) return [];
-    return `${group.length.toLocaleString('en')} ${STATE_WORDS[state]}${state === 'up' ? '' : `: ${listNames(group)}`}`;
+    return `${group.length.toLocaleString('en')} ${stateOf({ state })}${state === 'up' ? '' : `: ${listNames(group)}`}`;
   }).join('; ');
 }
 
-export function listNames(gateways: readonly Pick<GatewayStatus, 'name'>[]): string {
+function listNames(gateways: readonly Pick<GatewayStatus, 'name'>[]): string {
   const names = gateways.slice(0, MAX_NAMES).map(({ name }) => printable(name));
   const more = gateways.length - MAX_NAMES;
   return names.join(', ') + (more > 0 ? ` and ${more.toLocaleString('en')} more` : '');
@@ -145,15 +133,9 @@ export function shortDigest(fingerprint: string): string {
   return fingerprint.slice(0, SHOWN_DIGITS);
 }
 
-/** The facts that each list of gateways has, as printable text. `-` stands for one that is not known. */
-export function summaryOf({
-  state: ownState,
-  lastContactMs,
-  release,
-  guard,
-  authorities,
-  counts,
-}: GatewayStatus) {
+/** The columns of a list of gateways, as printable text. `-` stands for an unknown value. */
+export function summaryOf(gateway: GatewayStatus) {
+  const { lastContactMs, release, guard, authorities, counts } = gateway;
   const nics = (['served', 'unserved', 'ignored'] as const).flatMap((state) =>
     counts && (counts[state] > 0 || state === 'served') ? `${counts[state]} ${state}` : [],
   );
@@ -162,7 +144,7 @@ export function summaryOf({
     release: printable(release ?? '-'),
     guard: guard === null ? '-' : guard ? 'in place' : 'missing',
     ca: authorities === null ? '-' : printable(authorities.map(shortDigest).join(' ')) || "the system's",
-    nics: counts === null ? '-' : nics.join(', ') + (ownState === 'up' ? '' : ' (last report)'),
+    nics: counts === null ? '-' : nics.join(', ') + (gateway.state === 'up' ? '' : ' (last report)'),
   };
 }
 
@@ -182,18 +164,4 @@ export function factsOf(gateway: GatewayStatus): [label: string, text: string][]
     ['NICs', nics],
   ];
   return facts.filter(([, text]) => text !== '-');
-}
-
-/** The gateway's own warnings, and the reasons for two of its problems. The texts are printable. */
-export function notesOf({ warnings, unreachable, otherClusters }: GatewayDetails): string[] {
-  return [
-    ...unreachable.map(({ url, reason }) => `no new connection to ${url}: ${reason}`),
-    ...otherClusters.map((url) => `${url} is a voter of another cluster`),
-    ...warnings,
-  ].map(printable);
-}
-
-/** The NICs that need attention come first. */
-export function nicsOf({ nics }: GatewayDetails): GatewayNic[] {
-  return nics.toSorted((a, b) => Number(b.state === 'unserved') - Number(a.state === 'unserved'));
 }

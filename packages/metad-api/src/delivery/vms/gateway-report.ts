@@ -76,7 +76,7 @@ export function readReport(text: string, digest: string, key: GatewayKey): Check
   return ok({ digest, body: { ...body, vms: [...served.values()] }, served, size: text.length });
 }
 
-/** Keeps the digest, so that the gateway does not send the report again, and enough to find its problems. */
+/** Returns a report without its NICs. Its problems stay, and so does its digest: otherwise it would be sent again. */
 export function shortened({ digest, body }: GatewayReport): GatewayReport {
   const warnings = ['the reports of all gateways are too large, so a node has dropped the NICs of this one'];
   const [unreachable, otherClusters] = [body.unreachable.slice(0, 1), body.otherClusters.slice(0, 1)];

@@ -80,6 +80,10 @@ export class VmReports {
     return undefined;
   }
 
+  hasHeard({ name, fingerprint }: GatewayKey): boolean {
+    return this.#byName.get(name)?.some(({ key }) => key === fingerprint) ?? false;
+  }
+
   /** Whether a trusted node has heard the gateway so recently that invited learners are not believed about it. */
   hasTrustedContact(name: string): boolean {
     return (
@@ -167,6 +171,13 @@ export class VmReports {
       this.#byNic.add(client, sender);
       if (areSeveralGateways([...this.#byNic.get(client)])) this.#repeated.add(client);
     }
+  }
+
+  /** Forgets the silent senders of a gateway. With `keepsLast`, they stay until the gateway is accepted again. */
+  dropSilent(name: string, { keepsLast }: { readonly keepsLast: boolean }): void {
+    const senders = this.#byName.get(name) ?? [];
+    if (keepsLast && !senders.some(({ acceptedAt }) => this.isRecent(acceptedAt))) return;
+    for (const one of senders) if (!this.isRecent(one.heardAt)) this.drop(one);
   }
 
   drop(sender: Sender): void {

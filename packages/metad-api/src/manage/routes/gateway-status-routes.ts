@@ -41,7 +41,7 @@ const STATUS = {
   release: z.string().nullable().describe('Null, like the following fields, if it has sent no report'),
   guard: z.boolean().nullable(),
   authorities: z.array(z.string()).nullable().describe("The SHA-256 of each trusted CA. Empty: the system's"),
-  counts: z.object({ served: z.int(), unserved: z.int(), ignored: z.int(), warnings: z.int() }).nullable(),
+  counts: z.object({ served: z.int(), unserved: z.int(), ignored: z.int() }).nullable(),
 } satisfies ShapeOf<GatewayStatus>;
 
 const NIC = z.object({
@@ -64,8 +64,6 @@ const DETAILS = z.object({
   ...STATUS,
   nics: z.array(NIC),
   warnings: z.array(z.string()),
-  unreachable: z.array(z.object({ url: z.string(), reason: z.string() })),
-  otherClusters: z.array(z.string()),
 } satisfies ShapeOf<GatewayDetails>);
 
 const ONE_PATH = '/v1/gateway-status/:name{[^]+}';

@@ -41,8 +41,9 @@ test('every node shows a gateway that uses only the learner, and no version is m
       release: '0.7.0',
       guard: true,
       authorities: HEALTHY.authorities,
-      counts: { served: 1, unserved: 1, ignored: 0, warnings: 1 },
+      counts: { served: 1, unserved: 1, ignored: 0 },
       nics: [
+        { ...UNSERVED, name: undefined, vm: 'db', uuid: '', host: null },
         {
           state: 'served',
           mac: MAC,
@@ -53,11 +54,8 @@ test('every node shows a gateway that uses only the learner, and no version is m
           reason: '',
           host: 'web',
         },
-        { ...UNSERVED, name: undefined, vm: 'db', uuid: '', host: null },
       ],
       warnings: ['odd'],
-      unreachable: [],
-      otherClusters: [],
     });
   const { hosts } = (await (await cluster.manage('GET', '/v1/roster')).json()) as RosterPage;
   expect(hosts[0]?.vm).toMatchObject({ gateway: 'hv', name: 'web-vm' });
@@ -128,6 +126,7 @@ describe('a silent gateway', () => {
     const { cluster, hv } = await stopped();
     for (const node of NODES) {
       cluster.restart(node);
+      await cluster.pass(20_000);
       const { problems } = await cluster.show('hv', node);
       expect(problems).toEqual([{ kind: 'silent', message: 'is silent; its VMs were web-vm' }]);
     }
@@ -156,6 +155,19 @@ describe('a silent gateway', () => {
     cluster.replica.caughtUp = true;
     await cluster.pass(15_000);
     await expectEverywhere(cluster, { hv: 'unknown', spare: 'new' });
+  });
+
+  test('gets that time again after the nodes could not serve for a while', async () => {
+    const cluster = new GatewayCluster();
+    cluster.start(await cluster.addKey('hv'));
+    await cluster.pass(TICK_MS);
+    cluster.running.clear();
+    cluster.replica.caughtUp = false;
+    await cluster.pass(MINUTE);
+    cluster.replica.caughtUp = true;
+    await expectEverywhere(cluster, { hv: 'unknown' });
+    await cluster.pass(20_000);
+    await expectEverywhere(cluster, { hv: 'silent silent' });
   });
 
   test('is not judged by a node that is cut off, but by the others', async () => {
@@ -390,6 +402,10 @@ test('reports that the node has no free space for lose only their NICs', async (
   const report = { ...WITH_VM, guard: false, padding: 'x'.repeat(4_000_000) };
   for (let at = 10; at < 27; at += 1)
     await cluster.probe(cluster.start(await cluster.addKey(`hv${at}`), { report }), 1);
-  const counts = { served: 0, warnings: 1 };
-  expect(await cluster.show('hv26')).toMatchObject({ problems: [{ kind: 'unguarded' }], counts });
+  const counts = { served: 0 };
+  expect(await cluster.show('hv26')).toMatchObject({
+    problems: [{ kind: 'unguarded' }],
+    counts,
+    warnings: [expect.stringContaining('too large')],
+  });
 });

@@ -1,5 +1,6 @@
 import type { GatewayNic } from '@metad/metad-api/client';
-import { factsOf, faultOf, labelOf, nicsOf, notesOf } from '../../shared/gateway-checks.ts';
+import { factsOf, faultOf, labelOf } from '../../shared/gateway-checks.ts';
+import { printable } from '../../shared/text.ts';
 import { Badge, Card, Facts, PageHead, Table } from '../parts/layout.tsx';
 import { asSentence, Failure, Loaded, Notice } from '../parts/notice.tsx';
 import { MachineLink, shortened, Text } from '../parts/text.tsx';
@@ -30,11 +31,11 @@ export function GatewayPage({ name }: { readonly name: string }) {
                 </Notice>
               );
             })}
-            {notesOf(gateway).length > 0 && (
+            {gateway.warnings.length > 0 && (
               <Notice tone="info" title="The gateway reports">
-                {notesOf(gateway).map((note, i) => (
+                {gateway.warnings.map((note, i) => (
                   <p key={i} class="warning">
-                    {asSentence(note)}
+                    {asSentence(printable(note))}
                   </p>
                 ))}
               </Notice>
@@ -48,7 +49,7 @@ export function GatewayPage({ name }: { readonly name: string }) {
                   label="NICs by VM"
                   heads={['VM', 'MAC address', 'Network', 'Host', 'State', 'Tap', 'Reason']}
                 >
-                  {nicsOf(gateway).map((nic, i) => (
+                  {gateway.nics.map((nic, i) => (
                     <NicRow key={i} nic={nic} />
                   ))}
                 </Table>

@@ -4,21 +4,17 @@ import type { Command } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { stateOf } from '../../shared/gateway-checks.ts';
 import { plural, printable } from '../../shared/text.ts';
-import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../framework/manage-command.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { certificatesIn } from '../gateways/gateway.ts';
+import { requireStatuses } from '../gateways/show-gateway.ts';
 
 /** The result for one gateway. It is printed as JSON, so the field names are public. */
 interface Verdict {
   readonly name: string;
   readonly passed: boolean;
-  /** What is wrong, and what to do. A gateway that passes has one if it needs attention later. */
+  /** What is wrong, and what to do. A gateway that passes may have a note too, as a warning. */
   readonly note?: string;
 }
 
@@ -31,7 +27,7 @@ export function checkCaCommand(options: ProgramOptions): Command {
     .action((file: string, _: unknown, command: Command) => {
       const wanted = fingerprintsIn(file);
       return withClient(command, options, async (session) => {
-        const gateways = (await readGateways(session)).filter(({ removed }) => !removed);
+        const gateways = (await requireStatuses(session)).filter(({ removed }) => !removed);
         const verdicts = gateways.map((gateway) => ({ name: gateway.name, ...judge(gateway, wanted) }));
         const failed = verdicts.filter(({ passed }) => !passed);
         const rows = verdicts.flatMap(({ name, passed, note }) =>
@@ -53,24 +49,16 @@ export function checkCaCommand(options: ProgramOptions): Command {
     });
 }
 
-async function readGateways({ client, signal }: ManageSession): Promise<readonly GatewayStatus[]> {
-  try {
-    return (await client.gateways.status({ signal })).gateways;
-  } catch (error) {
-    if (statusOf(error) !== 404) throw error;
-    throw new CommandError(
-      'this node does not know what the gateways trust; upgrade all nodes, or check each hypervisor',
-    );
-  }
-}
-
 function judge(gateway: GatewayStatus, wanted: readonly string[]): Omit<Verdict, 'name'> {
   const { name, state, authorities, addresses } = gateway;
   const fail = (note: string) => ({ passed: false, note });
   if (state === 'off') return { passed: true, note: `it is off; ${EDIT} before it starts again` };
   if (state === 'new')
     return { passed: true, note: 'it was never installed; make its file again after the rotation' };
-  if (state !== 'up' && state !== 'refused')
+  // A gateway with a refused key can't send a report, so its last one may be old.
+  if (state === 'refused')
+    return fail('its key is refused, so its trust is unknown; install a new file there');
+  if (state !== 'up')
     return fail(
       `it is not heard (${stateOf(gateway)}), so its trust is unknown; start it, or run metadctl gateway off ${name}`,
     );

@@ -15,7 +15,7 @@ import {
   withClient,
 } from '../framework/manage-command.ts';
 import { type AddedGateway, addGateway, type BridgedNetwork } from './add-gateway.ts';
-import { formatGateway, listGateways, readStatuses } from './show-gateway.ts';
+import { formatGateway, listGateways, readStatuses, requireStatuses } from './show-gateway.ts';
 
 interface AddFlags {
   readonly network: readonly BridgedNetwork[];
@@ -30,10 +30,14 @@ const NAME = ['<name>', 'Name of the gateway, such as that of its hypervisor', p
 
 /** `gateway`: the keys with which hypervisors ask for their VMs, and the condition of each gateway. */
 export function gatewayCommand(options: ProgramOptions): Command {
-  const gateway = new Command('gateway').description('Manage the gateways on hypervisors.');
-  for (const make of [addCommand, listCommand, showCommand, offCommand, onCommand, removeCommand])
-    gateway.addCommand(make(options));
-  return gateway;
+  return new Command('gateway')
+    .description('Manage the gateways on hypervisors.')
+    .addCommand(addCommand(options))
+    .addCommand(listCommand(options))
+    .addCommand(showCommand(options))
+    .addCommand(markCommand('off', options))
+    .addCommand(markCommand('on', options))
+    .addCommand(removeCommand(options));
 }
 
 const ADD_EXAMPLE = `
@@ -115,19 +119,12 @@ function showCommand(options: ProgramOptions): Command {
     );
 }
 
-function offCommand(options: ProgramOptions): Command {
-  return markCommand(
-    manageCommand('off', 'Mark a gateway as off on purpose, so that its silence is no problem.'),
-    options,
-  );
-}
-
-function onCommand(options: ProgramOptions): Command {
-  return markCommand(manageCommand('on', 'Remove that mark.'), options);
-}
-
-function markCommand(mark: Command, options: ProgramOptions): Command {
-  const off = mark.name() === 'off';
+function markCommand(word: 'off' | 'on', options: ProgramOptions): Command {
+  const off = word === 'off';
+  const help = off
+    ? 'Mark a gateway as off on purpose, so that its silence is no problem.'
+    : 'Remove that mark.';
+  const mark = manageCommand(word, help);
   return mark.argument(...NAME).action((name: string, _: unknown, command: Command) =>
     withClient(command, options, async (session) => {
       await unlessOldNode(session.client.gateways.setOff(name, off, { signal: session.signal }), session);
@@ -139,19 +136,13 @@ function markCommand(mark: Command, options: ProgramOptions): Command {
   );
 }
 
-/** A node of release 0.6.0 answers 404 too, which must not look like an unknown name. */
-async function unlessOldNode<T>(asking: Promise<T>, { client, signal }: ManageSession): Promise<T> {
+/** A 404 means an unknown name, or a node of release 0.6.0. A second request tells which. */
+async function unlessOldNode<T>(asking: Promise<T>, session: ManageSession): Promise<T> {
   try {
     return await asking;
   } catch (error) {
-    if (statusOf(error) !== 404) throw error;
-    const isOld = await client.gateways.status({ signal }).then(
-      () => false,
-      (other: unknown) => statusOf(other) === 404,
-    );
-    throw isOld
-      ? new CommandError('this node does not know the condition of gateways; upgrade all nodes')
-      : error;
+    if (statusOf(error) === 404) await requireStatuses(session);
+    throw error;
   }
 }
 

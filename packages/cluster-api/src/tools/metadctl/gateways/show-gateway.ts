@@ -9,13 +9,12 @@ import {
   faultOf,
   isStatusUnavailable,
   labelOf,
-  nicsOf,
-  notesOf,
   shortDigest,
   stateOf,
   summaryOf,
 } from '../../shared/gateway-checks.ts';
 import { printable, shortTime } from '../../shared/text.ts';
+import { CommandError, statusOf } from '../framework/command-error.ts';
 import { Listing } from '../framework/listing.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
@@ -26,7 +25,17 @@ const KEY_HEADINGS = ['NAME', 'KEY', 'CREATED', 'EXPIRES', 'NETWORKS'];
 /** These come last, so that scripts find the columns of the keys in their places. */
 const STATUS_HEADINGS = ['STATE', 'HEARD', 'RELEASE', 'CA', 'GUARD', 'NICS', 'PROBLEMS'];
 
-/** Returns the condition of each gateway by name. Without an answer it is empty: the keys can be managed all the same. */
+/** Returns the condition of all gateways. It fails at a node of release 0.6.0, and says why. */
+export async function requireStatuses({ client, signal }: ManageSession): Promise<readonly GatewayStatus[]> {
+  try {
+    return (await client.gateways.status({ signal })).gateways;
+  } catch (error) {
+    if (statusOf(error) !== 404) throw error;
+    throw new CommandError('this node does not know the condition of gateways; upgrade all nodes');
+  }
+}
+
+/** Returns the condition of each gateway by name. After a failure the map is empty, so that keys can still be managed. */
 export async function readStatuses({
   client,
   signal,
@@ -80,7 +89,7 @@ function statusCells(status: GatewayStatus): string[] {
 
 export function formatGateway(gateway: GatewayDetails): string {
   const facts = factsOf(gateway).map(([label, text]) => [`  ${label.toLowerCase()}:`, text]);
-  const nics = nicsOf(gateway).map(({ vm, mac, network, tap, state, host, reason }) =>
+  const nics = gateway.nics.map(({ vm, mac, network, tap, state, host, reason }) =>
     [vm, mac, network, host, state, tap, reason].map((cell) => printable(cell || '-')),
   );
   const warnings = gateway.problems
@@ -91,7 +100,7 @@ export function formatGateway(gateway: GatewayDetails): string {
     nics.length === 0
       ? ''
       : formatTable([['VM', 'MAC', 'NETWORK', 'HOST', 'STATE', 'TAP', 'REASON'], ...nics]),
-    [...warnings, ...notesOf(gateway).map((note) => `it reports: ${note}`)].join('\n'),
+    [...warnings, ...gateway.warnings.map((note) => `it reports: ${printable(note)}`)].join('\n'),
   ]
     .filter((part) => part !== '')
     .join('\n\n');

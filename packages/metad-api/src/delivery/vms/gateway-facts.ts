@@ -1,0 +1,58 @@
+import type { StateView } from '@metad/kv-store';
+import type { GatewayNic } from '../../client/managed-gateways.ts';
+import type { GatewayReport } from './gateway-report.ts';
+import { type Sender, SILENCE_MS } from './vm-reports.ts';
+
+// Turns the senders of one gateway into the fields of its status. The sender that was last heard comes first.
+
+export function factsOf(senders: readonly Sender[], now: number) {
+  const bodies = reportsOf(senders).map(({ body }) => body);
+  const [[last], [first]] = [senders, bodies];
+  const counts = { served: 0, unserved: 0, ignored: 0 };
+  for (const { vms, unserved } of bodies) {
+    counts.served += vms.length;
+    for (const { state } of unserved) counts[state] += 1;
+  }
+  return {
+    lastContactMs: last ? Math.round(now - last.heardAt) : null,
+    addresses: senders.map(({ address }) => address).sort(),
+    key: last?.key ?? null,
+    release: first?.release ?? null,
+    guard: first ? bodies.every(({ guard }) => guard) : null,
+    authorities:
+      first?.authorities.filter((one) => bodies.every((body) => body.authorities.includes(one))) ?? null,
+    counts: first ? counts : null,
+  };
+}
+
+export function detailsOf(senders: readonly Sender[], view: StateView) {
+  const reports = reportsOf(senders);
+  const registry = view.registry();
+  const nics = reports.flatMap(({ served, body }): GatewayNic[] => [
+    ...[...served].map(([client, { nic, name: vm, uuid }]): GatewayNic => {
+      const [mac = '', network = ''] = nic.split('@');
+      const host = registry.binding(client)?.host ?? null;
+      return { state: 'served', mac, network, vm, uuid, tap: '', reason: '', host };
+    }),
+    ...body.unserved.map(({ name: vm, ...nic }) => ({ ...nic, vm, uuid: '', host: null })),
+  ]);
+  return {
+    nics: nics.sort((a, b) => Number(b.state === 'unserved') - Number(a.state === 'unserved')),
+    warnings: reports.flatMap(({ body }) => [
+      ...body.unreachable.map(({ url, reason }) => `no new connection to ${url}: ${reason}`),
+      ...body.otherClusters.map((url) => `${url} is a voter of another cluster`),
+      ...body.warnings,
+    ]),
+  };
+}
+
+/**
+ * Returns each report once: a hypervisor may send it from several addresses. A report is left out if its gateway went on
+ * probing without it, as after a downgrade to release 0.6.0.
+ */
+function reportsOf(senders: readonly Sender[]): GatewayReport[] {
+  const reports = senders.flatMap(({ report, acceptedAt, confirmedAt }) =>
+    report !== null && acceptedAt - confirmedAt < SILENCE_MS ? report : [],
+  );
+  return [...new Map(reports.map((report) => [report.digest, report])).values()];
+}
