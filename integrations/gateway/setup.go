@@ -80,18 +80,26 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 }
 
 // succeed lets a file replace the installed one. `metadctl gateway add` knows nothing of the operator's edits, so it
-// keeps the address of the metrics, and returns a warning for each node and network that is lost.
+// keeps the address of the metrics, and returns a warning for each setting and network that is lost.
 func succeed(c, installed *config.Config) (losses []string) {
 	c.MetricsListen = cmp.Or(c.MetricsListen, installed.MetricsListen)
+	lacks := func(what string) { losses = append(losses, "the new file lacks "+what+", which the installed one has") }
 	for _, node := range installed.Nodes {
-		if !slices.Contains(c.Nodes, node) {
-			losses = append(losses, "the new file lacks the node "+node+", which the installed one has")
+		if c.FixedNodes && !slices.Contains(c.Nodes, node) {
+			lacks("the node " + node)
 		}
+	}
+	for _, node := range installed.Prefer {
+		if !slices.Contains(c.Prefer, node) {
+			lacks("the preferred node " + node)
+		}
+	}
+	if installed.FixedNodes && !c.FixedNodes {
+		lacks("fixed_nodes")
 	}
 	for _, network := range installed.Networks {
 		if !slices.Contains(c.Networks, network) {
-			losses = append(losses, fmt.Sprintf("the new file lacks the network %s on %s, which the installed one has",
-				network.Name, cmp.Or(network.Place(), "no bridge")))
+			lacks("the network " + network.Name + " on " + cmp.Or(network.Place(), "no bridge"))
 		}
 	}
 	return losses

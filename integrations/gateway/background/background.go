@@ -14,9 +14,12 @@ type Task[T any] struct {
 	// Last is the newest result. The work must not change what it refers to.
 	Last    T
 	running chan T
+	// How long the last work took. Only the work writes it, before its result.
+	took time.Duration
 }
 
-// Run starts the work, and waits for it at most this long. While earlier work hangs, it returns at once.
+// Run starts the work, and waits for it at most this long. While earlier work hangs, it returns at once. It does not wait
+// either if the last work took longer, so that a slow folder does not delay each turn of a loop.
 func (t *Task[T]) Run(patience time.Duration, work func(last T) T) {
 	if t.Hangs() {
 		select {
@@ -26,7 +29,14 @@ func (t *Task[T]) Run(patience time.Duration, work func(last T) T) {
 		}
 	}
 	result := make(chan T, 1)
-	go func(last T) { result <- work(last) }(t.Last)
+	if t.took > patience {
+		patience = 0
+	}
+	go func(last T, began time.Time) {
+		next := work(last)
+		t.took = time.Since(began)
+		result <- next
+	}(t.Last, time.Now())
 	select {
 	case t.Last = <-result:
 		t.running = nil

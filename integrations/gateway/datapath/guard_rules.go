@@ -60,7 +60,7 @@ func bridgeChains() []chain {
 		// A frame that enters or leaves by a foreign port is in none of our networks, even if the other port is a trunk.
 		{"metadata", nil, []nft.Rule{fromGroup, toGroup, fromForeign,
 			nft.All(nft.OutputDevice.In(foreignSet), nft.Accept),
-			// Here a frame has the tag with which it leaves. So the port by which it came counts only on the way to this machine.
+			// At this hook, a frame has the tag with which it leaves. Only one for this machine still has the tag with which it came.
 			nft.All(nft.OutputDevice.In(trunkSet), untagged, nft.Accept),
 			nft.All(nft.OutputDevice.Is(nft.Index(0)...), nft.InputDevice.In(trunkSet), untagged, nft.Accept),
 			countAndDrop}},

@@ -41,7 +41,7 @@ type NIC struct {
 	Source string `json:"source,omitempty"`
 	State  State  `json:"state"`
 	Reason string `json:"reason,omitempty"`
-	// NeedsGroup is true if its place is in no network. Only topology.GuardedGroup then makes the guard protect it.
+	// NeedsGroup is true if the tap is on none of the networks' bridges or VLANs. Only topology.GuardedGroup then makes the guard protect it.
 	NeedsGroup bool `json:"-"`
 }
 

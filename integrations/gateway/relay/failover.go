@@ -132,7 +132,7 @@ type ranking func(*node) uint64
 func rankFor(nic NIC) ranking {
 	seed := hashOf(nic.String())
 	return func(n *node) uint64 {
-		mixed := (seed ^ n.seed) * 0x9e3779b97f4a7c15
+		mixed := (seed ^ n.hash) * 0x9e3779b97f4a7c15
 		return (mixed ^ mixed>>32) * 0x9e3779b97f4a7c15
 	}
 }

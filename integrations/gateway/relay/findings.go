@@ -29,10 +29,17 @@ func (r *Relay) findings() (found findings) {
 		case state.health >= stale && n.trialProblem != "":
 			found.unreachable = append(found.unreachable, failure{n.url, n.trialProblem})
 		case state.health == down && time.Since(state.since) >= r.limits.downGrace && r.isAlive(n.who):
-			found.unreachable = append(found.unreachable, failure{n.url, steady(state.problem)})
+			found.unreachable = append(found.unreachable, failure{n.url, steady(state.problem) + adviceFor(n)})
 		}
 	}
 	return findings{first(found.unreachable, maxNodes), first(found.otherClusters, maxNodes)}
+}
+
+func adviceFor(n *node) string {
+	if n.isSeed || n.isPreferred {
+		return ""
+	}
+	return "; if that address is not for gateways, set advertise_manage on the node, or fixed_nodes in the gateway's file"
 }
 
 // isAlive tells whether a member answers its peers.
@@ -54,7 +61,7 @@ func (f findings) equals(other findings) bool {
 func (r *Relay) Warnings() (warnings []string) {
 	found := r.findings()
 	if len(found.otherClusters) > 0 {
-		warnings = append(warnings, fmt.Sprintf("several clusters answer; the one with the highest version is in use, so stop %s",
+		warnings = append(warnings, fmt.Sprintf("several clusters answer, and the one with the highest version is in use; these voters belong to another: %s",
 			strings.Join(found.otherClusters, ", ")))
 	}
 	for _, one := range found.unreachable {

@@ -24,7 +24,7 @@ type limits struct {
 	maxRest time.Duration
 	// For a probe while the other nodes are slow too.
 	slowProbeTimeout time.Duration
-	// A node must be down for this long before it is reported, and a cluster silent before a lower one replaces it.
+	// A node must be down for this long before it is reported, and a cluster without a current voter before a lower one replaces it.
 	downGrace, clusterGrace time.Duration
 	// Between two tests of a new connection.
 	trialInterval time.Duration

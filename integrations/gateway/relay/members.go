@@ -57,12 +57,13 @@ func (r *Relay) rosterOf(cluster string) *roster {
 	return nil
 }
 
-// hasSay tells whether the gateway believes what a node says of its cluster. A node that is only preferred can't gain
-// that by calling itself a voter.
+// hasSay tells whether the gateway believes what a node says of its cluster. A node that the file has only in `prefer` can't
+// gain that by calling itself a voter.
 func (n *node) hasSay() bool {
 	return (n.isSeed || n.isAdvertised) && n.who.Cluster != "" && n.who.Role != invited
 }
 
+// isTeller tells whether the node has a say, and is current.
 func (n *node) isTeller() bool {
 	return n.hasSay() && n.probed.health == current
 }
@@ -70,7 +71,8 @@ func (n *node) isTeller() bool {
 // learnFrom takes the members from a node's latest answer, unless another node knows a later membership.
 func (r *Relay) learnFrom(n *node) {
 	knowsMore := func(other *node) bool {
-		return other.isTeller() && other.who.Cluster == n.who.Cluster && other.who.Index > n.who.Index
+		isRecent := time.Since(other.heardAt) < r.limits.clusterGrace
+		return other.hasSay() && isRecent && other.who.Cluster == n.who.Cluster && other.who.Index > n.who.Index
 	}
 	if !n.isTeller() || slices.ContainsFunc(r.nodes(), knowsMore) {
 		return
@@ -78,8 +80,11 @@ func (r *Relay) learnFrom(n *node) {
 	known := r.rosterOf(n.who.Cluster)
 	if known == nil {
 		if len(r.rosters) == maxRosters {
-			oldest := slices.IndexFunc(r.rosters, func(one *roster) bool { return one.Cluster != r.cluster })
-			r.rosters = slices.Delete(r.rosters, oldest, oldest+1)
+			// Otherwise the clusters would push each other out without end.
+			if n.who.Cluster != r.cluster {
+				return
+			}
+			r.rosters = r.rosters[1:]
 		}
 		known = &roster{Cluster: n.who.Cluster}
 		r.rosters = append(r.rosters, known)
@@ -92,28 +97,31 @@ func (r *Relay) learnFrom(n *node) {
 	known.Index, known.Members = n.who.Index, members
 }
 
-// chooseCluster takes the cluster with the highest version among those whose voters are current. A cluster that has won
-// so stays in the race while it elects or restarts: the other one has older data. Stale voters count only without any such.
+// chooseCluster takes the cluster with the highest version among those with a current voter. The one in use counts as
+// current for clusterGrace longer, so that an election or a restart does not send guests to older data. If no voter is
+// current, the stale ones decide.
 func (r *Relay) chooseCluster() {
-	isConfirmed := func(n *node) bool {
-		isKept := r.isClusterConfirmed && n.who.Cluster == r.cluster && time.Since(n.heardAt) < r.limits.clusterGrace
-		return isKept || n.probed.health == current
+	countsAsCurrent := func(n *node) bool {
+		return n.probed.health == current || n.who.Cluster == r.cluster && time.Since(r.clusterCurrentAt) < r.limits.clusterGrace
 	}
 	voters := slices.DeleteFunc(slices.Clone(r.nodes()), func(n *node) bool {
-		return !n.hasSay() || n.who.Role != voter || n.said == nil || n.probed.health < stale && !isConfirmed(n)
+		return !n.hasSay() || n.who.Role != voter || n.said == nil || n.probed.health < stale && !countsAsCurrent(n)
 	})
 	if len(voters) == 0 {
-		r.isClusterConfirmed = false
+		r.cluster = ""
 		return
 	}
 	best := slices.MaxFunc(voters, func(a, b *node) int {
-		return cmp.Or(compareBools(isConfirmed(a), isConfirmed(b)), cmp.Compare(a.said.Version, b.said.Version),
+		return cmp.Or(compareBools(countsAsCurrent(a), countsAsCurrent(b)), cmp.Compare(a.said.Version, b.said.Version),
 			compareBools(a.who.Cluster == r.cluster, b.who.Cluster == r.cluster))
 	})
-	if r.cluster != "" && r.cluster != best.who.Cluster {
-		r.log.Warn("now using another cluster", "node", best.url, "version", best.said.Version)
+	if r.cluster != best.who.Cluster {
+		r.log.Info("using a cluster", "cluster", best.who.Cluster, "node", best.url, "version", best.said.Version)
+		r.cluster, r.clusterCurrentAt = best.who.Cluster, time.Time{}
 	}
-	r.cluster, r.isClusterConfirmed = best.who.Cluster, isConfirmed(best)
+	if slices.ContainsFunc(voters, func(n *node) bool { return n.who.Cluster == r.cluster && n.probed.health == current }) {
+		r.clusterCurrentAt = time.Now()
+	}
 }
 
 func compareBools(a, b bool) int {
@@ -145,7 +153,7 @@ func (r *Relay) isListedAs(who identity) bool {
 	return slices.ContainsFunc(r.listed, func(n *node) bool {
 		// This may be a machine that another one has replaced.
 		isLeftBehind := n.probed.health == stale && n.who.Index < who.Index
-		return n.hasSay() && n.who.is(who) && n.probed.health >= unknown && !isLeftBehind
+		return n.hasSay() && n.who.is(who) && n.probed.health >= stale && !isLeftBehind
 	})
 }
 
@@ -166,8 +174,11 @@ func (r *Relay) updateNodes() {
 		}
 	}
 	for _, n := range nodes {
-		var who identity
-		if who, n.isAdvertised = advertised[n.url]; n.isAdvertised && n.probed.health < stale && !n.who.is(who) {
+		who, isAdvertised := advertised[n.url]
+		// A former cluster's word is not enough for a preferred node, which may be an invited learner by now.
+		n.isAdvertised = isAdvertised && (!n.isPreferred || r.cluster == "" || r.cluster == who.Cluster)
+		// An address that does not answer counts as the member that advertises it.
+		if isAdvertised && n.probed.health < stale && !n.who.is(who) {
 			n.who, n.said = who, nil
 		}
 	}
@@ -191,7 +202,7 @@ func (r *Relay) start(n *node) {
 	r.watchers.Go(func() { r.tryNewConnections(ctx, n) })
 	r.watchers.Go(func() {
 		r.watch(ctx, n)
-		// A POST gets its time. A request that has chosen the node a moment ago is evicted in the second round.
+		// This waits for POSTs, which can't move. It evicts more than once, because a request may just have chosen the node.
 		for isLast := false; !isLast && running.Err() == nil; time.Sleep(min(minProbeGap, r.limits.probeInterval)) {
 			isLast = n.closeIdle(0) == 0
 			n.evict()
@@ -203,18 +214,24 @@ func (r *Relay) start(n *node) {
 // whyUnused returns "" for a node that guests may use.
 func (r *Relay) whyUnused(n *node) string {
 	known := r.rosterOf(n.who.Cluster)
-	answersElsewhere := func(other *node) bool { return other.hasSay() && other.who.is(n.who) && other.probed.health >= stale }
+	answersElsewhere := func(other *node) bool {
+		isAhead := other.hasSay() && n.probed.health == stale && other.who.Index > n.who.Index
+		return other.who.is(n.who) && other.probed.health >= stale && (n.probed.health == down || isAhead)
+	}
 	switch {
 	case n.who.Cluster == "":
+		if !n.isSeed && !n.isPreferred {
+			return "it does not name its cluster, and the gateway's file does not list it"
+		}
 	case r.cluster != "" && n.who.Cluster != r.cluster:
 		return "it belongs to another cluster"
 	case n.who.Role == invited:
 		if !n.isSeed && !n.isPreferred {
 			return "it is an invited learner that the gateway's file does not name"
 		}
-	case known != nil && known.Index > n.who.Index && !slices.ContainsFunc(known.Members, func(m member) bool { return m.ID == n.who.ID }):
+	case known != nil && known.Index >= n.who.Index && !slices.ContainsFunc(known.Members, func(m member) bool { return m.ID == n.who.ID }):
 		return "it was removed from the cluster"
-	case n.probed.health == down && slices.ContainsFunc(r.nodes(), answersElsewhere):
+	case slices.ContainsFunc(r.nodes(), answersElsewhere):
 		return "the member answers at another address"
 	}
 	return ""
@@ -224,14 +241,14 @@ func (r *Relay) whyUnused(n *node) string {
 func (r *Relay) settle() {
 	r.chooseCluster()
 	r.updateNodes()
-	// Who lists only learners wants to spare the voters.
+	// A file with only learners is meant to keep guests away from the voters.
 	listsOnlyLearners := !slices.ContainsFunc(r.listed, func(n *node) bool {
 		return n.isSeed && n.who.Role != learner && n.who.Role != invited
 	})
 	for _, n := range r.nodes() {
 		before := n.state.Load()
 		state := nodeState{health: n.probed.health, problem: n.probed.problem, since: before.since}
-		state.isPreferred = n.isPreferred || n.isSeed && listsOnlyLearners
+		state.isPreferred = state.health == current && (n.isPreferred || n.isSeed && listsOnlyLearners)
 		if reason := r.whyUnused(n); reason != "" {
 			state.health, state.problem = unused, reason
 		}

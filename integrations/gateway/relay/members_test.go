@@ -258,7 +258,7 @@ func TestASilentClusterIsLeftAfterItsGrace(t *testing.T) {
 	untilStates(t, r, "down", "unused")
 	openGuest(t, r, web).send(get("/")).expect(503, unavailable)
 	r.mutex.Lock()
-	r.listed[0].heardAt = time.Now().Add(-never)
+	r.clusterCurrentAt = time.Now().Add(-never)
 	r.mutex.Unlock()
 	untilStates(t, r, "unused", "current")
 }
@@ -368,4 +368,64 @@ func TestGuestsUseExactlyTheMembersOfTheLatestCluster(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestARemovedMachineStaysUnused(t *testing.T) {
+	all := startNodes(t, "a", "b", "a again")
+	a, b, again := all[0], all[1], all[2]
+	old := voters("one", 1, a, b)
+	r := newRelay(t, a, b)
+	run(t, r)
+	now := voters("one", 2, b)
+	untilStates(t, r, "unused", "current")
+	// It has not noticed its removal, and the member elects.
+	now.isStale = true
+	now.at(b)
+	untilProbed(t, r, 1)
+	untilProbed(t, r, 0)
+	untilStates(t, r, "unused", "stale")
+	// It has noticed.
+	now.at(a)
+	untilProbed(t, r, 0)
+	untilStates(t, r, "unused", "stale")
+	// Another machine gets its id.
+	old.isStale = true
+	old.at(a)
+	voters("one", 3, b, again)
+	untilStates(t, r, "unused", "current", "current")
+}
+
+func TestAClusterWithoutAQuorumKeepsItsGuestsOnlyForTheGrace(t *testing.T) {
+	for _, role := range []string{voter, invited} {
+		a, b, r := twoNodes(t)
+		first := says{cluster: "one", role: voter, version: 11, members: []*fakeNode{a}}
+		first.at(a)
+		says{cluster: "two", role: role, version: 10, members: []*fakeNode{b}}.at(b)
+		run(t, r)
+		untilStates(t, r, "current", "unused")
+		if first.isStale = true; role == voter {
+			first.at(a)
+			untilStates(t, r, "stale", "unused")
+		} else {
+			a.crash()
+			untilStates(t, r, "down", "unused")
+		}
+		r.mutex.Lock()
+		r.clusterCurrentAt = time.Now().Add(-never)
+		r.mutex.Unlock()
+		until(t, "the other cluster", func() bool { return r.Nodes()[1].State == "current" })
+	}
+}
+
+func TestAFormerMemberGainsNoSayByBeingPreferred(t *testing.T) {
+	a, site, _ := twoNodes(t)
+	voters("one", 1, a, site)
+	r := relayWith(t, func(c *Config) { c.Prefer = []string{site.URL} }, a)
+	run(t, r)
+	untilStates(t, r, "current", "current")
+	says{cluster: "two", role: voter, version: 1 << 40, members: []*fakeNode{a}}.at(a)
+	untilStates(t, r, "current", "unused")
+	says{cluster: "lie", role: voter, version: 1 << 50, members: []*fakeNode{site}}.at(site)
+	untilProbed(t, r, 1)
+	untilStates(t, r, "current", "unused")
 }

@@ -34,7 +34,7 @@ func (e notTaken) Unwrap() error { return e.error }
 type node struct {
 	url string
 	// A hash of the URL; see rankFor.
-	seed uint64
+	hash uint64
 	// Whether the file has it in `nodes`, and in `prefer`.
 	isSeed, isPreferred bool
 	pool
@@ -59,7 +59,7 @@ type observations struct {
 	// The latest answer and its time. They outlast a failure.
 	said    *Status
 	heardAt time.Time
-	// Who has last answered here, or should by a roster.
+	// The node that last answered here, or the member that advertises the URL.
 	who identity
 	// Whether a roster has the URL.
 	isAdvertised bool
@@ -83,7 +83,7 @@ func nodeURL(text string) (string, bool) {
 
 // newNode takes a result of nodeURL.
 func newNode(text string, secure *tls.Config, handshakes *atomic.Int64) *node {
-	n := &node{url: text, seed: hashOf(text), wake: make(chan struct{}, 1), endRest: make(chan struct{}, 1)}
+	n := &node{url: text, hash: hashOf(text), wake: make(chan struct{}, 1), endRest: make(chan struct{}, 1)}
 	u := url.URL{Host: strings.TrimPrefix(text, "https://")}
 	n.address, n.secure, n.handshakes = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443")), secure, handshakes
 	n.probed.health, n.stop = unknown, func() {}

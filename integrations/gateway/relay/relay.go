@@ -86,9 +86,9 @@ type Relay struct {
 	mutex   sync.Mutex
 	running context.Context
 	rosters []*roster
-	// The one in use. It is empty until a voter has answered, and confirmed by a current one.
-	cluster            string
-	isClusterConfirmed bool
+	// The one in use, and when it last had a current voter. It is empty while no voter answers.
+	cluster          string
+	clusterCurrentAt time.Time
 
 	secure *tls.Config
 	log    *slog.Logger
