@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"metad/integrations/gateway/config"
 	"metad/integrations/gateway/discovery"
@@ -24,7 +25,9 @@ func (g *gateway) report() {
 	if g.topology == nil {
 		return
 	}
-	condition := relay.Condition{Release: g.Version, HasGuard: g.guard.State().Installed, Warnings: g.warnings()}
+	// A network with only attached taps is no reason for an alert.
+	bridged := slices.DeleteFunc(slices.Clone(g.config.Networks), func(n config.Network) bool { return n.Bridge == "" })
+	condition := relay.Condition{Release: g.Version, HasGuard: g.guard.State().Installed, Warnings: g.warnings(bridged)}
 	for _, nic := range g.ports.nics {
 		if nic.State == discovery.Served {
 			vm := relay.VM{NIC: relayNIC(nic), HasSMBIOS: nic.IsKnown, Product: nic.Product, AssetTag: nic.AssetTag, NoCloud: nic.NoCloud}

@@ -79,7 +79,7 @@ func Run(ctx context.Context, c *config.Config, nodes *relay.Relay, options Opti
 	if err := g.sync(); err != nil {
 		return err
 	}
-	for _, warning := range g.warnings() {
+	for _, warning := range g.warnings(c.Networks) {
 		g.Log.Warn(warning)
 	}
 	g.Log.Info("the gateway is ready", "name", c.Name, "ports", len(g.ports.open), "withstands_flush", g.guard.State().WithstandsFlush)

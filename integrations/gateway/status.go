@@ -57,7 +57,7 @@ type Answer struct {
 
 func (g *gateway) status() Status {
 	status := Status{Name: g.config.Name, Version: g.Version, Key: g.relay.Fingerprint, Networks: g.config.Networks,
-		Nodes: g.relay.Nodes(), Guard: g.guard.State(), Ports: []Port{}, Warnings: append(g.warnings(), g.relay.Warnings()...)}
+		Nodes: g.relay.Nodes(), Guard: g.guard.State(), Ports: []Port{}, Warnings: append(g.warnings(g.config.Networks), g.relay.Warnings()...)}
 	for _, nic := range g.ports.nics {
 		port := Port{NIC: nic}
 		if open := g.ports.open[nic.Index]; open != nil {
@@ -93,8 +93,8 @@ func addHosts(ctx context.Context, nodes *relay.Relay, ports []Port) error {
 }
 
 // warnings are those about this machine. `status` shows them, and the nodes get them.
-func (g *gateway) warnings() []string {
-	found := warnings(g.topology, g.config.Networks)
+func (g *gateway) warnings(networks []config.Network) []string {
+	found := warnings(g.topology, networks)
 	if err := g.discovery.Hang(); err != nil {
 		found = append(found, err.Error())
 	}

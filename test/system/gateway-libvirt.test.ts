@@ -208,7 +208,7 @@ describe('the gateway under libvirt', skipFor(missingGo), () => {
 
   test("registers the reference's tenants", async () => {
     await lan.follow(REFERENCE, '## Tenants whose subnets overlap');
-    expect(await operate('metadctl gateway list')).toMatch(/^hv2 .* (red blue|blue red)$/m);
+    expect(await operate('metadctl gateway list')).toMatch(/^hv2 .* (red blue|blue red) +never installed/m);
   });
 
   test('is back after a reboot of the hypervisor', async () => {

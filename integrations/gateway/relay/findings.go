@@ -17,22 +17,32 @@ type findings struct {
 	unreachable []failure
 	// Current voters of a cluster that the gateway does not use.
 	otherClusters []string
+	warnings      []string
 }
 
 func (r *Relay) findings() (found findings) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	for _, n := range r.nodes() {
-		switch state := n.state.Load(); {
+		state := n.state.Load()
+		hasLasted := time.Since(state.since) >= r.limits.downGrace
+		switch {
+		case state.health == refusing && hasLasted && slices.ContainsFunc(r.nodes(), (*node).isTeller):
+			found.warnings = append(found.warnings, n.url+" refuses this gateway, although others accept it, as after a restore: "+n.probed.problem)
+		case n.isPreferred && state.health == down && hasLasted && n.who.Cluster == "":
+			found.warnings = append(found.warnings, "the preferred node "+n.url+" has never answered: "+steady(state.problem))
 		case n.isTeller() && n.who.Role == voter && n.who.Cluster != r.cluster:
 			found.otherClusters = append(found.otherClusters, n.url)
 		case state.health >= stale && n.trialProblem != "":
 			found.unreachable = append(found.unreachable, failure{n.url, n.trialProblem})
-		case state.health == down && time.Since(state.since) >= r.limits.downGrace && r.isAlive(n.who):
+		case state.health == down && hasLasted && r.isAlive(n.who):
 			found.unreachable = append(found.unreachable, failure{n.url, steady(state.problem) + adviceFor(n)})
 		}
 	}
-	return findings{first(found.unreachable, maxNodes), first(found.otherClusters, maxNodes)}
+	if problem := r.saveProblem.Load(); problem != nil && *problem != "" {
+		found.warnings = append(found.warnings, "can't store the cluster's members, so a restart would forget them: "+*problem)
+	}
+	return findings{first(found.unreachable, maxNodes), first(found.otherClusters, maxNodes), found.warnings}
 }
 
 func adviceFor(n *node) string {
@@ -54,7 +64,8 @@ func (r *Relay) isAlive(who identity) bool {
 }
 
 func (f findings) equals(other findings) bool {
-	return slices.Equal(f.unreachable, other.unreachable) && slices.Equal(f.otherClusters, other.otherClusters)
+	return slices.Equal(f.unreachable, other.unreachable) && slices.Equal(f.otherClusters, other.otherClusters) &&
+		slices.Equal(f.warnings, other.warnings)
 }
 
 // Warnings returns the findings for an operator.
@@ -67,15 +78,7 @@ func (r *Relay) Warnings() (warnings []string) {
 	for _, one := range found.unreachable {
 		warnings = append(warnings, fmt.Sprintf("can't open a new connection to %s: %s", one.url, one.reason))
 	}
-	return append(warnings, r.ownWarnings()...)
-}
-
-// ownWarnings are about this machine.
-func (r *Relay) ownWarnings() []string {
-	if problem := r.saveProblem.Load(); problem != nil && *problem != "" {
-		return []string{"can't store the cluster's members, so a restart would forget them: " + *problem}
-	}
-	return nil
+	return append(warnings, found.warnings...)
 }
 
 // tryNewConnections finds what an old connection hides until the node restarts: a certificate that the gateway does not

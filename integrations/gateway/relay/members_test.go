@@ -429,3 +429,16 @@ func TestAFormerMemberGainsNoSayByBeingPreferred(t *testing.T) {
 	untilProbed(t, r, 1)
 	untilStates(t, r, "current", "unused")
 }
+
+func TestANodeThatAloneRefusesTheKeyAndAMistypedPreferenceGetWarnings(t *testing.T) {
+	all := startNodes(t, "a", "restored", "typo")
+	voters("one", 1, all[0])
+	all[1].onProbe(plain(401, "the key is unknown"))
+	all[2].crash()
+	r := relayWith(t, func(c *Config) { c.Nodes, c.Prefer = c.Nodes[:2], c.Nodes[2:] }, all...)
+	r.limits.downGrace = 0
+	run(t, r)
+	until(t, "two warnings", func() bool { return len(r.Warnings()) == 2 })
+	contains(t, r.Warnings()[0], all[1].URL+" refuses this gateway, although others accept it")
+	contains(t, r.Warnings()[1], "the preferred node "+all[2].URL+" has never answered")
+}

@@ -98,6 +98,8 @@ type Relay struct {
 	metrics           *metrics
 	// The SHA-256 of each certificate in Config.CA, in hex.
 	authorities []string
+	// Tells this process from another with the same key.
+	runID string
 	// Nil until SetCondition.
 	report atomic.Pointer[conditionReport]
 }
@@ -118,7 +120,7 @@ func New(config Config) (*Relay, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Relay{hasFixedNodes: config.HasFixedNodes, memoryFile: config.MemoryFile, secure: secure,
+	r := &Relay{hasFixedNodes: config.HasFixedNodes, memoryFile: config.MemoryFile, secure: secure, runID: rand.Text(),
 		log: config.Log, limits: defaultLimits, metrics: newMetrics()}
 	r.Fingerprint = fmt.Sprintf("%x", sha256.Sum256(certificate.Leaf.RawSubjectPublicKeyInfo))
 	for block, rest := pem.Decode(config.CA); block != nil; block, rest = pem.Decode(rest) {

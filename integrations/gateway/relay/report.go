@@ -56,14 +56,13 @@ type conditionReport struct {
 func (r *Relay) SetCondition(c Condition) {
 	c.VMs = first(c.VMs, maxReportedNICs)
 	c.Unserved = first(c.Unserved, maxReportedNICs-len(c.VMs))
-	c.Warnings = append(r.ownWarnings(), c.Warnings...)
 	found := r.findings()
 	if last := r.report.Load(); last != nil && last.equals(c) && last.findings.equals(found) {
 		return
 	}
 	body, _ := json.Marshal(object{
-		"release": shortened(c.Release), "guard": c.HasGuard, "authorities": each(first(r.authorities, maxAuthorities), shortened),
-		"warnings": each(first(c.Warnings, maxWarnings), shortReason), "vms": each(c.VMs, VM.row), "unserved": each(c.Unserved, Unserved.row),
+		"release": shortened(c.Release), "run": r.runID, "guard": c.HasGuard, "authorities": each(first(r.authorities, maxAuthorities), shortened),
+		"warnings": each(first(slices.Concat(found.warnings, c.Warnings), maxWarnings), shortReason), "vms": each(c.VMs, VM.row), "unserved": each(c.Unserved, Unserved.row),
 		"otherClusters": each(found.otherClusters, shortened),
 		"unreachable": each(found.unreachable, func(f failure) object {
 			return object{"url": shortened(f.url), "reason": shortReason(f.reason)}

@@ -40,7 +40,7 @@ func TestANodeGetsTheReportThatItLacks(t *testing.T) {
 	start := fmt.Sprintf(`{"authorities":["%x"],`, sha256.Sum256(n.TLS.Certificates[0].Certificate[0]))
 	r.SetCondition(condition)
 	run(t, r)
-	untilReported(start + `"guard":true,"otherClusters":[],"release":"0.7.0","unreachable":[],` +
+	untilReported(start + `"guard":true,"otherClusters":[],"release":"0.7.0","run":"` + r.runID + `","unreachable":[],` +
 		`"unserved":[{"mac":"52:54:00:00:00:13","name":"","network":"","reason":"on no bridge","state":"ignored","tap":"tap1"}],` +
 		`"vms":[{"name":"` + strings.Repeat("x", maxVMBytes) + `","nic":"52:54:00:00:00:13@lan",` +
 		`"smbios":{"assetTag":"","noCloud":false,"product":"OpenStack Nova"},"uuid":"` + uuid + `"},{"name":"web-3","nic":"52:54:00:00:00:13@lan","uuid":""}],` +
@@ -54,7 +54,7 @@ func TestANodeGetsTheReportThatItLacks(t *testing.T) {
 	n.update(func() { has = "" })
 	untilAsked(t, n, sent+1)
 	r.SetCondition(Condition{})
-	untilReported(start + `"guard":false,"otherClusters":[],"release":"","unreachable":[],"unserved":[],"vms":[],"warnings":[]}`)
+	untilReported(start + `"guard":false,"otherClusters":[],"release":"","run":"` + r.runID + `","unreachable":[],"unserved":[],"vms":[],"warnings":[]}`)
 	equal(t, len(nodes[1].requests()), 0)
 }
 

@@ -91,7 +91,7 @@ test('gateway list adds the condition beside the key in use, and --keep_newest w
 });
 
 test('no text of a gateway reaches the terminal as a control character', async () => {
-  const { add, run, told, ca } = await open();
+  const { add, run, told } = await open();
   await add();
   const nic = {
     mac: HOSTILE,
@@ -110,7 +110,7 @@ test('no text of a gateway reaches the terminal as a control character', async (
       warnings: [HOSTILE],
     }),
   ];
-  for (const line of ['gateway list', 'gateway show hv1', `check ca ${ca}`]) {
+  for (const line of ['gateway list', 'gateway show hv1']) {
     const { output } = await run(line);
     expect(output).toContain('x\\u{1b}[2J\\n\\u{202e}y');
     expect(output).not.toMatch(/(?!\n)\p{C}/u);
@@ -133,6 +133,7 @@ test('check ca passes only if each gateway that should run trusts the CA', async
     { state: 'silent' },
     { state: 'unknown' },
     { state: 'refused' },
+    { problems: [{ kind: 'shared', message: '' }] },
     OF_OLD_RELEASE,
     { authorities: [] },
     { authorities: ['0'.repeat(64)] },

@@ -56,6 +56,8 @@ export type GatewayState = (typeof GATEWAY_STATES)[number];
  * - `connection`: it could not open a new connection to a living member.
  * - `clusters`: current voters of several clusters answer it.
  * - `duplicate`: one of its NICs is also active on another hypervisor, and that is no migration.
+ * - `shared`: several hypervisors use its file, so one can hide the silence of another.
+ * - `warnings`: it reports a fault of its hypervisor or its file, such as a missing bridge.
  */
 export const GATEWAY_PROBLEMS = [
   'silent',
@@ -64,6 +66,8 @@ export const GATEWAY_PROBLEMS = [
   'connection',
   'clusters',
   'duplicate',
+  'shared',
+  'warnings',
 ] as const;
 export type GatewayProblemKind = (typeof GATEWAY_PROBLEMS)[number];
 
@@ -179,7 +183,7 @@ export class ManagedGateways {
 
   /**
    * Marks a gateway as off on purpose, so that its silence is no problem, or removes the mark. The mark ends by itself
-   * when the gateway is heard more than an hour later. It needs feature level 7, and makes no version.
+   * when the gateway starts again, or is heard more than an hour later. It needs feature level 7, and makes no version.
    */
   async setOff(name: string, off: boolean, options: WriteOptions = {}): Promise<WriteResult> {
     return this.#calls.write({ method: 'PUT', target: statusTargetOf(name), body: { off } }, options);

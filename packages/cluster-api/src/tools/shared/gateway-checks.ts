@@ -26,7 +26,7 @@ const PROBLEMS: Readonly<
   silent: {
     label: 'silent',
     remedy: (name) =>
-      `start metad-gateway on its hypervisor, or see why in metad-gateway status there. If it is off on purpose, run metadctl gateway off ${name}`,
+      `run metad-gateway status on its hypervisor: it may be stopped, reach no member, or have a key that is newer than a restored backup. If it is off on purpose, run metadctl gateway off ${name}`,
   },
   unguarded: {
     label: 'no guard',
@@ -52,6 +52,14 @@ const PROBLEMS: Readonly<
     label: 'duplicate NIC',
     remedy: () =>
       'stop the copy of the VM, or give it another MAC address. metadctl requests shows what each copy has read',
+  },
+  shared: {
+    label: 'shared file',
+    remedy: () => 'give each hypervisor a file of its own from metadctl gateway add',
+  },
+  warnings: {
+    label: 'warnings',
+    remedy: (name) => `see metadctl gateway show ${name}, and metad-gateway status on its hypervisor`,
   },
 };
 

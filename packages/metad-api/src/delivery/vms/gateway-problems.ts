@@ -68,11 +68,25 @@ export function problemsOf(heard: readonly Sender[], duplicates: readonly string
       bodies.flatMap(({ otherClusters }) => otherClusters),
     ),
     duplicate: listing('has NICs that are active on two hypervisors:', duplicates),
+    shared: listing(
+      'runs on several hypervisors, at',
+      heard.filter((one) => heard.some((other) => runSideBySide(one, other))).map(({ address }) => address),
+    ),
+    warnings: listing(
+      'warns:',
+      bodies.flatMap(({ warnings }) => warnings),
+    ),
   };
   return GATEWAY_PROBLEMS.flatMap((kind): GatewayProblem | [] => {
     const message = messages[kind];
     return message ? { kind, message } : [];
   });
+}
+
+/** One hypervisor may have several addresses, but has one process, except for a moment after a restart. */
+function runSideBySide(one: Sender, other: Sender): boolean {
+  const overlap = Math.min(one.confirmedAt, other.confirmedAt) - Math.max(one.run.since, other.run.since);
+  return one.report?.body.run !== other.report?.body.run && overlap >= SILENCE_MS;
 }
 
 /** Returns '' if there are no items. */

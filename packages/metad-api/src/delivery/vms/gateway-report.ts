@@ -8,6 +8,8 @@ import { parseWithSchema } from '../peer-queries/parse-json.ts';
 // The body in which a gateway reports its condition and its NICs. All its texts are untrusted.
 
 const MAX_NICS_PER_REPORT = 2000;
+const MAX_WARNINGS = 32;
+const FORBIDDEN_NICS = 'it has NICs in a network that its key does not allow';
 export const MAX_REPORT_BYTES = 4 * 1024 * 1024;
 
 /** Chosen by the gateway. Equal digests mean equal reports. */
@@ -44,9 +46,11 @@ const REPORT = z
     vms: listOf(SERVED_NIC, MAX_NICS_PER_REPORT),
     unserved: listOf(UNSERVED_NIC, MAX_NICS_PER_REPORT),
     release: TEXT,
+    /** Differs for each process. */
+    run: TEXT.default(''),
     guard: z.boolean(),
     authorities: listOf(z.string().regex(/^[\da-f]{64}$/), 32),
-    warnings: listOf(REASON, 32),
+    warnings: listOf(REASON, MAX_WARNINGS),
     unreachable: listOf(z.object({ url: TEXT, reason: REASON }), 64),
     otherClusters: listOf(TEXT, 64),
   })
@@ -63,7 +67,7 @@ export interface GatewayReport {
   readonly size: number;
 }
 
-/** Parses a report. Served NICs in networks that the key does not allow are left out. */
+/** Parses a report. A NIC in a network that the key does not allow counts as unserved. */
 export function readReport(text: string, digest: string, key: GatewayKey): Checked<GatewayReport> {
   const body = DIGEST.test(digest) ? parseWithSchema(REPORT, text) : null;
   if (body === null)
@@ -71,7 +75,14 @@ export function readReport(text: string, digest: string, key: GatewayKey): Check
   const served = new Map<string, ServedNic>();
   for (const vm of body.vms) {
     const client = readNic(vm.nic, key);
+    const [mac = '', network = ''] = vm.nic.split('@');
     if (client.type === 'ok') served.set(client.value, vm);
+    else {
+      const reason = client.problem.message;
+      body.unserved.push({ tap: '', mac, network, name: vm.name, state: 'unserved', reason });
+      if (!body.warnings.includes(FORBIDDEN_NICS))
+        body.warnings = [FORBIDDEN_NICS, ...body.warnings].slice(0, MAX_WARNINGS);
+    }
   }
   return ok({ digest, body: { ...body, vms: [...served.values()] }, served, size: text.length });
 }

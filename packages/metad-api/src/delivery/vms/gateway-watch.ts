@@ -141,11 +141,15 @@ export class GatewayWatch {
     return { gateways, notes: hasNotes ? notes : [] };
   }
 
-  /** Whether the gateway runs although the time for its shutdown is over. `markedAt` is a time of the cluster. */
+  /** Whether the gateway has started again, or runs although the time for its shutdown is over. `markedAt` is a time of the cluster. */
   #isBack(senders: readonly Sender[], markedAt: number): boolean {
     const { replica, vmReports, clock } = this.#parts;
-    const shutdownEnd = clock.now() + (markedAt + SHUTDOWN_MS - clusterTimeOf(replica));
-    return senders.some(({ acceptedAt }) => vmReports.isRecent(acceptedAt) && acceptedAt > shutdownEnd);
+    const marked = clock.now() + (markedAt - clusterTimeOf(replica));
+    return senders.some(
+      ({ acceptedAt, run }) =>
+        vmReports.isRecent(acceptedAt) &&
+        (acceptedAt > marked + SHUTDOWN_MS || (run.isRestart && run.since > marked)),
+    );
   }
 
   #stateOf(

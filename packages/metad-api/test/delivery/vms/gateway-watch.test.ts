@@ -32,7 +32,7 @@ test('every node shows a gateway that uses only the learner, and no version is m
     expect(await cluster.show('hv', node)).toEqual({
       name: 'hv',
       state: 'up',
-      problems: [],
+      problems: [{ kind: 'warnings', message: 'warns: odd' }],
       removed: false,
       markedOff: null,
       lastContactMs: TICK_MS,
@@ -109,6 +109,53 @@ test.each([
   hv.report = {};
   await cluster.pass(2 * TICK_MS);
   await expectEverywhere(cluster, { hv: 'up' });
+});
+
+test('a NIC in a network that the key does not allow is shown as unserved, on each node', async () => {
+  const cluster = new GatewayCluster();
+  cluster.start(await cluster.addKey('hv'), { nodes: [LEARNER], report: { vms: [guideVm(`${MAC}@other`)] } });
+  await cluster.pass(2 * TICK_MS);
+  await expectEverywhere(cluster, { hv: 'up warnings' });
+  expect((await cluster.show('hv')).nics).toMatchObject([
+    { state: 'unserved', mac: MAC, network: 'other', reason: expect.stringContaining('may not ask') },
+  ]);
+});
+
+test('one file on two hypervisors is a problem, but one process with two addresses is none', async () => {
+  const cluster = new GatewayCluster();
+  const key = await cluster.addKey('hv');
+  const [one, other] = ['10.0.0.1', '10.0.0.2'].map((address) =>
+    cluster.start(key, { address, report: { run: 'a' } }),
+  );
+  if (one === undefined || other === undefined) throw new Error('no gateways');
+  await cluster.pass(MINUTE);
+  one.report = { run: 'b' };
+  await cluster.pass(TICK_MS);
+  await expectEverywhere(cluster, { hv: 'up' });
+  await cluster.pass(30_000);
+  await expectEverywhere(cluster, { hv: 'up shared' });
+  other.report = { run: 'b' };
+  await cluster.pass(TICK_MS);
+  await expectEverywhere(cluster, { hv: 'up' });
+});
+
+test('a mark as off does not hide a crash after the next start', async () => {
+  const cluster = new GatewayCluster();
+  const key = await cluster.addKey('hv');
+  cluster.start(key, { report: { run: 'a' } });
+  await cluster.pass(TICK_MS);
+  await cluster.manage('PUT', '/v1/gateway-status/hv', { off: true });
+  for (const [run, verdict] of [
+    ['a', 'off'],
+    ['b', 'silent silent'],
+  ] as const) {
+    await cluster.pass(TICK_MS);
+    cluster.start(key, { report: { run } });
+    await cluster.pass(2 * TICK_MS);
+    cluster.running.clear();
+    await cluster.pass(MINUTE);
+    await expectEverywhere(cluster, { hv: verdict });
+  }
 });
 
 describe('a silent gateway', () => {
@@ -404,7 +451,7 @@ test('reports that the node has no free space for lose only their NICs', async (
     await cluster.probe(cluster.start(await cluster.addKey(`hv${at}`), { report }), 1);
   const counts = { served: 0 };
   expect(await cluster.show('hv26')).toMatchObject({
-    problems: [{ kind: 'unguarded' }],
+    problems: [{ kind: 'unguarded' }, { kind: 'warnings' }],
     counts,
     warnings: [expect.stringContaining('too large')],
   });

@@ -14,7 +14,7 @@ export function gatewaysText(gateways: readonly GatewayStatus[] | null): Promise
   );
   const problems = sample.gauge(
     'metad_gateway_problems',
-    'Gateways by problem: silent, unguarded, key, connection, clusters or duplicate. Absent while this node cannot tell.',
+    'Gateways by problem: silent, unguarded, key, connection, clusters, duplicate, shared or warnings. Absent while this node cannot tell.',
     ['problem'],
   );
   if (gateways === null) return metricsText(sample);

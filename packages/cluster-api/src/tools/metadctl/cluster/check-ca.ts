@@ -50,7 +50,7 @@ export function checkCaCommand(options: ProgramOptions): Command {
 }
 
 function judge(gateway: GatewayStatus, wanted: readonly string[]): Omit<Verdict, 'name'> {
-  const { name, state, authorities, addresses } = gateway;
+  const { name, state, authorities, problems } = gateway;
   const fail = (note: string) => ({ passed: false, note });
   if (state === 'off') return { passed: true, note: `it is off; ${EDIT} before it starts again` };
   if (state === 'new')
@@ -65,18 +65,18 @@ function judge(gateway: GatewayStatus, wanted: readonly string[]): Omit<Verdict,
   if (authorities === null) return fail('it does not report what it trusts; upgrade metad-gateway there');
   if (!wanted.every((one) => authorities.includes(one)))
     return fail(`it does not trust the CA; ${EDIT}, and restart metad-gateway`);
-  if (addresses.length <= 1) return { passed: true };
-  return {
-    passed: true,
-    note: `it is heard from ${addresses.join(', ')}; if hypervisors share its file, check each of them`,
-  };
+  return problems.some(({ kind }) => kind === 'shared')
+    ? fail('several hypervisors share its file, and one of them may be stopped; give each its own')
+    : { passed: true };
 }
 
 /** The SHA-256 of each certificate, as gateways report it. */
 function fingerprintsIn(file: string): string[] {
   return certificatesIn(file).map((pem) => {
     try {
-      return new X509Certificate(pem).fingerprint256.replaceAll(':', '').toLowerCase();
+      const { ca, fingerprint256 } = new X509Certificate(pem);
+      if (!ca) throw new Error('it is not that of a CA');
+      return fingerprint256.replaceAll(':', '').toLowerCase();
     } catch (error) {
       throw new CommandError(`${file} has an invalid certificate: ${reasonOf(error)}`, EXIT.usage);
     }

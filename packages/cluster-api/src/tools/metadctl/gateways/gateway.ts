@@ -129,7 +129,7 @@ function markCommand(word: 'off' | 'on', options: ProgramOptions): Command {
     withClient(command, options, async (session) => {
       await unlessOldNode(session.client.gateways.setOff(name, off, { signal: session.signal }), session);
       const text = off
-        ? `marked the gateway ${name} as off; this does not stop it. The mark ends with metadctl gateway on ${name}, or when it is heard more than an hour from now`
+        ? `marked the gateway ${name} as off; this does not stop it. The mark ends with metadctl gateway on ${name}, at its next start, or when it is heard more than an hour from now`
         : `the gateway ${name} is not marked as off; health warns if it is silent`;
       session.show({ name, off }, { table: () => text, value: () => name });
     }),
