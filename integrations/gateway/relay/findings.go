@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -85,7 +86,8 @@ func (r *Relay) Warnings() (warnings []string) {
 // trust, or a firewall. It reports the second failure in a row.
 func (r *Relay) tryNewConnections(ctx context.Context, n *node) {
 	l := &r.limits
-	hasFailed := false
+	hasFailed, reloads := false, 0
+	turn := rand.Uint32()
 	// Gateways that have started together must not try together.
 	for wait := l.trialInterval/2 + rand.N(l.trialInterval/2); ; {
 		select {
@@ -93,6 +95,15 @@ func (r *Relay) tryNewConnections(ctx context.Context, n *node) {
 			return
 		case <-time.After(wait):
 		}
+		wait = l.trialInterval
+		r.mutex.Lock()
+		said := *cmp.Or(n.said, new(Status))
+		r.mutex.Unlock()
+		// A node that asks for fewer probes also gets fewer handshakes, unless it may have a new certificate.
+		if turn++; turn%uint32(1+min(said.RestMs/1000, 3)) != 0 && !hasFailed && said.Reloads == reloads {
+			continue
+		}
+		reloads = said.Reloads
 		var err error
 		if n.state.Load().health >= stale {
 			fresh := newNode(n.url, r.secure, new(atomic.Int64))
@@ -104,7 +115,7 @@ func (r *Relay) tryNewConnections(ctx context.Context, n *node) {
 			n.trialProblem = steady(err.Error())
 		}
 		r.mutex.Unlock()
-		if wait, hasFailed = l.trialInterval, err != nil; hasFailed {
+		if hasFailed = err != nil; hasFailed {
 			wait = 2 * l.probeInterval
 		}
 	}

@@ -288,6 +288,8 @@ func TestAnOldConnectionDoesNotHideAnUntrustedCertificate(t *testing.T) {
 	}
 	r := newRelay(t, a)
 	r.limits.trialInterval = 10 * time.Millisecond
+	a.onProbe(plain(200, `{"name":"hv1","current":true,"restMs":3000}`))
+	r.limits.maxRest = 0
 	run(t, r)
 	untilStates(t, r, "current")
 	stranger, _ := selfSigned(configFor().Key)

@@ -74,6 +74,8 @@ type Status struct {
 	Members []member `json:"members"`
 	// A node with many gateways asks for this much more time between two probes.
 	RestMs uint16 `json:"restMs"`
+	// How often it has read its certificates again.
+	Reloads int `json:"reloads"`
 }
 
 // Nodes returns the nodes of the file in its order, and then the learned ones.

@@ -229,6 +229,7 @@ function serveNode(
       logger.level = logLevel;
       for (const port of ports.open.metadata) port.reload(serverTls(tls, 'metadata'));
       for (const port of ports.open.manage) port.reload(serverTls(tls, 'manage'));
+      directory.reloads += 1;
       apps.manage.setTokens(manageTokens);
       if (neutronSecrets !== undefined) apps.setNeutronSecrets(neutronSecrets);
     },

@@ -31,6 +31,8 @@ export class MemberDirectory {
   readonly #parts: DirectoryParts;
   #entries = new Map<number, Entry>();
   #followed: ReplicaStatus['trusted'];
+  /** After a reload, gateways test that they still trust this node's certificate. */
+  reloads = 0;
 
   constructor(parts: DirectoryParts) {
     this.#parts = parts;
@@ -54,7 +56,7 @@ export class MemberDirectory {
     const { cluster, index } = trusted;
     const role = isInvited ? 'invited' : isVoter ? 'voter' : 'learner';
     const node = { cluster, id, role, index };
-    if (isInvited) return { node };
+    if (isInvited) return { node, reloads: this.reloads };
     const now = performance.now();
     const members = [];
     for (const [member, entry] of this.#entries) {
@@ -62,7 +64,7 @@ export class MemberDirectory {
         void this.#ask(member, entry);
       members.push({ id: member, address: member === id ? ownAddress : entry.address });
     }
-    return { node, version: replica.version(), members };
+    return { node, reloads: this.reloads, version: replica.version(), members };
   }
 
   async #ask(member: number, entry: Entry): Promise<void> {

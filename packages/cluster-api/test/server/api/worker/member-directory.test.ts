@@ -60,5 +60,6 @@ test('lists all members, and the addresses of 64', async () => {
 test('an invited learner says only what it is', () => {
   expect(open([2, 3], true).directory.describe()).toEqual({
     node: { cluster: 'c', id: 1, role: 'invited', index: 7 },
+    reloads: 0,
   });
 });
