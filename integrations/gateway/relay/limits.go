@@ -45,7 +45,7 @@ var defaultLimits = limits{
 	dialTimeout: 5 * time.Second, responseTimeout: 30 * time.Second, holdTimeout: 62 * time.Minute,
 	probeInterval: time.Second, probeTimeout: 3 * time.Second, slowProbeTimeout: 15 * time.Second, pingTimeout: 10 * time.Second,
 	downGrace: 20 * time.Second, clusterGrace: 30 * time.Second, trialInterval: 45 * time.Second, startTimeout: time.Second,
-	maxRest: 3 * time.Second, lostResponses: 2048,
+	maxRest: 4 * time.Second, lostResponses: 2048,
 	bootTimeout: 8 * time.Second, noCloudTimeout: 30 * time.Second,
 }
 

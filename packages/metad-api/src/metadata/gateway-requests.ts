@@ -165,11 +165,11 @@ function addressOf({ peerAddress = '' }: Pick<ApiRequest, 'peerAddress'>): strin
 }
 
 /**
- * A gateway probes each second, plus `restMs`. Up to 1,000 gateways, that keeps a node at 250 probes a second. The rest
+ * A gateway probes each second, plus `restMs`. Up to 1,000 gateways, that keeps a node at 200 probes a second. The rest
  * has a limit, because a gateway must probe within `PROBE_INTERVAL_MS`.
  */
 function restFor(gateways: number): { restMs?: number } {
-  return gateways > 250 ? { restMs: Math.min(4 * gateways - 1000, 3000) } : {};
+  return gateways > 200 ? { restMs: Math.min(5 * gateways - 1000, 4000) } : {};
 }
 
 function jsonAnswer(document: object): Answer {
