@@ -159,13 +159,20 @@ func (r *Relay) nodes() []*node {
 // Run probes the nodes and follows the cluster until the context ends. Without it, a request does not leave a node that hangs.
 func (r *Relay) Run(ctx context.Context) {
 	r.startedAt.Store(new(time.Now()))
-	// It may hang in the file system.
-	recalled := make(chan struct{})
-	go r.remember(ctx, recalled)
-	select {
-	case <-recalled:
-	case <-time.After(r.limits.startTimeout):
+	recalled, remembered := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(remembered)
+		r.remember(ctx, recalled)
+	}()
+	// That goroutine may hang in the file system.
+	awaitBriefly := func(done <-chan struct{}) {
+		select {
+		case <-done:
+		case <-time.After(r.limits.startTimeout):
+		}
 	}
+	awaitBriefly(recalled)
+	defer awaitBriefly(remembered)
 	r.mutex.Lock()
 	r.running = ctx
 	for _, n := range r.nodes() {

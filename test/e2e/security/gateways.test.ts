@@ -81,7 +81,7 @@ test('gateway add writes one private file, and holds early guests only in an unu
   });
   expect(readFileSync(file, 'utf8')).toBe(content);
   expect((await ctl('gateway', 'list')).output).toMatch(
-    /^NAME .*\nhv1 +[0-9a-f]{12} .* never +blue lan red\n$/,
+    /^NAME .*\nhv1 +[0-9a-f]{12} .* never +blue lan red +never installed.*\n$/,
   );
   // The key is no credential, and has not closed the port.
   expect(await manage().credentials.list()).toEqual([]);
