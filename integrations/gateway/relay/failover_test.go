@@ -57,6 +57,8 @@ func TestARequestGoesOnUnlessThatCouldHarm(t *testing.T) {
 			r.Check(t.Context())
 			if a.onGuest(c.first); c.first == nil {
 				a.crash()
+				// Until the relay notices, a report may have arrived.
+				until(t, "a closed connection", func() bool { return r.listed[0].closeIdle(never) == 0 })
 			}
 			g := openGuest(t, r, web)
 			for sent, want := range map[string]string{get("/"): c.read, report: c.report, get("/?wait=true"): c.blindPoll} {
