@@ -15,6 +15,8 @@ import { timeOf } from './operator.ts';
 const GUESTS = 10_000;
 const GUESTS_PER_GATEWAY = 100;
 const LIMIT_MS = 10 * 60_000;
+/** Longer than the time between two probes of a gateway. */
+const IDLE_MS = 10_000;
 
 interface Variant {
   readonly name: string;
@@ -41,7 +43,10 @@ export interface Cluster {
 type Figures = Map<string, number>;
 
 const ROWS = {
+  idle: 'no request, cores of the nodes',
   boot: 'a boot, CPU ms of the nodes',
+  bootTime: 'all boot, s',
+  reboot: 'a reboot, CPU ms of the nodes',
   open: 'opening a long poll, CPU ms',
   memory: 'a long poll, KiB',
   wake: 'one write wakes all, s',
@@ -59,7 +64,7 @@ export async function measureGateways(options: SuiteOptions): Promise<void> {
   const ratio = (row: string, of?: Figures, to?: Figures): number =>
     (of?.get(row) ?? 0) / (to?.get(row) || 1);
   printRatios(
-    [ROWS.boot, ROWS.memory, ROWS.wakeCpu].flatMap((row) => [
+    [ROWS.boot, ROWS.reboot, ROWS.memory, ROWS.wakeCpu].flatMap((row) => [
       { name: `${row}: gateways / plain port`, ratio: ratio(row, own, plain) },
       { name: `${row}: three times the guests / gateways`, ratio: ratio(row, large, own) },
     ]),
@@ -141,20 +146,36 @@ class Run {
   async measureCosts(passes: number): Promise<void> {
     const { fleet, variant } = this.#parts;
     await this.#untilCalm();
-    this.figures.set(ROWS.boot, await this.#cpuOf(() => fleet.boot()));
+    const idleMs = Math.min(IDLE_MS, variant.guests);
+    this.figures.set(ROWS.idle, ((await this.#cpuOf(() => sleep(idleMs))) * variant.guests) / idleMs);
+    // The first boot fills the nodes' caches, so it can't be repeated.
+    const boot = await this.#repeat(1, () => fleet.boot());
+    this.figures.set(ROWS.boot, median(boot.cpu)).set(ROWS.bootTime, median(boot.times) / 1000);
+    const reboots = await this.#repeat(variant.learners ? 1 : passes, () => fleet.boot());
+    this.figures.set(ROWS.reboot, median(reboots.cpu));
     const before = await this.#resident();
     this.figures.set(ROWS.open, await this.#cpuOf(() => fleet.wait().then(() => this.#untilWaiting())));
     if (!variant.nodeRelease)
       this.figures.set(ROWS.memory, ((await this.#resident()) - before) / 1024 / variant.guests);
+    const wakes = await this.#repeat(
+      passes,
+      () => this.#wake(),
+      () => this.#untilWaiting(),
+    );
+    this.figures.set(ROWS.wake, median(wakes.times) / 1000).set(ROWS.wakeCpu, median(wakes.cpu));
+  }
+
+  /** The CPU time includes what follows an action; its duration does not. */
+  async #repeat(passes: number, action: () => Promise<unknown>, follow?: () => Promise<unknown>) {
     const [times, cpu]: [number[], number[]] = [[], []];
     for (let pass = 0; pass < passes; pass += 1)
       cpu.push(
         await this.#cpuOf(async () => {
-          times.push(await timeOf(() => this.#wake()));
-          await this.#untilWaiting();
+          times.push(await timeOf(action));
+          await follow?.();
         }),
       );
-    this.figures.set(ROWS.wake, median(times) / 1000).set(ROWS.wakeCpu, median(cpu));
+    return { times, cpu };
   }
 
   async measureFaults(): Promise<void> {
