@@ -37,6 +37,8 @@ export interface RestorePlan {
   readonly membership: Membership;
   /** Must have a new cluster id, so that nodes and clients of the old cluster don't use this one. */
   readonly identity: NodeIdentity;
+  /** A version that clients may have seen. The new version is higher than this one, too. */
+  readonly afterVersion?: Version | undefined;
   /** Makes the settings of the new cluster from those of the backup. Default: it has none. */
   readonly settings?: (before: readonly Setting[], featureLevel: number) => readonly Setting[];
 }
@@ -134,13 +136,14 @@ function replaceSettings(db: Database.Database, { settings = () => [] }: Restore
 /** The author of the first version in the history. */
 const RESTORED = 'restored from a backup';
 
-function resetPosition(db: Database.Database, { backup, membership, identity }: RestorePlan): Position {
+function resetPosition(db: Database.Database, plan: RestorePlan): Position {
+  const { backup, membership, identity, afterVersion = 0 } = plan;
   db.exec(DROP_MANIFEST);
   const row = db.prepare<[], PositionRow>(READ_POSITION).raw().get();
   if (row === undefined) throw new StoreError('damaged', `${backup} is damaged: its position is missing`);
   const before = decoding(backup, () => decodePosition(row));
   const applied = { term: term(1), leader: identity.node, index: logIndex(1) };
-  const next = versionAfterRestore(before.version);
+  const next = versionAfterRestore(version(Math.max(before.version, afterVersion)));
   const history = new HistoryTable(db, HISTORY_LIMITS);
   const lastTrimmedVersion = history.add({
     version: next,

@@ -223,6 +223,26 @@ describe('metad --restore', () => {
     expect(await cluster.readAll(3)).toEqual(await cluster.readAll(2));
     await cluster.kill9(2, 3);
   });
+
+  test.for([
+    [0, 2 ** 40],
+    [2 ** 40, 2 * 2 ** 40],
+    [3 * 2 ** 40 + 17, 4 * 2 ** 40],
+    [2 ** 53 - 2 ** 40 - 1, 2 ** 53 - 2 ** 40],
+  ])('with --after_version %i starts at version %i', async ([after, version]) => {
+    const dataDir = join(folder, `after-${after}`);
+    const output = await metadctlOk('restore', file, '--data_dir', dataDir, '--after_version', `${after}`);
+    expect(output).toMatch(new RegExp(`new cluster \\S+ with node 1, at version ${version}\n`));
+    expect(shown(await metadctlOk('verify', dataDir), 'version')).toBe(version);
+  });
+
+  test.for(['-1', '1.5', '', `${2 ** 53 - 2 ** 40}`])('refuses --after_version "%s"', async (after) => {
+    const flags = ['--data_dir', join(folder, 'refused'), '--after_version', after];
+    expect(await metadctl('restore', file, ...flags)).toEqual({
+      code: 2,
+      output: expect.stringContaining('expected an integer from 0 to'),
+    });
+  });
 });
 
 describe('a restored node', LONG_ONLY, () => {

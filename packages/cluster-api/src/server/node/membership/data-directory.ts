@@ -101,6 +101,7 @@ interface RestoredNode {
    * `KEPT_SESSIONS_LEVEL`.
    */
   readonly keepsSessions?: boolean | undefined;
+  readonly afterVersion?: Version | undefined;
 }
 
 /** Restores a backup from a file or a pipe. A refused backup leaves nothing behind. Rejects with a StoreError. */
@@ -119,7 +120,8 @@ export async function restoreFrom(
  * Creates the data directory of a new cluster with one node from a backup. The cluster and the node get new ids, so the
  * nodes of the old cluster refuse this node. Blocks the thread. Throws a StoreError.
  */
-function restoreCluster(backup: string, { dataDir, node, addr, keepsSessions }: RestoredNode): Restored {
+function restoreCluster(backup: string, target: RestoredNode): Restored {
+  const { dataDir, node, addr, keepsSessions, afterVersion } = target;
   let warning: string | null = null;
   const identity = { node, instance: randomUUID(), cluster: randomUUID() };
   const nodes = new Map([[node, { addr, instance: identity.instance }]]);
@@ -127,6 +129,7 @@ function restoreCluster(backup: string, { dataDir, node, addr, keepsSessions }: 
     backup,
     dataDir,
     identity,
+    afterVersion,
     membership: { configs: [[node]], nodes },
     settings(before, level) {
       const sessions = restoredSessionSettings(before);

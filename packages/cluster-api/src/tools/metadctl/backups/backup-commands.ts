@@ -1,7 +1,9 @@
 import { tmpdir } from 'node:os';
+import { VERSION_STEP } from '@metad/kv-store/internal';
 import { readDuration } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { removeAbandonedCopies } from '../../../common/backup-streams/temporary-copy.ts';
+import { integer } from '../../../common/values/values.ts';
 import { SETTINGS } from '../../../server/for-tools.ts';
 import { isDirectory, isUrl, withFileErrors } from '../backup-targets/backup-target.ts';
 import { Folder } from '../backup-targets/folder.ts';
@@ -199,6 +201,11 @@ function restoreCommand(options: ProgramOptions): Command {
         .default(DEFAULT_ADDRESS, DEFAULT_ADDRESS),
     )
     .option('--keep_sessions', 'Keep the session modes of a backup from 0.2.0, too')
+    .option(
+      '--after_version <version>',
+      'Start above this version, too: the highest one that clients have seen',
+      flagParser(integer({ min: 0, max: Number.MAX_SAFE_INTEGER - VERSION_STEP })),
+    )
     .addOption(identityOption())
     .addOption(clusterOption())
     .action((source: string, flags: RestoreFlags) => restore(source, flags, options))

@@ -1,3 +1,4 @@
+import type { Version } from '@metad/kv-store';
 import type { NodeId } from '@metad/raft-core';
 import { inputName } from '../../../common/backup-streams/backup-input.ts';
 import { ONE_RESTORE_ADVICE, restoreFrom } from '../../../server/for-tools.ts';
@@ -9,6 +10,7 @@ export interface RestoreFlags extends BackupSourceFlags {
   readonly id: NodeId;
   readonly advertise_cluster: string;
   readonly keep_sessions?: true;
+  readonly after_version?: Version;
 }
 
 /** Creates a data directory from a backup and prints the next steps. Rejects with a StoreError. */
@@ -22,6 +24,7 @@ export async function restore(source: string, flags: RestoreFlags, options: Prog
     node: id,
     addr: advertise_cluster,
     keepsSessions: keep_sessions,
+    afterVersion: flags.after_version,
   });
   input.onManifest?.(restored.backup);
   print(`restored ${inputName(input.path)} (version ${restored.backup.version}) to ${data_dir}`);
