@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net"
 	"net/http"
@@ -34,6 +35,7 @@ func (g *gateway) listen(ctx context.Context) (stop func(), err error) {
 	commands := http.NewServeMux()
 	commands.HandleFunc("GET /status", func(w http.ResponseWriter, r *http.Request) { g.answerStatus(w, r, false) })
 	commands.HandleFunc("POST /sync", func(w http.ResponseWriter, r *http.Request) { g.answerStatus(w, r, true) })
+	commands.HandleFunc("PUT /config", g.takeLists)
 	var inFolder background.Task[error]
 	ctx, stopCommands := context.WithCancel(ctx)
 	inFolder.Run(g.discovery.Patience, func(error) error { return serveInFolder(ctx, path, commands) })
@@ -131,15 +133,15 @@ func (g *gateway) answerStatus(w http.ResponseWriter, r *http.Request, syncFirst
 
 // ReadStatus asks the service, which asks the nodes for the host of each port.
 func ReadStatus(ctx context.Context, runFolder string) (Status, error) {
-	return askService(ctx, runFolder, http.MethodGet, "/status")
+	return askService(ctx, runFolder, http.MethodGet, "/status", nil)
 }
 
 // Sync returns when the service has acted on the current devices and attachments. It does not wait for the nodes.
 func Sync(ctx context.Context, runFolder string) (Status, error) {
-	return askService(ctx, runFolder, http.MethodPost, "/sync")
+	return askService(ctx, runFolder, http.MethodPost, "/sync", nil)
 }
 
-func askService(ctx context.Context, runFolder, method, path string) (status Status, err error) {
+func askService(ctx context.Context, runFolder, method, path string, body io.Reader) (status Status, err error) {
 	client := http.Client{Timeout: controlTimeout, Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			path := filepath.Join(runFolder, controlSocket)
@@ -151,7 +153,7 @@ func askService(ctx context.Context, runFolder, method, path string) (status Sta
 			return new(net.Dialer).DialContext(ctx, "unix", path)
 		},
 	}}
-	request, err := http.NewRequestWithContext(ctx, method, "http://gateway"+path, nil)
+	request, err := http.NewRequestWithContext(ctx, method, "http://gateway"+path, body)
 	if err != nil {
 		return status, err
 	}

@@ -19,7 +19,7 @@ import (
 	"metad/integrations/gateway/topology"
 )
 
-// SetupOptions are the options of `setup`.
+// SetupOptions are the options of `setup`, `use` and `prefer`.
 type SetupOptions struct {
 	Bridge        string
 	DryRun, Force bool

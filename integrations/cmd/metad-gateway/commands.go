@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -94,6 +96,42 @@ func setup(in *invocation) error {
 		return errNeedsRoot
 	}
 	return gateway.Setup(in.ctx, c, nodes, options, in.stdout)
+}
+
+// setList is both `use` and `prefer`.
+func setList(in *invocation) error {
+	options := gateway.SetupOptions{Folders: in.folders}
+	in.flags.BoolVar(&options.DryRun, "dry-run", false, "")
+	in.flags.BoolVar(&options.Force, "force", false, "")
+	operand, err := in.parse("list of URLs, with commas between them")
+	if err != nil {
+		return err
+	}
+	if os.Geteuid() != 0 {
+		return errNeedsRoot
+	}
+	// Otherwise one of two simultaneous commands would undo the other. `load` reports a missing folder.
+	if folder, err := os.Open(filepath.Dir(config.DefaultPath)); err == nil {
+		defer folder.Close()
+		syscall.Flock(int(folder.Fd()), syscall.LOCK_EX)
+	}
+	c, _, err := load(config.DefaultPath, nil)
+	if err != nil {
+		return err
+	}
+	list, urls := "prefer", strings.Split(operand, ",")
+	switch {
+	case in.flags.Name() == "use":
+		list, c.Nodes = "nodes", urls
+	case operand == "none":
+		urls, c.Prefer = nil, nil
+	default:
+		c.Prefer = urls
+	}
+	if _, err := gateway.NewRelay(c, nil); err != nil {
+		return usageError{err}
+	}
+	return gateway.SetList(in.ctx, c, list, urls, options, in.stdout)
 }
 
 func uninstall(in *invocation) error {

@@ -35,6 +35,12 @@ Usage:
       --dry-run   Only list the running VMs, and whether they would get metadata
       --force     Go on although VMs would lose the metadata of the recipe
 
+  metad-gateway use URL[,URL...] [--dry-run] [--force]
+  metad-gateway prefer URL[,URL...]|none [--dry-run] [--force]
+      Replace "nodes" or "prefer" in the installed file and in the running gateway.
+      --dry-run   Only check the nodes
+      --force     Go on although none of these nodes accepts the gateway
+
   metad-gateway status [-o json]
       List the nodes, and each port with its VM, its host and its last answer.
 
@@ -93,6 +99,7 @@ type invocation struct {
 
 var commands = map[string]func(*invocation) error{
 	"setup": setup, "status": status, "attach": attach, "detach": detach, "uninstall": uninstall, "run": serve, "guard": guard,
+	"use": setList, "prefer": setList,
 }
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exitCode int) {

@@ -13,6 +13,8 @@ func TestWrongArgumentsAreRefused(t *testing.T) {
 		"setup":                              "setup needs one FILE",
 		"setup /nonexistent --dry-run":       "no such file",
 		"run --config /dev/null":             "/dev/null: the file has no nodes",
+		"use":                                "use needs one list of URLs",
+		"prefer https://a https://b":         "prefer needs one list of URLs, with commas",
 		"status --wide":                      "not defined: -wide",
 		"status -o yaml":                     `"yaml" is neither text nor json`,
 		"status tap0":                        `takes no argument, but got "tap0"`,

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"reflect"
 	"regexp"
 	"strconv"
 	"strings"
@@ -161,6 +162,21 @@ func (n Network) Place() string {
 		return n.Bridge
 	}
 	return fmt.Sprintf("%s:%d", n.Bridge, n.VLAN)
+}
+
+// TextWith returns the text after a change of one list. It keeps the comments, unless the old text is unusual YAML.
+func (c *Config) TextWith(old []byte, list string, urls []string) ([]byte, error) {
+	var line []byte
+	// A gateway of release 0.6.0 refuses even an empty `prefer`.
+	if len(urls) > 0 {
+		line, _ = yaml.Marshal(map[string][]string{list: urls})
+	}
+	place := regexp.MustCompile(`(?m)^` + list + `:.*\n(?:[ \]-].*\n)*|\z`).FindIndex(old)
+	text := fmt.Appendf(nil, "%s%s%s", old[:place[0]], line, old[place[1]:])
+	if edited, err := Parse(text); err == nil && reflect.DeepEqual(edited, c) {
+		return text, nil
+	}
+	return c.Marshal()
 }
 
 // Marshal returns the text of the file.

@@ -59,3 +59,36 @@ func TestAWrongFileIsNotQuoted(t *testing.T) {
 		}
 	}
 }
+
+func TestANewListKeepsTheRestOfTheText(t *testing.T) {
+	const head, tail = "# Ours.\nnodes: [a]\n", "# The LAN.\nnetworks:\n- network: lan\nkey: |\n  prefer: no\n"
+	const line = "prefer:\n- https://[::1]:9611\n- c\n"
+	urls := []string{"https://[::1]:9611", "c"}
+	for _, c := range []struct {
+		old  string
+		urls []string
+		// Empty: the text is written anew.
+		want string
+	}{
+		{head + tail, urls, head + tail + line},
+		{head + tail, nil, head + tail},
+		{head + "prefer: [b]\n" + tail, urls, head + line + tail},
+		{head + "prefer:\n- b\n- c\n" + tail, urls, head + line + tail},
+		{head + "prefer: [\n  b,\n]\n" + tail, nil, head + tail},
+		{head + "prefer:\n- b\n# Later.\n- c\n" + tail, nil, ""},
+		{head + tail + "prefer: [b]", urls, ""},
+		{`{"nodes": ["a"], "networks": [{"network": "lan"}], "key": "k"}`, urls, ""},
+	} {
+		file, err := Parse([]byte(c.old))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if file.Prefer = c.urls; c.want == "" {
+			anew, _ := file.Marshal()
+			c.want = string(anew)
+		}
+		if text, err := file.TextWith([]byte(c.old), "prefer", c.urls); err != nil || string(text) != c.want {
+			t.Errorf("%q: got %q, %v", c.old, text, err)
+		}
+	}
+}

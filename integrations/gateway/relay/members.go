@@ -162,15 +162,8 @@ func (r *Relay) updateNodes() {
 	advertised, before, nodes := r.advertised(), r.nodes(), slices.Clone(r.listed)
 	for _, url := range slices.Sorted(maps.Keys(advertised)) {
 		hasURL := func(n *node) bool { return n.url == url }
-		if r.hasFixedNodes || slices.ContainsFunc(r.listed, hasURL) || r.isListedAs(advertised[url]) {
-			continue
-		}
-		if i := slices.IndexFunc(before, hasURL); i >= 0 {
-			nodes = append(nodes, before[i])
-		} else {
-			n := newNode(url, r.secure, &r.metrics.handshakes)
-			nodes = append(nodes, n)
-			r.start(n)
+		if !r.hasFixedNodes && !slices.ContainsFunc(r.listed, hasURL) && !r.isListedAs(advertised[url]) {
+			nodes = append(nodes, r.nodeAt(url))
 		}
 	}
 	for _, n := range nodes {
@@ -189,6 +182,16 @@ func (r *Relay) updateNodes() {
 			n.stop()
 		}
 	}
+}
+
+// nodeAt returns the known node, or starts a new one.
+func (r *Relay) nodeAt(url string) *node {
+	if i := slices.IndexFunc(r.nodes(), func(n *node) bool { return n.url == url }); i >= 0 {
+		return r.nodes()[i]
+	}
+	n := newNode(url, r.secure, &r.metrics.handshakes)
+	r.start(n)
+	return n
 }
 
 // start probes a node until it is forgotten, or Run ends.

@@ -444,3 +444,58 @@ func TestANodeThatAloneRefusesTheKeyAndAMistypedPreferenceGetWarnings(t *testing
 	contains(t, r.Warnings()[0], all[1].URL+" refuses this gateway, although others accept it")
 	contains(t, r.Warnings()[1], "the preferred node "+all[2].URL+" has never answered")
 }
+
+func TestNewListsDisturbNoLongPoll(t *testing.T) {
+	a, site, _ := twoNodes(t)
+	voters("one", 1, a)
+	says{cluster: "one", role: invited}.at(site)
+	r := newRelay(t, a)
+	run(t, r)
+	untilStates(t, r, "current")
+	g, answer := openGuest(t, r, web), make(chan struct{})
+	a.onGuest(func(w http.ResponseWriter, r *http.Request) { <-answer; confirmed(200, "a")(w, r) })
+	// Without a version, it can't move.
+	staying := g.send(get("/?wait=true"))
+	a.untilOpen(t, 1)
+
+	r.TakeLists(relayWith(t, func(c *Config) { c.Prefer = []string{site.URL} }, a))
+	untilStates(t, r, "current", "current")
+	g.send(get("/")).expect(200, "b")
+	close(answer)
+	staying.expect(200, "a")
+
+	site.onGuest(hang)
+	moving := g.send(get(longPoll))
+	site.untilOpen(t, 1)
+	r.TakeLists(newRelay(t, a))
+	moving.expect(200, "a")
+	untilStates(t, r, "current")
+}
+
+func TestALostClusterDoesNotDelayTheRestoredOne(t *testing.T) {
+	for name, fate := range map[string]func(*fakeNode){
+		"crashed": (*fakeNode).crash, "hung": func(n *fakeNode) { n.onAll(hang) }, "alive": func(*fakeNode) {},
+	} {
+		for _, isFixed := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, " ", isFixed), func(t *testing.T) {
+				all := startNodes(t, "a", "b", "c", "d")
+				voters("lost", 9, all[:2]...)
+				r := relayWith(t, func(c *Config) { c.HasFixedNodes, c.Prefer = isFixed, c.Nodes[1:] }, all[:2]...)
+				run(t, r)
+				untilStates(t, r, "current", "current")
+				fate(all[0])
+				fate(all[1])
+				says{cluster: "restored", role: voter, index: 1, version: 1 << 40, members: all[2:]}.at(all[2:]...)
+
+				// The grace of the lost cluster never ends in this test.
+				r.TakeLists(relayWith(t, func(c *Config) { c.Prefer = []string{all[1].URL} }, all[2]))
+				want := map[*fakeNode]string{all[1]: "unused", all[2]: "current"}
+				if !isFixed {
+					want[all[0]], want[all[3]] = "unused", "current"
+				}
+				untilKnown(t, r, want)
+				openGuest(t, r, web).send(get("/")).expect(200, "c")
+			})
+		}
+	}
+}

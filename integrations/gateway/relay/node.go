@@ -35,8 +35,6 @@ type node struct {
 	url string
 	// A hash of the URL; see rankFor.
 	hash uint64
-	// Whether the file has it in `nodes`, and in `prefer`.
-	isSeed, isPreferred bool
 	pool
 	// What requests go by. Only `settle` sets it.
 	state atomic.Pointer[nodeState]
@@ -55,7 +53,9 @@ type node struct {
 
 // observations need Relay.mutex.
 type observations struct {
-	probed probeResult
+	// Whether the file has it in `nodes`, and in `prefer`.
+	isSeed, isPreferred bool
+	probed              probeResult
 	// The latest answer and its time. They outlast a failure.
 	said    *Status
 	heardAt time.Time

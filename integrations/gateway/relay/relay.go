@@ -71,9 +71,7 @@ type Relay struct {
 	// Fingerprint is the SHA-256 of the public key (SPKI) in hex, by which the nodes know the gateway.
 	Fingerprint string
 
-	// The nodes of the file.
-	listed []*node
-	// Those, followed by the learned ones; see `nodes`.
+	// The listed nodes, followed by the learned ones; see `nodes`.
 	known         atomic.Pointer[[]*node]
 	hasFixedNodes bool
 	memoryFile    string
@@ -85,6 +83,8 @@ type Relay struct {
 
 	mutex   sync.Mutex
 	running context.Context
+	// The nodes of the file.
+	listed  []*node
 	rosters []*roster
 	// The one in use, and when it last had a current voter. It is empty while no voter answers.
 	cluster          string
@@ -147,8 +147,23 @@ func New(config Config) (*Relay, error) {
 		n := r.listed[at]
 		n.isSeed, n.isPreferred = n.isSeed || isSeed, n.isPreferred || !isSeed
 	}
-	r.known.Store(&r.listed)
+	r.known.Store(new(r.listed))
 	return r, nil
+}
+
+// TakeLists replaces the nodes of the file by those of an idle relay. A node that stays known keeps its requests.
+func (r *Relay) TakeLists(from *Relay) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	for _, n := range r.listed {
+		n.isSeed, n.isPreferred = false, false
+	}
+	r.listed = each(from.listed, func(wanted *node) *node {
+		n := r.nodeAt(wanted.url)
+		n.isSeed, n.isPreferred = wanted.isSeed, wanted.isPreferred
+		return n
+	})
+	r.settle()
 }
 
 // nodes returns all that are known now. The list never changes.

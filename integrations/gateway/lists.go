@@ -1,0 +1,61 @@
+package gateway
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"reflect"
+
+	"metad/integrations/gateway/config"
+	"metad/integrations/gateway/relay"
+)
+
+// SetList installs a file in which only the list `nodes` or `prefer` has changed, and hands it to the service.
+func SetList(ctx context.Context, c *config.Config, list string, urls []string, options SetupOptions, out io.Writer) error {
+	named, err := relay.New(relay.Config{Nodes: urls, HasFixedNodes: true, CA: []byte(c.CA), Key: []byte(c.Key)})
+	// The caller has checked the file, so only an empty list fails here.
+	if err == nil && !options.Force {
+		if err := checkNodes(ctx, c, named, out); err != nil {
+			return err
+		}
+	}
+	if options.DryRun {
+		fmt.Fprintln(out, "This was a dry run. Nothing has changed.")
+		return nil
+	}
+	old, _ := os.ReadFile(config.DefaultPath)
+	text, err := c.TextWith(old, list, urls)
+	if err != nil {
+		return err
+	}
+	if err := replaceFile(config.DefaultPath, text); err != nil {
+		return err
+	}
+	if _, err = askService(ctx, options.Folders.Run, http.MethodPut, "/config", bytes.NewReader(text)); errors.Is(err, ErrNotRunning) {
+		fmt.Fprintln(out, "Restarting the gateway, because it is stopped, is of an older release, or has other settings than its file.")
+		err = systemctl("restart", gatewayUnit)
+	}
+	if err != nil {
+		return fmt.Errorf("%s has the new list, but the gateway does not use it yet: %w", config.DefaultPath, err)
+	}
+	fmt.Fprintf(out, "The gateway now has %s: %v.\n", list, urls)
+	return nil
+}
+
+// takeLists refuses a file that differs from that of the start in more than its lists of nodes.
+func (g *gateway) takeLists(w http.ResponseWriter, r *http.Request) {
+	text, _ := io.ReadAll(r.Body)
+	if next, err := config.Parse(text); err == nil {
+		lists, err := NewRelay(next, nil)
+		if next.Nodes, next.Prefer = g.config.Nodes, g.config.Prefer; err == nil && reflect.DeepEqual(next, g.config) {
+			g.relay.TakeLists(lists)
+			g.answerStatus(w, r, true)
+			return
+		}
+	}
+	http.Error(w, "this file needs a restart", http.StatusConflict)
+}
