@@ -127,7 +127,7 @@ func (c *Client) exchange(ctx context.Context, node *url.URL, r request) (respon
 	outgoing.Header = r.header
 	incoming, err := c.transport.RoundTrip(outgoing)
 	if err != nil {
-		return response{}, err
+		return response{}, ExplainExpiry(err)
 	}
 	defer incoming.Body.Close()
 	var source io.Reader = incoming.Body

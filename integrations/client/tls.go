@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
+	"time"
 )
 
 // PEMFile is a file that the user has named in a setting. Name is empty if it is not set.
@@ -37,4 +39,13 @@ func LoadTLS(read func(name string) (string, error), ca, cert, key PEMFile) (*tl
 		config.Certificates = []tls.Certificate{pair}
 	}
 	return config, nil
+}
+
+// ExplainExpiry adds the remedy to the error of an expired certificate, and leaves out the time, which would fill a log.
+func ExplainExpiry(err error) error {
+	// A certificate that is not valid yet has the same reason.
+	if bad, ok := errors.AsType[x509.CertificateInvalidError](err); ok && bad.Reason == x509.Expired && time.Now().After(bad.Cert.NotAfter) {
+		return &tls.CertificateVerificationError{Err: fmt.Errorf("it expired at %s; run `metadctl cluster renew`", bad.Cert.NotAfter.Format(time.RFC3339))}
+	}
+	return err
 }

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"metad/integrations/client"
 )
 
 const (
@@ -160,7 +162,7 @@ func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
 		if errors.Is(err, io.EOF) {
 			return nil, errors.New("closed the connection; `metadctl status` shows whether it is a member that serves")
 		}
-		return nil, err
+		return nil, client.ExplainExpiry(err)
 	}
 	p.handshakes.Add(1)
 	secured := abruptConn{dialed.(*tls.Conn)}
@@ -182,12 +184,12 @@ func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
 	}
 	transport.Protocols.SetUnencryptedHTTP2(chosen == protocol)
 	transport.Protocols.SetHTTP1(chosen == oldProtocol)
-	client, err := transport.NewClientConn(context.Background(), "http", p.address)
+	opened, err := transport.NewClientConn(context.Background(), "http", p.address)
 	if err != nil {
 		secured.Close()
 		return nil, err
 	}
-	conn := &nodeConn{ClientConn: client, isShared: chosen == protocol, usedAt: time.Now()}
+	conn := &nodeConn{ClientConn: opened, isShared: chosen == protocol, usedAt: time.Now()}
 	conn.trace.GotFirstResponseByte = func() { conn.lost.Add(1) }
 	return conn, nil
 }

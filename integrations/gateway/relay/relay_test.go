@@ -7,6 +7,9 @@ import (
 	"encoding/pem"
 	"fmt"
 	"testing"
+	"time"
+
+	"metad/integrations/internal/fakenode"
 )
 
 func TestBadSettingsAreNamed(t *testing.T) {
@@ -54,6 +57,26 @@ func TestANodeOfAnotherAuthorityGetsNoRequest(t *testing.T) {
 	g.send(get("/")).expect(503, unavailable)
 	contains(t, g.Last().Problem, "certificate signed by unknown authority")
 	equal(t, len(n.requests()), 0)
+}
+
+func TestAnExpiredCertificateNamesItsRemedyUntilItIsRenewed(t *testing.T) {
+	n := startNode(t, "a", protocol)
+	renewed, shown := n.TLS.Clone(), n.TLS.Clone()
+	shown.Certificates = []tls.Certificate{fakenode.Certificate(time.Now().AddDate(-1, 0, 0))}
+	n.TLS.GetConfigForClient = func(*tls.ClientHelloInfo) (config *tls.Config, _ error) {
+		n.update(func() { config = shown })
+		return config, nil
+	}
+	r := newRelay(t, n)
+	run(t, r)
+	untilStates(t, r, "down")
+	// The report to the nodes has this form.
+	contains(t, steady(r.Nodes()[0].Problem), "run `metadctl cluster renew`")
+	g := openGuest(t, r, web)
+	g.send(get("/")).expect(503, unavailable)
+	n.update(func() { shown = renewed })
+	g.send(get("/")).expect(200, "a")
+	untilStates(t, r, "current")
 }
 
 func TestAskPrefersACurrentNode(t *testing.T) {
