@@ -10,6 +10,7 @@ import (
 	"os"
 	"reflect"
 
+	"metad/integrations/gateway/background"
 	"metad/integrations/gateway/config"
 	"metad/integrations/gateway/relay"
 )
@@ -32,7 +33,7 @@ func SetList(ctx context.Context, c *config.Config, list string, urls []string, 
 	if err != nil {
 		return err
 	}
-	if err := replaceFile(config.DefaultPath, text); err != nil {
+	if err := background.ReplaceFile(config.DefaultPath, text); err != nil {
 		return err
 	}
 	if _, err = askService(ctx, options.Folders.Run, http.MethodPut, "/config", bytes.NewReader(text)); errors.Is(err, ErrNotRunning) {

@@ -6,12 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"metad/integrations/gateway/background"
 	"metad/integrations/gateway/config"
 	"metad/integrations/gateway/datapath"
 	"metad/integrations/gateway/discovery"
@@ -189,7 +188,7 @@ func install(c *config.Config) error {
 	if err != nil {
 		return err
 	}
-	if err := replaceFile(config.DefaultPath, text); err != nil {
+	if err := background.ReplaceFile(config.DefaultPath, text); err != nil {
 		return err
 	}
 	if err := systemctl("enable", guardUnit, gatewayUnit); err != nil {
@@ -197,23 +196,6 @@ func install(c *config.Config) error {
 	}
 	// This also starts the guard. One that runs already reads the file by itself.
 	return systemctl("restart", gatewayUnit)
-}
-
-// replaceFile leaves either the old or the new file after a crash, readable only by its owner.
-func replaceFile(path string, text []byte) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
-	}
-	file, err := os.CreateTemp(filepath.Dir(path), ".new")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(file.Name())
-	_, err = file.Write(text)
-	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	return os.Rename(file.Name(), path)
 }
 
 // Uninstall stops the services, and opens the bridges to the metadata addresses again. It keeps the file with the key.

@@ -86,8 +86,7 @@ func (r *Relay) Warnings() (warnings []string) {
 // trust, or a firewall. It reports the second failure in a row.
 func (r *Relay) tryNewConnections(ctx context.Context, n *node) {
 	l := &r.limits
-	hasFailed, reloads := false, 0
-	turn := rand.Uint32()
+	hasFailed, reloads, skipped := false, 0, rand.N(4)
 	// Gateways that have started together must not try together.
 	for wait := l.trialInterval/2 + rand.N(l.trialInterval/2); ; {
 		select {
@@ -99,11 +98,11 @@ func (r *Relay) tryNewConnections(ctx context.Context, n *node) {
 		r.mutex.Lock()
 		said := *cmp.Or(n.said, new(Status))
 		r.mutex.Unlock()
-		// A node that asks for fewer probes also gets fewer handshakes, unless it may have a new certificate.
-		if turn++; turn%uint32(1+min(said.RestMs/1000, 3)) != 0 && !hasFailed && said.Reloads == reloads {
+		// Each second of rest that a node asks for skips one trial, up to three, unless it may have a new certificate.
+		if skipped++; skipped <= min(int(said.RestMs/1000), 3) && !hasFailed && said.Reloads == reloads {
 			continue
 		}
-		reloads = said.Reloads
+		reloads, skipped = said.Reloads, 0
 		var err error
 		if n.state.Load().health >= stale {
 			fresh := newNode(n.url, r.secure, new(atomic.Int64))

@@ -69,20 +69,20 @@ func (n *node) isTeller() bool {
 }
 
 // learnFrom takes the members from a node's latest answer, unless another node knows a later membership.
-func (r *Relay) learnFrom(n *node) {
+func (r *Relay) learnFrom(n *node) (hasNews bool) {
 	knowsMore := func(other *node) bool {
 		isRecent := time.Since(other.heardAt) < r.limits.clusterGrace
 		return other.hasSay() && isRecent && other.who.Cluster == n.who.Cluster && other.who.Index > n.who.Index
 	}
 	if !n.isTeller() || slices.ContainsFunc(r.nodes(), knowsMore) {
-		return
+		return false
 	}
 	known := r.rosterOf(n.who.Cluster)
 	if known == nil {
 		if len(r.rosters) == maxRosters {
 			// Otherwise the clusters would push each other out without end.
 			if n.who.Cluster != r.cluster {
-				return
+				return false
 			}
 			r.rosters = r.rosters[1:]
 		}
@@ -94,7 +94,9 @@ func (r *Relay) learnFrom(n *node) {
 		before, _ := findMember(known.Members, m.ID)
 		members[i].Address = cmp.Or(m.Address, before.Address)
 	}
+	hasNews = known.Index != n.who.Index || !slices.Equal(known.Members, members)
 	known.Index, known.Members = n.who.Index, members
+	return hasNews
 }
 
 // chooseCluster takes the cluster with the highest version among those with a current voter. The one in use counts as
@@ -240,10 +242,13 @@ func (r *Relay) whyUnused(n *node) string {
 	return ""
 }
 
-// settle brings the nodes and their states in line with the latest probes.
-func (r *Relay) settle() {
-	r.chooseCluster()
-	r.updateNodes()
+// settle brings the nodes and their states in line with the latest probes. News are a change of a list, a health or an identity.
+func (r *Relay) settle(hasNews bool) {
+	cluster := r.cluster
+	if r.chooseCluster(); hasNews || r.cluster != cluster {
+		r.updateNodes()
+		r.isUnsaved.Store(true)
+	}
 	// A file with only learners is meant to keep guests away from the voters.
 	listsOnlyLearners := !slices.ContainsFunc(r.listed, func(n *node) bool {
 		return n.isSeed && n.who.Role != learner && n.who.Role != invited

@@ -6,8 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"time"
 
 	"metad/integrations/gateway/background"
@@ -48,7 +46,7 @@ func (r *Relay) recall() {
 			n.who = known.Listed[n.url]
 		}
 	}
-	r.settle()
+	r.settle(true)
 }
 
 // remember reads the memory, and then keeps its file up to date until the context ends. Nothing else waits for the disk.
@@ -63,11 +61,14 @@ func (r *Relay) remember(ctx context.Context, recalled chan<- struct{}) {
 			return
 		case <-tick:
 		}
+		if !r.isUnsaved.Swap(false) && logged == "" {
+			continue
+		}
 		text := r.memoryText()
 		if text == nil || bytes.Equal(text, saved) {
 			continue
 		}
-		if err := replaceFile(r.memoryFile, text); err == nil {
+		if err := background.ReplaceFile(r.memoryFile, text); err == nil {
 			saved, logged = text, ""
 		} else if err.Error() != logged {
 			logged = err.Error()
@@ -90,21 +91,4 @@ func (r *Relay) memoryText() []byte {
 	}
 	text, _ := json.MarshalIndent(known, "", "  ")
 	return append(text, '\n')
-}
-
-func replaceFile(path string, text []byte) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
-	}
-	next := path + ".new"
-	os.Remove(next)
-	file, err := os.OpenFile(next, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = file.Write(text)
-	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	return os.Rename(next, path)
 }

@@ -180,17 +180,15 @@ func (r *Relay) probe(ctx context.Context, n *node, timeout time.Duration) probe
 // watch probes a node until the context ends. The time of a request can't tell a hung node from a long poll, but a probe
 // beside it can. Requests leave a node only for one that does better, as in client/probe.go.
 func (r *Relay) watch(ctx context.Context, n *node) {
-	for wasSilent := false; ; {
+	for {
 		result := r.awaitProbe(ctx, n)
 		if ctx.Err() != nil {
 			return
 		}
-		// The fault may lie in the connection.
-		isSilent := result.problem == errSilent.Error()
-		if isSilent && (wasSilent || n.state.Load().problem == result.problem) {
+		// The fault may lie in the connection. Only this goroutine writes `probed`.
+		if result.problem == errSilent.Error() && n.probed.problem == result.problem {
 			n.retireAll()
 		}
-		wasSilent = isSilent
 		r.setState(n, result)
 		n.closeIdle(maxIdleTime)
 		gap := min(minProbeGap, r.limits.probeInterval)
@@ -251,11 +249,11 @@ func (r *Relay) setState(n *node, result probeResult) {
 	defer r.mutex.Unlock()
 	// After an election, the nodes are current again within moments of each other. So a stale one gets a second probe.
 	staysStale := result.health == stale && n.probed.health == stale
+	health, who := n.probed.health, n.who
 	if n.probed = result; result.status != nil {
 		n.said, n.heardAt, n.who = result.status, time.Now(), result.status.Node
 	}
-	r.learnFrom(n)
-	r.settle()
+	r.settle(r.learnFrom(n) || result.health != health || n.who != who)
 	_, best := r.healthiest(func(*node) uint64 { return 0 }, nil)
 	if best != nil && (result.health < stale && best.health >= stale || staysStale && best.health == current) {
 		n.evict()

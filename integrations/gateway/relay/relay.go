@@ -77,6 +77,8 @@ type Relay struct {
 	memoryFile    string
 	// Why the memory could not be stored.
 	saveProblem atomic.Pointer[string]
+	// Whether the memory may differ from its file.
+	isUnsaved atomic.Bool
 	// Nil before Run.
 	startedAt atomic.Pointer[time.Time]
 	watchers  sync.WaitGroup
@@ -163,7 +165,7 @@ func (r *Relay) TakeLists(from *Relay) {
 		n.isSeed, n.isPreferred = wanted.isSeed, wanted.isPreferred
 		return n
 	})
-	r.settle()
+	r.settle(true)
 }
 
 // nodes returns all that are known now. The list never changes.
