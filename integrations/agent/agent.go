@@ -18,7 +18,7 @@ import (
 )
 
 // Agent runs the resources of one configuration. One goroutine does all of its work. Others only wait for a long poll,
-// or for a reload command.
+// or for a command.
 type Agent struct {
 	settings config.Settings
 	client   *client.Client
@@ -45,7 +45,12 @@ type Agent struct {
 	sources []*source
 
 	// Gets each reload whose command has ended.
-	ended chan endedReload
+	ended  chan endedReload
+	drafts map[*target]*draft
+	// Gets each draft whose check has ended in the background.
+	checked chan *draft
+	// The lock of all targets. It stays while there are drafts, because another run would remove them.
+	writing *os.File
 	// Whether further reloads and retries wait for a reload that is not slow yet.
 	isWaitingForTurn bool
 	// Counts the replaced files and the successful reloads. Each may help a task that has failed before it.
@@ -67,6 +72,8 @@ type timing struct {
 	slowReload time.Duration
 	// How long a stop waits for a reload that may be restarting the agent.
 	restartWait time.Duration
+	// How long a check keeps the other files waiting.
+	slowCheck time.Duration
 }
 
 // New reads and checks all resources. It changes no file, and sends no request.
@@ -76,7 +83,7 @@ func New(settings config.Settings, nodes *client.Client, log *slog.Logger, out i
 		client:       nodes,
 		log:          log,
 		out:          out,
-		timing:       timing{client.Backoff{First: time.Second, Max: time.Minute}, 3 * time.Second, time.Second},
+		timing:       timing{client.Backoff{First: time.Second, Max: time.Minute}, 3 * time.Second, time.Second, time.Second},
 		dueReloads:   state.DueReloads(settings.StateDir),
 		stops:        state.Stops{Folder: settings.StateDir},
 		staged:       state.Staged(settings.StateDir),
@@ -84,6 +91,8 @@ func New(settings config.Settings, nodes *client.Client, log *slog.Logger, out i
 		locks:        locks{Locks: state.NewLocks(settings.StateDir), log: log, isOff: settings.DryRun},
 		visits:       state.Visits{Locks: state.NewLocks(settings.StateDir)},
 		ended:        make(chan endedReload),
+		drafts:       map[*target]*draft{},
+		checked:      make(chan *draft),
 	}
 	folder, err := config.LoadFolder(settings)
 	if err != nil {
@@ -119,6 +128,8 @@ func (a *Agent) load(ctx context.Context) {
 		a.finish(&a.loading, failedAt(client.Render, err))
 		return
 	}
+	// The lock may not cover the new targets.
+	a.unlock()
 	known := a.sources
 	a.use(folder)
 	a.read(ctx, slices.DeleteFunc(slices.Clone(a.sources), func(s *source) bool { return slices.Contains(known, s) }))

@@ -40,22 +40,34 @@ func (a *Agent) hangUp() {
 }
 
 // updateFiles handles the due targets in their order, and queues their reloads. Targets stay due while another run has
-// them, or while their reload runs.
+// them, or while their reload or a slow check runs.
 func (a *Agent) updateFiles(ctx context.Context) {
 	a.locks.forgetConflicts()
 	if !a.hasDueTask() && !a.hasHadVisit() {
 		return
 	}
-	lock, isTaken := a.locks.take(state.Writing, realDests(a.targets))
-	if !isTaken {
-		return
+	if isTaken := false; a.writing == nil {
+		if a.writing, isTaken = a.locks.take(state.Writing, realDests(a.targets)); !isTaken {
+			return
+		}
 	}
-	defer state.Release(lock)
 	a.removeLeftovers()
 	a.renewVisited()
 	for isFresh := false; a.sweep(ctx, &isFresh) || a.maybeRecheck(); {
 	}
-	a.queueReloads()
+	for t, d := range a.drafts {
+		if !d.isRunning && (!t.isDue || !slices.Contains(a.targets, t) || ctx.Err() != nil) {
+			t.discard()
+		}
+	}
+	if a.queueReloads(); len(a.drafts) == 0 {
+		a.unlock()
+	}
+}
+
+func (a *Agent) unlock() {
+	state.Release(a.writing)
+	a.writing = nil
 }
 
 // sweep returns whether it must be repeated. `isFresh` tells that the states were read while this run had the lock.
@@ -71,17 +83,17 @@ func (a *Agent) sweep(ctx context.Context, isFresh *bool) (again bool) {
 		}
 		needsRead := !*isFresh && t.mayBeNewer(change)
 		switch {
-		case t.reload.isRunning():
+		case t.reload.isRunning() || t.waitsForCheck():
 			// The command must not see its files change.
-		case ctx.Err() != nil && (needsRead || t.CheckCmd != ""):
+		case ctx.Err() != nil && (needsRead || t.CheckCmd != "" && !t.hasOutcomeFor(change)):
 			// A stop starts no request and no command. Files that need neither still get the version of their neighbours.
 			return false
 		case needsRead:
 			a.readAgain(ctx)
 			*isFresh = true
 			return true
-		default:
-			failure := t.replace(ctx, change)
+		case t.prepare(ctx, change):
+			failure := t.replace(change)
 			t.finish(failure)
 			again = (failure == nil && a.markDependents(t)) || again
 		}

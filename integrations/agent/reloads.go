@@ -104,7 +104,11 @@ func (a *Agent) queueReloads() {
 		if !r.isQueued() {
 			continue
 		}
-		if a.replacedTargets(r) == nil {
+		if slices.ContainsFunc(r.targets, func(t *target) bool { return a.drafts[t] != nil }) {
+			// The command must not meet only some of its files.
+			r.release()
+			r.isDue = true
+		} else if a.replacedTargets(r) == nil {
 			r.release()
 			r.queuedAt = time.Time{}
 			a.finish(&r.task, nil)

@@ -34,7 +34,7 @@ func (a *Agent) Run(ctx context.Context, hangups <-chan os.Signal) error {
 	default:
 		a.runAtIntervals(ctx)
 	}
-	a.leaveReloads()
+	a.leave(ctx)
 	return nil
 }
 
@@ -54,7 +54,7 @@ func (a *Agent) runOnce(ctx context.Context) error {
 		}
 		client.Sleep(ctx, min(a.timing.backoff.After(1), time.Until(deadline)))
 	}
-	a.leaveReloads()
+	a.leave(ctx)
 	if !isNested {
 		a.report(ctx)
 	}
@@ -78,7 +78,7 @@ func (a *Agent) runOnce(ctx context.Context) error {
 func (a *Agent) settleOnce(ctx context.Context, isNested bool) {
 	patience := a.settings.RetryFor + a.settings.CommandTimeout
 	for a.apply(ctx); !a.isSettled() && ctx.Err() == nil; a.apply(ctx) {
-		if slices.ContainsFunc(a.reloads, (*reload).isActive) {
+		if slices.ContainsFunc(a.reloads, (*reload).isActive) || len(a.drafts) > 0 {
 			a.wait(ctx, nil)
 			continue
 		}
@@ -196,6 +196,8 @@ func (a *Agent) wait(ctx context.Context, done <-chan struct{}) {
 			}
 		case ended := <-a.ended:
 			a.endReload(ended)
+		case d := <-a.checked:
+			d.isRunning = false
 		case <-a.hangups:
 			a.hangUp()
 		case <-turn:

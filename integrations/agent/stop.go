@@ -13,8 +13,14 @@ import (
 	"metad/integrations/client"
 )
 
-// leaveReloads waits for the running reloads, and leaves the queued ones to the next run.
-func (a *Agent) leaveReloads() {
+// leave waits for the running commands, installs the checked files, and leaves the queued reloads to the next run.
+func (a *Agent) leave(ctx context.Context) {
+	for _, d := range a.drafts {
+		for d.isRunning {
+			(<-a.checked).isRunning = false
+		}
+		a.updateFiles(ctx)
+	}
 	for slices.ContainsFunc(a.reloads, (*reload).isRunning) {
 		a.endReload(<-a.ended)
 	}

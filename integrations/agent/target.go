@@ -2,7 +2,6 @@ package agent
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"metad/integrations/agent/command"
 	"metad/integrations/agent/config"
 	"metad/integrations/agent/render"
 	"metad/integrations/agent/state"
@@ -147,37 +145,27 @@ func (t *target) mayBeNewer(c *change) bool {
 	return c.old != nil && !t.agent.settings.DryRun && (!t.agent.isWatching() || t.seen != fingerprintOf(t.Dest))
 }
 
-func (t *target) replace(ctx context.Context, c *change) *failure {
-	a := t.agent
+// replace installs the draft that `prepare` has made ready.
+func (t *target) replace(c *change) *failure {
+	a, d := t.agent, t.agent.drafts[t]
 	if a.settings.DryRun {
 		_, err := io.WriteString(a.out, difference(t.Dest, c.old, c.wanted))
 		return cmp.Or(failedAt(client.Install, err), c.failure)
 	}
 	defer func() { t.seen = fingerprintOf(t.Dest) }()
-	// Without the marker, the next start still finds the copy, unless the resource has gone.
-	_ = a.staged.Add(t.Dest)
-	defer a.staged.Remove(t.Dest)
-	staged, err := c.wanted.stage(t.Dest)
-	if err != nil {
-		return &failure{client.Install, err}
+	defer t.discard()
+	if d.failure == nil {
+		return cmp.Or(failedAt(client.Install, t.install(d.staged, c)), c.failure)
 	}
-	defer os.Remove(staged)
-	if err := t.check(ctx, staged); err != nil {
-		// A failed check is tried again and again, so there is only one such file.
-		if kept := hiddenName(t.Dest) + rejectedSuffix; a.settings.KeepStageFile && os.Rename(staged, kept) == nil {
-			a.log.Info("keeping the staged file", "file", kept)
-		}
-		return &failure{client.Check, err}
+	// A failed check is tried again and again, so there is only one such file.
+	if kept := hiddenName(t.Dest) + rejectedSuffix; a.settings.KeepStageFile && os.Rename(d.staged, kept) == nil {
+		a.log.Info("keeping the staged file", "file", kept)
 	}
-	return cmp.Or(failedAt(client.Install, t.install(staged, c)), c.failure)
-}
-
-func (t *target) check(ctx context.Context, staged string) error {
-	line, err := t.CheckCommand(staged)
-	if err != nil || line == "" {
-		return err
+	// A task that has succeeded during the check may help it. A later content gets its try even after a time-out.
+	if t.hasSecondTry = t.hasSecondTry || d.progress < a.progress; !d.equals(&c.wanted) {
+		d.failure.err = fmt.Errorf("for an earlier content: %v", d.failure.err)
 	}
-	return command.Command{Line: line, Limit: t.agent.settings.CommandTimeout}.Run(ctx)
+	return d.failure
 }
 
 func (t *target) install(staged string, c *change) error {

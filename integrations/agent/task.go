@@ -82,7 +82,7 @@ func (a *Agent) tasks() []*task {
 }
 
 func (a *Agent) hasDueTask() bool {
-	return len(a.locks.conflicts) > 0 || slices.ContainsFunc(a.tasks(), func(t *task) bool { return t.isDue })
+	return len(a.locks.conflicts) > 0 || len(a.drafts) > 0 || slices.ContainsFunc(a.tasks(), func(t *task) bool { return t.isDue })
 }
 
 // isSettled tells that the agent has done all it can for the states that it has.

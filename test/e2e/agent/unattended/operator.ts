@@ -123,7 +123,7 @@ export class Operator {
   /** Keeps a command hanging on one machine, if the change runs any. Returns a change that was made meanwhile. */
   async #whileHanging(
     step: Step,
-    { command, signal }: Extract<Fault, { type: 'hang' }>,
+    { signal }: Extract<Fault, { type: 'hang' }>,
     change: Change | null,
   ): Promise<Change | null> {
     const { machines } = this.#tenant;
@@ -135,8 +135,8 @@ export class Operator {
     if (machine === undefined || change === null) return null;
     await machine.untilHanging();
     await this.#expectHeldBack(change);
-    // A hanging reload delays no file that has another reload.
-    const isTried = command === 'reload' && step.write === 'put';
+    // A hanging command delays no file that has another reload.
+    const isTried = step.write === 'put';
     const other = isTried ? await this.#write({ ...step, branch: NEVER_HANGING }) : null;
     const { expected } = this.#tenant.viewOf(machine);
     if (isTried) await expect.poll(() => machine.loaded[NEVER_HANGING], POLL).toBe(expected[NEVER_HANGING]);
