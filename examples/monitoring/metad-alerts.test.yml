@@ -190,6 +190,27 @@ tests:
         exp_samples:
           - { labels: '{alertname="MetadCertificateExpires"}', value: 1 }
 
+  - name: a certificate that ends together with its CA, and one that ends earlier
+    interval: 1m
+    input_series:
+      - {
+          series: 'metad_tls_certificate_expiry_timestamp_seconds{job="metad", instance="a", port="cluster"}',
+          values: "864000x20",
+        }
+      - {
+          series: 'metad_tls_certificate_expiry_timestamp_seconds{job="metad", instance="b", port="cluster"}',
+          values: "86400x20",
+        }
+      - { series: 'metad_expiry_timestamp_seconds{job="metad", instance="a", kind="authority"}', values: "864000x20" }
+      - { series: 'metad_expiry_timestamp_seconds{job="metad", instance="b", kind="authority"}', values: "864000x20" }
+      - { series: 'metad_expiries_due{job="metad", instance="a", kind="authority"}', values: "1x20" }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="MetadCertificateExpires", instance="b"}', value: 1 }
+          - { labels: '{alertname="MetadExpiryDue"}', value: 1 }
+
   - name: a clock that is behind
     interval: 1m
     input_series:

@@ -200,11 +200,16 @@ groups:
           page: docs/operations/limits.md#a-full-state
 
       - alert: MetadCertificateExpires
-        expr: min by (job, instance) (metad_tls_certificate_expiry_timestamp_seconds) - time() < 21 * 86400
+        # MetadExpiryDue covers a certificate that ends together with its CA, from a year before.
+        expr: >-
+          min by (job, instance) (
+            metad_tls_certificate_expiry_timestamp_seconds != on (job, instance) group_left metad_expiry_timestamp_seconds{kind="authority"}
+            or metad_tls_certificate_expiry_timestamp_seconds unless on (job, instance) metad_expiry_timestamp_seconds{kind="authority"}
+          ) - time() < 21 * 86400
         labels: { severity: warning }
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          action: Make a new one, and copy it to the node. No restart is needed.
+          action: For tls_cert, run metadctl cluster renew. Without packages, or for another certificate, copy a new one to the node.
           page: docs/operations/certificates.md#renew-them
 
       - alert: MetadExpiryDue

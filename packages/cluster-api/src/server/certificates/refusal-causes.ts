@@ -1,5 +1,5 @@
 import type { X509Certificate } from 'node:crypto';
-import { findChain, isRoot, isSignedBy } from './chain.ts';
+import { expiryOf, findChain, isRoot, isSignedBy, readCertificates } from './chain.ts';
 
 // TLS refuses a certificate with one short code. These functions find the cause, and say how to correct it.
 
@@ -27,12 +27,25 @@ function nameAt({ subject }: X509Certificate, depth: number): string {
 
 export const NOT_YET_VALID = 'not yet valid';
 
-export function explainDates(chain: readonly X509Certificate[]): RefusalCause[] {
+/** The remedy for an expiry of the certificate in `tls_cert`, unless its authority expires with it. */
+export const RENEW_ADVICE = 'run metadctl cluster renew';
+
+/** The remedy for a node whose certificate has expired. TLS does not say whether the authority in `ca` is the cause. */
+export function expiredNodeAdvice(ca: string | null): string {
+  const { certificates } = readCertificates(ca ?? '');
+  return certificates.length > 0 && certificates.every((one) => expiryOf([one]) <= Date.now())
+    ? 'the CA has expired, so rotate it'
+    : `to renew a node's tls_cert, ${RENEW_ADVICE}`;
+}
+
+/** `advice` is the remedy if only the leaf has expired. */
+export function explainDates(chain: readonly X509Certificate[], advice: string): RefusalCause[] {
   return chain.flatMap((certificate, depth) => {
     const { validFromDate: from, validToDate: to } = certificate;
     const name = nameAt(certificate, depth);
+    const remedy = depth === 0 && Date.now() < expiryOf(chain.slice(1)) ? advice : 'replace it';
     if (Date.now() >= to.getTime())
-      return { kind: 'expired', text: `${name} expired at ${to.toISOString()}; replace it` };
+      return { kind: 'expired', text: `${name} expired at ${to.toISOString()}; ${remedy}` };
     if (Date.now() >= from.getTime()) return [];
     return {
       kind: NOT_YET_VALID,

@@ -10,7 +10,7 @@ import {
   type RefusalCause,
 } from '../certificates/refusal-causes.ts';
 import { tryHandshake } from '../certificates/trial-handshake.ts';
-import { type Certificate, PORT_NAMES, type PortName, type TlsConfig } from './tls.ts';
+import { type Certificate, expiryAdvice, PORT_NAMES, type PortName, type TlsConfig } from './tls.ts';
 
 /** A reason for which peers or clients would refuse a certificate. `text` begins with the setting. */
 export interface TlsFault extends RefusalCause {
@@ -79,7 +79,8 @@ function verifyAuthorities(ca: string): TlsFault[] {
  * Verifies the certificate of the cluster port as a server and as a client. Assumes that the peers have the same
  * `tls_ca`.
  */
-async function verifyForPeers({ cert, key }: Certificate, ca: string): Promise<CertificateResult> {
+async function verifyForPeers(certificate: Certificate, ca: string): Promise<CertificateResult> {
+  const { cert, key } = certificate;
   const { server, client } = await tryHandshake({ cert, key, ca });
   const refusal = server ?? client;
   if (refusal === null) return { causes: [], broken: 'none' };
@@ -87,7 +88,7 @@ async function verifyForPeers({ cert, key }: Certificate, ca: string): Promise<C
   const trusted = readCertificates(ca).certificates;
   const chain = findChain(leaf, { trusted, intermediates }) ?? [leaf];
   const causes = [
-    ...explainDates(chain),
+    ...explainDates(chain, expiryAdvice(certificate)),
     ...explainUsage(chain, 'serverAuth'),
     ...explainUsage(chain, 'clientAuth'),
     ...explainChain([leaf, ...intermediates], trusted),
@@ -103,13 +104,14 @@ async function verifyForPeers({ cert, key }: Certificate, ca: string): Promise<C
  * `tls_ca`, so the chain need not end there. `before` is the certificate that this one replaces.
  */
 async function verifyForClients(
-  { cert, key }: Certificate,
+  certificate: Certificate,
   { ca, before }: { readonly ca: string; readonly before: Certificate },
 ): Promise<CertificateResult> {
+  const { cert, key } = certificate;
   const [leaf, ...others] = chainIn(cert);
   const issuer = [...others, ...readCertificates(ca).certificates].find((other) => isSignedBy(leaf, other));
   const chain = issuer !== undefined && !isRoot(issuer) ? [leaf, issuer] : [leaf];
-  const causes = [...explainDates(chain), ...explainUsage(chain, 'serverAuth')];
+  const causes = [...explainDates(chain, expiryAdvice(certificate)), ...explainUsage(chain, 'serverAuth')];
   if (causes.length === 0) {
     const { server } = await tryHandshake({ cert, key, ca: chain.join(''), allowPartialTrustChain: true });
     if (server !== null) causes.push(explainRefusal(server));

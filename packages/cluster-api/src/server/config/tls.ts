@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { nodeUri, urisOf } from '../../common/certificates/names.ts';
 import { reasonOf } from '../../common/process/reason.ts';
 import { expiryOf, findChain, readCertificates } from '../certificates/chain.ts';
-import { quoteName } from '../certificates/refusal-causes.ts';
+import { quoteName, RENEW_ADVICE } from '../certificates/refusal-causes.ts';
 import { findFileModeWarning } from './secrets.ts';
 import type { SettingsCheck } from './settings-check.ts';
 
@@ -95,14 +95,20 @@ const WARNING_DAYS = 30;
 /** Returns a warning for each certificate that has expired or will expire within 30 days. */
 export function describeExpiry({ ports }: Pick<TlsConfig, 'ports'>, now = Date.now()): string[] {
   const certificates = new Set(Object.values(ports).flatMap(({ certificate }) => certificate ?? []));
-  return [...certificates].flatMap(({ setting, expiresAt, expiringAuthority }) => {
+  return [...certificates].flatMap((certificate) => {
+    const { setting, expiresAt, expiringAuthority } = certificate;
     const name = expiringAuthority === undefined ? 'the certificate' : `its authority ${expiringAuthority}`;
     const days = Math.floor((expiresAt - now) / DAY_MS);
     if (days >= WARNING_DAYS) return [];
-    if (days >= 0) return [`${setting}: ${name} expires in ${days} days; renew it`];
+    if (days >= 0) return [`${setting}: ${name} expires in ${days} days; ${expiryAdvice(certificate)}`];
     const date = new Date(expiresAt).toISOString().slice(0, 10);
-    return [`${setting}: ${name} expired on ${date}; replace it`];
+    return [`${setting}: ${name} expired on ${date}; ${expiryAdvice(certificate)}`];
   });
+}
+
+export function expiryAdvice({ setting, expiringAuthority }: Certificate): string {
+  if (expiringAuthority !== undefined) return 'rotate the CA';
+  return setting.startsWith('tls_cert') ? `${RENEW_ADVICE}, or replace the file` : 'replace it';
 }
 
 /**
@@ -157,7 +163,8 @@ function readExpiry(
   const trusted = readCertificates(ca ?? '').certificates;
   const chain = findChain(leaf, { trusted, intermediates: readCertificates(pem).certificates }) ?? [leaf];
   const expiresAt = expiryOf(chain);
-  const firstToExpire = chain.find(({ validToDate }) => validToDate.getTime() === expiresAt);
+  // If a certificate ends together with its authority, a new certificate alone would not help.
+  const firstToExpire = chain.findLast(({ validToDate }) => validToDate.getTime() === expiresAt);
   return firstToExpire === leaf
     ? { expiresAt }
     : { expiresAt, expiringAuthority: quoteName(firstToExpire?.subject) };

@@ -2,6 +2,7 @@ import type { X509Certificate } from 'node:crypto';
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
+import { expiredNodeAdvice } from '../certificates/refusal-causes.ts';
 import type { Certificate } from '../config/tls.ts';
 import type { SharedKey } from './shared-key.ts';
 
@@ -120,6 +121,8 @@ function explain(
   error: Error & { readonly code?: string; readonly reason?: string },
   way: ClientTls | null,
 ): Error {
+  if (error.code === 'CERT_HAS_EXPIRED' && way?.type === 'certificate')
+    return new Error(`${error.message}; ${expiredNodeAdvice(way.ca)}`, { cause: error });
   const isTlsError =
     error.reason !== undefined || error.code === 'EPROTO' || error.code?.startsWith('ERR_SSL') === true;
   if (!isTlsError) return error;

@@ -9,8 +9,9 @@ type Wording = (expiry: { readonly name: string; readonly when: string; readonly
 const WORDINGS: Readonly<Record<Expiry['kind'], Wording>> = {
   certificate: ({ name, when, nodes }) => ({
     fault: `${nodes}: the certificate in ${name} ${when}`,
-    remedy:
-      'make a new certificate, as with metadctl cert node --force, and copy it to the node. No restart is needed',
+    remedy: name.startsWith('tls_cert')
+      ? 'run metadctl cluster renew. Without packages, copy a certificate from metadctl cert node --force to the node'
+      : 'make a new certificate, and copy it to the node. No restart is needed',
   }),
   authority: ({ name, when, nodes }) => ({
     fault: `${nodes}: the certificate authority ${name} ${when}, and with it all that it has signed`,

@@ -34,8 +34,12 @@ const WAIT_OR_CHECK = 'wait for those that have just started. Check the disks an
 
 const EXPIRING: LearnerCheck = {
   name: 'with a certificate that expires soon or has expired',
-  has: ({ status }) => Boolean(status?.expiries?.length),
-  remedy: 'renew their certificates. No restart is needed',
+  // The authority of the voters has a warning of its own.
+  has: ({ status }, { asked }) =>
+    (status?.expiries ?? []).some(
+      ({ kind, name }) => kind !== 'authority' || !asked.expiries?.some((own) => own.name === name),
+    ),
+  remedy: 'renew their certificates: for tls_cert, run metadctl cluster renew. No restart is needed',
 };
 
 /** A learner is reported only under the first problem that it has. */

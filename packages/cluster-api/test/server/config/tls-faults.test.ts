@@ -109,3 +109,23 @@ test('an authority that expires before the certificate causes a warning', async 
   const files = await node({}, await authority('brief', root, { endsInMs: 3.5 * DAY_MS }));
   expect(load(files)).toMatchObject({ warnings: [expect.stringContaining('"CN=brief" expires in 3 days')] });
 });
+
+test('only an expired tls_cert with a valid authority is to be renewed by a command', async () => {
+  const said = async (files: Files, ...flags: string[]) =>
+    JSON.stringify(await verifyStart(load(files, '--check', ...flags)));
+  const expired = await node({ endsInMs: -DAY_MS });
+  expect(await said(expired)).toMatch(/expired on [\d-]+; run metadctl cluster renew/);
+  expect(await said(expired)).toMatch(/expired at \S+; run metadctl cluster renew/);
+
+  const manage = join(directory, 'manage');
+  writeFileSync(manage, expired.cert + expired.key, { mode: 0o600 });
+  const past = await authority('past', null, { endsInMs: -DAY_MS });
+  const together = await node({ endsInMs: past.certificate.notAfter.getTime() - Date.now() }, past);
+  for (const text of [
+    await said({}, '--tls_manage_cert', manage, '--tls_manage_key', manage),
+    await said({ ...together, ca: past.pem }),
+  ]) {
+    expect(text).toContain('expired at');
+    expect(text).not.toContain('cluster renew');
+  }
+});

@@ -305,6 +305,16 @@ const OUTSIDE = (text: RegExp): Said => ({ leader: text, connections: text });
 
 test.for<[string, Situation, Said]>([
   ...IDS.map((asked): [string, Situation, Said] => [`all are well, through node ${asked}`, { asked }, {}]),
+  [
+    'tls_cert expires',
+    reporting(2, { expiries: [{ kind: 'certificate', name: 'tls_cert (--tls_cert)', left_ms: 1000 }] }),
+    { 'warning expiry': / => run metadctl cluster renew/ },
+  ],
+  [
+    'tls_manage_cert expires',
+    reporting(2, { expiries: [{ kind: 'certificate', name: 'tls_manage_cert (default)', left_ms: 1000 }] }),
+    { 'warning expiry': / => make a new certificate/ },
+  ],
   ['all are well under writes', reporting(3, { last_applied: { index: 49_000 } }), {}],
   ['all are well on an earlier release', { all: EARLIER }, {}],
   ['a dead learner can be removed', gone(4, 'down'), { connections: /metadctl member remove 4$/ }],

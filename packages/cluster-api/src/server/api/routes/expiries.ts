@@ -3,6 +3,7 @@ import type { SettingsReader } from '@metad/kv-store/internal';
 import type { Expiry } from '@metad/metad-api/client';
 import { credentialsIn, gatewayKeysIn, settingOfCertificate } from '@metad/metad-api/internal';
 import type { Membership } from '@metad/raft-core';
+import { isSignedBy } from '../../certificates/chain.ts';
 import { findCertificatesInUse } from '../../certificates/in-use.ts';
 import { quoteName } from '../../certificates/refusal-causes.ts';
 import type { TlsConfig } from '../../config/tls.ts';
@@ -20,7 +21,7 @@ const DAY_MS = 24 * HOUR_MS;
 /** An item is due at most this long before its expiry. */
 const NOTICE_MS = 30 * DAY_MS;
 /** A certificate authority is due earlier, because its rotation involves every client. */
-const AUTHORITY_NOTICE_MS = 90 * DAY_MS;
+const AUTHORITY_NOTICE_MS = 365 * DAY_MS;
 /**
  * An item is due only in this last part of its lifetime. Tools renew a certificate after two thirds of it, so a
  * certificate that is renewed regularly is never due.
@@ -38,6 +39,8 @@ interface Lifetime extends Pick<Expiry, 'kind' | 'name'> {
   readonly until: number;
   /** Whether something is known to depend on it. Otherwise it leaves the list some time after its expiry. */
   readonly isNeeded: boolean;
+  /** Such a certificate is never due, because a new one would end no later. Its authority is due instead. */
+  readonly endsWithAuthority?: boolean;
 }
 
 export interface TrackedExpiry extends Lifetime {
@@ -59,7 +62,7 @@ export function readExpiries({ tls, stored, membership, now }: ExpirySources): T
   const replicated = stored === null ? [] : [...invitations(stored, membership, now), ...credentials(stored)];
   return [...certificates(tls), ...replicated]
     .filter((one) => one.isNeeded || now < one.until + reminderMs(one))
-    .map((one) => ({ ...one, isDue: now >= one.until - noticeMs(one) }))
+    .map((one) => ({ ...one, isDue: !one.endsWithAuthority && now >= one.until - noticeMs(one) }))
     .sort((a, b) => a.until - b.until);
 }
 
@@ -119,7 +122,13 @@ function readCertificateLifetimes({ ports, ca }: TlsConfig): Lifetime[] {
   });
   return [
     ...[...own].map(
-      ([name, one]): Lifetime => ({ kind: 'certificate', name, ...datesOf(one), isNeeded: true }),
+      ([name, one]): Lifetime => ({
+        kind: 'certificate',
+        name,
+        ...datesOf(one),
+        isNeeded: true,
+        endsWithAuthority: issuers.some((ca) => ca.validToDate <= one.validToDate && isSignedBy(one, ca)),
+      }),
     ),
     ...[...issuers, ...trusted].map(
       (one): Lifetime => ({

@@ -1,5 +1,6 @@
 import type { NodeId } from '@metad/raft-core';
 import { findNodeNameProblem } from '../../../common/certificates/names.ts';
+import { expiredNodeAdvice, RENEW_ADVICE } from '../../certificates/refusal-causes.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { TlsConfig } from '../../config/tls.ts';
 import type { ClientTls, WaysToConnect } from '../../tls/connect.ts';
@@ -83,13 +84,16 @@ export class ClusterCredentials implements LinkSecurity {
   }
 
   checkLink({ isEncrypted, presented }: LinkProof, node: NodeId): string | null {
+    if (presented !== null && presented.leaf.validToDate.getTime() <= Date.now())
+      return `the certificate of the peer has expired; ${expiredNodeAdvice(this.#tls.ca)}`;
     if (presented !== null && !presented.isTrusted(this.#tls.ca))
-      return 'the certificate of the peer has expired, or tls_ca no longer has its authority';
+      return "the authority of the peer's certificate has expired, or tls_ca no longer has it";
     const { mode, certificate } = this.#tls.ports.cluster;
     if (mode === 'off' || mode === 'both') return null;
     if (!isEncrypted) return 'this node accepts links only over TLS: set tls_cluster on both';
     if (certificate === null) return null;
-    if (presented === null) return 'this node asks its peers for a certificate of tls_ca';
+    if (presented === null) 
+      return `this node asks its peers for a certificate of tls_ca; if that of the peer has expired, ${RENEW_ADVICE}`;
     return findNodeNameProblem(presented.leaf.subjectAltName ?? '', node);
   }
 }

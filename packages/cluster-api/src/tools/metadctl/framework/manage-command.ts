@@ -4,7 +4,7 @@ import type { ManageConnectionOptions, MetadError, MetadManageClient } from '@me
 import { Command, Option } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { isLoopback, parseAddress } from '../../../common/values/address.ts';
-import { readTokenFile } from '../../../server/for-tools.ts';
+import { expiredNodeAdvice, readTokenFile } from '../../../server/for-tools.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from './command-error.ts';
 import { ContextFile } from './context-file.ts';
@@ -178,7 +178,7 @@ export async function withConnection<T>(
       show,
     });
   } catch (error) {
-    throw error instanceof ClientError ? explain(error) : error;
+    throw error instanceof ClientError ? explain(error, flags) : error;
   } finally {
     for (const client of clients) client.close();
   }
@@ -289,13 +289,14 @@ function readPair(certFile: string, keyFile: string): { readonly cert: string; r
   throw new CommandError(`--key: ${keyFile} is not the private key of ${certFile}`);
 }
 
-function explain({ kind, message, status, cause }: MetadError): CommandError {
+function explain({ kind, message, status, cause }: MetadError, { ca }: ConnectionFlags): CommandError {
   if (status === 401)
     return new CommandError(
       'the token or certificate is missing, wrong or expired; pass a valid one with --token_file, or with --cert and --key',
     );
-  const hasUnknownAuthority = cause instanceof Error && 'code' in cause && UNKNOWN_AUTHORITY.has(cause.code);
-  const advice = hasUnknownAuthority ? '; pass the ca.crt of the cluster with --ca' : '';
+  const code = cause instanceof Error && 'code' in cause ? cause.code : null;
+  let advice = UNKNOWN_AUTHORITY.has(code) ? '; pass the ca.crt of the cluster with --ca' : '';
+  if (code === 'CERT_HAS_EXPIRED') advice = `; ${expiredNodeAdvice(ca === undefined ? null : readPem(ca))}`;
   return new CommandError(printable(message) + advice, EXIT_OF[kind] ?? EXIT.failed);
 }
 

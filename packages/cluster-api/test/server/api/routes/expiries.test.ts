@@ -146,14 +146,14 @@ describe('a certificate', () => {
     expect(dueOn(2, { tls: unused })).toEqual([]);
   });
 
-  test('has authorities, which are due 90 days before', async () => {
+  test('has authorities, which are due a year before', async () => {
     const [own, foreign, clients, old] = await Promise.all([
-      issueAuthority({ name: 'own', days: 1000 }),
+      issueAuthority({ name: 'own', days: 3650 }),
       issueAuthority({ name: 'foreign', days: 800 }),
       issueAuthority({ name: 'clients', days: 400 }),
       issueAuthority({ name: 'own', days: 100 }),
     ]);
-    const cluster = port('tls_cert', pem(await issue(own, 1000)));
+    const cluster = port('tls_cert', pem(await issue(own, 3650)));
     const manage = port('tls_manage_cert', pem(await issue(foreign, 800), foreign));
     const tls = { ports: { metadata: OFF, manage, cluster }, ca: pem(old, own, clients) };
     expect([99, 311, 431, 711].map((day) => dueOn(day, { tls }))).toEqual([
@@ -162,6 +162,14 @@ describe('a certificate', () => {
       [],
       ['authority "CN=foreign"'],
     ]);
-    expect(dueOn(911, { tls })).toContain('authority "CN=own"');
+    expect(dueOn(3284, { tls })).not.toContain('authority "CN=own"');
+    expect(dueOn(3286, { tls })).toContain('authority "CN=own"');
+  });
+
+  test('that ends together with its authority leaves the warning to that', async () => {
+    const authority = await issueAuthority({ name: 'ca', days: 3650 });
+    const cluster = port('tls_cert', pem(await issue(authority, 3650)));
+    const tls = { ports: { ...NO_TLS.ports, cluster }, ca: pem(authority) };
+    for (const day of [3640, 3660]) expect(dueOn(day, { tls })).toEqual(['authority "CN=ca"']);
   });
 });
