@@ -211,6 +211,17 @@ tests:
           - { labels: '{alertname="MetadCertificateExpires", instance="b"}', value: 1 }
           - { labels: '{alertname="MetadExpiryDue"}', value: 1 }
 
+  - name: a key that would not load
+    interval: 1m
+    input_series:
+      - { series: 'metad_config_invalid{job="metad", instance="a"}', values: "1x20" }
+      - { series: 'metad_config_invalid{job="metad", instance="b"}', values: "0x20" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="MetadConfigInvalid"}', value: 1 }
+
   - name: a clock that is behind
     interval: 1m
     input_series:

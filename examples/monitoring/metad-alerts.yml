@@ -222,6 +222,15 @@ groups:
           action: metadctl check health names each, and says how to replace it.
           page: docs/operations/monitoring.md#what-expires
 
+      - alert: MetadConfigInvalid
+        expr: metad_config_invalid == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The settings, keys or tokens of {{ $labels.instance }} would fail at its next start"
+          action: Correct the file that its log names. Don't restart the node before that.
+          page: docs/operations/incidents.md#files-that-would-not-load
+
       - alert: MetadBackupOverdue
         # One alert for each place. If no place is overdue, the last backup anywhere counts, as below feature level 6.
         # A node that is cut off lacks the last record, or still has a retired place. An empty one has no record.

@@ -7,7 +7,8 @@ import { reasonOf } from '../common/process/reason.ts';
 import { formatAddress } from '../common/values/address.ts';
 import { failRequest } from './api/ports/request-scope.ts';
 import { ListenError } from './api/ports/server-port.ts';
-import { loadConfig } from './config/load-config.ts';
+import { readFlags } from './config/flags.ts';
+import { configFileOf, loadConfig } from './config/load-config.ts';
 import type { NodeConfig } from './config/node-config.ts';
 import { warnOfExpiryDaily } from './config/tls.ts';
 import { verifyStart } from './config/verify-start.ts';
@@ -115,6 +116,10 @@ async function run({ args, config, logger }: Run): Promise<void> {
     const reload = () => void started.then((one) => reloader.reload(one)).catch(dieUnlessAborted);
     process.on('SIGHUP', reload);
     void watchFiles(() => reloader.config.secretFiles, reload, stopping.signal);
+    // An edit of the configuration file may be meant for the next start, so it is only checked.
+    const configFile = configFileOf(readFlags(args), process.env);
+    const check = () => void reloader.check();
+    if (configFile !== '') void watchFiles(() => [configFile], check, stopping.signal);
     warnOfExpiryDaily(
       () => reloader.config.tls,
       (warning) => logger.warn(warning),

@@ -52,6 +52,8 @@ export interface ClusterStatus {
   readonly stuck_threads?: readonly string[] | null;
   /** Log lines that the node has dropped since its start. Since release 0.3.0. */
   readonly dropped_log_lines?: number | null;
+  /** Whether `metad --check` would refuse the node's files as they are now. Nodes up to release 0.6.0 don't report it. */
+  readonly config_invalid?: boolean | null;
   /** Ports of the node that can be used without a token or without TLS. Since release 0.3.0. */
   readonly exposures?: readonly { readonly fault: string; readonly remedy: string }[] | null;
   /** When each member last answered the leader, in nanoseconds since 1970. Earlier releases pass it on as `{ text }`. */

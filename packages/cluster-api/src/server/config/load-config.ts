@@ -77,10 +77,14 @@ export function loadConfig(args: readonly string[], env: NodeJS.ProcessEnv): Con
   return { type: 'config', config: addSingleTokens(checked.config), warnings, isCheck: flags.check };
 }
 
+/** Returns the path of the configuration file, or '' if there is none. */
+export function configFileOf(flags: Flags, env: NodeJS.ProcessEnv): string {
+  return flags.configFile ?? env[variableOf(CONFIG_FLAG)] ?? '';
+}
+
 function fileSource(flags: Flags, env: NodeJS.ProcessEnv): SettingsSource[] {
-  const variable = variableOf(CONFIG_FLAG);
-  const file = flags.configFile ?? env[variable] ?? '';
-  const origin = flags.configFile === null ? variable : `--${CONFIG_FLAG}`;
+  const file = configFileOf(flags, env);
+  const origin = flags.configFile === null ? variableOf(CONFIG_FLAG) : `--${CONFIG_FLAG}`;
   return file === '' ? [] : [readConfigFile(file, origin)];
 }
 

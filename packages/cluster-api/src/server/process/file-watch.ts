@@ -39,8 +39,8 @@ async function fingerprintOf(files: readonly string[]): Promise<string> {
 
 async function fingerprintOfFile(file: string): Promise<string> {
   try {
-    const { dev, ino, size, mtimeMs } = await stat(file);
-    return `${dev} ${ino} ${size} ${mtimeMs}`;
+    const { dev, ino, size, mtimeMs, mode, uid, gid } = await stat(file);
+    return `${dev} ${ino} ${size} ${mtimeMs} ${mode} ${uid} ${gid}`;
   } catch (error) {
     return String(error);
   }

@@ -1,6 +1,6 @@
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 
-// The health of the process itself: threads that are stuck, and log lines that were dropped. The consensus thread (the
+// The health of the process itself: stuck threads, dropped log lines, and invalid settings. The consensus thread (the
 // main thread, which runs Raft) and the HTTP thread (which serves clients) watch each other with a `ThreadWatch`.
 
 const PING_INTERVAL_MS = 1_000;
@@ -9,6 +9,9 @@ const STUCK_INTERVALS = 5;
 
 const watches = new Set<ThreadWatch>();
 const dropped = new BigInt64Array(processMemory('metad.dropped', BigInt64Array.BYTES_PER_ELEMENT));
+
+/** Whether `metad --check` would refuse the files as they are now. Only the main thread knows. */
+export const configOnDisk = { isInvalid: false };
 
 /**
  * Returns the names of the threads that don't answer the pings of the calling thread. In the main thread, that can be

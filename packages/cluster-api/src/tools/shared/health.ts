@@ -247,6 +247,10 @@ function warningsAbout({ id, status, role }: Member, { asked, members }: Cluster
     const fault = `${status.dropped_log_lines} lines were dropped since the start`;
     warnings.push(warn('log', fault, 'check the program that reads its log, such as journald'));
   }
+  if (status.config_invalid) {
+    const fault = 'its settings, keys or tokens have changed, and would fail at the next start';
+    warnings.push(warn('config', fault, `correct the file that the log of node ${id} names, before a restart`));
+  }
   const skewMs = status.clock_skew_ms ?? 0;
   if (hasWrongClock({ status })) {
     const fault = `its clock is ${Math.round(Math.abs(skewMs) / 1000)} s ${skewMs > 0 ? 'ahead of' : 'behind'} the cluster's time`;

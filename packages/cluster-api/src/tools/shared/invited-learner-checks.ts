@@ -68,6 +68,11 @@ const LEARNER_CHECKS: readonly LearnerCheck[] = [
       status !== null && !members.some((one) => one.isVoter && one.status?.release === status.release),
     remedy: 'start them with the release that the voters run',
   },
+  {
+    name: 'with files that would fail at the next start',
+    has: ({ status }) => status?.config_invalid === true,
+    remedy: 'correct the files that their logs name',
+  },
   { name: 'repaired in the last day', has: wasRepairedLately, remedy: 'check their disks and their memory' },
   { name: 'with a wrong clock', has: hasWrongClock, remedy: 'check NTP on their machines' },
   {

@@ -29,6 +29,7 @@ const REPORTED = z.object({
   rewrite: TEXT.nullable(),
   stuck_threads: z.array(TEXT).max(4),
   dropped_log_lines: shape.dropped_log_lines,
+  config_invalid: shape.config_invalid.optional(),
   stale: shape.stale,
   sync_fault: TEXT.nullable(),
   clock_skew_ms: shape.clock_skew_ms,

@@ -15,7 +15,7 @@ import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
 import type { Snapshots } from '../../node/snapshots/snapshots.ts';
 import type { OtherClusterNodes } from '../../peers/other-cluster-nodes.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
-import { droppedLogLines, stuckThreads } from '../../process/vitals.ts';
+import { configOnDisk, droppedLogLines, stuckThreads } from '../../process/vitals.ts';
 import { dueExpiries, readExpiries, type TrackedExpiry } from './expiries.ts';
 import { readBackupRecords } from './last-backup.ts';
 import { logIdJson, membershipJson, nodesJson } from './openraft-json.ts';
@@ -158,6 +158,7 @@ function healthOf(membership: Membership, parts: StatusParts) {
   return {
     stuck_threads: [...stuckThreads()],
     dropped_log_lines: droppedLogLines(),
+    config_invalid: configOnDisk.isInvalid,
     exposures: exposures.map(({ fault, remedy }) => ({ fault, remedy })),
     // `proofAgeMs` is the age of the last successful read barrier. The probe `/current` uses the same barriers and the
     // same limit.

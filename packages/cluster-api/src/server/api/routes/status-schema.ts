@@ -154,6 +154,7 @@ const TYPED = {
   clock_skew_ms: z.number().nullable().describe("How far the node's clock is ahead of the cluster's time"),
   stuck_threads: z.array(z.string()).describe("Threads of the node that don't respond"),
   dropped_log_lines: COUNT.describe('Log lines that the node has dropped since its start'),
+  config_invalid: z.boolean().describe("Whether metad --check would refuse the node's files as they are now"),
   exposures: z
     .array(z.object({ fault: z.string(), remedy: z.string() }))
     .describe('Ports that can be used without a token or without TLS'),

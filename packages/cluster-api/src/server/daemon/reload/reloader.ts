@@ -1,7 +1,10 @@
 import type { Logger } from 'pino';
 import { reasonOf } from '../../../common/process/reason.ts';
+import type { ConfigOutcome } from '../../config/load-config.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { planReload, type ReloadPlan } from '../../config/reload-plan.ts';
+import { verifyStart } from '../../config/verify-start.ts';
+import { configOnDisk } from '../../process/vitals.ts';
 import type { Daemon } from '../daemon.ts';
 import { readConfig } from './read-config.ts';
 
@@ -24,8 +27,11 @@ export class Reloader {
   readonly #options: ReloaderOptions;
   #config: NodeConfig;
   #retry: NodeJS.Timeout | undefined;
-  #isReloading = false;
-  #isReloadRequested = false;
+  #recheck: NodeJS.Timeout | undefined;
+  #isReading = false;
+  #isReadRequested = false;
+  /** The node to which the next read is applied. Null: that read is only a check. */
+  #target: Daemon | null = null;
 
   constructor(options: ReloaderOptions) {
     this.#options = options;
@@ -41,26 +47,46 @@ export class Reloader {
    * Reloads the settings. Reloads never overlap, so older settings never replace newer ones: all calls that arrive
    * during a reload share one further reload.
    */
-  async reload(daemon: Daemon): Promise<void> {
-    this.#isReloadRequested = true;
-    if (this.#isReloading) return;
-    this.#isReloading = true;
-    while (this.#isReloadRequested && !this.#options.signal.aborted) {
-      this.#isReloadRequested = false;
+  reload(daemon: Daemon): Promise<void> {
+    this.#target = daemon;
+    return this.check();
+  }
+
+  /** Reads the settings, and notes whether they are fit for the next start. */
+  async check(): Promise<void> {
+    this.#isReadRequested = true;
+    if (this.#isReading) return;
+    this.#isReading = true;
+    while (this.#isReadRequested && !this.#options.signal.aborted) {
+      const daemon = this.#target;
+      this.#target = null;
+      this.#isReadRequested = false;
       const plan = await this.#read();
-      if (plan !== null) this.#apply(plan, daemon);
+      if (plan !== null && daemon !== null) this.#apply(plan, daemon);
     }
-    this.#isReloading = false;
+    this.#isReading = false;
   }
 
   async #read(): Promise<ReloadPlan | null> {
     const { args, logger, signal } = this.#options;
     try {
-      return await planReload(this.#config, await readConfig(args, signal));
+      const outcome = await readConfig(args, signal);
+      await this.#noteValidity(outcome);
+      return await planReload(this.#config, outcome);
     } catch (error) {
       if (!signal.aborted) logger.error(`cannot reload the settings: ${reasonOf(error)}`);
       return null;
     }
+  }
+
+  async #noteValidity(outcome: ConfigOutcome): Promise<void> {
+    const checked = outcome.type === 'exit' ? outcome : await verifyStart({ ...outcome, isCheck: true });
+    configOnDisk.isInvalid = checked.type === 'exit';
+    clearTimeout(this.#recheck);
+    if (checked.type !== 'exit') return;
+    this.#options.logger.warn(`the next start may fail: ${checked.output.trim()}`);
+    // The correction may be in a file that only the new settings name, which is not watched.
+    this.#recheck = setTimeout(() => void this.check(), RETRY_MS).unref();
   }
 
   #apply({ config, warnings, error, isNotYetValid }: ReloadPlan, daemon: Daemon): void {

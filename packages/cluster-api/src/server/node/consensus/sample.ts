@@ -4,7 +4,7 @@ import type { Store } from '@metad/kv-store';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { supportedLevels } from '../../peers/handshake/peer-identity.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
-import { droppedLogLines } from '../../process/vitals.ts';
+import { configOnDisk, droppedLogLines } from '../../process/vitals.ts';
 import type { DiskSpace } from '../disk/disk-reserve.ts';
 import { MetricRegistry } from '../metrics/metric-registry.ts';
 import { faultTolerance, invitedNodes, linksOf } from './members.ts';
@@ -26,6 +26,8 @@ export function takeSample(sources: SampleSources): MetricRegistry {
   samplePeers(sample, sources);
   const help = 'Log lines that were dropped because standard output did not accept them.';
   sample.counter('metad_log_lines_dropped_total', help).inc(droppedLogLines());
+  const invalid = '1 while the settings, keys or tokens on disk would fail at the next start, else 0.';
+  sample.gauge('metad_config_invalid', invalid).set(Number(configOnDisk.isInvalid));
   return sample;
 }
 
