@@ -35,6 +35,9 @@ test('a cluster is founded without a missing machine, which is added later', asy
     );
   const endpoint = cluster.endpoints(2);
   expect(await metadctlFailure('found', ...endpoint, '--without', '1,3')).toMatch(/needs a majority/);
+  const found = (body: unknown) => cluster.post(2, '/found', body);
+  expect((await found({ without: [1, 3] })).text, 'the body counts, too').toMatch(/needs a majority/);
+  for (const body of [{ witout: [3] }, { without: 3 }, [3]]) expect((await found(body)).status).toBe(400);
   expect(await metadctlFailure('status', ...cluster.endpoints(2))).toMatch(
     /waiting for node 1 to propose the new cluster/,
   );

@@ -78,6 +78,10 @@ const WITHOUT = z.preprocess(
   (text) => (typeof text === 'string' ? text.split(',').map(Number) : text),
   z.array(NODE_ID, 'expected node ids: 3,4').optional(),
 );
+// Not tied: the client sends `without` in the query.
+const FOUNDING = z
+  .strictObject({ without: z.array(NODE_ID).optional() }, 'expected {} or {"without": [3, 4]}')
+  .nullable();
 const ACCEPTED = { 'application/json': z.object({ Ok: z.null() }) };
 const FILE_SIZES = z.object({ bytes_before: z.int(), bytes: z.int() } satisfies ShapeOf<
   ClientResult<'shrink'>
@@ -163,12 +167,14 @@ function foundingRoutes(app: PortApp, run: RunTask): void {
     tags: ['members'],
     summary: 'Let the members in initial_cluster found their cluster. ?without=3,4 leaves these members out',
     ...needs(['membership']),
-    request: { query: queryOf(z.object({ without: WITHOUT })) },
+    request: { query: queryOf(z.object({ without: WITHOUT })), body: jsonBody(FOUNDING, { required: false }) },
+    'x-max-body-values': FEW_VALUES,
     responses: { 200: response('Allowed. They found it as soon as all of them answer', ACCEPTED) },
   });
-  addRoute(app, found, async (c) =>
-    respond(c, await run({ type: 'found', without: c.req.valid('query').without ?? [] })),
-  );
+  addRoute(app, found, async (c) => {
+    const without = [c.req.valid('query'), c.req.valid('json')].flatMap((given) => given?.without ?? []);
+    return respond(c, await run({ type: 'found', without }));
+  });
 }
 
 /** Routes that copy the state: a snapshot, a rewrite of the files, and a backup. */
