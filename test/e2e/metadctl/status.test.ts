@@ -2,7 +2,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { json } from '../../harness/http.ts';
 import { metadctl, type Ran } from '../../harness/metadctl.ts';
-import { spawnMetad } from '../../harness/script-process.ts';
+import { METADCTL, ScriptProcess, spawnMetad } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 
 // metadctl status and the manage port show what the asked node knows about each member. Another node at the address of a
@@ -65,10 +65,12 @@ test('check health names a remedy for each failed test', async () => {
   expect(output).toMatch(/^metadctl: 2 of 13 tests failed$/m);
 });
 
-test('status --wait waits for a member', async () => {
-  const waiting = metadctl('status', '--wait', ...cluster.endpoints(1));
+test('status --wait waits for a member, and advises no repair during a restart', async () => {
+  const waiting = new ScriptProcess(METADCTL, ['status', '--wait', ...cluster.endpoints(1)], {});
+  await waitUntil(() => waiting.log.includes('waiting for node 3'), 'the reason');
   await cluster.start(3);
-  const { code, output } = await waiting;
+  const [{ code }, output] = [await waiting.exited, waiting.log];
+  expect(output).not.toContain('repair');
   expect([code, output.match(/^\d .* (leader|follower) /gm)?.length]).toEqual([0, 3]);
 });
 

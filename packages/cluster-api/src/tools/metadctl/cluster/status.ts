@@ -20,6 +20,8 @@ import { formatStatus } from './status-output.ts';
 const WATCH_MS = 2_000;
 /** `--wait` prints its reasons only after this time. */
 const QUIET_MS = 2_000;
+/** `--wait` prints a remedy once it has applied for this long. In a normal restart, links and the leader return sooner. */
+const REMEDY_AFTER_MS = 10_000;
 /** How long `--wait` waits for an empty endpoint to be added. It may be a spare, so it must not stop the command. */
 const STANDBY_PATIENCE_MS = 10_000;
 const CLEAR_SCREEN = '\u001b[H\u001b[J';
@@ -59,6 +61,7 @@ interface WaitReason {
   /** One short line. */
   readonly what: string;
   readonly why: Fault | null;
+  readonly remedyAfterMs?: number;
 }
 
 /** Returns what `--wait` waits for, or null. */
@@ -91,7 +94,7 @@ function withStandbys(find: FindWaitReason): FindWaitReason {
     if (reason !== null || id === undefined || findProblem(view) !== null) return reason;
     patientUntil ??= performance.now() + STANDBY_PATIENCE_MS;
     if (performance.now() > patientUntil) return null;
-    return { what: `waiting for node ${id} to be added`, why: standbyFault(id) };
+    return { what: `waiting for node ${id} to be added`, why: standbyFault(id), remedyAfterMs: 0 };
   };
 }
 
@@ -109,11 +112,15 @@ function standbyFault(id: number): Fault {
 function explaining(find: FindWaitReason): (view: EndpointsView) => string | null {
   const quietUntil = performance.now() + QUIET_MS;
   let last = '';
+  let current = { remedy: '', since: 0 };
   return (view) => {
     const reason = find(view);
     if (reason === null) return null;
-    const { what, why } = reason;
-    const text = printable(why === null ? what : `${what}: ${why.fault}. To repair it, ${why.remedy}`);
+    const { what, why, remedyAfterMs = REMEDY_AFTER_MS } = reason;
+    const remedy = why?.remedy ?? '';
+    if (remedy !== current.remedy) current = { remedy, since: performance.now() };
+    const advice = performance.now() >= current.since + remedyAfterMs ? `. To repair it, ${remedy}` : '';
+    const text = printable(why === null ? what : `${what}: ${why.fault}${advice}`);
     if (text !== last && performance.now() > quietUntil) {
       hideProgress();
       process.stderr.write(`metadctl: ${text}\n`);
