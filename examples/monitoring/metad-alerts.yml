@@ -27,7 +27,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} can't lose another voter"
-          action: Start the missing voters, or replace them. A cluster of two needs a third.
+          action: Start the missing voters, or run metadctl cluster replace ID [ADDRESS] (without packages, member replace). A cluster of two needs a third.
           page: docs/operations/add-a-node.md
 
       - alert: MetadGuestsLockedOut
@@ -76,7 +76,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} doesn't answer Prometheus"
-          action: Start the node. Its log says why it ended. If it runs, check the token and the certificates of Prometheus.
+          action: >-
+            Start the node. Its log says why it ended. If it runs, check the token and the certificates of Prometheus. If a
+            voter is lost for good, run metadctl cluster replace ID [ADDRESS] (without packages, member replace).
           page: docs/operations/start-a-cluster.md#stop-restart-reload
 
       - alert: MetadNodeCutOff
@@ -129,7 +131,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The data of {{ $labels.instance }} differ from those of the other nodes"
-          action: Start it with an empty data directory, and run metadctl member replace.
+          action: For a voter, run metadctl cluster replace ID [ADDRESS]. Without packages, start it empty, and use member replace.
           page: docs/operations/incidents.md#a-quarantined-node
 
       - alert: MetadDataDiffer

@@ -17,6 +17,8 @@ export function clusterFlows(stage: Stage): void {
     await tab.sees('all tests pass');
     await tab.field('Change of the members').selectOption('Replace');
     await tab.field('Member').selectOption('node 2');
+    await tab.sees('metadctl cluster replace 2 [ADDRESS]');
+    await tab.field('Change of the members').selectOption('Replace, without packages');
     await tab.sees('metadctl member replace 2 NEW_ID HOST:PORT');
 
     const headers = { 'X-Forwarded-For': '10.0.0.11', Accept: 'text/event-stream' };

@@ -79,13 +79,21 @@ const hasNoAnswerCause =
 /** Follows "start node 2" in a remedy. */
 export const START_EMPTY = 'with --standby and a new, empty data directory (keep the old one)';
 
-function rebuildRemedy({ nodes, id, address, learner }: AffectedMembers): string {
-  return `start ${nodes} ${START_EMPTY}, and run metadctl member replace ${id} ${id} ${address}${learner}`;
+/** One command replaces a voter that runs from the packages. Other members need the `steps`. */
+function replaceRemedy({ id, learner }: AffectedMembers, steps: string): string {
+  return learner === '' ? `run metadctl cluster replace ${id} [ADDRESS]. Without packages, ${steps}` : steps;
 }
 
-function ifLostRemedy({ id, learner }: AffectedMembers): string {
+function rebuildRemedy(affected: AffectedMembers): string {
+  const { nodes, id, address, learner } = affected;
+  const steps = `start ${nodes} ${START_EMPTY}, and run metadctl member replace ${id} ${id} ${address}${learner}`;
+  return replaceRemedy(affected, steps);
+}
+
+function ifLostRemedy(affected: AffectedMembers): string {
+  const { id, learner } = affected;
   return learner === ''
-    ? `If a voter is lost for good, run metadctl member replace ${id} NEW_ID ADDRESS`
+    ? `If a voter is lost for good, ${replaceRemedy(affected, 'use metadctl member replace')}`
     : `If a learner is lost for good, run metadctl member remove ${id}`;
 }
 
@@ -124,11 +132,9 @@ export const UNREACHABLE: readonly MemberCheck[] = [
   },
   {
     has: hasNoAnswerCause('otherDisk'),
-    describe: ({ nodes, id, address, learner }) => ({
-      fault: `${nodes} runs on another data directory than the one that joined the cluster`,
-      remedy:
-        `start ${nodes} on its own data directory. If that is lost, keep it running on an empty one, and run ` +
-        `metadctl member replace ${id} ${id} ${address}${learner}`,
+    describe: (affected) => ({
+      fault: `${affected.nodes} runs on another data directory than the one that joined the cluster`,
+      remedy: `start ${affected.nodes} on its own data directory. If that is lost, ${rebuildRemedy(affected)}`,
     }),
   },
   {
@@ -202,7 +208,7 @@ const HANGING_DISK: MemberCheck = {
   has: ({ status }) => Boolean(status?.sync_fault),
   describe: (affected) => ({
     fault: `on ${affected.nodes}: ${detailsOf(affected, ({ status }) => status?.sync_fault)}`,
-    remedy: `check the disk of ${affected.nodes}. If it stays broken, replace the node with metadctl member replace`,
+    remedy: `check the disk of ${affected.nodes}. If it stays broken, ${replaceRemedy(affected, 'use metadctl member replace')}`,
   }),
 };
 

@@ -299,6 +299,18 @@ for (const [kind, id] of [
     expectSaid(situationOf(id), Object.fromEntries(patterns));
   });
 
+test.for<[string, (id: number) => Situation]>([
+  ['is dead', (id) => gone(id, 'down')],
+  ['does not answer', (id) => gone(id, 'timeout')],
+  ['has lost its data', (id) => gone(id, 'otherDisk')],
+  ['is in quarantine', (id) => reporting(id, QUARANTINED)],
+  ['has a broken disk', (id) => reporting(id, HANGS)],
+])('one command replaces a voter that %s', ([, situationOf]) => {
+  const text = (id: number) => Object.values(said(situationOf(id))).join('\n');
+  expect(text(3)).toMatch(/run metadctl cluster replace 3 \[ADDRESS\]\. Without packages, .*member replace/);
+  expect(text(4), 'a learner').not.toContain('cluster replace');
+});
+
 const TWO_DEAD: Situation = { silent: { 2: { cause: 'down' }, 3: { cause: 'down' } }, unlinked: [2, 3] };
 const NO_QUORUM = /no quorum, with only 1 of 3 voters at work => start node 2, node 3/;
 const OUTSIDE = (text: RegExp): Said => ({ leader: text, connections: text });

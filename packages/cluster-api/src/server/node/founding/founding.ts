@@ -110,7 +110,8 @@ export class Founding {
       return wait(
         `node ${node} at ${this.#members.get(node)} has a cluster already, and the data directory of this node is empty. ` +
           'If it should contain data, stop this node and check whether the disk is mounted; ' +
-          `if the data is lost, run metadctl member replace ${this.#node} ${this.#node} ${this.#members.get(this.#node)} ` +
+          `if the data is lost, run metadctl cluster replace ${this.#node}. Without packages, ` +
+          `run metadctl member replace ${this.#node} ${this.#node} ${this.#members.get(this.#node)} ` +
           'with the --endpoints of a member',
       );
     }

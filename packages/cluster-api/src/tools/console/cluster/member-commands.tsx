@@ -16,7 +16,8 @@ const always = (): boolean => true;
 const CHANGES = {
   'Add a voter': { argumentsOf: () => 'member add NEW_ID HOST:PORT' },
   'Add a learner': { argumentsOf: () => 'member add NEW_ID HOST:PORT --learner' },
-  Replace: {
+  Replace: { fits: ({ isVoter }) => isVoter, argumentsOf: (id) => `cluster replace ${id} [ADDRESS]` },
+  'Replace, without packages': {
     fits: (member) => !isInvited(member),
     argumentsOf: (id) => `member replace ${id} NEW_ID HOST:PORT`,
   },
@@ -30,7 +31,7 @@ const CHANGES = {
 type Name = keyof typeof CHANGES;
 
 /**
- * Composes a `metadctl member` command for the user to copy. The console changes no members itself, because metadctl
+ * Composes a command of metadctl for the user to copy. The console changes no members itself, because metadctl
  * checks each step and waits for the new node.
  */
 export function MemberCommands({ members }: { readonly members: readonly Member[] }) {
