@@ -32,6 +32,18 @@ export function clusterFlows(stage: Stage): void {
     await stream.body?.cancel();
   });
 
+  test('has room in the side bar for the version after a restore', async () => {
+    const { tab } = stage;
+    await tab.go('#/cluster');
+    const overflow = await tab.page.locator('.contact.live').evaluate((line) => {
+      line.lastElementChild?.append('1099511627776');
+      const pixels = line.scrollWidth - line.clientWidth;
+      line.lastElementChild?.lastChild?.remove();
+      return pixels;
+    });
+    expect(overflow).toBe(0);
+  });
+
   test('shows the last comparison', async () => {
     const { client, tab } = stage;
     // A node that has just started may be absent at first.
