@@ -1,5 +1,6 @@
 import { rmSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { ManagedCluster } from '../../../packages/metad-api/src/client/managed-cluster.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctl, metadctlOk, type Ran } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
@@ -196,4 +197,14 @@ test('remove shrinks the cluster down to the last voter', async () => {
   expect(await member('remove', 1)).toMatchObject({ code: 1, output: expect.stringContaining('only voter') });
   expect(await member('promote', 7)).toMatchObject({ code: 3 });
   expect(await member('promote', 'x')).toMatchObject({ code: 2 });
+});
+
+test('replace puts a new node in place of the only voter, and can be repeated', async () => {
+  const address = await startNew(5);
+  const replaced = { code: 0, output: expect.stringContaining('node 5 has replaced node 1\n') };
+  expect(await member('replace', 1, 5, address)).toEqual(replaced);
+  const setVoters = vi.spyOn(ManagedCluster.prototype, 'setVoters');
+  expect(await metadctl('member', 'replace', '1', '5', address, ...cluster.endpoints(5))).toEqual(replaced);
+  expect(setVoters.mock.calls.map(([ids]) => ids)).toEqual([[5]]);
+  expect(await cluster.read(5, 'kept')).toBe('as it is');
 });

@@ -109,8 +109,9 @@ export class MemberChanges {
     if (hasSameIdOrAddress && member?.isConnected === false) await this.#removeMember(old);
     if (old === id) return this.add({ id, address, votes });
     await this.add({ id, address, votes: false });
-    if (votes) await this.#setVoters((voters) => [...without(voters, old), id]);
-    await this.#removeMember(old);
+    if (votes) await this.#setVoters((voters) => [...new Set([...without(voters, old), id])]);
+    // A voter has left the cluster with its vote. It may be the node that answers, and then refuses further steps.
+    if (!votes || !member?.isVoter) await this.#removeMember(old);
     this.#say(`node ${id} has replaced node ${old}`);
     await this.#printTolerance(old);
   }
