@@ -1,12 +1,10 @@
-import { X509Certificate } from 'node:crypto';
-import { isIP } from 'node:net';
 import { isLoopback, parseAddress } from '../../common/values/address.ts';
 import { NOT_YET_VALID } from '../certificates/refusal-causes.ts';
 import type { TrustSettings } from './derive-config.ts';
 import type { ConfigOutcome } from './load-config.ts';
 import type { NodeConfig } from './node-config.ts';
 import { isStrongToken } from './secrets.ts';
-import { PORT_NAMES, type TlsConfig } from './tls.ts';
+import { hasCertificateFor, PORT_NAMES, type TlsConfig } from './tls.ts';
 import { describeFaults, findTlsFaults } from './tls-faults.ts';
 
 export interface ReloadPlan {
@@ -108,13 +106,6 @@ function findDowngrades(running: NodeConfig, wanted: NodeConfig): string[] {
 
 function hasNeutronSecret({ neutronSecrets = [] }: Pick<TrustSettings, 'neutronSecrets'>): boolean {
   return neutronSecrets.length > 0;
-}
-
-function hasCertificateFor(host: string, { mode, certificate }: TlsConfig['ports']['manage']): boolean {
-  if (mode === 'off' || certificate === null) return false;
-  const leaf = new X509Certificate(certificate.cert);
-  const address = host.replace(/%.*/, '');
-  return (isIP(address) ? leaf.checkIP(address) : leaf.checkHost(host)) !== undefined;
 }
 
 /** Whether there is a cluster token, and all tokens are strong wherever they alone protect links between machines. */

@@ -1,7 +1,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { nodeUri, urisOf } from '../../common/certificates/names.ts';
 import { reasonOf } from '../../common/process/reason.ts';
+import { parseAddress } from '../../common/values/address.ts';
 import { expiryOf, findChain, readCertificates } from '../certificates/chain.ts';
 import { quoteName, RENEW_ADVICE } from '../certificates/refusal-causes.ts';
 import { findFileModeWarning } from './secrets.ts';
@@ -86,7 +88,20 @@ export function readTls(check: SettingsCheck, hasClusterToken: boolean): TlsConf
   if (modes.cluster !== 'off' && certificates.cluster !== null) checkNodeName(check, certificates.cluster);
   const ports = { metadata: port('metadata'), manage: port('manage'), cluster: port('cluster') };
   for (const warning of describeExpiry({ ports })) warn(warning);
+  const host = parseAddress(settings.advertise_manage ?? '')?.host;
+  if (host && modes.manage !== 'off' && !hasCertificateFor(host, ports.manage))
+    warn(
+      `${withOrigin('advertise_manage')}: the certificate of the manage port does not name ${host}, so gateways ` +
+        'refuse this node; correct the address, or add it to the certificate',
+    );
   return { ports, ca };
+}
+
+export function hasCertificateFor(host: string, { mode, certificate }: PortTls): boolean {
+  if (mode === 'off' || certificate === null) return false;
+  const leaf = new X509Certificate(certificate.cert);
+  const address = host.replace(/%.*/, '');
+  return (isIP(address) ? leaf.checkIP(address) : leaf.checkHost(host)) !== undefined;
 }
 
 const DAY_MS = 86_400_000;

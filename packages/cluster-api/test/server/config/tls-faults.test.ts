@@ -129,3 +129,12 @@ test('only an expired tls_cert with a valid authority is to be renewed by a comm
     expect(text).not.toContain('cluster renew');
   }
 });
+
+test.for([
+  ['127.0.0.1:9611', []],
+  ['10.0.0.9:9611', [expect.stringMatching(/^advertise_manage .* does not name 10\.0\.0\.9,/)]],
+  ['metad.example:9611', [expect.stringContaining('does not name metad.example,')]],
+] as const)('--check looks for advertise_manage %s in the certificate', async ([address, warnings]) => {
+  const outcome = await verifyStart(load({}, '--check', '--advertise_manage', address));
+  expect(outcome).toMatchObject({ type: 'config', warnings });
+});
