@@ -123,3 +123,13 @@ test('a change through the manage port of any node reaches the leader', async ()
   const { membership } = (await managed.status()).membership_config;
   expect(membership.configs).toEqual([[1, 2, 3]]);
 });
+
+test('gateway list answers soon without a quorum', async () => {
+  await cluster.kill9(...cluster.runningIds.filter((id) => id !== 1));
+  const startedAt = performance.now();
+  expect(await metadctl('gateway', 'list', ...cluster.endpoints(1))).toEqual({
+    code: 0,
+    output: expect.stringContaining('no quorum has confirmed this list'),
+  });
+  expect(performance.now() - startedAt).toBeLessThan(10_000);
+});

@@ -51,8 +51,23 @@ export async function readStatuses({
   }
 }
 
+/** Longer than an election. */
+const QUORUM_PATIENCE_MS = 3_000;
+
+/** Without a quorum, returns the keys that one node knows: the list matters most during an outage. */
+async function readKeys({ client, signal, warn }: ManageSession): Promise<readonly ManagedGateway[]> {
+  try {
+    return await client.gateways.list({ signal, timeoutMs: QUORUM_PATIENCE_MS });
+  } catch (error) {
+    if (!(error instanceof MetadError) || error.kind !== 'unavailable') throw error;
+    const keys = await client.gateways.list({ signal, consistency: 'local' });
+    warn('no quorum has confirmed this list in time, so it may be out of date');
+    return keys;
+  }
+}
+
 export async function listGateways(session: ManageSession): Promise<void> {
-  const keys = await session.client.gateways.list({ signal: session.signal });
+  const keys = await readKeys(session);
   const statuses = await readStatuses(session);
   const listing = new Listing(session, [...KEY_HEADINGS, ...(statuses.size > 0 ? STATUS_HEADINGS : [])]);
   const entries = [...Map.groupBy(keys, ({ name }) => name)].flatMap(([name, own]) => {
