@@ -201,8 +201,14 @@ tests:
           series: 'metad_tls_certificate_expiry_timestamp_seconds{job="metad", instance="b", port="cluster"}',
           values: "86400x20",
         }
-      - { series: 'metad_expiry_timestamp_seconds{job="metad", instance="a", kind="authority"}', values: "864000x20" }
-      - { series: 'metad_expiry_timestamp_seconds{job="metad", instance="b", kind="authority"}', values: "864000x20" }
+      - {
+          series: 'metad_expiry_timestamp_seconds{job="metad", instance="a", kind="authority"}',
+          values: "864000x20",
+        }
+      - {
+          series: 'metad_expiry_timestamp_seconds{job="metad", instance="b", kind="authority"}',
+          values: "864000x20",
+        }
       - { series: 'metad_expiries_due{job="metad", instance="a", kind="authority"}', values: "1x20" }
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})

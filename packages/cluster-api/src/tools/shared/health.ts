@@ -249,7 +249,9 @@ function warningsAbout({ id, status, role }: Member, { asked, members }: Cluster
   }
   if (status.config_invalid) {
     const fault = 'its settings, keys or tokens have changed, and would fail at the next start';
-    warnings.push(warn('config', fault, `correct the file that the log of node ${id} names, before a restart`));
+    warnings.push(
+      warn('config', fault, `correct the file that the log of node ${id} names, before a restart`),
+    );
   }
   const skewMs = status.clock_skew_ms ?? 0;
   if (hasWrongClock({ status })) {

@@ -565,7 +565,9 @@ describe('certificates', () => {
     vi.advanceTimersByTime(3 * 86_400_000);
     const texts = warn.mock.calls.map(([text]) => text);
     expect(texts).toEqual([
-      expect.stringMatching(/^tls_cert \(--tls_cert\): the certificate expires in 29 days; run metadctl cluster renew/),
+      expect.stringMatching(
+        /^tls_cert \(--tls_cert\): the certificate expires in 29 days; run metadctl cluster renew/,
+      ),
       expect.stringContaining('in 28 days'),
       expect.stringContaining('in 27 days'),
     ]);

@@ -120,7 +120,7 @@ test('only an expired tls_cert with a valid authority is to be renewed by a comm
   const manage = join(directory, 'manage');
   writeFileSync(manage, expired.cert + expired.key, { mode: 0o600 });
   const past = await authority('past', null, { endsInMs: -DAY_MS });
-  const together = await node({ endsInMs: past.certificate.notAfter.getTime() - Date.now() }, past);
+  const together = await node({ endsInMs: past.certificate.validToDate.getTime() - Date.now() }, past);
   for (const text of [
     await said({}, '--tls_manage_cert', manage, '--tls_manage_key', manage),
     await said({ ...together, ca: past.pem }),

@@ -167,7 +167,10 @@ function foundingRoutes(app: PortApp, run: RunTask): void {
     tags: ['members'],
     summary: 'Let the members in initial_cluster found their cluster. ?without=3,4 leaves these members out',
     ...needs(['membership']),
-    request: { query: queryOf(z.object({ without: WITHOUT })), body: jsonBody(FOUNDING, { required: false }) },
+    request: {
+      query: queryOf(z.object({ without: WITHOUT })),
+      body: jsonBody(FOUNDING, { required: false }),
+    },
     'x-max-body-values': FEW_VALUES,
     responses: { 200: response('Allowed. They found it as soon as all of them answer', ACCEPTED) },
   });

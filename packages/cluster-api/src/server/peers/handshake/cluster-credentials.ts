@@ -92,7 +92,7 @@ export class ClusterCredentials implements LinkSecurity {
     if (mode === 'off' || mode === 'both') return null;
     if (!isEncrypted) return 'this node accepts links only over TLS: set tls_cluster on both';
     if (certificate === null) return null;
-    if (presented === null) 
+    if (presented === null)
       return `this node asks its peers for a certificate of tls_ca; if that of the peer has expired, ${RENEW_ADVICE}`;
     return findNodeNameProblem(presented.leaf.subjectAltName ?? '', node);
   }
