@@ -318,11 +318,6 @@ const OUTSIDE = (text: RegExp): Said => ({ leader: text, connections: text });
 test.for<[string, Situation, Said]>([
   ...IDS.map((asked): [string, Situation, Said] => [`all are well, through node ${asked}`, { asked }, {}]),
   [
-    'tls_cert expires',
-    reporting(2, { expiries: [{ kind: 'certificate', name: 'tls_cert (--tls_cert)', left_ms: 1000 }] }),
-    { 'warning expiry': / => run metadctl cluster renew/ },
-  ],
-  [
     'tls_manage_cert expires',
     reporting(2, { expiries: [{ kind: 'certificate', name: 'tls_manage_cert (default)', left_ms: 1000 }] }),
     { 'warning expiry': / => make a new certificate/ },
@@ -506,7 +501,7 @@ test.for<[string, Situation, Said]>([
   [
     'a certificate expires',
     reporting(2, { expiries: [{ kind: 'certificate', name: 'tls_cert', left_ms: 3 * 86_400_000 }] }),
-    { 'warning expiry': /^node 2: the certificate in tls_cert expires in 3d => make a new certificate/ },
+    { 'warning expiry': /^node 2: the certificate in tls_cert expires in 3d => run metadctl cluster renew/ },
   ],
   [
     'the authority of all nodes has expired',
