@@ -37,7 +37,7 @@ const REPORT = 'metad-api/hosts/report-body';
 const POSTS = 'metad-api/metadata/guest-reports';
 const IDENTITY = 'metad-api/identity/host-identity';
 const TOKENS = 'metad-api/metadata/identity-tokens';
-const VMS = 'metad-api/delivery/vms';
+const GATEWAYS = 'metad-api/delivery/gateways';
 const READER = 'metad-api/view/leaf-reader';
 const ROUTES = 'metad-api/manage/routes';
 const CONNECTIONS = 'cluster-api/server/config/connection-limits';
@@ -214,13 +214,13 @@ const ACCESS: readonly Row[] = [
     count('metad-api/credentials/gateway-keys', 'MAX_REVOKED_KEYS'),
     'the oldest is forgotten',
   ],
-  ['addresses of a gateway', count(`${VMS}/vm-reports`, 'MAX_SENDERS'), 'served, but not shown'],
+  ['addresses of a gateway', count(`${GATEWAYS}/vm-reports`, 'MAX_SENDERS'), 'served, but not shown'],
   [
     "NICs in a gateway's report",
-    count(`${VMS}/gateway-report`, 'MAX_NICS_PER_REPORT'),
+    count(`${GATEWAYS}/gateway-report`, 'MAX_NICS_PER_REPORT'),
     'served, but not shown',
   ],
-  ['reports of all gateways', size(`${VMS}/vm-reports`, 'MAX_TOTAL_SIZE'), 'NICs are not shown'],
+  ['reports of all gateways', size(`${GATEWAYS}/vm-reports`, 'MAX_TOTAL_SIZE'), 'NICs are not shown'],
   ['invitations', count('cluster-api/server/api/routes/invitation-tasks', 'MAX_INVITATIONS'), '409'],
   [
     'invited learners',

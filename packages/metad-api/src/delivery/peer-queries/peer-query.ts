@@ -44,7 +44,7 @@ const QUERY = z.discriminatedUnion('kind', [
   REQUEST_QUERY.extend({ kind: z.literal('latest'), limit: COUNT.max(MAX_LATEST), ofNobody: z.boolean() }),
   /** Asks when the node last served and refused each registered address, from the cursor `guestsFrom` on. */
   z.object({ kind: z.literal('guests'), guestsFrom: COUNT }),
-  /** Asks when each gateway was last heard, and since when it has had these NICs: see vms/gateway-queries.ts. */
+  /** Asks when each gateway was last heard, and since when it has had these NICs: see gateways/gateway-queries.ts. */
   z.object({ kind: z.literal('gateways'), nics: z.array(NAME).max(MAX_CONTESTED_NICS), from: COUNT }),
   /** Asks for the text of a gateway's report, from the character `from` on. */
   z.object({ kind: z.literal('gatewayReport'), name: NAME, digest: NAME, from: COUNT }),
