@@ -7,6 +7,7 @@ import { RecordCache } from '../hosts/record-cache.ts';
 import { type Answer, answerOf, CONNECTION_RESET, withFields } from '../http/answer.ts';
 import type { ApiRequest, EventSink, ResponseWriter } from '../http/api-request.ts';
 import { HOST_HEADER, NIC_HEADER, QUERY_HEADER, REPORT_HEADER } from '../http/gateway-protocol.ts';
+import { canonicalAddress } from '../http/ip-address.ts';
 import type { Observer } from '../http/observer.ts';
 import { badRequest, type Checked, ok, refuse, STATUS_OF } from '../http/problem.ts';
 import { readBody } from '../http/read-body.ts';
@@ -161,7 +162,7 @@ export class GatewayRequests {
 
 /** All nodes must name an address alike, whether they listen on IPv4 or on IPv6. */
 function addressOf({ peerAddress = '' }: Pick<ApiRequest, 'peerAddress'>): string {
-  return peerAddress.startsWith('::ffff:') ? peerAddress.slice('::ffff:'.length) : peerAddress;
+  return canonicalAddress(peerAddress) ?? peerAddress;
 }
 
 /**

@@ -2,8 +2,8 @@ import type { NodeIdentity, StateDatabase, Store } from '@metad/kv-store';
 import { storedCredentials } from '@metad/metad-api';
 import type { LogId, LogIndex, Membership, RaftStatus, Role } from '@metad/raft-core';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
-import { formatAddress, hostNameIn, isWildcard } from '../../../common/values/address.ts';
 import { findExposures } from '../../config/exposures.ts';
+import { manageAddressOf } from '../../config/manage-address.ts';
 import { type NodeConfig, staleAfterMs } from '../../config/node-config.ts';
 import type { DataChecks } from '../../node/comparisons/data-checks.ts';
 import { faultTolerance, linksOf, trustedNodes, wallClockNanos } from '../../node/consensus/members.ts';
@@ -91,20 +91,12 @@ export function statusOf(parts: StatusParts): NodeStatus {
   };
 }
 
-/**
- * Returns the URL of the web console, if this node serves it. For a port on all interfaces, the host is the name by
- * which the other members know this node.
- */
-function consoleUrlOf({
-  console: isServed = true,
-  listenManage,
-  advertiseCluster,
-  tls,
-}: NodeConfig): string | null {
-  const host = isWildcard(listenManage) ? hostNameIn(advertiseCluster ?? '') : listenManage.host;
-  if (!isServed || !host || listenManage.port === 0) return null;
-  const scheme = tls.ports.manage.mode === 'off' ? 'http' : 'https';
-  return `${scheme}://${formatAddress({ host, port: listenManage.port })}/console/`;
+/** Returns the URL of the web console, if this node serves it. */
+function consoleUrlOf(config: NodeConfig): string | null {
+  const { console: isServed = true, listenManage, tls } = config;
+  const address = manageAddressOf(config, listenManage.port);
+  if (!isServed || address === '' || listenManage.port === 0) return null;
+  return `${tls.ports.manage.mode === 'off' ? 'http' : 'https'}://${address}/console/`;
 }
 
 /**
