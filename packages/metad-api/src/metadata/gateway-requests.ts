@@ -33,7 +33,7 @@ interface RequestParts {
   readonly vmReports: VmReports;
   readonly transfers: Transfers;
   readonly maxRecords: number;
-  readonly describeNode: (() => object) | undefined;
+  readonly describeNode: ((gateways: number) => object) | undefined;
 }
 
 /**
@@ -120,7 +120,7 @@ export class GatewayRequests {
     const current = !freshness.isStale && !freshness.isLastState && !freshness.isStopping;
     const host = nic && { host: this.#hosts.get(nic.value.client) };
     const wantsVms = vmReports.noteProbe(key.value, addressOf(request), request.header(REPORT_HEADER));
-    const about = host ?? { ...this.#parts.describeNode?.(), ...restFor(vmReports.senders.size) };
+    const about = host ?? this.#parts.describeNode?.(vmReports.senders.size);
     const answer = jsonAnswer({ name, networks, current, ...about, ...(wantsVms && { wantsVms }) });
     return ok(nic === null ? answer : withFields(answer, this.#confirmation(request, nic.value.client)));
   }
@@ -163,14 +163,6 @@ export class GatewayRequests {
 /** All nodes must name an address alike, whether they listen on IPv4 or on IPv6. */
 function addressOf({ peerAddress = '' }: Pick<ApiRequest, 'peerAddress'>): string {
   return canonicalAddress(peerAddress) ?? peerAddress;
-}
-
-/**
- * A gateway probes each second, plus `restMs`. Up to 1,000 gateways, that keeps a node at 200 probes a second. The rest
- * has a limit, because a gateway must probe within `PROBE_INTERVAL_MS`.
- */
-function restFor(gateways: number): { restMs?: number } {
-  return gateways > 200 ? { restMs: Math.min(5 * gateways - 1000, 4000) } : {};
 }
 
 function jsonAnswer(document: object): Answer {

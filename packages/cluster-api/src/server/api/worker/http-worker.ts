@@ -34,7 +34,7 @@ import { clusterRoutes } from './cluster-routes.ts';
 import { GATEWAY_POLL_MS, gatewaysText } from './gateway-metrics.ts';
 import { GuestMetrics } from './guest-metrics.ts';
 import { invitationRoutes } from './invitation-routes.ts';
-import { MemberDirectory } from './member-directory.ts';
+import { ADDRESS_QUERY, MemberDirectory } from './member-directory.ts';
 import type { HttpPorts, HttpThreadData, ServeMessage, ToConsensus, ToHttp } from './messages.ts';
 import { accessLog, answerPeerQueries } from './request-log.ts';
 import { logStaleness, stalenessMetrics } from './staleness.ts';
@@ -245,14 +245,11 @@ function serveNode(
     }
   };
   const signer = startSigner(replica, { config, logger, onError });
-  const gatewayAddress = gatewayAddressOf(config, ports.open.manage[0]?.number ?? 0);
-  const directory = new MemberDirectory({
-    replica,
-    ownAddress: gatewayAddress,
-    isInvited: config.start.type === 'invited',
-  });
+  const ownAddress = gatewayAddressOf(config, ports.open.manage[0]?.number ?? 0);
+  const directory = new MemberDirectory({ replica, ownAddress, isInvited: config.start.type === 'invited' });
   const apps = createApps(replica, { config, ports, logger, signer, directory, onError, isRestart });
-  answerPeerQueries(replica.peerQueries, apps, { gatewayAddress, onError });
+  const answer = async (query: string) => (query === ADDRESS_QUERY ? ownAddress : apps.observations.answer(query));
+  answerPeerQueries(replica.peerQueries, answer, onError);
   const demand = new ChangeDemand({
     waiting: () => apps.waiters(),
     onChange: (isWatched) => replica.setWatched(isWatched),
@@ -376,7 +373,7 @@ function createApps(
     staleAfterMs: staleAfterMs(config),
     // An invited learner can't ask the members, so it knows only its own gateways.
     gatewayPollMs: config.start.type === 'invited' ? undefined : GATEWAY_POLL_MS,
-    describeNode: () => directory.describe(),
+    describeNode: (gateways) => directory.describe(gateways),
     metrics: async () => {
       const httpMetrics = await metrics.text(apps.budgets(), ports.connections, apps.readsWithoutToken());
       const parts = [

@@ -43,8 +43,8 @@ export class MemberDirectory {
     if (this.#followed !== undefined) this.describe();
   }
 
-  /** Returns the members of the answer to a probe. */
-  describe(): object {
+  /** Returns the members of the answer to a probe. `gateways` is the number that this node knows. */
+  describe(gateways = 0): object {
     const { replica, ownAddress, isInvited } = this.#parts;
     const { trusted, id, isVoter } = replica.status();
     if (trusted === undefined) return {};
@@ -55,8 +55,8 @@ export class MemberDirectory {
     this.#followed = trusted;
     const { cluster, index } = trusted;
     const role = isInvited ? 'invited' : isVoter ? 'voter' : 'learner';
-    const node = { cluster, id, role, index };
-    if (isInvited) return { node, reloads: this.reloads };
+    const own = { node: { cluster, id, role, index }, reloads: this.reloads, restMs: restFor(gateways) };
+    if (isInvited) return own;
     const now = performance.now();
     const members = [];
     for (const [member, entry] of this.#entries) {
@@ -64,7 +64,7 @@ export class MemberDirectory {
         void this.#ask(member, entry);
       members.push({ id: member, address: member === id ? ownAddress : entry.address });
     }
-    return { node, reloads: this.reloads, version: replica.version(), members };
+    return { ...own, version: replica.version(), members };
   }
 
   async #ask(member: number, entry: Entry): Promise<void> {
@@ -73,4 +73,9 @@ export class MemberDirectory {
     entry.address = outcome.type === 'answered' ? outcome.text : '';
     entry.dueAt = performance.now() + ASK_AGAIN_MS[entry.address === '' ? 'unknown' : 'known'];
   }
+}
+
+/** A gateway probes each second, plus this time, and at least every 5 s. Up to 1,000 gateways, a node so gets 200 probes a second. */
+function restFor(gateways: number): number | undefined {
+  return gateways > 200 ? Math.min(5 * gateways - 1000, 4000) : undefined;
 }

@@ -1,7 +1,6 @@
-import type { AccessEntry, MetadApps } from '@metad/metad-api';
+import type { AccessEntry } from '@metad/metad-api';
 import { unresponsive } from '../../peers/wire/peer-query-call.ts';
 import type { Logger } from '../../process/logger.ts';
-import { ADDRESS_QUERY } from './member-directory.ts';
 import type { PeerQueryChannel } from './peer-query-channel.ts';
 
 /** Returns the function that writes the access log. An operator has turned it on, so the log level does not apply. */
@@ -16,14 +15,11 @@ export function accessLog(logger: Logger): (entry: AccessEntry) => void {
  */
 export function answerPeerQueries(
   channel: PeerQueryChannel,
-  { observations }: MetadApps,
-  {
-    gatewayAddress,
-    onError,
-  }: { readonly gatewayAddress: string; readonly onError: (error: unknown) => void },
+  answer: (question: string) => Promise<string>,
+  onError: (error: unknown) => void,
 ): void {
   channel.answer = (_to, question) =>
-    (question === ADDRESS_QUERY ? Promise.resolve(gatewayAddress) : observations.answer(question)).then(
+    answer(question).then(
       (text) => ({ type: 'answered', text }),
       (error: unknown) => {
         onError(error);

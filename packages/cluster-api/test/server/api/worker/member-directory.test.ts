@@ -57,6 +57,14 @@ test('lists all members, and the addresses of 64', async () => {
   expect([all.length, all.filter(Boolean).length]).toEqual([70, 64]);
 });
 
+test.each([
+  [200, undefined],
+  [400, 1000],
+  [5000, 4000],
+])('with %d gateways, it asks for a rest of %s ms between probes', (gateways, restMs) => {
+  for (const isInvited of [false, true]) expect(open([2], isInvited).directory.describe(gateways)).toMatchObject({ restMs });
+});
+
 test('an invited learner says only what it is', () => {
   expect(open([2, 3], true).directory.describe()).toEqual({
     node: { cluster: 'c', id: 1, role: 'invited', index: 7 },
