@@ -1,13 +1,13 @@
 import type { RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
 import type { GatewayStatus } from './client/managed-gateways.ts';
+import { GatewayQueries } from './delivery/gateways/gateway-queries.ts';
+import { GatewayWatch } from './delivery/gateways/gateway-watch.ts';
+import { VmReports } from './delivery/gateways/vm-reports.ts';
 import { type DeliveryOptions, DeliveryTracker } from './delivery/peer-queries/delivery-tracker.ts';
 import { type MalformedRequest, UNPARSED } from './delivery/request-log/recorder.ts';
 import { Scans } from './delivery/scan/scans.ts';
 import { StateReports } from './delivery/states/state-reports.ts';
-import { GatewayQueries } from './delivery/gateways/gateway-queries.ts';
-import { GatewayWatch } from './delivery/gateways/gateway-watch.ts';
-import { VmReports } from './delivery/gateways/vm-reports.ts';
 import { type CompatibleMembers, compatibleMembers, type Route } from './deprecated.ts';
 import { Callers } from './hosts/callers.ts';
 import { Gateways } from './hosts/gateways.ts';

@@ -1,6 +1,6 @@
-import type { Recorder } from '../delivery/request-log/recorder.ts';
 import { MAX_REPORT_BYTES, readReport } from '../delivery/gateways/gateway-report.ts';
 import type { VmReports } from '../delivery/gateways/vm-reports.ts';
+import type { Recorder } from '../delivery/request-log/recorder.ts';
 import type { Callers } from '../hosts/callers.ts';
 import type { Gateways } from '../hosts/gateways.ts';
 import { RecordCache } from '../hosts/record-cache.ts';

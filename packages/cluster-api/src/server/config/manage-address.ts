@@ -1,4 +1,10 @@
-import { formatAddress, hostNameIn, isLoopback, isWildcard, parseAddress } from '../../common/values/address.ts';
+import {
+  formatAddress,
+  hostNameIn,
+  isLoopback,
+  isWildcard,
+  parseAddress,
+} from '../../common/values/address.ts';
 import type { NodeConfig } from './node-config.ts';
 
 type Addresses = Pick<NodeConfig, 'advertiseManage' | 'advertiseCluster' | 'listenManage' | 'tls'>;

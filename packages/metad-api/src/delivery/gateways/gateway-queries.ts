@@ -9,7 +9,7 @@ import { MALFORMED_ANSWER, type PageResult, queryPages } from '../peer-queries/p
 import { parseWithSchema } from '../peer-queries/parse-json.ts';
 import { COUNT, type GatewayQuery, MAX_CONTESTED_NICS, NAME } from '../peer-queries/peer-query.ts';
 import { DIGEST, listOf, MAX_REPORT_BYTES, readReport } from './gateway-report.ts';
-import { PROBE_INTERVAL_MS, type Sender, type VmReports } from './vm-reports.ts';
+import { PROBE_INTERVAL_MS, type Sender, SILENCE_MS, type VmReports } from './vm-reports.ts';
 
 /** An invited learner may send frames of 256 KiB. A character takes up to three bytes, and a row up to 60 KB. */
 const PAGE_CHARACTERS = 60_000;
@@ -19,6 +19,11 @@ const MAX_PAGES = 100;
 const MAX_INVITED_PAGES = 10;
 /** After this time, the remaining reports of a member wait for the next round, so that its contacts stay fresh. */
 const FETCH_TIME_MS = 2000;
+/**
+ * After a trusted node has heard a gateway, invited learners are not believed about it for this long. The time ends one
+ * round before the silence would begin, so a gateway that is left with only such a learner stays up.
+ */
+const TRUSTED_CONTACT_MS = SILENCE_MS - PROBE_INTERVAL_MS;
 
 /** The time since an event, in ms. Null: never. */
 const AGE = COUNT.nullable();
@@ -170,18 +175,20 @@ export class GatewayQueries {
 
   /** Returns the sender that a row describes, or null if the row is to be ignored. */
   #admit(name: string, row: Row, heardAt: number): Sender | null {
-    const { gateways, vmReports } = this.#parts;
+    const { gateways, vmReports, clock } = this.#parts;
     const known = vmReports.senders.get(name) ?? [];
     // An old contact matters only as the last one of a gateway that should still run.
     const isObsolete =
       !vmReports.isRecent(heardAt) &&
       (known.some((one) => vmReports.isRecent(one.acceptedAt)) || gateways.check(row.key).type === 'problem');
     if (isObsolete) return null;
+    const outweighsHearsay = (time: number) => clock.now() - time < TRUSTED_CONTACT_MS;
     if (!row.hearsay) {
-      const isOutdated = !vmReports.outweighsHearsay(heardAt) && known.some((one) => one.isHearsay);
+      const isOutdated = !outweighsHearsay(heardAt) && known.some((one) => one.isHearsay);
       return isOutdated ? null : vmReports.admitTrusted(name, row.address);
     }
-    const sender = vmReports.hasTrustedContact(name) ? null : vmReports.admit(name, row.address);
+    if (known.some((one) => !one.isHearsay && outweighsHearsay(one.heardAt))) return null;
+    const sender = vmReports.admit(name, row.address);
     if (sender !== null) sender.isHearsay = true;
     return sender;
   }

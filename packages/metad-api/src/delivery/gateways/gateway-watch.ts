@@ -39,6 +39,18 @@ interface WatchParts {
   readonly onError?: (error: unknown, requestId: string) => void;
 }
 
+/** One gateway, by the state and by its contacts. */
+interface Known {
+  readonly name: string;
+  /** The senders that are heard, or else the last one of a gateway that should run. The one that was last heard comes first. */
+  readonly senders: readonly Sender[];
+  readonly removed: boolean;
+  readonly wasHeard: boolean;
+  readonly markedOff: string | null;
+  /** The changes that its notes need. */
+  readonly notes: readonly Setting[];
+}
+
 /**
  * Decides the state of each gateway, from what all members have heard. Two notes are stored, because they must outlast a
  * restart of all nodes: that a gateway was heard once, and that it is marked as off. They make no version.
@@ -62,13 +74,15 @@ export class GatewayWatch {
     this.#stopTimer?.();
   }
 
-  /** Asks the members, and on a voter brings the notes up to date. */
+  /** Asks the members, forgets the senders that no longer matter, and on a voter brings the notes up to date. */
   async #poll(): Promise<void> {
-    const { replica, feed, freshness } = this.#parts;
-    if (freshness.findProblem() !== null) this.#servingSince = null;
-    else await this.refresh();
+    const { replica, feed, freshness, vmReports, clock } = this.#parts;
+    this.#servingSince = freshness.findProblem() === null ? (this.#servingSince ?? clock.now()) : null;
+    await this.refresh();
     if (!feed.isLive || freshness.findProblem() !== null) return;
-    const { notes } = feed.read((view) => this.#judge(view));
+    const gateways = feed.read((view) => this.#recall(view));
+    for (const { name, wasHeard } of gateways) vmReports.dropSilent(name, { keepsLast: wasHeard });
+    const notes = feed.read(hasNotes) ? gateways.flatMap((one) => one.notes) : [];
     // A node that is out of touch would write notes for an old state, and could remove a newer mark.
     if (notes.length === 0 || !replica.status().isVoter || freshness.isStale || this.#isWriting) return;
     this.#isWriting = true;
@@ -78,67 +92,71 @@ export class GatewayWatch {
     });
   }
 
-  /** Asks the members, unless the cluster has never had a gateway. */
+  /** Asks the members, if this node serves, and the cluster has ever had a gateway. */
   async refresh(): Promise<void> {
-    const { feed, queries } = this.#parts;
-    if (!feed.read(hasHadGateways)) return;
+    const { feed, queries, freshness } = this.#parts;
+    if (freshness.findProblem() !== null || !feed.read(hasHadGateways)) return;
     await Promise.race([queries.askAll(), sleep(PEER_PATIENCE_MS, null, { ref: false })]);
   }
 
   list(view: StateView): GatewayStatusList {
     // Release 0.6.0 answers an unknown query like a node that does not serve.
-    const doubt = view.featureLevel() < GATEWAY_NOTES_LEVEL ? ', or its release is too old' : '';
+    const doubt = hasNotes(view) ? '' : ', or its release is too old';
     const unresponsive = this.#parts.queries.unresponsive.map((one) => ({
       ...one,
       reason: one.reason + doubt,
     }));
-    return { gateways: this.#judge(view).gateways, unresponsive };
+    return { gateways: this.#judge(view, this.#recall(view)), unresponsive };
   }
 
   show(view: StateView, name: string): GatewayDetails | null {
-    const status = this.#judge(view).gateways.find((one) => one.name === name);
-    if (status === undefined) return null;
-    return { ...status, ...detailsOf(this.#sendersOf(name), view) };
+    const known = this.#recall(view, name);
+    const [status] = this.#judge(view, known);
+    return status ? { ...status, ...detailsOf(known[0]?.senders ?? [], view) } : null;
   }
 
-  /** Also forgets the senders that no longer matter. `notes` are the changes that the state needs. */
-  #judge(view: StateView): { readonly gateways: GatewayStatus[]; readonly notes: Setting[] } {
+  /** Returns one gateway, or else all by name. */
+  #recall(view: StateView, only?: string): Known[] {
     const { vmReports } = this.#parts;
     const keysByName = Map.groupBy(gatewayKeysIn(view), ({ name }) => name);
     const [heardOnce, marks] = [gatewayNotesIn(view, 'heard'), gatewayNotesIn(view, 'off')];
-    const hasNotes = view.featureLevel() >= GATEWAY_NOTES_LEVEL;
-    const duplicates = findDuplicates(vmReports);
-    const names = [keysByName, vmReports.senders, heardOnce, marks].flatMap((map) => [...map.keys()]);
-    const gateways: GatewayStatus[] = [];
-    const notes: Setting[] = [];
-    for (const name of [...new Set(names)].sort(compareUtf8)) {
-      const keys = keysByName.get(name) ?? [];
+    const maps = [keysByName, vmReports.senders, heardOnce, marks];
+    const names = only === undefined ? new Set(maps.flatMap((map) => [...map.keys()])) : [only];
+    return [...names].sort(compareUtf8).map((name) => {
+      const [keys, all] = [keysByName.get(name) ?? [], vmReports.senders.get(name) ?? []];
       const removed = keys.length === 0;
       // A gateway that was removed and added again has other keys, so it is new.
-      const wasHeard = keys.some((key) => heardOnce.has(name) || vmReports.hasHeard(key));
-      vmReports.dropSilent(name, { keepsLast: wasHeard });
-      const senders = this.#sendersOf(name);
-      const markedAt = marks.get(name) ?? null;
-      const offSince = markedAt === null || removed || this.#isBack(senders, markedAt) ? null : markedAt;
+      const wasHeard = keys.some(
+        ({ fingerprint }) => heardOnce.has(name) || all.some(({ key }) => key === fingerprint),
+      );
+      const senders = all
+        .toSorted((a, b) => b.heardAt - a.heardAt)
+        .filter(({ heardAt }, at) => vmReports.isRecent(heardAt) || (at === 0 && wasHeard));
+      const markedAt = marks.get(name);
+      const isOff = markedAt !== undefined && !removed && !this.#isBack(senders, markedAt);
+      const notes: Setting[] = [];
       if (wasHeard !== heardOnce.has(name)) notes.push(gatewayNote('heard', name, wasHeard ? 1 : null));
-      if (offSince !== markedAt) notes.push(gatewayNote('off', name, null));
-      if (removed && senders.length === 0) continue;
-      const state = this.#stateOf(senders, { wasHeard, hasNotes, isOff: offSince !== null });
+      if (isOff !== marks.has(name)) notes.push(gatewayNote('off', name, null));
+      const markedOff = isOff ? new Date(markedAt).toISOString() : null;
+      return { name, senders, removed, wasHeard, markedOff, notes };
+    });
+  }
+
+  /** A removed gateway has a status only while it is heard. */
+  #judge(view: StateView, gateways: readonly Known[]): GatewayStatus[] {
+    const { vmReports, clock } = this.#parts;
+    const duplicates = findDuplicates(vmReports);
+    const areNoted = hasNotes(view);
+    return gateways.flatMap((known) => {
+      const { name, senders, removed, markedOff } = known;
+      if (removed && senders.length === 0) return [];
+      const state = this.#stateOf(known, areNoted);
       const problems =
         state === 'silent'
           ? [silenceOf(senders[0])]
           : problemsOf(senders, duplicates.get(name) ?? [], vmReports);
-      const markedOff = offSince === null ? null : new Date(offSince).toISOString();
-      gateways.push({
-        name,
-        state,
-        problems,
-        removed,
-        markedOff,
-        ...factsOf(senders, this.#parts.clock.now()),
-      });
-    }
-    return { gateways, notes: hasNotes ? notes : [] };
+      return { name, state, problems, removed, markedOff, ...factsOf(senders, clock.now()) };
+    });
   }
 
   /** Whether the gateway has started again, or runs although the time for its shutdown is over. `markedAt` is a time of the cluster. */
@@ -152,28 +170,21 @@ export class GatewayWatch {
     );
   }
 
-  #stateOf(
-    senders: readonly Sender[],
-    known: Record<'wasHeard' | 'hasNotes' | 'isOff', boolean>,
-  ): GatewayState {
+  #stateOf({ senders, wasHeard, markedOff }: Known, areNoted: boolean): GatewayState {
     const { replica, vmReports, queries, freshness, clock } = this.#parts;
     this.#servingSince ??= clock.now();
     if (senders.some((one) => vmReports.isRecent(one.heardAt)))
       return senders.some((one) => one.acceptedAt > one.refusedAt) ? 'up' : 'refused';
-    if (known.isOff) return 'off';
+    if (markedOff !== null) return 'off';
     // An invited learner can't ask the members.
     if (isInvited(replica.status())) return 'unknown';
     // The members that don't answer may hear it: this node is cut off, or they have release 0.6.0.
-    if (queries.unresponsive.length > 0 && (freshness.isStale || !known.hasNotes)) return 'unknown';
-    if (!known.wasHeard) return known.hasNotes ? 'new' : 'unknown';
+    if (queries.unresponsive.length > 0 && (freshness.isStale || !areNoted)) return 'unknown';
+    if (!wasHeard) return areNoted ? 'new' : 'unknown';
     return vmReports.isRecent(this.#servingSince) ? 'unknown' : 'silent';
   }
+}
 
-  /** Returns the senders that are heard, or else the last one. The one that was last heard comes first. */
-  #sendersOf(name: string): Sender[] {
-    const { vmReports } = this.#parts;
-    return (vmReports.senders.get(name) ?? [])
-      .toSorted((a, b) => b.heardAt - a.heardAt)
-      .filter((one, at) => at === 0 || vmReports.isRecent(one.heardAt));
-  }
+function hasNotes(view: StateView): boolean {
+  return view.featureLevel() >= GATEWAY_NOTES_LEVEL;
 }

@@ -7,11 +7,6 @@ import { type GatewayReport, type ServedNic, shortened } from './gateway-report.
 export const PROBE_INTERVAL_MS = 5000;
 /** A gateway that no node has heard for this long is silent. */
 export const SILENCE_MS = 4 * PROBE_INTERVAL_MS;
-/**
- * After a trusted node has heard a gateway, invited learners are not believed about it for this long. The time ends one
- * round before the silence would begin, so a gateway that is left with only such a learner stays up.
- */
-const TRUSTED_CONTACT_MS = SILENCE_MS - PROBE_INTERVAL_MS;
 /** The maximum number of addresses from which one gateway is heard. */
 const MAX_SENDERS = 4;
 /** The text of all reports together: about 350,000 served NICs. Invited learners can fill only half of it. */
@@ -80,21 +75,6 @@ export class VmReports {
   at(name: string, address: string): Sender | undefined {
     for (const sender of this.#byName.get(name) ?? []) if (sender.address === address) return sender;
     return undefined;
-  }
-
-  hasHeard({ name, fingerprint }: GatewayKey): boolean {
-    return this.#byName.get(name)?.some(({ key }) => key === fingerprint) ?? false;
-  }
-
-  /** Whether a trusted node has heard the gateway so recently that invited learners are not believed about it. */
-  hasTrustedContact(name: string): boolean {
-    return (
-      this.#byName.get(name)?.some((one) => !one.isHearsay && this.outweighsHearsay(one.heardAt)) ?? false
-    );
-  }
-
-  outweighsHearsay(heardAt: number): boolean {
-    return this.#clock.now() - heardAt < TRUSTED_CONTACT_MS;
   }
 
   /** Like `admit`, for a contact with a trusted node. It replaces all that invited learners have said of the gateway. */

@@ -1,11 +1,11 @@
 import type { StateView, Version } from '@metad/kv-store';
 import { z } from 'zod';
 import type { ProblemBody } from '../../client/problem-details.ts';
+import type { GatewayWatch } from '../../delivery/gateways/gateway-watch.ts';
+import type { VmReports } from '../../delivery/gateways/vm-reports.ts';
 import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-tracker.ts';
 import type { Scans } from '../../delivery/scan/scans.ts';
 import type { StateReports } from '../../delivery/states/state-reports.ts';
-import type { GatewayWatch } from '../../delivery/gateways/gateway-watch.ts';
-import type { VmReports } from '../../delivery/gateways/vm-reports.ts';
 import type { Callers } from '../../hosts/callers.ts';
 import type { Networks } from '../../hosts/networks.ts';
 import { type Answer, answerOf } from '../../http/answer.ts';

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Operations, StateView, Version } from '@metad/kv-store';
 import { isMacClient, type PutHost } from '@metad/kv-store/internal';
-import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-tracker.ts';
-import { isBootFile } from '../../delivery/request-log/reasons.ts';
 import { type BootOffer, describeVms, offerOf, PROTECTION } from '../../delivery/gateways/reboots.ts';
 import type { Vm, VmReports } from '../../delivery/gateways/vm-reports.ts';
+import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-tracker.ts';
+import { isBootFile } from '../../delivery/request-log/reasons.ts';
 import { UUID } from '../../http/gateway-protocol.ts';
 
 // Tells the writer of boot files what a guest that already runs will make of them.

@@ -78,7 +78,7 @@ export function gatewayStatusRoutes(app: PortApp, parts: ManageParts): void {
     request: { query: queryOf(z.object(FORMAT_QUERY)) },
   };
   const answer = async (c: PortContext, find: (view: StateView) => object | null) => {
-    if (freshness.findProblem() === null) await gatewayWatch.refresh();
+    await gatewayWatch.refresh();
     const problem = freshness.findProblem();
     if (problem !== null) return respond(c, problem);
     const body = feed.read(find);

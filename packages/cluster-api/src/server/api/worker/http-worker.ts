@@ -248,7 +248,8 @@ function serveNode(
   const ownAddress = gatewayAddressOf(config, ports.open.manage[0]?.number ?? 0);
   const directory = new MemberDirectory({ replica, ownAddress, isInvited: config.start.type === 'invited' });
   const apps = createApps(replica, { config, ports, logger, signer, directory, onError, isRestart });
-  const answer = async (query: string) => (query === ADDRESS_QUERY ? ownAddress : apps.observations.answer(query));
+  const answer = async (query: string) =>
+    query === ADDRESS_QUERY ? ownAddress : apps.observations.answer(query);
   answerPeerQueries(replica.peerQueries, answer, onError);
   const demand = new ChangeDemand({
     waiting: () => apps.waiters(),

@@ -62,7 +62,8 @@ test.each([
   [400, 1000],
   [5000, 4000],
 ])('with %d gateways, it asks for a rest of %s ms between probes', (gateways, restMs) => {
-  for (const isInvited of [false, true]) expect(open([2], isInvited).directory.describe(gateways)).toMatchObject({ restMs });
+  for (const isInvited of [false, true])
+    expect(open([2], isInvited).directory.describe(gateways)).toMatchObject({ restMs });
 });
 
 test('an invited learner says only what it is', () => {

@@ -15,13 +15,13 @@ import {
 } from '../../../client/delivery-states.ts';
 import { type HostVm, REBOOT_STATES } from '../../../client/delivery-vms.ts';
 import type { ManagedHost } from '../../../client/managed-hosts.ts';
+import { vmOfHost } from '../../../delivery/gateways/reboots.ts';
+import type { VmReports } from '../../../delivery/gateways/vm-reports.ts';
 import { parseWithSchema } from '../../../delivery/peer-queries/parse-json.ts';
 import type { GuestStates } from '../../../delivery/states/guest-states.ts';
 import { findRows, type HostListQuery, needsStates } from '../../../delivery/states/host-page.ts';
 import { addressesIn } from '../../../delivery/states/host-scan.ts';
 import { MAX_TENANTS } from '../../../delivery/states/state-counts.ts';
-import { vmOfHost } from '../../../delivery/gateways/reboots.ts';
-import type { VmReports } from '../../../delivery/gateways/vm-reports.ts';
 import { MAX_NETWORKS } from '../../../hosts/networks.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../http/client-name.ts';
 import { type Checked, ok } from '../../../http/problem.ts';
