@@ -73,20 +73,31 @@ export function hasHadGateways(view: SettingsReader): boolean {
   return [GATEWAY_KEYS, REVOKED_KEYS].some((prefix) => view.settings(prefix).length > 0);
 }
 
-/** `heard`: 1 if a node has ever heard the gateway. `off`: when an admin marked it as off, in ms since 1970. */
-type NoteKind = 'heard' | 'off';
+export interface GatewayNotes {
+  /** A node has heard the gateway at some time. */
+  readonly heard: 1;
+  /** An admin has marked it as off at this time, in ms since 1970, when its reports came from these processes. */
+  readonly off: { readonly at: number; readonly runs: readonly string[] };
+}
 
 /** Returns the notes of one kind, by gateway. */
-export function gatewayNotesIn(view: SettingsReader, kind: NoteKind): Map<string, number> {
+export function gatewayNotesIn<Kind extends keyof GatewayNotes>(
+  view: SettingsReader,
+  kind: Kind,
+): Map<string, GatewayNotes[Kind]> {
   const prefix = `${GATEWAY_NOTE_SETTING}${kind}/`;
   return new Map(
-    view.settings(prefix).map(([setting, text]) => [setting.slice(prefix.length), Number(text)]),
+    view.settings(prefix).map(([setting, text]) => [setting.slice(prefix.length), JSON.parse(text)]),
   );
 }
 
 /** Null removes the note. */
-export function gatewayNote(kind: NoteKind, name: string, value: number | null): Setting {
-  return [`${GATEWAY_NOTE_SETTING}${kind}/${name}`, String(value ?? '')];
+export function gatewayNote<Kind extends keyof GatewayNotes>(
+  kind: Kind,
+  name: string,
+  value: GatewayNotes[Kind] | null,
+): Setting {
+  return [`${GATEWAY_NOTE_SETTING}${kind}/${name}`, value === null ? '' : JSON.stringify(value)];
 }
 
 /**

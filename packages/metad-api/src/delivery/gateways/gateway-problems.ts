@@ -85,7 +85,7 @@ export function problemsOf(heard: readonly Sender[], duplicates: readonly string
 
 /** One hypervisor may have several addresses, but has one process, except for a moment after a restart. */
 function runSideBySide(one: Sender, other: Sender): boolean {
-  const overlap = Math.min(one.confirmedAt, other.confirmedAt) - Math.max(one.run.since, other.run.since);
+  const overlap = Math.min(one.confirmedAt, other.confirmedAt) - Math.max(one.runsSince, other.runsSince);
   return one.report?.body.run !== other.report?.body.run && overlap >= SILENCE_MS;
 }
 

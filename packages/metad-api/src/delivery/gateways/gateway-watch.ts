@@ -8,6 +8,7 @@ import type {
   GatewayStatusList,
 } from '../../client/managed-gateways.ts';
 import {
+  type GatewayNotes,
   gatewayKeysIn,
   gatewayNote,
   gatewayNotesIn,
@@ -115,6 +116,14 @@ export class GatewayWatch {
     return status ? { ...status, ...detailsOf(known[0]?.senders ?? [], view) } : null;
   }
 
+  /** Returns a mark as off. It names the gateway's processes, because a restart of all nodes would forget them. */
+  async newMark(name: string): Promise<GatewayNotes['off']> {
+    const { replica, vmReports } = this.#parts;
+    await this.refresh();
+    const runs = vmReports.senders.get(name)?.flatMap(({ report }) => report?.body.run ?? []) ?? [];
+    return { at: clusterTimeOf(replica), runs };
+  }
+
   /** Returns one gateway, or else all by name. */
   #recall(view: StateView, only?: string): Known[] {
     const { vmReports } = this.#parts;
@@ -132,12 +141,12 @@ export class GatewayWatch {
       const senders = all
         .toSorted((a, b) => b.heardAt - a.heardAt)
         .filter(({ heardAt }, at) => vmReports.isRecent(heardAt) || (at === 0 && wasHeard));
-      const markedAt = marks.get(name);
-      const isOff = markedAt !== undefined && !removed && !this.#isBack(senders, markedAt);
+      const mark = marks.get(name);
+      const isOff = mark !== undefined && !removed && !this.#isBack(senders, mark);
       const notes: Setting[] = [];
       if (wasHeard !== heardOnce.has(name)) notes.push(gatewayNote('heard', name, wasHeard ? 1 : null));
       if (isOff !== marks.has(name)) notes.push(gatewayNote('off', name, null));
-      const markedOff = isOff ? new Date(markedAt).toISOString() : null;
+      const markedOff = isOff ? new Date(mark.at).toISOString() : null;
       return { name, senders, removed, wasHeard, markedOff, notes };
     });
   }
@@ -159,14 +168,15 @@ export class GatewayWatch {
     });
   }
 
-  /** Whether the gateway has started again, or runs although the time for its shutdown is over. `markedAt` is a time of the cluster. */
-  #isBack(senders: readonly Sender[], markedAt: number): boolean {
+  /** Whether the gateway has started again, or runs although the time for its shutdown is over. */
+  #isBack(senders: readonly Sender[], { at, runs }: GatewayNotes['off']): boolean {
     const { replica, vmReports, clock } = this.#parts;
-    const marked = clock.now() + (markedAt - clusterTimeOf(replica));
+    const marked = clock.now() + (at - clusterTimeOf(replica));
     return senders.some(
-      ({ acceptedAt, run }) =>
+      ({ acceptedAt, confirmedAt, report }) =>
         vmReports.isRecent(acceptedAt) &&
-        (acceptedAt > marked + SHUTDOWN_MS || (run.isRestart && run.since > marked)),
+        (acceptedAt > marked + SHUTDOWN_MS ||
+          (report !== null && confirmedAt > marked && !runs.includes(report.body.run))),
     );
   }
 

@@ -34,8 +34,8 @@ export class Sender {
   report: GatewayReport | null = null;
   /** When it last said that `report` is still current. */
   confirmedAt = -Infinity;
-  /** Since when its reports come from the same process, and whether an earlier one has reported too. */
-  run = { since: -Infinity, isRestart: false };
+  /** Since when its reports come from the same process. */
+  runsSince = -Infinity;
   /** By client: since when its reports have had that NIC. */
   readonly presentSince = new Map<string, number>();
   /** By client: the first request of that NIC through this sender. */
@@ -135,12 +135,7 @@ export class VmReports {
 
   /** Replaces the report of a sender. If the node has no free space for it, its NICs stay unknown. */
   put(sender: Sender, report: GatewayReport | null, confirmedAt: number): void {
-    const isOtherRun = (one: Sender) => one.report !== null && one.report.body.run !== report?.body.run;
-    if (sender.report === null || isOtherRun(sender))
-      sender.run = {
-        since: confirmedAt,
-        isRestart: this.#byName.get(sender.name)?.some(isOtherRun) ?? false,
-      };
+    if (sender.report?.body.run !== report?.body.run) sender.runsSince = confirmedAt;
     this.#size -= sender.report?.size ?? 0;
     const limit = sender.isHearsay ? MAX_TOTAL_SIZE / 2 : MAX_TOTAL_SIZE;
     sender.report = report !== null && this.#size + report.size > limit ? shortened(report) : report;

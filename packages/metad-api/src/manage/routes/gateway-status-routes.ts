@@ -13,7 +13,6 @@ import {
 } from '../../client/managed-gateways.ts';
 import { gatewayKeysIn, gatewayNote } from '../../credentials/gateway-keys.ts';
 import { ok } from '../../http/problem.ts';
-import { clusterTimeOf } from '../../replica.ts';
 import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp, PortContext } from '../../routing/context.ts';
 import { FEW_VALUES } from '../../routing/json-shape.ts';
@@ -129,7 +128,11 @@ function markRoute(app: PortApp, parts: ManageParts): void {
       return respond(c, levelTooLow('marks of gateways', GATEWAY_NOTES_LEVEL));
     const name = nameIn(c);
     if (!parts.feed.read(gatewayKeysIn).some((key) => key.name === name)) return respond(c, noGateway(name));
-    const note = gatewayNote('off', name, c.req.valid('json').off ? clusterTimeOf(parts.replica) : null);
+    const note = gatewayNote(
+      'off',
+      name,
+      c.req.valid('json').off ? await parts.gatewayWatch.newMark(name) : null,
+    );
     return write(c, { operations: [{ type: 'setSettings', settings: [note] }] }, parts);
   });
 }

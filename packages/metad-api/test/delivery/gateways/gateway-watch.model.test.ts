@@ -36,6 +36,7 @@ class ModelGateway {
   wasHeard = false;
   isOff = false;
   hasGuard = true;
+  starts = 0;
 
   get isAccepted(): boolean {
     return this.process !== null && this.keys.includes(this.process.key);
@@ -63,7 +64,11 @@ async function apply(
     cluster.running.delete(gateway.process);
     gateway.process = null;
   }
-  if (action === 'start' && newest !== undefined) gateway.process = cluster.start(newest, { nodes });
+  if (action === 'start' && newest !== undefined) {
+    gateway.process = cluster.start(newest, { nodes });
+    gateway.starts += 1;
+    gateway.isOff = false;
+  }
   if (action === 'revokeOld') {
     await cluster.manage('DELETE', `/v1/gateways/${name}?keep=newest`);
     gateway.keys = gateway.keys.slice(-1);
@@ -76,7 +81,8 @@ async function apply(
     await cluster.manage('PUT', `/v1/gateway-status/${name}`, { off: action === 'markOff' });
     gateway.isOff = action === 'markOff' && newest !== undefined;
   }
-  if (gateway.process !== null) gateway.process.report = { guard: gateway.hasGuard };
+  if (gateway.process !== null)
+    gateway.process.report = { guard: gateway.hasGuard, run: `${gateway.starts}` };
   gateway.wasHeard ||= gateway.isAccepted;
 }
 

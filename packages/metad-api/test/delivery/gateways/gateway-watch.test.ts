@@ -139,24 +139,28 @@ test('one file on two hypervisors is a problem, but one process with two address
   await expectEverywhere(cluster, { hv: 'up' });
 });
 
-test('a mark as off does not hide a crash after the next start', async () => {
-  const cluster = new GatewayCluster();
-  const key = await cluster.addKey('hv');
-  cluster.start(key, { report: { run: 'a' } });
-  await cluster.pass(TICK_MS);
-  await cluster.manage('PUT', '/v1/gateway-status/hv', { off: true });
-  for (const [run, verdict] of [
-    ['a', 'off'],
-    ['b', 'silent silent'],
-  ] as const) {
+test.for([{ restarted: [] }, { restarted: NODES }])(
+  'a mark as off does not hide a crash after the next start, with a restart of the nodes $restarted',
+  async ({ restarted }) => {
+    const cluster = new GatewayCluster();
+    const key = await cluster.addKey('hv');
+    cluster.start(key, { report: { run: 'a' } });
     await cluster.pass(TICK_MS);
-    cluster.start(key, { report: { run } });
-    await cluster.pass(2 * TICK_MS);
-    cluster.running.clear();
-    await cluster.pass(MINUTE);
-    await expectEverywhere(cluster, { hv: verdict });
-  }
-});
+    await cluster.manage('PUT', '/v1/gateway-status/hv', { off: true });
+    for (const [run, verdict] of [
+      ['a', 'off'],
+      ['b', 'silent silent'],
+    ] as const) {
+      cluster.restart(...restarted);
+      await cluster.pass(TICK_MS);
+      cluster.start(key, { report: { run } });
+      await cluster.pass(2 * TICK_MS);
+      cluster.running.clear();
+      await cluster.pass(MINUTE);
+      await expectEverywhere(cluster, { hv: verdict });
+    }
+  },
+);
 
 describe('a silent gateway', () => {
   async function stopped(level?: number) {
