@@ -1,7 +1,9 @@
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
+import { pipeline } from 'node:stream';
 import { promisify } from 'node:util';
 import { buildGateway, missingGo } from '../../harness/agent.ts';
 import { METAD, METADCTL, testEnvironment } from '../../harness/script-process.ts';
@@ -57,13 +59,18 @@ export class Hypervisor {
     this.#path = `${dirname(gateway)}:${PATH}`;
   }
 
-  /** Starts the node in `folder`, and writes FILE for networks such as `lan=br0`. Makes no bridge, and starts no gateway. */
-  static async start(folder: string, networks: readonly string[]): Promise<Hypervisor> {
+  /** Starts a machine on which nothing runs yet. */
+  static async startEmpty(): Promise<Hypervisor> {
     const gateway = await buildGateway();
     const script = 'mount -t tmpfs none /run; ip link set lo up; echo ready; read';
     const init = spawn('unshare', [...UNSHARE, 'bash', '-ec', script], { env: { PATH } });
     await once(init.stdout, 'data');
-    const hypervisor = new Hypervisor(init, gateway);
+    return new Hypervisor(init, gateway);
+  }
+
+  /** Starts the node in `folder`, and writes FILE for networks such as `lan=br0`. Makes no bridge, and starts no gateway. */
+  static async start(folder: string, networks: readonly string[]): Promise<Hypervisor> {
+    const hypervisor = await Hypervisor.startEmpty();
     const { flags, ca } = await writeManageCertificate(folder);
     const ports = `--listen 127.0.0.1:${METADATA_PORT} --listen_manage 127.0.0.1:9611 --listen_cluster 127.0.0.1:9613`;
     await hypervisor.run(
@@ -76,6 +83,22 @@ export class Hypervisor {
         --out ${FILE} --endpoints https://127.0.0.1:9611 --ca ${ca}`,
     );
     return hypervisor;
+  }
+
+  /** Makes ports of the test's 127.0.0.1 reachable at that of the hypervisor, through sockets in an empty folder. */
+  async reach(ports: readonly number[], folder: string): Promise<void> {
+    for (const port of ports) {
+      const server = createServer((near) =>
+        pipeline(near, connect(port, '127.0.0.1'), near, () => undefined),
+      );
+      await once(server.listen(join(folder, `${port}`)), 'listening');
+      this.#init.once('close', () => server.close());
+    }
+    await this.run(`${process.execPath} -e "
+      for (const port of [${ports}])
+        net.createServer((near) => stream.pipeline(near, net.connect('${folder}/' + port), near, () => {})).listen(port, '127.0.0.1');
+      " &> /run/tunnel.log &`);
+    await waitUntil(() => this.run(`: < /dev/tcp/127.0.0.1/${ports.at(-1)}`), 'the tunnel');
   }
 
   /** The arguments of `nsenter` that run a program on the hypervisor. */
