@@ -178,7 +178,8 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const claimants = createBudgetAccounts({ feed, profiles, callers, maxRecords });
   const common = { feed, clock };
   const vmReports = new VmReports(clock);
-  const gatewayQueries = new GatewayQueries({ ...common, replica, gateways, vmReports });
+  const heard = { ...common, replica, gateways, vmReports };
+  const gatewayQueries = new GatewayQueries(heard);
   const deliveryTracker = new DeliveryTracker({
     ...dependencies,
     ...common,
@@ -203,13 +204,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const streams = new EventStreams({ feed, waiters, clock, random });
   const staleness = new Staleness(replica, clock, dependencies.staleAfterMs);
   const freshness = new Freshness({ replica, feed, catchUp, clock, staleness, networks });
-  const gatewayWatch = new GatewayWatch({
-    ...dependencies,
-    ...common,
-    freshness,
-    vmReports,
-    queries: gatewayQueries,
-  });
+  const gatewayWatch = new GatewayWatch({ ...dependencies, ...heard, freshness, queries: gatewayQueries });
   const waits = waitBudget(settings);
   const trees = new TreeAnswers({ state: replica.state, feed, clock });
   const answers = new Answers({ feed, profiles, trees, settings });

@@ -45,7 +45,7 @@ const SENDER_PAGE = z.object({ rows: listOf(ROW, 1000), next: COUNT.nullable() }
 /** A part of a report's JSON. It is empty if the member no longer has that report. */
 const REPORT_PAGE = z.object({ text: z.string().max(PAGE_CHARACTERS), next: COUNT.nullable() });
 
-interface QueryParts {
+export interface QueryParts {
   readonly replica: Replica;
   readonly feed: ChangeFeed;
   readonly gateways: Gateways;

@@ -15,27 +15,21 @@ import {
   hasHadGateways,
 } from '../../credentials/gateway-keys.ts';
 import type { Freshness } from '../../read/freshness.ts';
-import { clusterTimeOf, isInvited, type Replica } from '../../replica.ts';
+import { clusterTimeOf, isInvited } from '../../replica.ts';
 import { compareUtf8 } from '../../sort.ts';
-import type { ChangeFeed } from '../../wait/change-feed.ts';
-import type { Clock } from '../../wait/deadlines.ts';
 import { detailsOf, factsOf } from './gateway-facts.ts';
 import { findDuplicates, problemsOf, silenceOf } from './gateway-problems.ts';
-import type { GatewayQueries } from './gateway-queries.ts';
-import type { Sender, VmReports } from './vm-reports.ts';
+import type { GatewayQueries, QueryParts } from './gateway-queries.ts';
+import type { Sender } from './vm-reports.ts';
 
 /** An admin has this long to shut a hypervisor down after marking it as off. A later contact ends the mark. */
 const SHUTDOWN_MS = 3_600_000;
 /** A request waits this long for the members. Then it uses their earlier answers. */
 const PEER_PATIENCE_MS = 500;
 
-interface WatchParts {
-  readonly replica: Replica;
-  readonly feed: ChangeFeed;
+interface WatchParts extends QueryParts {
   readonly freshness: Freshness;
-  readonly vmReports: VmReports;
   readonly queries: GatewayQueries;
-  readonly clock: Clock;
   readonly gatewayPollMs?: number | undefined;
   readonly onError?: (error: unknown, requestId: string) => void;
 }
