@@ -34,8 +34,8 @@ export interface Step {
 }
 
 /** The commands from a heading to the next one of any level. An `sh` block is one step, and a `console` block has one for each `$`. */
-export function stepsIn(path: string, heading: string): Step[] {
-  const [, rest] = read(path).split(`\n${heading}\n`);
+export function stepsIn(path: string, heading: string, text = read(path)): Step[] {
+  const [, rest] = text.split(`\n${heading}\n`);
   if (rest === undefined) throw new Error(`${path} has no heading "${heading}"`);
   const blocks = (rest.split(/^##+ /m)[0] ?? '').matchAll(/^( *)```(sh|console)\n(.*?)^\1```$/gms);
   return [...blocks].flatMap(([, indent, language, indented = '']): Step[] => {

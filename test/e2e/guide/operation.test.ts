@@ -1,10 +1,14 @@
+import { execFileSync } from 'node:child_process';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { stepsIn } from '../../manual/markdown.ts';
+import { ROOT } from '../../parts.ts';
+import { RELEASES } from '../upgrades/earlier-releases.ts';
 import { Operator } from './operator.ts';
 
 // Follows two pages of the guide as one story, and compares the output. Steps that need apt are left to the system tests.
+// For the tasks that `metadctl cluster` does, it follows the guide of release 0.6.0, whose steps must keep working.
 
 const RUNNING = 'docs/guide/keep-it-running.md';
 const RECOVER = 'docs/guide/recover.md';
@@ -47,8 +51,13 @@ function patternOf(output: string): RegExp {
   return new RegExp(`^${lines.map((line) => `(.*\n)?${line}`).join('\n')}$`, 's');
 }
 
-async function follow(page: string, heading: string): Promise<void> {
-  const steps = stepsIn(page, heading);
+function followEarlier(page: string, heading: string): Promise<void> {
+  const text = execFileSync('git', ['show', `${RELEASES['0.6.0'].commit}:${page}`], { cwd: ROOT });
+  return follow(page, heading, String(text));
+}
+
+async function follow(page: string, heading: string, text?: string): Promise<void> {
+  const steps = stepsIn(page, heading, text);
   expect(steps).not.toEqual([]);
   for (const { command, output } of steps) {
     const pattern = patternOf(output ?? '…');
@@ -63,7 +72,7 @@ test('Check the health', () => follow(RUNNING, '## Check the health'));
 test('Take a backup', () => follow(RUNNING, '## Take a backup'));
 
 test('Renew the certificates', async () => {
-  await follow(RUNNING, '## Renew the certificates');
+  await followEarlier(RUNNING, '## Renew the certificates');
   for (const id of cluster.ids)
     await waitUntil(() => cluster.process(id).log.includes('reloaded'), `a reload of node ${id}`);
 });
@@ -76,12 +85,12 @@ test('Data was deleted', async () => {
 test('A node is lost', async () => {
   await cluster.stop(3);
   await follow(RECOVER, '## A node is lost');
-  await follow(RECOVER, '### Its data is lost');
+  await followEarlier(RECOVER, '### Its data is lost');
 });
 
 test('The quorum is lost', async () => {
   await run('metadctl status --wait');
   await cluster.kill9(2, 3);
-  await follow(RECOVER, '## The quorum is lost');
+  await followEarlier(RECOVER, '## The quorum is lost');
   expect(await run('metadctl get /roles/web/workers --endpoints https://10.0.0.3:9611')).toBe('4\n');
 });

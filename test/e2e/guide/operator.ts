@@ -15,7 +15,7 @@ const IDS = [1, 2, 3];
 /**
  * An operator with three voters that have TLS and the files of `metadctl init`. The nodes are real, but run on loopback:
  * shell functions translate the addresses and paths of the guide, and stand in for ssh, scp and systemctl. The system test
- * `recover` has real servers.
+ * `first-year` has real servers.
  */
 export class Operator {
   readonly home: string;

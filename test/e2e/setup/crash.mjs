@@ -20,8 +20,11 @@ if (CRASH_AT) {
     const real = fs[name];
     fs[name] = (from, to) => {
       // These two are written several times.
-      const keys = fs.readFileSync(from, 'utf8').match(/founded_on|^ *"?cluster"?:/gm) ?? [];
-      const file = `${basename(to).replace(/\.[\da-f-]{36}$/, '')} ${keys.join('').replace(/[\s":]/g, '')}`;
+      const keys =
+        fs
+          .readFileSync(from, 'utf8')
+          .match(/founded_on|^ *"?cluster"?:|"(unfinished|invitation)"|"emptied": \[\n/gm) ?? [];
+      const file = `${basename(to).replace(/\.[\da-f-]{36}$|.*(?=\.backup)/, '')} ${keys.join('').replace(/[\s":]/g, '')}`;
       reach(`before ${file}`);
       real(from, to);
       reach(`after ${file}`);

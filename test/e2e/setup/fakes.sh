@@ -5,11 +5,13 @@ name=${0##*/}
 echo "$MACHINE $name $*" >> "$LAB/commands"
 
 is_active() { [ -e /etc/metad.pid ] && kill -0 "$(cat /etc/metad.pid)" 2> /dev/null; }
+end() { is_active || return 0; kill -"$1" "$(cat /etc/metad.pid)"; while is_active; do sleep 0.05; done; }
 
 case $name in
   on)
-    export MACHINE=$1 HOME=$LAB/$1/home
-    exec unshare --mount sh -ec 'cd "$HOME"; mount --bind ../etc /etc; mount --bind ../lib /var/lib; exec sh -c "$0"' "$2" ;;
+    # A further address of a machine is a link to its folder.
+    export MACHINE=$(basename "$(realpath "$LAB/$1")") HOME=$LAB/$1/home
+    exec unshare --mount sh -ec 'cd "$HOME"; mount --bind ../etc /etc; mount --bind ../lib /var/lib; mount --bind ../run /run; exec sh -c "$0"' "$2" ;;
   ssh)
     address=${*: -2:1}
     [ -d "$LAB/$address" ] || { echo "ssh: connect to host $address port 22: No route to host" >&2; exit 255; }
@@ -18,28 +20,55 @@ case $name in
     [ ! -e /etc/asks-for-password ] || { echo 'sudo: a password is required' >&2; exit 1; }
     shift; exec "$@" ;;
   runuser) shift 3; exec "$@" ;;
-  dpkg-deb) tail -n 1 "$2" ;;
+  # A package is a text, with its release and its name in the last two lines.
+  dpkg-deb)
+    case $1$3 in
+      --fieldPackage) tail -n 1 "$2" ;;
+      --fieldVersion) tail -n 2 "$2" | head -n 1 ;;
+      --fieldArchitecture) echo amd64 ;;
+      --extract*) mkdir -p "$3/usr/lib/metad/bin"; ln -s "$LAB/bin/metad" "$3/usr/lib/metad/bin" ;;
+    esac ;;
+  dpkg-query) printf 'metad\t%s\n' "$(cat /etc/metad.release)" ;;
+  dpkg)
+    case $1 in
+      --print-architecture) echo amd64 ;;
+      --compare-versions) printf '%s\n' "$2" "$4" | sort --check=quiet --version-sort ;;
+    esac ;;
   apt-get)
+    package=${*: -1}
+    [ -f "$package" ] || package=metad.deb
+    dpkg-deb --field "$package" Version > /etc/metad.release
     mkdir -p /etc/metad
-    cp "$SOURCE/release/debian/metad.yaml" /etc/metad/
-    echo 'metad:x:999:' >> /etc/group
-    echo 'metad:x:999:999::/var/lib/metad:/bin/false' >> /etc/passwd ;;
+    [ -e /etc/metad/metad.yaml ] || cp "$SOURCE/release/debian/metad.yaml" /etc/metad/
+    grep -q metad /etc/group || echo 'metad:x:999:' >> /etc/group
+    grep -q metad /etc/passwd || echo 'metad:x:999:999::/var/lib/metad:/bin/false' >> /etc/passwd
+    if is_active; then systemctl stop metad; systemctl enable metad; fi ;;
   systemctl)
     case $1 in
       cat) [ -d /etc/metad ] || { echo 'No files found for metad.service.' >&2; exit 1; } ;;
       is-active) is_active ;;
-      kill) kill -9 "$(cat /etc/metad.pid)"; while is_active; do sleep 0.05; done ;;
+      kill) end KILL ;;
+      stop | disable) end TERM ;;
+      reload) kill -HUP "$(cat /etc/metad.pid)" ;;
+      start)
+        [ "$2" = metad-backup ] || exit 0
+        set -a; . /etc/metad/backup.env
+        metadctl backup "$TARGET" --recipient "$RECIPIENT" --every "$EVERY" --keep "$KEEP" >> /etc/backup.log 2>&1 ;;
       enable)
         is_active && exit
-        # The machines share one network, so they can't all have port 80.
-        setsid metad --config /etc/metad/metad.yaml --listen 127.0.0.1:0 >> /etc/metad.log 2>&1 < /dev/null &
-        echo $! > /etc/metad.pid ;;
+        cd /
+        # The machines share one network, so they can't all have port 80. No signal parts the node from its file.
+        setsid --wait sh -c 'metad --config /etc/metad/metad.yaml --listen $0:8000 >> /etc/metad.log 2>&1 < /dev/null 9>&- &
+          echo $! > /etc/metad.pid' "$MACHINE" ;;
     esac ;;
+  journalctl) tail -n 3 /etc/backup.log ;;
   metad-gateway)
     [ "$1" = setup ] || exit 0
     mkdir -p /etc/metad-gateway
     sed "s/network: [^,}]*/&, bridge: $4/" "$2" > /etc/metad-gateway/gateway.yaml
     echo 'the gateway runs' ;;
-  metad) exec "$NODE" "$SOURCE/packages/cluster-api/bin/metad.js" "$@" ;;
-  metadctl) exec "$NODE" --import "$SOURCE/test/e2e/setup/crash.mjs" "$SOURCE/packages/cluster-api/bin/metadctl.js" "$@" ;;
+  metad | metadctl)
+    if grep -sqx 0.6.0 /etc/metad.release; then NODE=$OLD_RELEASE/node_modules/.bin/node SOURCE=$OLD_RELEASE
+    elif [ "$name" = metadctl ]; then crash=(--import "$SOURCE/test/e2e/setup/crash.mjs"); fi
+    exec "$NODE" "${crash[@]}" "$SOURCE/packages/cluster-api/bin/$name.js" "$@" ;;
 esac

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { LONG_ONLY } from '../../skips.ts';
 import { Lab, NEEDS_ROOT, OPERATOR } from './lab.ts';
@@ -59,7 +58,7 @@ test('init writes nothing if a machine is not ready', NEEDS_ROOT, async () => {
   };
   for (const [args, fault] of Object.entries(faults))
     expect((await lab.run(OPERATOR, `metadctl init ${args}`)).output).toMatch(fault);
-  expect(await lab.ok(OPERATOR, 'ls -A')).toBe('metad.deb\n');
+  expect(await lab.ok(OPERATOR, 'ls -A')).toBe('metad.deb\nold.deb\n');
 });
 
 test('init completes after a crash at each of its steps, here or on a machine', LONG, async () => {
@@ -110,15 +109,13 @@ test('init founds no second cluster, whatever is lost', LONG, async () => {
   expect(await lab.run(OPERATOR, elsewhere)).toEqual(
     refusal(/10\.0\.0\.1: this machine has the keys.* of another node/),
   );
-  expect(existsSync(lab.path(OPERATOR, 'home/other/contexts'))).toBe(false);
+  expect(await lab.ok(OPERATOR, 'ls -A other')).toBe('');
 
   await lab.ok('10.0.0.2', 'systemctl kill; rm -r /etc/metad/*');
   expect(await lab.ok(OPERATOR, init)).toContain('with 3 voters');
 
   await lab.ok('10.0.0.3', WIPE);
-  expect(await lab.run(OPERATOR, init)).toEqual(
-    refusal(/node 3 has an empty data.* member replace 3 3 10\.0\.0\.3:21001/),
-  );
+  expect(await lab.run(OPERATOR, init)).toEqual(refusal(/node 3 has an empty data.* cluster replace 3/));
   expect(await lab.run(OPERATOR, 'metadctl init --add 10.0.0.3')).toEqual(
     refusal(/node 3 has an empty data/),
   );
@@ -152,7 +149,7 @@ test('two runs at once make one cluster, and each failure says what to do', LONG
   const add = 'metadctl init --add 10.0.0.2 --ssh root';
   await lab.ok(OPERATOR, 'metadctl init --add 10.0.0.2');
   await lab.ok(OPERATOR, `sed -i 's/^  id: 2/&\\n  listen: 10.0.0.1:9611/' pki/setup-2.yaml`);
-  expect((await lab.run(OPERATOR, add)).output).toContain('set "listen" in "settings" of pki/setup-2.yaml');
+  expect((await lab.run(OPERATOR, add)).output).toContain('as in --listen :8080');
   // For the leader, another port is like a firewall.
   await lab.ok(OPERATOR, `sed -i '/ listen: /d; s/:21001/:21002/' pki/setup-2.yaml`);
   expect(await lab.run(OPERATOR, add)).toEqual(

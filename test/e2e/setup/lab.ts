@@ -2,20 +2,23 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
+import { PACKAGE_VERSION } from '../../../packages/cluster-api/src/common/process/program.ts';
 import type { Ran } from '../../harness/metadctl.ts';
 import { testEnvironment } from '../../harness/script-process.ts';
 import { ROOT } from '../../parts.ts';
 import { skipFor } from '../../skips.ts';
+import { buildRelease } from '../upgrades/earlier-releases.ts';
 
 export const NEEDS_ROOT = {
   ...skipFor(process.getuid?.() === 0 ? null : 'only root can make namespaces'),
   timeout: 180_000,
 };
 export const OPERATOR = '10.0.0.9';
-const MACHINES = ['10.0.0.1', '10.0.0.2', '10.0.0.3', OPERATOR];
-const FAKES = 'on ssh sudo runuser dpkg-deb apt-get systemctl metad-gateway metad metadctl'.split(' ');
+const MACHINES = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', '10.0.0.5', '10.0.0.6', OPERATOR];
+const FAKES =
+  'on ssh sudo runuser dpkg dpkg-deb dpkg-query apt-get systemctl journalctl metad-gateway metad metadctl';
 
 /** Only 10.0.0.1 is on an interface that leads anywhere. The shell stays, and reaps the nodes. */
 const NETWORK = `
@@ -24,17 +27,18 @@ const NETWORK = `
   ip address add 10.0.0.1/24 dev br0
   ip link set br0 up
   ip link set other up
-  for last in 2 3; do ip address add 10.0.0.$last/32 dev lo; done
+  for last in 2 3 4 5 6 $(seq 41 47); do ip address add 10.0.0.$last/32 dev lo; done
   echo ready
   read -r`;
 
 /**
  * Machines for `metadctl init` and `setup`, with real nodes but the fake ssh, apt and systemd of fakes.sh. Each has its own
- * /etc, /var/lib and home. They share a network without a way out, and all their processes end with the test.
+ * /etc, /var/lib and home; /var/lib/share is a network share. They share a network without a way out, and all their processes end with the test.
  */
 export class Lab {
   readonly #folder = mkdtempSync(join(tmpdir(), 'metad-lab-'));
   readonly #holder: ChildProcess;
+  #oldRelease = '';
 
   private constructor() {
     const namespaces = ['--net', '--pid', '--fork', '--kill-child', '--mount-proc'];
@@ -54,8 +58,9 @@ export class Lab {
       rmSync(lab.#folder, { recursive: true });
     });
     await Promise.race([once(lab.#holder.stdout ?? lab.#holder, 'data'), closed]);
-    mkdirSync(lab.path('bin'));
-    for (const name of FAKES) symlinkSync(join(import.meta.dirname, 'fakes.sh'), lab.path('bin', name));
+    for (const name of ['bin', 'share']) mkdirSync(lab.path(name));
+    for (const name of FAKES.split(' '))
+      symlinkSync(join(import.meta.dirname, 'fakes.sh'), lab.path('bin', name));
     writeFileSync(lab.path('crashes'), '');
     for (const machine of MACHINES) lab.reinstall(machine);
     for (const machine of installed) await lab.ok(machine, 'apt-get install');
@@ -65,11 +70,19 @@ export class Lab {
   /** Gives a machine empty disks. Its node must be stopped. */
   reinstall(machine: string): void {
     rmSync(this.path(machine), { recursive: true, force: true });
-    for (const name of ['etc', 'lib', 'home']) mkdirSync(this.path(machine, name), { recursive: true });
+    for (const name of ['etc', 'lib', 'run', 'home'])
+      mkdirSync(this.path(machine, name), { recursive: true });
     writeFileSync(this.path(machine, 'etc/passwd'), 'root:x:0:0::/root:/bin/sh\n');
     writeFileSync(this.path(machine, 'etc/group'), 'root:x:0:\n');
     writeFileSync(this.path(machine, 'etc/hosts'), '10.0.0.1 one.example\n');
-    writeFileSync(this.path(machine, 'home/metad.deb'), '!<arch>\ndebian-binary\nmetad');
+    for (const [name, release] of Object.entries({ metad: PACKAGE_VERSION, old: '0.6.0' }))
+      writeFileSync(this.path(machine, `home/${name}.deb`), `!<arch>\ndebian-binary\n${release}\nmetad`);
+    symlinkSync(this.path('share'), this.path(machine, 'lib/share'));
+  }
+
+  /** Lets a machine run release 0.6.0, once it has installed old.deb. */
+  buildOldRelease(): void {
+    this.#oldRelease = dirname(buildRelease('0.6.0'));
   }
 
   path(...names: readonly string[]): string {
@@ -93,6 +106,7 @@ export class Lab {
       METADCTL_CONFIG: '',
       LAB: this.#folder,
       SOURCE: ROOT,
+      OLD_RELEASE: this.#oldRelease,
       NODE: process.execPath,
     };
     return new Promise((resolve) => {

@@ -89,13 +89,12 @@ test('setup explains a mistake, and succeeds once it is corrected', LONG, async 
     ONE,
     `$NODE -e 'net.createServer().listen(80, () => fs.writeFileSync("up", ""))' > /dev/null 2>&1 & until [ -e up ]; do sleep 0.1; done`,
   );
-  expect(await fails('metadctl setup')).toMatch(
-    /listen on :80: another program .* of \/etc\/metad\/pki\/setup-1\.yaml/,
+  expect(await fails('metadctl setup')).toMatch(/listen on :80: another program .* --listen :8080/);
+  expect(await lab.ok(ONE, 'ls /etc/metad')).toBe('metad.yaml\n');
+  expect(await lab.ok(ONE, 'metadctl setup --listen :8080')).toContain(
+    'Console: https://10.0.7.1:9611/console/',
   );
-  const file = '/etc/metad/pki/setup-1.yaml';
-  await lab.ok(ONE, `sed -i 's/^  id: 1/&\\n  listen: :8080\\n  log_level: loud/' ${file}`);
+  expect(lab.read(ONE, 'etc/metad/metad.yaml')).toContain('listen: ":8080"');
+  await lab.ok(ONE, 'echo "log_level: loud" >> /etc/metad/metad.yaml');
   expect(await fails('metadctl setup')).toMatch(/the node would not start: .*log_level/s);
-  await lab.ok(ONE, `sed -i /loud/d ${file}`);
-  expect(await lab.ok(ONE, 'metadctl setup')).toContain('Console: https://10.0.7.1:9611/console/');
-  expect(lab.read(ONE, 'etc/metad/metad.yaml')).toContain('listen: :8080');
 });

@@ -1,6 +1,6 @@
 // @peculiar/x509 needs this polyfill before it loads.
 import 'reflect-metadata';
-import { generateKeyPairSync } from 'node:crypto';
+import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { NodeId } from '@metad/raft-core';
 import * as x509 from '@peculiar/x509';
@@ -19,7 +19,7 @@ export function issueAuthority(options: {
   readonly name: string;
   readonly days: number;
 }): Promise<Credentials> {
-  return issue(null, options.days, {
+  return issue(null, options, {
     commonName: options.name,
     extensions: [
       // CA:TRUE, with a path length of 0.
@@ -29,26 +29,46 @@ export function issueAuthority(options: {
   });
 }
 
-export interface NodeCertificateOptions {
-  readonly id: NodeId;
+export interface ServerCertificateOptions {
   /** IP addresses and DNS names without ports. */
   readonly addresses: readonly string[];
-  readonly days: number;
+  /** Default: as long as the authority lasts. */
+  readonly days?: number | undefined;
+  /** Default: a new one. */
+  readonly key?: KeyObject | undefined;
+}
+
+export interface NodeCertificateOptions extends ServerCertificateOptions {
+  readonly id: NodeId;
 }
 
 /** Makes the certificate of a member. A member is both server and client of the others. */
 export function issueNode(authority: Credentials, options: NodeCertificateOptions): Promise<Credentials> {
-  const addresses = new Set([...options.addresses, ...LOCAL_ADDRESSES]);
-  return issue(authority, options.days, {
+  return issue(authority, options, {
     commonName: `metad node ${options.id}`,
     extensions: [
       ...usageExtensions([x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth]),
       new x509.SubjectAlternativeNameExtension([
         { type: 'url', value: nodeUri(options.id) },
-        ...[...addresses].map((value): x509.JsonGeneralName => ({ type: isIP(value) ? 'ip' : 'dns', value })),
+        ...namesOf([...options.addresses, ...LOCAL_ADDRESSES]),
       ]),
     ],
   });
+}
+
+/** Makes a certificate that only serves its addresses. It names no node, so it proves nothing to the members. */
+export function issueServer(authority: Credentials, options: ServerCertificateOptions): Promise<Credentials> {
+  return issue(authority, options, {
+    commonName: 'metad learner',
+    extensions: [
+      ...usageExtensions([x509.ExtendedKeyUsage.serverAuth]),
+      new x509.SubjectAlternativeNameExtension(namesOf(options.addresses)),
+    ],
+  });
+}
+
+function namesOf(addresses: readonly string[]): x509.JsonGeneralName[] {
+  return [...new Set(addresses)].map((value) => ({ type: isIP(value) ? 'ip' : 'dns', value }));
 }
 
 /** Makes the certificate of a client, which can't be used by a server. */
@@ -56,7 +76,7 @@ export function issueClient(
   authority: Credentials,
   options: { readonly name: string; readonly days: number },
 ): Promise<Credentials> {
-  return issue(authority, options.days, {
+  return issue(authority, options, {
     commonName: options.name,
     extensions: [
       ...usageExtensions([x509.ExtendedKeyUsage.clientAuth]),
@@ -68,20 +88,23 @@ export function issueClient(
 const CRITICAL = true;
 
 /**
- * Makes a new key and its certificate. If `authority` is null, the certificate is self-signed. No certificate outlives
+ * Makes a certificate. If `authority` is null, the certificate is self-signed. No certificate outlives
  * its authority, because verifiers refuse a certificate whose authority has expired.
  */
 async function issue(
   authority: Credentials | null,
-  days: number,
+  { days = Number.POSITIVE_INFINITY, key = newKey() }: Pick<ServerCertificateOptions, 'days' | 'key'>,
   fields: Pick<CertificateFields, 'commonName' | 'extensions'>,
 ): Promise<Credentials> {
-  const { privateKey: key } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const now = Date.now();
   const authorityExpiresAt = authority?.certificate.validToDate.getTime() ?? Number.POSITIVE_INFINITY;
   const notBefore = new Date(now - BACK_DATING_MS);
   const notAfter = new Date(Math.min(now + days * DAY_MS, authorityExpiresAt));
   return { key, certificate: await signCertificate(key, { ...fields, notBefore, notAfter }, authority) };
+}
+
+function newKey(): KeyObject {
+  return generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
 }
 
 function usageExtensions(purposes: string[]): x509.Extension[] {

@@ -34,7 +34,7 @@ const HINTS: Readonly<Record<string, string>> = {
   install: 'to make this machine a node, run metadctl setup',
   join: 'to add a machine to a cluster, run metadctl init --add ADDRESS',
   'snapshot save': 'to save a backup, run metadctl backup FILE',
-  'snapshot restore': 'to restore a backup, run metadctl restore FILE',
+  'snapshot restore': 'to restore a backup, run metadctl cluster restore FILE',
   'snapshot status': 'to check a backup, run metadctl verify FILE',
   'snapshot inspect': 'to check a backup, run metadctl verify FILE',
   'move-leader': 'to choose another leader, run metadctl transfer-leader ID',

@@ -25,6 +25,7 @@ import { explainCommand } from './hosts/explain.ts';
 import { hostCommand } from './hosts/host-command.ts';
 import { identityCommand } from './identity/identity.ts';
 import { importCommand } from './imports/import-command.ts';
+import { clusterCommand, updatingKeys } from './maintenance/commands.ts';
 import { networkCommand } from './networks/network.ts';
 import { rangeCommand } from './networks/range.ts';
 import { certCommand } from './setup/cert.ts';
@@ -43,7 +44,8 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, (options: ProgramO
   'Cluster:': {
     status: statusCommand,
     'transfer-leader': transferLeaderCommand,
-    member: memberCommand,
+    member: (options) => updatingKeys(memberCommand(options), options),
+    cluster: clusterCommand,
     check: checkCommand,
     found: foundCommand,
   },

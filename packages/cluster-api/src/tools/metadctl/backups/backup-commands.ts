@@ -146,13 +146,13 @@ async function backUpTo(destination: string, flags: BackupFlags, session: Manage
 const MAX_KEEP = 100_000;
 const MAX_PERIOD_MS = 366 * 86_400_000;
 
-function parseKeep(text: string): number | 'all' {
+export function parseKeep(text: string): number | 'all' {
   if (text === 'all') return text;
   if (/^[1-9]\d*$/.test(text) && Number(text) <= MAX_KEEP) return Number(text);
   throw new InvalidArgumentError(`expected a number from 1 to ${MAX_KEEP}, or all`);
 }
 
-function parsePeriod(text: string): number {
+export function parsePeriod(text: string): number {
   const ms = readDuration(text);
   if (ms > 0 && ms <= MAX_PERIOD_MS && ms % 1000 === 0) return ms;
   throw new InvalidArgumentError('expected whole seconds up to 366d, such as 1h or 1d');
@@ -162,7 +162,7 @@ function collect(text: string, earlier: readonly string[] = []): string[] {
   return [...earlier, text];
 }
 
-function clusterOption(): Option {
+export function clusterOption(): Option {
   return new Option(
     '--cluster <id>',
     'Only the backups of this cluster. The beginning of its id is enough',
@@ -172,7 +172,7 @@ function clusterOption(): Option {
   });
 }
 
-function identityOption(): Option {
+export function identityOption(): Option {
   const help = 'File from age-keygen with a private key, or - for standard input. Can be repeated';
   return new Option('--identity <file>', help).argParser<string[]>(collect);
 }

@@ -22,6 +22,8 @@ export interface BackupSourceFlags {
   readonly identity?: readonly string[];
   /** The id of a cluster, or a prefix of the id. */
   readonly cluster?: string;
+  /** The cluster to take if it has the newest backup of a target, and `cluster` is not given. */
+  readonly usualCluster?: string | undefined;
 }
 
 export interface FoundBackup extends BackupInput {
@@ -59,7 +61,7 @@ export function isBackupFolder(path: string, { identity, cluster }: BackupSource
 /** Reads the private keys, and returns a function that finds the backup which a source stands for. */
 export async function backupFinder(
   sources: readonly string[],
-  { identity = [], cluster }: BackupSourceFlags,
+  { identity = [], cluster, usualCluster }: BackupSourceFlags,
   options: ProgramOptions,
 ): Promise<(source: string) => Promise<FoundBackup>> {
   if ([...sources, ...identity].filter((path) => path === '-').length > 1) {
@@ -78,8 +80,10 @@ export async function backupFinder(
       );
     if (!isTarget && !isUrl(source)) return { ...common, path: source };
     const target = targetAt(parent ?? source, options);
-    const { name, onManifest } =
-      object === undefined ? chooseNewest(await listBackups(target), target, cluster) : { name: object };
+    const all = object === undefined ? await listBackups(target) : [];
+    const wanted =
+      cluster ?? (newestOf(all, Date.now())?.cluster === usualCluster ? usualCluster : undefined);
+    const { name, onManifest } = object === undefined ? chooseNewest(all, target, wanted) : { name: object };
     // With `--identity`, a backup that metadctl has chosen must be encrypted. Anybody who can write to the target could
     // plant an unencrypted one, even without the public key.
     const mustBeEncrypted = isTarget && decrypt !== undefined;

@@ -60,11 +60,13 @@ export class ClusterContext {
     }
   }
 
-  /** Adds the nodes to the endpoints. A new context becomes the current one. */
-  async include(nodes: readonly RecordedNode[]): Promise<void> {
+  /** Adds nodes to the endpoints, in place of `former` ones. A new context becomes the current one. */
+  async include(nodes: readonly RecordedNode[], former: readonly RecordedNode[] = []): Promise<void> {
     const file = new ContextFile();
     const existing = file.contexts.get(this.name);
-    const endpoints = [...new Set([...endpointsOf(existing), ...nodes.map(endpointOf)])].join();
+    const [wanted, gone] = [nodes.map(endpointOf), former.map(endpointOf)];
+    const kept = endpointsOf(existing).filter((one) => wanted.includes(one) || !gone.includes(one));
+    const endpoints = [...new Set([...kept, ...wanted])].join();
     const { authorityFile: ca, tokenFile: token_file } = this.#keys;
     if (existing === undefined) await file.setAndUse(this.name, { endpoints, ca, token_file });
     else if (existing.endpoints !== endpoints) await file.set(this.name, { ...existing, endpoints });

@@ -1,10 +1,17 @@
 import type { ClusterStatus } from '@metad/metad-api/client';
 import { parseDialAddress } from '../../../common/values/address.ts';
+import { printable, shellWord } from '../../shared/text.ts';
 import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
-import { type ClusterRecord, type RecordedNode, readRecord } from '../setup/cluster-record.ts';
+import {
+  type ClusterRecord,
+  type RecordedLearner,
+  type RecordedNode,
+  readRecord,
+} from '../setup/cluster-record.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import { type Access, askEach, isStatus, type Plan } from './form-cluster.ts';
-import { endpointOf } from './node-settings.ts';
+import type { KeyDirectory } from './key-directory.ts';
+import { CLUSTER_PORT, endpointOf } from './node-settings.ts';
 
 // Decides which node each address is. Changes nothing.
 
@@ -15,23 +22,31 @@ export async function planCluster(addresses: readonly string[], sources: Sources
   const { keys, context } = sources;
   context.refuseLostKeys();
   const saved = readRecord(keys.path);
+  refuseDuringRestore(saved);
   // The record is written before any key, so these tokens are not from `init`.
   if (saved === null && keys.hasTokens)
     throw conflict(
       `${keys.path} has the tokens of an existing cluster. To add nodes to it, pass --add. For another cluster, pass --dir`,
     );
-  const planned = saved ?? { nodes: addresses.map((address, at) => ({ id: at + 1, address })) };
+  const planned: ClusterRecord = saved ?? {
+    nodes: addresses.map((address, at) => ({ id: at + 1, address })),
+  };
   const wasFounded = planned.cluster !== undefined || planned.founded_on !== undefined;
   const member = wasFounded ? await findMember(planned, sources) : undefined;
   const record = member === undefined ? planned : updated(planned, member);
-  const known = member === undefined ? record.nodes : membersOf(member);
+  const known = record.nodes;
   const nodes = known.filter(({ address }) => addresses.includes(address));
   const plan = { record, nodes, wasReady: planned.cluster !== undefined, hasMember: member !== undefined };
   const unknown = addresses.filter((address) => !nodes.some((node) => node.address === address));
   if (record.cluster !== undefined) {
     if (unknown.length === 0) return plan;
+    const [list, words] = [unknown.join(', '), unknown.join(' ')];
+    const otherwise =
+      member === undefined
+        ? `If all data is lost, run metadctl cluster restore BACKUP ${addresses.join(' ')}`
+        : `To add one, run metadctl init --add ${words}`;
     throw conflict(
-      `the cluster has no node at ${unknown.join(', ')}; to add one, run metadctl init --add ${unknown.join(' ')}`,
+      `the cluster has no node at ${list}. If a node has moved there, run metadctl cluster move ${words}. ${otherwise}`,
     );
   }
   if (unknown.length > 0 || nodes.length < known.length)
@@ -53,46 +68,83 @@ export async function planAdditions(
   if (!keys.hasTokens)
     throw new CommandError(`${keys.path} has no keys of a cluster; name their directory with --dir`);
   const saved = readRecord(keys.path) ?? { nodes: [] };
+  refuseDuringRestore(saved);
   const member = await findMember(saved, sources);
   if (member === undefined)
-    throw new CommandError('--add: no member of the cluster answers; run metadctl status', EXIT.unavailable);
-  const record = updated(saved, member);
-  const known = [...record.nodes];
-  for (const address of addresses) {
-    if (known.some((node) => node.address === address)) continue;
-    known.push({ id: Math.max(...known.map(({ id }) => id), ...keys.usedIds()) + 1, address });
-  }
+    throw new CommandError(
+      '--add: no member of the cluster answers; run metadctl status. If all data is lost, run metadctl cluster restore',
+      EXIT.unavailable,
+    );
   return {
-    record: { ...record, nodes: known },
-    nodes: known.filter(({ address }) => addresses.includes(address)),
+    ...withNodesAt(addresses, updated(saved, member), keys),
     wasReady: true,
     hasMember: true,
     voters: member.membership_config.membership.configs.flat(),
   };
 }
 
-async function findMember(record: ClusterRecord, sources: Sources): Promise<ClusterStatus | undefined> {
-  const endpoints = [...new Set([...sources.context.endpoints, ...record.nodes.map(endpointOf)])];
-  const answers = endpoints.length === 0 ? [] : await askEach(endpoints, sources);
+/** Returns the node at each address. One that the record lacks gets an id that was never used, and is no member yet. */
+export function withNodesAt(addresses: readonly string[], record: ClusterRecord, keys: KeyDirectory) {
+  const others = [...(record.non_members ?? [])];
+  const nodes = addresses.map((address) => {
+    const known = [...record.nodes, ...others];
+    const found = known.find((node) => node.address === address);
+    if (found !== undefined) return found;
+    const node = { id: Math.max(0, ...known.map(({ id }) => id), ...keys.usedIds()) + 1, address };
+    others.push(node);
+    return node;
+  });
+  return { nodes, record: { ...record, non_members: others } };
+}
+
+export function refuseDuringRestore(record: ClusterRecord | null): void {
+  if (record?.restore?.unfinished === undefined) return;
+  throw conflict(
+    `a restore is not finished; run metadctl cluster restore ${shellWord(printable(record.restore.source || 'BACKUP'))}. If one of its machines has failed, name the voters that you want now`,
+  );
+}
+
+/** Returns the status of the member that knows most. After a restore by hand, it is of another cluster than the recorded one. */
+export async function findMember(
+  record: ClusterRecord,
+  sources: Sources,
+  more: readonly string[] = [],
+): Promise<ClusterStatus | undefined> {
+  // A learner has a certificate for its address, and must not get the token.
+  const learners = [...sources.keys.learnerKeys().keys()].map((address) => endpointOf({ address }));
+  const further = more.filter((endpoint) => !learners.includes(endpoint));
+  const endpoints = [...new Set([...sources.context.endpoints, ...record.nodes.map(endpointOf), ...further])];
+  const answers = await askEach(endpoints, sources);
   const members = answers
     .filter(isStatus)
-    .filter((status) => !status.removed && membersOf(status).length > 0);
-  return members.find(({ id, current_leader }) => id === current_leader) ?? members[0];
+    .filter((status) => !status.removed && !status.left_behind && membersOf(status).length > 0)
+    .sort((a, b) => (b.last_applied?.index ?? 0) - (a.last_applied?.index ?? 0));
+  return members.find(({ cluster }) => cluster === record.cluster) ?? members[0];
 }
 
-/** Members may have been added or moved, or a backup restored, without `init`. Nodes that are no members keep their ids. */
-function updated(record: ClusterRecord, status: ClusterStatus): ClusterRecord {
-  const members = membersOf(status);
-  const others = record.nodes.filter(
-    (node) => !members.some(({ id, address }) => id === node.id || address === node.address),
+/** Members may have been added or moved, or a backup restored, without `init`. */
+export function updated(record: ClusterRecord, status: ClusterStatus): ClusterRecord {
+  const cluster = status.cluster ?? record.cluster;
+  const hasLeft = ({ id }: RecordedLearner) =>
+    id !== undefined && cluster === record.cluster && status.invited?.[id] === undefined;
+  const learners = record.learners?.filter((learner) => !hasLeft(learner));
+  return { ...withMembers(record, membersOf(status)), cluster, learners };
+}
+
+/** The nodes that are no members any more keep their ids. */
+export function withMembers(record: ClusterRecord, nodes: readonly RecordedNode[]): ClusterRecord {
+  const others = [...record.nodes, ...(record.non_members ?? [])].filter(
+    (node) => !nodes.some(({ id, address }) => id === node.id || address === node.address),
   );
-  return { ...record, nodes: [...members, ...others], cluster: status.cluster ?? record.cluster };
+  return { ...record, nodes: [...nodes], non_members: others.length > 0 ? others : undefined };
 }
 
-/** All but the invited learners. */
-function membersOf({ membership_config, invited }: ClusterStatus): RecordedNode[] {
-  return Object.entries(membership_config.membership.nodes).flatMap(([id, { addr }]) => {
-    const address = parseDialAddress(addr)?.host;
-    return address === undefined || invited?.[id] !== undefined ? [] : [{ id: Number(id), address }];
+/** All but the invited learners, and nodes with other ports than `init` gives them. */
+function membersOf({ membership_config: { membership }, invited }: ClusterStatus): RecordedNode[] {
+  return Object.entries(membership.nodes).flatMap(([id, { addr }]) => {
+    const found = parseDialAddress(addr);
+    if (found?.port !== CLUSTER_PORT || invited?.[id] !== undefined) return [];
+    const isVoter = membership.configs.flat().includes(Number(id));
+    return [{ id: Number(id), address: found.host, ...(!isVoter && { votes: false as const }) }];
   });
 }

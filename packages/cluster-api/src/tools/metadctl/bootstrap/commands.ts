@@ -1,10 +1,11 @@
-import { Command, InvalidArgumentError } from 'commander';
-import { isLoopback } from '../../../common/values/address.ts';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { formatAddress, isLoopback, parseAddress } from '../../../common/values/address.ts';
 import { path } from '../../../common/values/values.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import type { ProgramOptions } from '../framework/manage-command.ts';
 import { hostAddress } from '../setup/cert.ts';
+import { isUserName } from '../setup/cluster-record.ts';
 import type { InitFlags } from './init.ts';
 import type { SetupFlags } from './setup.ts';
 
@@ -19,6 +20,7 @@ export function initCommand(options: ProgramOptions): Command {
     .option('--ssh <user>', 'Also set up each machine, as root or as a user with sudo', userName)
     .option('--package <file>', 'With --ssh: install this Debian package where metad is missing')
     .option('--add', 'Add these machines to the cluster of the current context, as voters')
+    .addOption(listenOption())
     .option('--dir <path>', 'Directory for the keys and the files. Default: pki', flagParser(path()))
     .option('--context <name>', 'Name of the context. Default: prod')
     .addHelpText('after', INIT_NOTES)
@@ -40,6 +42,7 @@ export function setupCommand(options: ProgramOptions): Command {
       'Without a file: address of this machine. Default: that of its default route',
       nodeAddress,
     )
+    .addOption(listenOption())
     .option('--bridge <bridge>', 'Without a file: also set up the gateway for the VMs on this bridge')
     .option('--network <name>', 'With --bridge: name of its network. Default: lan', parseNetwork)
     .option('--context <name>', 'Without a file: name of the context. Default: prod')
@@ -64,7 +67,16 @@ It needs root and the Debian package. It writes only the files that /etc/metad
 lacks, and refuses a machine with the keys, settings or data of another node.
 After a failure, run it again.`;
 
-function addAddress(raw: string, earlier: readonly string[] = []): readonly string[] {
+/** It names no address of one machine, because it holds for all nodes. */
+function listenOption(): Option {
+  return new Option('--listen <:port>', 'Metadata port of new nodes. Default: :80').argParser((raw) => {
+    const address = parseAddress(raw);
+    if (address !== null && (address.host === null || isLoopback(address))) return formatAddress(address);
+    throw new InvalidArgumentError('expected a port such as :8080 or 127.0.0.1:8080');
+  });
+}
+
+export function addAddress(raw: string, earlier: readonly string[] = []): readonly string[] {
   const addresses = [...earlier, ...raw.split(',').map(nodeAddress)];
   if (new Set(addresses).size < addresses.length)
     throw new InvalidArgumentError('expected each machine once');
@@ -76,7 +88,7 @@ function addAddress(raw: string, earlier: readonly string[] = []): readonly stri
 }
 
 /** A node on loopback could never grow, and would found a new cluster whenever its data directory is empty. */
-function nodeAddress(raw: string): string {
+export function nodeAddress(raw: string): string {
   if (raw.includes('@'))
     throw new InvalidArgumentError('expected only the address; name the user with --ssh');
   // A pattern after --package can match several files, and their names are valid host names.
@@ -87,8 +99,7 @@ function nodeAddress(raw: string): string {
   throw new InvalidArgumentError('expected an address that other machines can reach');
 }
 
-/** ssh would read a leading hyphen as an option. */
-function userName(raw: string): string {
-  if (/^\w[\w.@-]{0,63}$/.test(raw)) return raw;
+export function userName(raw: string): string {
+  if (isUserName(raw)) return raw;
   throw new InvalidArgumentError('expected the name of a user, such as root');
 }

@@ -6,7 +6,7 @@ import { type ProgramOptions, withConnection } from '../framework/manage-command
 import { waitUntil } from '../framework/progress.ts';
 import type { ClusterRecord, RecordedNode } from '../setup/cluster-record.ts';
 import type { KeyDirectory } from './key-directory.ts';
-import { clusterAddressOf, endpointOf } from './node-settings.ts';
+import { endpointOf } from './node-settings.ts';
 
 // The steps of `init` that talk to the nodes' manage ports.
 
@@ -39,6 +39,7 @@ export function askEach(
   endpoints: readonly string[],
   { keys, options }: Access,
 ): Promise<(ClusterStatus | string)[]> {
+  if (endpoints.length === 0) return Promise.resolve([]);
   return withConnection(connectionTo(endpoints, keys), options, async ({ eachNode, signal }) => {
     const answers = await Promise.all(
       eachNode({ retries: false }).map(({ client }) =>
@@ -163,13 +164,13 @@ function findLowLevel(statuses: readonly ClusterStatus[]): string | null {
 export function emptyNode(node: RecordedNode): CommandError {
   return conflict(
     `node ${node.id} has an empty data directory. Check whether its disk is mounted. ` +
-      `If the data is lost, run metadctl member replace ${node.id} ${node.id} ${clusterAddressOf(node)}`,
+      `If the data is lost, run metadctl cluster replace ${node.id}`,
   );
 }
 
 function noSecondCluster(): CommandError {
   return conflict(
     'a cluster was founded with these keys before, but no node with its data answers. Check whether all nodes run, and ' +
-      'their disks are mounted. If all data is lost, restore a backup. To begin again with no data, run metadctl found',
+      'their disks are mounted. If all data is lost, run metadctl cluster restore. To begin again with no data, run metadctl found',
   );
 }

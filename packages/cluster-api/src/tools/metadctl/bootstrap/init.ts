@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
-import { relative, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { MemberChanges } from '../cluster/member-changes.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { type ProgramOptions, withConnection } from '../framework/manage-command.ts';
 import type { RecordedNode } from '../setup/cluster-record.ts';
 import { ClusterContext, directoryOfContext } from './cluster-context.ts';
-import { planAdditions, planCluster } from './cluster-plan.ts';
+import { findMember, planAdditions, planCluster, updated } from './cluster-plan.ts';
 import { withLock } from './directory-lock.ts';
 import {
   type Access,
@@ -20,9 +20,10 @@ import {
 } from './form-cluster.ts';
 import type { Installer } from './installer.ts';
 import { KeyDirectory } from './key-directory.ts';
+import { Machine } from './machine.ts';
+import { MachineInstaller } from './machine-installer.ts';
 import type { NodeFile } from './node-file.ts';
 import { clusterAddressOf, endpointOf } from './node-settings.ts';
-import { SshInstaller } from './ssh-installer.ts';
 
 // `metadctl init`. It keeps no list of finished steps: each step looks at what exists and does the rest, so a second run
 // completes an interrupted one. The order lets it fail early. It reaches all machines before it writes a file, and checks
@@ -32,6 +33,7 @@ export interface InitFlags {
   readonly ssh?: string;
   readonly package?: string;
   readonly add?: true;
+  readonly listen?: string;
   readonly dir?: string;
   readonly context?: string;
 }
@@ -40,6 +42,8 @@ export interface Job extends Access {
   readonly context: ClusterContext;
   /** Null: the operator runs `metadctl setup` on each machine. */
   readonly installer: Installer | null;
+  /** The flags that the record keeps for later commands. */
+  readonly choices: Pick<InitFlags, 'ssh' | 'listen'>;
 }
 
 export async function init(
@@ -49,23 +53,23 @@ export async function init(
 ): Promise<void> {
   if (flags.package !== undefined && flags.ssh === undefined)
     throw new CommandError('--package needs --ssh', EXIT.usage);
+  const { ssh, listen } = flags;
   const { print } = options;
   const signal = options.interruption();
   const keys = new KeyDirectory(
     resolve(flags.dir ?? (flags.add && directoryOfContext(flags.context)) ?? 'pki'),
   );
   const installer =
-    flags.ssh === undefined
+    ssh === undefined
       ? null
-      : new SshInstaller({
-          user: flags.ssh,
+      : new MachineInstaller({
+          machineAt: (address) => new Machine(address, ssh, signal),
           packageFile: flags.package,
-          fileOf: (node) => shown(keys.fileOf(node)),
-          signal,
           print,
         });
   await withLock(keys.path, signal, async () => {
-    const job = { keys, options, installer, context: new ClusterContext(keys, flags.context) };
+    const choices = { ...(ssh && { ssh }), ...(listen && { listen }) };
+    const job = { keys, options, installer, choices, context: new ClusterContext(keys, flags.context) };
     if (flags.add) return await addNodes(addresses, job);
     const [first] = (await makeCluster(addresses, job)) ?? [];
     if (first === undefined) return;
@@ -79,7 +83,7 @@ export async function makeCluster(
   addresses: readonly string[],
   job: Job,
 ): Promise<readonly RecordedNode[] | null> {
-  const plan = await planCluster(addresses, job);
+  const plan = withChoices(await planCluster(addresses, job), job);
   if (!(await startNodes(plan, job))) return null;
   const record = await formCluster(plan, job);
   for (const node of plan.nodes) await job.keys.makeNodeFile(node, record);
@@ -88,7 +92,7 @@ export async function makeCluster(
 
 async function addNodes(addresses: readonly string[], job: Job): Promise<void> {
   const { keys, context, options } = job;
-  const plan = await planAdditions(addresses, job);
+  const plan = withChoices(await planAdditions(addresses, job), job);
   if (!(await startNodes(plan, job))) return;
   const statuses = await waitForNodes(plan.nodes, job);
   const wiped = plan.nodes.find(({ id }, at) => plan.voters.includes(id) && statuses[at]?.cluster === null);
@@ -102,24 +106,34 @@ async function addNodes(addresses: readonly string[], job: Job): Promise<void> {
     throw unreachable(`the new nodes run, but the cluster can't add them: ${error.message}`);
   });
   await context.include(plan.nodes);
+  const member = await findMember(plan.record, job);
+  if (member !== undefined) keys.save(updated(plan.record, member));
   options.print(
     `\nThe context ${context.name} has the new nodes. Gateways learn them by themselves.\n` +
       `Only one with fixed_nodes, or of release 0.6.0, needs them in its file: ${plan.nodes.map(endpointOf).join(', ')}`,
   );
+  if (keys.has('backup.env'))
+    options.print('To let them take backups too, run metadctl cluster schedule-backups.');
+}
+
+function withChoices<T extends Plan>(plan: T, { choices }: Job): T {
+  return { ...plan, record: { ...plan.record, ...choices } };
 }
 
 /** Makes the files and the context, and sets up the machines. Returns whether the nodes run. */
 async function startNodes({ record, nodes }: Plan, job: Job): Promise<boolean> {
   const { keys, context, installer, options } = job;
-  for (const node of nodes) await installer?.prepare(node);
+  await installer?.prepare(nodes.map(({ address }) => address));
   const hasNewFiles = nodes.some((node) => !existsSync(keys.fileOf(node)));
-  keys.save(record);
-  // New keys would not fit a cluster that exists.
-  if (record.cluster === undefined && record.founded_on === undefined) await keys.makeSharedKeys();
   const files = new Map<RecordedNode, NodeFile>();
-  for (const node of nodes) files.set(node, await keys.makeNodeFile(node, record));
-  if (hasNewFiles) options.print(`wrote the keys and a file for each node to ${shown(keys.path)}`);
-  for (const [node, file] of files) await installer?.check(node, file);
+  await keys.tentatively(async () => {
+    keys.save(record);
+    // New keys would not fit a cluster that exists.
+    if (record.cluster === undefined && record.founded_on === undefined) await keys.makeSharedKeys();
+    for (const node of nodes) files.set(node, await keys.makeNodeFile(node, record, job.choices.listen));
+    for (const [node, file] of files) await installer?.check(node, file);
+  });
+  if (hasNewFiles) options.print(`wrote the keys and a file for each node to ${keys.shown()}`);
   if (context.endpoints.length === 0) {
     await context.include(record.nodes);
     options.print(`metadctl now uses the context ${context.name}`);
@@ -131,7 +145,7 @@ async function startNodes({ record, nodes }: Plan, job: Job): Promise<boolean> {
 
 function tellToSetUp(nodes: readonly RecordedNode[], { keys, options }: Job): false {
   options.print('\nCopy each file to its machine, and run "metadctl setup FILE" there as root:');
-  for (const node of nodes) options.print(`  ${shown(keys.fileOf(node))} to ${node.address}`);
+  for (const node of nodes) options.print(`  ${keys.shown(`setup-${node.id}.yaml`)} to ${node.address}`);
   options.print('Then run this command again.');
   return false;
 }
@@ -146,12 +160,6 @@ async function expectRunning(nodes: readonly RecordedNode[], job: Job): Promise<
 export function describeAccess(node: Pick<RecordedNode, 'address'>, { keys }: Job): string {
   return `
 Console: ${endpointOf(node)}/console/
-  Let your browser trust ${shown(keys.authorityFile)}, and sign in with the token in ${shown(keys.tokenFile)}.
-Back up ${shown(keys.path)}, and keep it secret: whoever has it controls the cluster.`;
-}
-
-/** A path below the working directory is shown relative to it. */
-function shown(path: string): string {
-  const short = relative('.', path);
-  return short === '' || short.startsWith('..') ? path : short;
+  Let your browser trust ${keys.shown('ca.crt')}, and sign in with the token in ${keys.shown('manage-token')}.
+Back up ${keys.shown()}, and keep it secret: whoever has it controls the cluster.`;
 }

@@ -1,22 +1,32 @@
-import { randomBytes, X509Certificate } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { createPrivateKey, type KeyObject, randomBytes, X509Certificate } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { nodeId } from '@metad/raft-core';
-import { issueAuthority, issueNode } from '../../../common/certificates/issue.ts';
+import { issueAuthority, issueNode, issueServer } from '../../../common/certificates/issue.ts';
 import type { Credentials } from '../../../common/certificates/sign.ts';
 import { writeDurably } from '../../../common/files/text-file.ts';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { CommandError, conflict } from '../framework/command-error.ts';
-import { AUTHORITY_DAYS, DEFAULT_DAYS } from '../setup/cert.ts';
+import { AUTHORITY_DAYS, hostAddress } from '../setup/cert.ts';
 import { filesOf, readAuthority } from '../setup/cert-files.ts';
-import { type ClusterRecord, type RecordedNode, writeRecord } from '../setup/cluster-record.ts';
+import {
+  type ClusterRecord,
+  type Holder,
+  isInvited,
+  type RecordedNode,
+  writeRecord,
+} from '../setup/cluster-record.ts';
 import { PRIVATE, writeIfMissing } from './new-file.ts';
 import { formatNodeFile, MAX_NODE_FILE_BYTES, type NodeFile, readNodeFile } from './node-file.ts';
-import { settingsOf } from './node-settings.ts';
+import { movedSettings, settingsOf, withSettings } from './node-settings.ts';
 
 const TOKENS = ['cluster-token', 'manage-token'] as const;
+/** The files that a command may replace before it has checked the machines. */
+const REPLACED = /^(cluster\.json$|setup-|node-|learner-)/;
+/** A certificate that ends sooner is not put on a machine. */
+const MIN_REST_MS = 30 * 86_400_000;
 
 /**
  * The operator's directory of a cluster, by default `pki`. Its files have the names that `metadctl cert` gives them, so the
@@ -53,9 +63,89 @@ export class KeyDirectory {
     );
   }
 
+  /** The key of each learner that there ever was, by its address. */
+  learnerKeys(): Map<string, string> {
+    const found = existsSync(this.path)
+      ? readdirSync(this.path).map((name) => /^learner-(.+)\.key$/.exec(name))
+      : [];
+    return new Map(found.flatMap((match) => (match?.[1] ? [[match[1], this.read(match[0])]] : [])));
+  }
+
+  /** Writes the record, and the members' addresses in their files. */
   save(record: ClusterRecord): void {
     this.#writing(() => mkdirSync(this.path, { recursive: true, mode: 0o700 }));
     writeRecord(this.path, record);
+    for (const node of record.cluster === undefined ? [] : record.nodes) {
+      if (!existsSync(this.fileOf(node))) continue;
+      const file = readNodeFile(this.fileOf(node));
+      const settings = movedSettings(file.settings, node, record);
+      if (settings !== file.settings)
+        this.write(`setup-${node.id}.yaml`, formatNodeFile({ ...file, settings }));
+    }
+  }
+
+  /** Runs the checks of a command, which need keys and files. If they fail, the directory is as it was. */
+  async tentatively<T>(check: () => Promise<T>): Promise<T> {
+    const before = existsSync(this.path) ? readdirSync(this.path) : null;
+    const texts = (before ?? [])
+      .filter((name) => REPLACED.test(name))
+      .map((name) => [name, this.read(name)] as const);
+    try {
+      return await check();
+    } catch (error) {
+      for (const [name, text] of texts)
+        if (!this.has(name) || this.read(name) !== text) this.write(name, text);
+      const made = before === null ? [''] : readdirSync(this.path).filter((name) => !before.includes(name));
+      for (const name of made) rmSync(join(this.path, name), { recursive: true, force: true });
+      throw error;
+    }
+  }
+
+  /**
+   * Makes a new certificate if `renewal` is given, or if the present one does not fit the holder's address or ends soon. It
+   * keeps the names and the key, so a machine can swap it in one step.
+   */
+  async certify(holder: Holder, renewal?: { readonly days?: number | undefined }): Promise<void> {
+    const name = nameOf(holder);
+    const [present, key] = [this.certificateOf(holder), this.#keyOf(name)];
+    const isGood =
+      key !== undefined &&
+      present?.checkPrivateKey(key) &&
+      covers(present, holder.address) &&
+      this.#isTrusted(present) &&
+      present.validToDate.getTime() > Date.now() + MIN_REST_MS;
+    if (renewal !== undefined || !isGood) {
+      const names = present?.subjectAltName?.match(/(?<=(?:^|, )(?:DNS|IP Address):)[\w.:*-]+/g) ?? [];
+      const addresses = [holder.address, ...names.map((one) => (isIP(one) === 6 ? hostAddress(one) : one))];
+      const options = { addresses, key, days: renewal?.days };
+      const made = await (isInvited(holder)
+        ? issueServer(readAuthority(this.path), options)
+        : issueNode(readAuthority(this.path), { ...options, id: nodeId(holder.id) }));
+      if (key === undefined)
+        this.write(`${name}.key`, String(made.key.export({ type: 'pkcs8', format: 'pem' })));
+      this.write(`${name}.crt`, made.certificate.toString());
+    }
+  }
+
+  pairOf(holder: Holder): { readonly certificate: string; readonly key: string } {
+    return { certificate: this.read(`${nameOf(holder)}.crt`), key: this.read(`${nameOf(holder)}.key`) };
+  }
+
+  /** Undefined if it is missing or damaged. */
+  certificateOf(holder: Holder): X509Certificate | undefined {
+    return unlessFailed(() => new X509Certificate(this.read(`${nameOf(holder)}.crt`)));
+  }
+
+  /** After a rotation of the CA, a certificate may be of the old one. */
+  #isTrusted(certificate: X509Certificate): boolean {
+    const authorities = this.read('ca.crt').match(
+      /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g,
+    );
+    return authorities?.some((pem) => certificate.verify(new X509Certificate(pem).publicKey)) ?? false;
+  }
+
+  #keyOf(name: string): KeyObject | undefined {
+    return unlessFailed(() => createPrivateKey(readFileSync(join(this.path, `${name}.key`))));
   }
 
   /** Makes the authority and the tokens of a new cluster. */
@@ -69,27 +159,22 @@ export class KeyDirectory {
    * Makes the certificate and the file of a node. A file that exists keeps its settings. Its other parts are copies, which
    * follow a renewed certificate or token.
    */
-  async makeNodeFile(node: RecordedNode, record: ClusterRecord): Promise<NodeFile> {
+  async makeNodeFile(node: RecordedNode, record: ClusterRecord, listen?: string): Promise<NodeFile> {
     const name = `node-${node.id}`;
     await this.#makePair(name, () =>
-      issueNode(readAuthority(this.path), {
-        id: nodeId(node.id),
-        addresses: [node.address],
-        days: DEFAULT_DAYS,
-      }),
+      issueNode(readAuthority(this.path), { id: nodeId(node.id), addresses: [node.address] }),
     );
     this.#expectAddress(`${name}.crt`, node);
     const path = this.fileOf(node);
     const { cluster } = record;
     const names = [...TOKENS, 'ca.crt', `${name}.crt`, `${name}.key`];
+    const settings = existsSync(path) ? readNodeFile(path).settings : settingsOf(node, record);
     const file = {
       ...(cluster !== undefined && { cluster }),
-      settings: existsSync(path)
-        ? readNodeFile(path).settings
-        : settingsOf(node, cluster === undefined ? record.nodes : null),
-      files: Object.fromEntries(names.map((one) => [one, this.#read(one)])),
+      settings: listen === undefined ? settings : withSettings(settings, { listen: `"${listen}"` }),
+      files: Object.fromEntries(names.map((one) => [one, this.read(one)])),
     };
-    this.#writing(() => writeDurably(path, formatNodeFile(file)));
+    this.write(`setup-${node.id}.yaml`, formatNodeFile(file));
     return file;
   }
 
@@ -111,7 +196,7 @@ export class KeyDirectory {
         `${made.key.export({ type: 'pkcs8', format: 'pem' })}${made.certificate}`,
         PRIVATE,
       );
-      const [key = '', certificate = ''] = this.#read(`${name}.new`).split(/(?=-----BEGIN CERTIFICATE)/);
+      const [key = '', certificate = ''] = this.read(`${name}.new`).split(/(?=-----BEGIN CERTIFICATE)/);
       writeIfMissing(files.key, key, PRIVATE);
       writeIfMissing(files.certificate, certificate, { mode: 0o644 });
     }
@@ -121,18 +206,33 @@ export class KeyDirectory {
   #expectAddress(name: string, { id, address }: RecordedNode): void {
     let certificate: X509Certificate;
     try {
-      certificate = new X509Certificate(this.#read(name));
+      certificate = new X509Certificate(this.read(name));
     } catch (error) {
       throw new CommandError(`cannot use ${join(this.path, name)}: ${reasonOf(error)}`);
     }
-    if (isIP(address) === 0 ? certificate.checkHost(address) : certificate.checkIP(address)) return;
+    if (covers(certificate, address)) return;
     throw conflict(
       `${join(this.path, name)} is not for ${address}; to replace it, run ` +
         `metadctl cert node --dir ${this.path} --id ${id} --address ${address} --force`,
     );
   }
 
-  #read(name: string): string {
+  has(name: string): boolean {
+    return existsSync(join(this.path, name));
+  }
+
+  /** Replaces a file, which only this user can read. */
+  write(name: string, text: string): void {
+    this.#writing(() => writeDurably(join(this.path, name), text));
+  }
+
+  /** The path of the directory or of a file in it, for a message: relative, if it is below the working directory. */
+  shown(name = ''): string {
+    const short = relative('.', join(this.path, name));
+    return short === '' || short.startsWith('..') ? join(this.path, name) : short;
+  }
+
+  read(name: string): string {
     return readUserText(join(this.path, name), MAX_NODE_FILE_BYTES);
   }
 
@@ -142,5 +242,21 @@ export class KeyDirectory {
     } catch (error) {
       throw new CommandError(`cannot write in ${this.path}: ${reasonOf(error)}`);
     }
+  }
+}
+
+function nameOf(holder: Holder): string {
+  return isInvited(holder) ? `learner-${holder.address}` : `node-${holder.id}`;
+}
+
+function covers(certificate: X509Certificate, address: string): boolean {
+  return Boolean(isIP(address) === 0 ? certificate.checkHost(address) : certificate.checkIP(address));
+}
+
+function unlessFailed<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
   }
 }

@@ -8,7 +8,7 @@ import { CommandError } from '../framework/command-error.ts';
 
 export const MAX_NODE_FILE_BYTES = 1024 * 1024;
 
-/** How `setup -` calls its file in messages. `init --ssh` puts the real name there. */
+/** How `setup -` calls its file in messages. */
 export const NAME_OF_STDIN = "the node's file";
 
 /** `setup` runs as root, so a file must not choose other paths. */

@@ -1,41 +1,135 @@
 import { isIP } from 'node:net';
-import { formatAddress } from '../../../common/values/address.ts';
-import type { RecordedNode } from '../setup/cluster-record.ts';
+import { formatAddress, parseAddress } from '../../../common/values/address.ts';
+import { parseConfigFile } from '../../../server/for-tools.ts';
+import { CommandError } from '../framework/command-error.ts';
+import { type ClusterRecord, type RecordedNode, votersOf } from '../setup/cluster-record.ts';
 
 // The paths, ports and settings of a node that `init` makes.
 
 export const SETTINGS_DIR = '/etc/metad';
+export const SETTINGS_FILE = `${SETTINGS_DIR}/metad.yaml`;
+/** Where `setup` without a file keeps the keys. */
+export const OWN_KEYS = `${SETTINGS_DIR}/pki`;
 export const DATA_DIR = '/var/lib/metad';
+export const CLUSTER_PORT = 21_001;
 const MANAGE_PORT = 9611;
-const CLUSTER_PORT = 21_001;
 
-export function endpointOf({ address }: Pick<RecordedNode, 'address'>): string {
+type Addressed = Pick<RecordedNode, 'address'>;
+export type Settings = ReadonlyMap<string, unknown>;
+
+export function endpointOf({ address }: Addressed): string {
   return `https://${formatAddress({ host: address, port: MANAGE_PORT })}`;
 }
 
-export function clusterAddressOf({ address }: RecordedNode): string {
+export function clusterAddressOf({ address }: Addressed): string {
   return formatAddress({ host: address, port: CLUSTER_PORT });
 }
 
-/** The text of metad.yaml. Without `founders`, the node waits to be added. */
-export function settingsOf(node: RecordedNode, founders: readonly RecordedNode[] | null): string {
-  // Debian resolves a machine's own name to 127.0.1.1, so a node with a name listens on all addresses.
-  const host = isIP(node.address) === 0 ? null : node.address;
-  const settings = {
+/** Debian resolves a machine's own name to 127.0.1.1, so a node with a name listens on all addresses. */
+function listening({ address }: Addressed, port: number): string {
+  return `"${formatAddress({ host: isIP(address) === 0 ? null : address, port })}"`;
+}
+
+function addressesOf(node: Addressed) {
+  return {
+    listen_cluster: listening(node, CLUSTER_PORT),
+    advertise_cluster: isIP(node.address) === 0 ? clusterAddressOf(node) : undefined,
+    listen_manage: listening(node, MANAGE_PORT),
+  };
+}
+
+function foundersOf(record: ClusterRecord): string {
+  return votersOf(record)
+    .map((one) => `${one.id}=${clusterAddressOf(one)}`)
+    .join();
+}
+
+const HEADER = '# Settings of this node. `metad --help` lists all of them.\n';
+
+/** The text of metad.yaml. If the cluster exists, the node waits to be added. */
+export function settingsOf(node: RecordedNode, record: ClusterRecord): string {
+  return withSettings(HEADER, {
     id: node.id,
-    ...(founders === null
-      ? { standby: true }
-      : { initial_cluster: founders.map((one) => `${one.id}=${clusterAddressOf(one)}`).join() }),
+    ...(record.cluster === undefined ? { initial_cluster: foundersOf(record) } : { standby: true }),
     data_dir: DATA_DIR,
-    listen_cluster: `"${formatAddress({ host, port: CLUSTER_PORT })}"`,
-    ...(host === null && { advertise_cluster: clusterAddressOf(node) }),
-    listen_manage: `"${formatAddress({ host, port: MANAGE_PORT })}"`,
+    listen: record.listen && `"${record.listen}"`,
+    ...addressesOf(node),
     cluster_token_file: `${SETTINGS_DIR}/cluster-token`,
     manage_token_file: `${SETTINGS_DIR}/manage-token`,
     tls_cert: `${SETTINGS_DIR}/node-${node.id}.crt`,
     tls_key: `${SETTINGS_DIR}/node-${node.id}.key`,
     tls_ca: `${SETTINGS_DIR}/ca.crt`,
-  };
-  const lines = Object.entries(settings).map(([name, value]) => `${name}: ${value}\n`);
-  return `# Settings of this node. \`metad --help\` lists all of them.\n${lines.join('')}`;
+  });
+}
+
+/** The text of an invited learner's metad.yaml, with what the operator has added to `present`. */
+export function learnerSettingsOf(learner: Addressed, record: ClusterRecord, present?: string): string {
+  const { listen } = record;
+  const start = withSettings(HEADER, { data_dir: DATA_DIR, listen: listen && `"${listen}"` });
+  return withSettings(present ?? start, {
+    invitation_file: `${SETTINGS_DIR}/invitation`,
+    join: `"${votersOf(record).map(clusterAddressOf).join()}"`,
+    listen_manage: listening(learner, MANAGE_PORT),
+    tls_manage_cert: `${SETTINGS_DIR}/learner.crt`,
+    tls_manage_key: `${SETTINGS_DIR}/learner.key`,
+  });
+}
+
+/** Gives the text of a node's settings the addresses of `node` and of the voters, and keeps all else. */
+export function movedSettings(text: string, node: RecordedNode, record: ClusterRecord): string {
+  const settings = settingsIn(text, `the settings of node ${node.id}`);
+  const old = addressIn(settings);
+  const changes: Record<string, unknown> = {};
+  if (old !== node.address) {
+    // A node behind NAT has an address that it can't listen on.
+    const isWildcard = old !== null && isIP(old) !== 0 && hostOf(settings, 'listen_cluster') !== old;
+    Object.assign(changes, isWildcard ? {} : addressesOf(node));
+    for (const name of ['listen', 'listen_manage', 'advertise_cluster', 'advertise_manage']) {
+      const found = parseAddress(String(settings.get(name)));
+      if (found?.host === old && !(name in changes))
+        changes[name] = `"${formatAddress({ ...found, host: node.address })}"`;
+    }
+  }
+  if (settings.has('initial_cluster')) {
+    const isVoter = votersOf(record).some(({ id }) => id === node.id);
+    Object.assign(changes, isVoter ? { initial_cluster: foundersOf(record) } : STANDBY);
+  }
+  return withSettings(text, changes);
+}
+
+const STANDBY = { initial_cluster: undefined, standby: true };
+
+/** Replaces or appends settings in their text. Undefined removes one. */
+export function withSettings(text: string, changes: Readonly<Record<string, unknown>>): string {
+  let result = text.replace(/\n?$/, '\n');
+  for (const [name, value] of Object.entries(changes)) {
+    const line = value === undefined ? '' : `${name}: ${value}\n`;
+    const entry = new RegExp(`^${name.replaceAll('_', '[_-]')}:[^\\n]*\\n(?:[ \\t-][^\\n]*\\n)*`, 'm');
+    result = entry.test(result) ? result.replace(entry, () => line) : result + line;
+  }
+  return result;
+}
+
+export function settingsIn(text: string, name: string): Settings {
+  const { given, errors } = parseConfigFile(name, text);
+  if (errors.length > 0) throw new CommandError(errors.join('\n'));
+  return new Map([...given].map(([setting, { value }]) => [setting, value]));
+}
+
+/** Whether these are only the package's sample, which in every release sets just the data directory. */
+export function isSample(settings: Settings): boolean {
+  return [...settings].every(([name, value]) => name === 'data_dir' && value === DATA_DIR);
+}
+
+export function idIn(settings: Settings): number {
+  return Number(settings.get('id') ?? 1);
+}
+
+/** The address by which the others know the node. */
+export function addressIn(settings: Settings): string | null {
+  return hostOf(settings, 'advertise_cluster') ?? hostOf(settings, 'listen_cluster');
+}
+
+export function hostOf(settings: Settings, name: string): string | null {
+  return parseAddress(String(settings.get(name)))?.host ?? null;
 }

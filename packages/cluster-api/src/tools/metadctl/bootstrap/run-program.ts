@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { Readable } from 'node:stream';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { CommandError } from '../framework/command-error.ts';
 
@@ -19,14 +20,16 @@ export interface Ended {
 export interface RunOptions {
   readonly signal: AbortSignal;
   /** Secrets go here, because every user of a machine can read a command line. */
-  readonly input?: string | Buffer | undefined;
+  readonly input?: string | Buffer | Readable | undefined;
+  /** How many characters of the standard output to keep. */
+  readonly maxOutput?: number;
 }
 
 /** Runs a program without a shell. Throws a CommandError only if it can't be started. */
 export async function run(
   program: string,
   args: readonly string[],
-  { signal, input }: RunOptions,
+  { signal, input, maxOutput = MAX_OUTPUT_CHARS }: RunOptions,
 ): Promise<Ended> {
   const child = spawn(program, args, {
     signal,
@@ -35,10 +38,12 @@ export async function run(
   const output = { stdout: '', stderr: '' };
   for (const name of ['stdout', 'stderr'] as const)
     child[name].setEncoding('utf8').on('data', (text: string) => {
-      output[name] = (output[name] + text).slice(-MAX_OUTPUT_CHARS);
+      output[name] = (output[name] + text).slice(name === 'stdout' ? -maxOutput : -MAX_OUTPUT_CHARS);
     });
   // A program that fails may not read its input. Its exit code tells more than the broken pipe.
-  child.stdin.on('error', () => child.stdin.destroy()).end(input);
+  child.stdin.on('error', () => child.stdin.destroy());
+  if (input instanceof Readable) input.on('error', () => child.stdin.end()).pipe(child.stdin);
+  else child.stdin.end(input);
   try {
     await once(child, 'close');
   } catch (error) {

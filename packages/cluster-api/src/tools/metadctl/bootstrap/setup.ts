@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ProgramOptions } from '../framework/manage-command.ts';
 import { readRecord } from '../setup/cluster-record.ts';
@@ -8,7 +7,7 @@ import { describeAccess, makeCluster } from './init.ts';
 import type { Installer } from './installer.ts';
 import { KeyDirectory } from './key-directory.ts';
 import { NAME_OF_STDIN, readWholeNodeFile } from './node-file.ts';
-import { SETTINGS_DIR } from './node-settings.ts';
+import { OWN_KEYS, SETTINGS_DIR } from './node-settings.ts';
 import { findOwnAddress } from './own-address.ts';
 import { checkGateway, installGateway } from './own-gateway.ts';
 import {
@@ -19,11 +18,10 @@ import {
   refuseUsedMachine,
 } from './this-machine.ts';
 
-const OWN_KEYS = join(SETTINGS_DIR, 'pki');
-
 export interface SetupFlags {
   readonly dry_run?: true;
   readonly address?: string;
+  readonly listen?: string;
   readonly bridge?: string;
   readonly network?: string;
   readonly context?: string;
@@ -59,7 +57,7 @@ export async function setup(
 
 /** Does what `init` does, for a cluster of only this machine. So the node has TLS and tokens, and `init --add` can grow it. */
 async function setUpAlone(flags: SetupFlags, options: ProgramOptions): Promise<void> {
-  const { bridge, network = 'lan' } = flags;
+  const { bridge, listen, network = 'lan' } = flags;
   const { print } = options;
   const signal = options.interruption();
   await expectPackage(signal);
@@ -68,14 +66,13 @@ async function setUpAlone(flags: SetupFlags, options: ProgramOptions): Promise<v
   context.refuseLostKeys();
   const record = readRecord(keys.path);
   if (record === null) refuseUsedMachine();
-  const address =
-    flags.address ?? record?.nodes.find(({ id }) => id === 1)?.address ?? findOwnAddress(bridge);
+  const address = flags.address ?? record?.nodes[0]?.address ?? findOwnAddress(bridge);
   const installer: Installer = {
     prepare: () => expectOwnAddress(address),
     check: (node, file) => checkMachine(file, signal, keys.fileOf(node)),
     install: (_, file) => installNode(file, signal, print),
   };
-  const job = { keys, options, installer, context };
+  const job = { keys, options, installer, context, choices: { ...(listen && { listen }) } };
   if (bridge !== undefined) await checkGateway({ bridge, network }, job);
   await makeCluster([address], job);
   if (bridge !== undefined) await installGateway({ bridge, network }, job);

@@ -6,12 +6,20 @@ import { readIdentity } from '@metad/kv-store';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { formatAddress, type ListenAddress, parseAddress } from '../../../common/values/address.ts';
-import { parseConfigFile, readTokenFile } from '../../../server/for-tools.ts';
+import { readTokenFile } from '../../../server/for-tools.ts';
 import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
 import { waitUntil } from '../framework/progress.ts';
 import { writeIfMissing } from './new-file.ts';
 import { MAX_NODE_FILE_BYTES, type NodeFile } from './node-file.ts';
-import { DATA_DIR, SETTINGS_DIR } from './node-settings.ts';
+import {
+  DATA_DIR,
+  idIn,
+  isSample,
+  SETTINGS_DIR,
+  SETTINGS_FILE,
+  type Settings,
+  settingsIn,
+} from './node-settings.ts';
 import { run, runOrFail } from './run-program.ts';
 
 // Installs a node's file on the machine that metadctl runs on.
@@ -20,7 +28,6 @@ import { run, runOrFail } from './run-program.ts';
 // another node's, and is refused. Afterwards a file that differs is the operator's work, such as a renewed certificate,
 // and is kept. The settings are written last, and only if `metad --check` accepts them.
 
-const SETTINGS_FILE = join(SETTINGS_DIR, 'metad.yaml');
 const START_PATIENCE_MS = 60_000;
 const SEE_LOG = 'to see why, run journalctl --unit metad';
 
@@ -55,13 +62,13 @@ export async function checkMachine(file: NodeFile, signal: AbortSignal, name: st
     );
   if (await isActive(signal)) return;
   const settings = present ?? wanted;
-  const place = present === null ? `"settings" of ${name}` : SETTINGS_FILE;
   for (const port of ['listen_cluster', 'listen_manage', 'listen'] as const) {
     const address = addressIn(settings, port);
     const fault = address && (await findListenFault(address));
     if (!address || !fault) continue;
     // `init` looks for the nodes at the addresses and ports that it has written, so these two must stay.
-    const change = port === 'listen' || present !== null ? `set "${port}" in ${place}` : null;
+    const forNewNode = port === 'listen' ? `give init or setup another port, as in --listen :8080` : null;
+    const change = present === null ? forNewNode : `set "${port}" in ${SETTINGS_FILE}`;
     throw new CommandError(`the node can't listen on ${formatAddress(address)}: ${explain(fault, change)}`);
   }
 }
@@ -84,6 +91,8 @@ export async function installNode(
   } else await checkSettings(SETTINGS_FILE, signal);
   const kept = differingFiles({ ...file.files, 'metad.yaml': file.settings });
   for (const path of kept) print(`kept ${path}, which differs from the node's file`);
+  if (kept.some((path) => /node-\d+\.crt$/.test(path)))
+    print('to replace the certificate, run metadctl cluster renew');
 
   await runOrFail(['systemctl', 'enable', '--now', 'metad'], { signal, failure: 'cannot start the service' });
   const settings = presentSettings() ?? new Map();
@@ -92,23 +101,11 @@ export async function installNode(
   print(`node ${idIn(settings)} runs`);
 }
 
-type Settings = ReadonlyMap<string, unknown>;
-
-function settingsIn(text: string, name: string): Settings {
-  const { given, errors } = parseConfigFile(name, text);
-  if (errors.length > 0) throw new CommandError(errors.join('\n'));
-  return new Map([...given].map(([setting, { value }]) => [setting, value]));
-}
-
-/** Null if there are none but the package's sample, which in every release sets only the data directory. */
+/** Null if there are none but the package's sample. */
 function presentSettings(): Settings | null {
   if (!existsSync(SETTINGS_FILE)) return null;
   const settings = settingsIn(readUserText(SETTINGS_FILE, MAX_NODE_FILE_BYTES), SETTINGS_FILE);
-  return [...settings].every(([name, value]) => name === 'data_dir' && value === DATA_DIR) ? null : settings;
-}
-
-function idIn(settings: Settings): number {
-  return Number(settings.get('id') ?? 1);
+  return isSample(settings) ? null : settings;
 }
 
 const DEFAULT_ADDRESSES = {

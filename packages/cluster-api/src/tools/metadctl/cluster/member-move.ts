@@ -25,11 +25,15 @@ export function moveCommand(options: ProgramOptions): Command {
     .action((words: readonly string[], _: unknown, command: Command) => {
       const addresses = newAddresses(words, command);
       return withClient(command, options, async (session) => {
-        await tellEachNode(addresses, session);
-        await waitUntilRecorded(addresses, session);
+        await moveMembers(addresses, session);
         session.print('the cluster has recorded the new addresses');
       });
     });
+}
+
+export async function moveMembers(addresses: Addresses, session: ManageSession): Promise<void> {
+  await tellEachNode(addresses, session);
+  await waitUntilRecorded(addresses, session);
 }
 
 const NOTES = `

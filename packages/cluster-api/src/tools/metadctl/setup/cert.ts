@@ -8,7 +8,7 @@ import type { ProgramOptions } from '../framework/manage-command.ts';
 import type { AuthorityFlags, ClientFlags, NodeFlags } from './make-cert.ts';
 
 export const AUTHORITY_DAYS = 3650;
-export const DEFAULT_DAYS = 365;
+const CLIENT_DAYS = 365;
 const MAX_DAYS = 36_500;
 
 /** `cert`: makes certificates. The code of a subcommand is loaded when it runs. */
@@ -35,7 +35,6 @@ export function certCommand({ print }: ProgramOptions): Command {
         'IP addresses and host names of the node, separated by commas',
         addresses,
       ),
-    DEFAULT_DAYS,
   ).action(async (flags: NodeFlags) => (await import('./make-cert.ts')).makeNode(flags, print));
 
   withCommonFlags(
@@ -43,23 +42,26 @@ export function certCommand({ print }: ProgramOptions): Command {
       .command('client')
       .description('Make the certificate of a client: NAME.crt and NAME.key.')
       .requiredOption('--name <name>', 'Name of the client', clientName),
-    DEFAULT_DAYS,
+    CLIENT_DAYS,
   ).action(async (flags: ClientFlags) => (await import('./make-cert.ts')).makeClient(flags, print));
   return cert;
 }
 
-function withCommonFlags(command: Command, days: number): Command {
+export function daysOption(days?: number): Option {
+  const help = `Days until the certificate expires${days === undefined ? '. Default: when the authority does' : ''}`;
+  return new Option('--days <number>', help)
+    .argParser(flagParser(integer({ min: 1, max: MAX_DAYS })))
+    .default(days);
+}
+
+function withCommonFlags(command: Command, days?: number): Command {
   return command
     .addOption(
       new Option('--dir <path>', 'Directory of the certificate authority and of the new files')
         .argParser(flagParser(path()))
         .default('.', 'current directory'),
     )
-    .addOption(
-      new Option('--days <number>', 'Days until the certificate expires')
-        .argParser(flagParser(integer({ min: 1, max: MAX_DAYS })))
-        .default(days),
-    )
+    .addOption(daysOption(days))
     .option('--force', 'Replace the files if they exist')
     .addHelpText('after', EXIT_CODE);
 }

@@ -7,19 +7,43 @@ import { reasonOf } from '../../../common/process/reason.ts';
 import { isHostName } from '../../../common/values/address.ts';
 import { CommandError } from '../framework/command-error.ts';
 
+/** An IP address or a host name, without a port. */
+const ADDRESS = z.union([z.ipv6(), z.string().refine(isHostName)]);
+
 const NODE = z.object({
   id: z.int().positive(),
-  /** An IP address or a host name, without a port. */
-  address: z.union([z.ipv6(), z.string().refine(isHostName)]),
+  address: ADDRESS,
+  /** False for a learner that was added by hand. */
+  votes: z.literal(false).optional(),
 });
 export type RecordedNode = z.output<typeof NODE>;
 
+/** An invited learner from `cluster add-learner`. */
+const LEARNER = z.object({
+  address: ADDRESS,
+  reports: z.boolean(),
+  tokens: z.boolean(),
+  /** The id of its invitation. */
+  invitation: z.string().optional(),
+  /** Its id, once it has joined. */
+  id: z.int().positive().optional(),
+});
+export type RecordedLearner = z.output<typeof LEARNER>;
+
 /**
- * What `metadctl init` remembers beside the keys. Empty nodes can't tell a new cluster from one that has lost its disks,
- * so this record is what keeps `init` from founding a second one.
+ * What `init` and the `cluster` commands remember beside the keys. Empty nodes can't tell a new cluster from one that has
+ * lost its disks, so this record is what keeps `init` from founding a second one.
  */
 const RECORD = z.object({
+  /** The members, or the founders of a new cluster. */
   nodes: z.array(NODE),
+  /** The nodes that have left, or are about to be added. A machine at such an address keeps its id. */
+  non_members: z.array(NODE).optional(),
+  learners: z.array(LEARNER).optional(),
+  /** The user of the last `--ssh`. */
+  ssh: z.string().refine(isUserName).optional(),
+  /** The metadata port of new nodes, from `--listen`. */
+  listen: z.string().optional(),
   /**
    * Written before the nodes are told to found the cluster: the ids of their data directories. The request may be repeated
    * only for exactly these. Empty if `metadctl found` has sent it.
@@ -27,8 +51,42 @@ const RECORD = z.object({
   founded_on: z.array(z.string()).optional(),
   /** The id of the cluster, once a node has reported it. */
   cluster: z.string().optional(),
+  /** The last restore. `cluster` and `nodes` are those of its new cluster. */
+  restore: z
+    .object({
+      source: z.string(),
+      checksum: z.string(),
+      /** The first version of the new cluster. The next restore begins above it. */
+      version: z.int(),
+      /** Missing once the restore has ended. */
+      unfinished: z
+        .object({
+          /** The members of the old cluster. */
+          old_nodes: z.array(NODE),
+          /** The nodes that have set their old data aside, and so may hold new data. */
+          emptied: z.array(z.int()),
+        })
+        .optional(),
+    })
+    .optional(),
 });
 export type ClusterRecord = z.output<typeof RECORD>;
+
+/** ssh would read a leading hyphen as an option. */
+export function isUserName(text: string): boolean {
+  return /^\w[\w.@-]{0,63}$/.test(text);
+}
+
+/** Who has a certificate. */
+export type Holder = RecordedNode | RecordedLearner;
+
+export function isInvited(holder: Holder): holder is RecordedLearner {
+  return 'reports' in holder;
+}
+
+export function votersOf({ nodes }: ClusterRecord): RecordedNode[] {
+  return nodes.filter(({ votes }) => votes !== false);
+}
 
 const NAME = 'cluster.json';
 const MAX_BYTES = 1024 * 1024;

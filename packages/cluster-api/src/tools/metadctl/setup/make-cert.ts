@@ -10,21 +10,23 @@ import { type CredentialFiles, filesOf, readAuthority, writeCredentials } from '
 
 interface CommonFlags {
   readonly dir: string;
-  readonly days: number;
   readonly force?: true;
 }
 
 export interface AuthorityFlags extends CommonFlags {
   readonly name: string;
+  readonly days: number;
 }
 
 export interface NodeFlags extends CommonFlags {
   readonly id: NodeId;
   readonly address: readonly string[];
+  readonly days?: number;
 }
 
 export interface ClientFlags extends CommonFlags {
   readonly name: string;
+  readonly days: number;
 }
 
 type Print = (text: string) => void;
@@ -53,6 +55,7 @@ export async function makeNode(flags: NodeFlags, print: Print): Promise<void> {
   const files = save(node, name, { authority, flags, print });
   if (isRenewal) {
     print(`Put both files in place of the old ones on node ${flags.id}. It loads them without a restart.`);
+    print('metadctl cluster renew does that for you.');
     return;
   }
   print(`In metad.yaml of node ${flags.id}, with the paths on its machine:

@@ -115,6 +115,8 @@ test('init uses an authority that exists, and refuses a certificate for another 
   await run('cert ca --name Ours');
   await run('cert node --id 2 --address 192.0.2.77');
   expect((await run('init 192.0.2.1 192.0.2.2')).output).toContain('node-2.crt is not for 192.0.2.2');
+  expect(existsSync(at('node-1.crt'))).toBe(false);
+  await run('init 192.0.2.1 192.0.2.77');
   expect(new X509Certificate(read('node-1.crt')).issuer).toBe('CN=Ours');
 });
 

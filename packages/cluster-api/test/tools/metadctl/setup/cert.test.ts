@@ -79,7 +79,7 @@ describe('the certificates', () => {
       'IP Address:0:0:0:0:0:0:0:1',
     ]);
     expect(node.keyUsage).toEqual(['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2']);
-    expect(daysLeft(node)).toBe(365);
+    expect(node.validTo).toBe(certificate('ca').validTo);
     expect(node.validFromDate.getTime()).toBeLessThan(Date.now() - 4 * 60_000);
     for (const setting of ['tls_cert: ', 'tls_key: ', 'tls_ca: ']) expect(output).toContain(setting + dir);
     expect(output).toContain(node.validToDate.toISOString().slice(0, 10));
@@ -256,7 +256,9 @@ describe('the files', () => {
     const node = ['node', '--dir', dir, '--id', '1', '--address', 'a'];
     await cert(...node);
     await expect(cert(...node)).rejects.toThrow(/node-1\.crt exists: replace it with --force/);
-    expect(await cert(...node, '--force')).toMatch(/in place of the old ones on node 1\. [^\n]*$/);
+    expect(await cert(...node, '--force')).toMatch(
+      /in place of the old ones on node 1\. .*\nmetadctl cluster renew/,
+    );
     expect(certificate('node-1').checkPrivateKey(key('node-1'))).toBe(true);
     expect(readdirSync(dir).sort()).toEqual(['ca.crt', 'ca.key', 'node-1.crt', 'node-1.key']);
   });

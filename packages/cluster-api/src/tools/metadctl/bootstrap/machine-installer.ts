@@ -1,0 +1,71 @@
+import { printable } from '../../shared/text.ts';
+import { CommandError } from '../framework/command-error.ts';
+import type { RecordedNode } from '../setup/cluster-record.ts';
+import type { Installer } from './installer.ts';
+import { type Machine, readPackage } from './machine.ts';
+import { formatNodeFile, type NodeFile } from './node-file.ts';
+
+/** The user metad is made last, so it is missing after an interrupted installation. */
+const PROBE = [
+  'if ! command -v metadctl > /dev/null || ! id metad > /dev/null 2>&1; then echo missing',
+  'elif metadctl setup --help 2>&1 | grep -q "metadctl setup"; then echo ready',
+  'else echo old; fi',
+];
+
+export interface InstallerOptions {
+  readonly machineAt: (address: string) => Promise<Machine> | Machine;
+  /** The path of the Debian package. */
+  readonly packageFile: string | undefined;
+  readonly print: (text: string) => void;
+}
+
+/** Runs `metadctl setup` on machines, one after the other, so that the questions of ssh don't mix. */
+export class MachineInstaller implements Installer {
+  readonly #options: InstallerOptions;
+  readonly #package: Buffer | null;
+
+  constructor(options: InstallerOptions) {
+    this.#options = options;
+    this.#package = options.packageFile === undefined ? null : readPackage(options.packageFile);
+  }
+
+  async prepare(addresses: readonly string[]): Promise<void> {
+    const lacking: Machine[] = [];
+    for (const address of addresses) {
+      const machine = await this.#options.machineAt(address);
+      const state = await machine.run(PROBE);
+      if (state === 'missing' && this.#package !== null) lacking.push(machine);
+      else expectReady(machine, state);
+    }
+    if (this.#package === null) return;
+    for (const machine of lacking) {
+      await machine.installPackage(this.#package);
+      this.#options.print(`${machine.address}: installed the package`);
+      expectReady(machine, await machine.run(PROBE));
+    }
+  }
+
+  async check(node: RecordedNode, file: NodeFile): Promise<void> {
+    await this.#setUp(node, file, '--dry_run -');
+  }
+
+  async install(node: RecordedNode, file: NodeFile): Promise<void> {
+    const output = await this.#setUp(node, file, '-');
+    for (const line of output.split('\n')) this.#options.print(`${node.address}: ${printable(line)}`);
+  }
+
+  async #setUp(node: RecordedNode, file: NodeFile, args: string): Promise<string> {
+    const machine = await this.#options.machineAt(node.address);
+    return machine.run([`metadctl setup ${args}`], formatNodeFile(file));
+  }
+}
+
+/** An upgrade restarts a node that runs, so it is never a side effect. */
+function expectReady({ address }: Machine, state: string): void {
+  if (state === 'ready') return;
+  throw new CommandError(
+    state === 'old'
+      ? `${address} has a release of metad without "metadctl setup"; upgrade its package`
+      : `${address} lacks the Debian package of metad; install it there, or pass it with --package FILE`,
+  );
+}

@@ -1,0 +1,167 @@
+import { dirname } from 'node:path';
+import { Command, InvalidArgumentError } from 'commander';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { identifier, path } from '../../../common/values/values.ts';
+import { printable } from '../../shared/text.ts';
+import { clusterOption, identityOption, parseKeep, parsePeriod } from '../backups/backup-commands.ts';
+import { addAddress, nodeAddress, userName } from '../bootstrap/commands.ts';
+import { flagParser } from '../framework/flag-parser.ts';
+import { connectionFlagsOf, type ProgramOptions } from '../framework/manage-command.ts';
+import { daysOption } from '../setup/cert.ts';
+import { readRecord } from '../setup/cluster-record.ts';
+import type * as Code from './actions.ts';
+import type { ClusterFlags, KnownCluster } from './known-cluster.ts';
+
+// Declares `cluster`. The code of a command is loaded when it runs.
+
+const NEW_PACKAGE = ['--package <file>', 'Install this Debian package where metad is missing'] as const;
+const NO_QUORUM = 'Also restart a voter that the quorum needs';
+const MAX_MACHINES = 1000;
+
+export function clusterCommand(options: ProgramOptions): Command {
+  const group = new Command('cluster').description(
+    'Upgrade, repair, move or restore the machines of a cluster.',
+  );
+  const run = async (
+    flags: ClusterFlags,
+    act: (code: typeof Code, cluster: KnownCluster) => Promise<void>,
+  ) => {
+    const code = await import('./actions.ts');
+    await code.withCluster(flags, options, (cluster) => act(code, cluster));
+  };
+
+  group
+    .command('upgrade')
+    .description('Take a backup, and install a package on one node after the other.')
+    .argument('[addresses...]', 'Only these machines. Default: all', addMachines)
+    .requiredOption('--package <file>', 'The new Debian package')
+    .option('--renew', 'Also replace certificates of one year, without a question')
+    .option('--force', NO_QUORUM)
+    .action((addresses, flags) => run(flags, (code, cluster) => code.upgrade(addresses, flags, cluster)));
+
+  group
+    .command('renew')
+    .description('Give the nodes new certificates, also if theirs have expired.')
+    .argument('[addresses...]', 'Only these machines. Default: all', addMachines)
+    .addOption(daysOption())
+    .action((addresses, flags) => run(flags, (code, cluster) => code.renew(addresses, flags.days, cluster)));
+
+  group
+    .command('schedule-backups')
+    .description('Let the voters store encrypted backups, and take the first.')
+    .argument('[target]', 's3://BUCKET/PREFIX, or a folder on each voter')
+    .option(
+      '--recipient <keys>',
+      'Public keys of age, separated by commas. Default: that of a new pki/backup.key',
+    )
+    .option('--every <time>', 'Period of the backups. Default: 1d', checkedBy(parsePeriod))
+    .option('--keep <count>', 'How many backups stay. Default: all', checkedBy(parseKeep))
+    .addHelpText('after', SCHEDULE_NOTES)
+    .action((target, flags) => run(flags, (code, cluster) => code.scheduleBackups(target, flags, cluster)));
+
+  group
+    .command('add-learner')
+    .description('Add an invited learner that serves gateways.')
+    .argument('<address>', 'Its machine', nodeAddress)
+    .option('--for <hypervisors>', 'Let the gateways at these addresses prefer it', addMachines)
+    .option('--reports', 'Let it pass on the reports of guests')
+    .option('--tokens', 'Let it pass on requests for identity tokens')
+    .option('--force', 'Also at the address of a former voter')
+    .option(...NEW_PACKAGE)
+    .action((address, flags) => run(flags, (code, cluster) => code.addLearner(address, flags, cluster)));
+
+  group
+    .command('replace')
+    .description('Replace a dead voter, or one that has lost its data.')
+    .argument('<id>', 'The voter', flagParser(identifier()))
+    .argument('[address]', 'A new machine. Default: the same one, whose data is set aside', nodeAddress)
+    .option(...NEW_PACKAGE)
+    .action((id, address, flags) => run(flags, (code, cluster) => code.replace(id, address, cluster)));
+
+  group
+    .command('move')
+    .description('Move nodes to the new addresses of their machines.')
+    .argument('<addresses...>', 'The new addresses', addAddress)
+    .option('--force', `${NO_QUORUM}, and leave gateways of 0.6.0 behind`)
+    .action((addresses, flags) => run(flags, (code, cluster) => code.move(addresses, cluster)));
+
+  group
+    .command('restore')
+    .description('Make a new cluster from a backup, on old or new machines.')
+    .argument('<source>', 'A backup, or a folder or s3://BUCKET/PREFIX for its newest')
+    .argument('[addresses...]', 'The machines of the voters. Default: the present ones', addAddress)
+    .option(
+      '--checksum <hex>',
+      'Ask no question if the checksum of the backup begins like this',
+      parseChecksum,
+    )
+    .option('--yes', 'Ask no question, whatever the checksum is')
+    .option('--force', 'Also if the cluster has a quorum')
+    .addOption(identityOption())
+    .addOption(clusterOption())
+    .option(...NEW_PACKAGE)
+    .action((source, addresses, flags) =>
+      run(flags, (code, cluster) => code.restore(source, addresses, flags, cluster)),
+    );
+
+  for (const command of group.commands)
+    command
+      .option('--ssh <user>', 'root, or a user with sudo. Default: the last one given, or root', userName)
+      .option(
+        '--dir <path>',
+        'Directory with the keys. Default: that of the context, or pki',
+        flagParser(path()),
+      )
+      .option('--context <name>', 'Context of the cluster. Default: the current one');
+  return group.addHelpText('after', NOTES);
+}
+
+const NOTES = `
+These commands need the directory pki, and the Debian package on the machines.
+Each checks all machines before it changes the first, and deletes no data.
+After a failure or an interruption, run it again.`;
+
+const SCHEDULE_NOTES = `
+If you name a bucket, the voters get the AWS_ variables and the proxy of your environment;
+see metadctl backup --help. What you leave out stays as it was.`;
+
+const MEMBERSHIP_CHANGES = ['add', 'promote', 'demote', 'remove', 'replace', 'move'];
+
+/** Lets the `member` commands keep the key directory of their token true, if `init` has made it. */
+export function updatingKeys(member: Command, options: ProgramOptions): Command {
+  return member.hook('postAction', async (_, command) => {
+    const { token_file, endpoints } = connectionFlagsOf(command);
+    const dir = token_file && dirname(token_file);
+    try {
+      if (!MEMBERSHIP_CHANGES.includes(command.name()) || !dir || readRecord(dir) === null) return;
+      await (await import('./actions.ts')).withCluster({ dir }, options, async (cluster) => {
+        if ((await cluster.refresh(endpoints.split(','))) === undefined) return;
+        if (cluster.context.endpoints.length > 0) await cluster.save();
+        else cluster.keys.save(cluster.record);
+      });
+    } catch (error) {
+      process.stderr.write(
+        `metadctl: warning: ${printable(`${dir} may not have this change: ${reasonOf(error)}`)}\n`,
+      );
+    }
+  });
+}
+
+/** The timer gets the text as it was typed. */
+function checkedBy(parse: (text: string) => unknown): (text: string) => string {
+  return (text) => {
+    parse(text);
+    return text;
+  };
+}
+
+function addMachines(raw: string, earlier: readonly string[] = []): readonly string[] {
+  const all = [...earlier, ...raw.split(',').map(nodeAddress)];
+  if (all.length <= MAX_MACHINES) return all;
+  throw new InvalidArgumentError(`expected at most ${MAX_MACHINES} addresses`);
+}
+
+function parseChecksum(text: string): string {
+  if (/^[\da-f]{16,64}$/i.test(text)) return text.toLowerCase();
+  throw new InvalidArgumentError('expected at least the first 16 hex digits');
+}

@@ -1,0 +1,204 @@
+import { isIP } from 'node:net';
+import { printable } from '../../shared/text.ts';
+import { type Machine, word } from '../bootstrap/machine.ts';
+import {
+  DATA_DIR,
+  hostOf,
+  idIn,
+  isSample,
+  movedSettings,
+  SETTINGS_DIR,
+  SETTINGS_FILE,
+  type Settings,
+  settingsIn,
+} from '../bootstrap/node-settings.ts';
+import { CommandError, conflict } from '../framework/command-error.ts';
+import type { Holder, RecordedNode } from '../setup/cluster-record.ts';
+import type { KnownCluster } from './known-cluster.ts';
+
+/** A node that is disabled stays down after a reboot, while its files are half moved. */
+export const STOP = 'systemctl disable --now --quiet metad';
+export const START = 'systemctl enable --now --quiet metad';
+
+/** A node of the cluster as its machine has it, running or not. */
+export class InstalledNode {
+  readonly machine: Machine;
+  /** The text of its metad.yaml. */
+  readonly text: string;
+  readonly settings: Settings;
+  readonly dataDir: string;
+  /** The address for which a learner has got its key. Unlike its settings, that is nothing it can make up. */
+  learnerAddress: string | undefined;
+
+  constructor(machine: Machine, text: string) {
+    this.machine = machine;
+    this.text = text;
+    this.settings = settingsIn(text, `${machine.address}: ${SETTINGS_FILE}`);
+    this.dataDir = this.#path('data_dir', DATA_DIR);
+  }
+
+  /** Returns null if the machine has no node. Throws a CommandError if it has one of another cluster. */
+  static async find(address: string, cluster: KnownCluster): Promise<InstalledNode | null> {
+    const machine = await cluster.machineAt(address);
+    const node = new InstalledNode(machine, await machine.read(SETTINGS_FILE));
+    if (isSample(node.settings)) return null;
+    if (await node.#hasKeysOf(cluster)) return node;
+    throw conflict(
+      `${address} has a node that does not use the token and the CA in ${cluster.keys.shown()}. If you don't need it, stop it, and move ${SETTINGS_DIR} and ${node.dataDir} away`,
+    );
+  }
+
+  static async expect(address: string, cluster: KnownCluster): Promise<InstalledNode> {
+    const node = await InstalledNode.find(address, cluster);
+    if (node === null) throw conflict(`${address} has no node`);
+    return node;
+  }
+
+  /** Like {@link find}, but refuses an invited learner. */
+  static async findMember(address: string, cluster: KnownCluster): Promise<InstalledNode | null> {
+    const node = await InstalledNode.find(address, cluster);
+    if (node?.isLearner)
+      throw conflict(`${address} is an invited learner, which can't vote; choose another machine`);
+    return node;
+  }
+
+  get isLearner(): boolean {
+    return this.settings.has('invitation_file');
+  }
+
+  get id(): number {
+    return idIn(this.settings);
+  }
+
+  /** `hostname` leaves out the addresses on `lo`. */
+  async hasAddress(ip: string): Promise<boolean> {
+    return await this.machine.test(`{ hostname -I; cat /proc/net/fib_trie; } | grep -qwF ${ip}`);
+  }
+
+  /** Throws a CommandError if the node could not listen with these settings. */
+  async expectAddressOf(text: string): Promise<void> {
+    const host = hostOf(settingsIn(text, SETTINGS_FILE), 'listen_manage') ?? '';
+    if (isIP(host) === 0 || /^[0.:]+$/.test(host) || (await this.hasAddress(host))) return;
+    throw new CommandError(`${this.machine.address}: this machine does not have that address`);
+  }
+
+  /** Copies the certificate and its key from the key directory. The node loads them by itself. */
+  async writeCertificate(holder: Holder, { keys }: KnownCluster): Promise<void> {
+    const { certificate, key } = keys.pairOf(holder);
+    const prefix = this.isLearner ? 'tls_manage' : 'tls';
+    await this.machine.write(this.#path(`${prefix}_key`), key);
+    await this.machine.write(this.#path(`${prefix}_cert`), certificate);
+  }
+
+  /** They take effect at the next start. */
+  async writeSettings(text: string): Promise<void> {
+    if (text === this.text) return;
+    await this.machine.write(SETTINGS_FILE, text, [
+      'runuser -u metad -- metad --config $new --check > /dev/null',
+    ]);
+  }
+
+  /**
+   * Stops the node, and moves its data into a new folder of the data directory, which may be a mount point. The folder gets
+   * its name last, so a second run adds the rest to it.
+   */
+  async setDataAside(print: (text: string) => void): Promise<void> {
+    const files = 'find . -mindepth 1 -maxdepth 1 ! -name "old-*" ! -name "restor*" ! -name "lost+found"';
+    const folder = await this.machine.run([
+      STOP,
+      `[ -d ${this.dataDir} ] || exit 0`,
+      `cd ${this.dataDir}`,
+      `[ -d old-part ] || [ -n "$(${files})" ] || exit 0`,
+      '[ ! -L old-part ] || rm old-part',
+      'mkdir -p old-part',
+      `${files} -exec mv -t old-part {} +`,
+      'old=$PWD/old-$(date -u +%Y%m%d-%H%M%S)-$$',
+      'chown metad:metad old-part',
+      'mv -T old-part $old',
+      'sync .',
+      'echo $old',
+    ]);
+    if (folder !== '') print(`${this.machine.address}: kept the old data in ${printable(folder)}`);
+  }
+
+  /** A learner has no token. A file has two tokens during a rotation. */
+  async #hasKeysOf({ keys }: KnownCluster): Promise<boolean> {
+    if (this.isLearner) {
+      const key = await this.machine.read(`${SETTINGS_DIR}/learner.key`);
+      this.learnerAddress = [...keys.learnerKeys()].find(([, one]) => one === key)?.[0];
+      return this.learnerAddress !== undefined;
+    }
+    const tokens = await this.machine.read(this.#path('cluster_token_file', `${SETTINGS_DIR}/cluster-token`));
+    const own = keys.read('cluster-token').match(/\S+/g) ?? [];
+    // With keys from before a rotation of the CA, it would get a certificate that no node trusts.
+    const authority =
+      keys
+        .read('ca.crt')
+        .replace(/\s/g, '')
+        .match(/BEGINCERTIFICATE-+[^-]+/)?.[0] ?? '';
+    const trusted = (await this.machine.read(this.#path('tls_ca'))).replace(/\s/g, '');
+    return trusted.includes(authority) && own.some((token) => tokens.split(/\s+/).includes(token));
+  }
+
+  #path(setting: string, otherwise?: string): string {
+    const path = this.settings.get(setting) ?? otherwise;
+    if (path !== undefined) return word(String(path));
+    throw new CommandError(`${this.machine.address}: its node has no setting ${setting}`);
+  }
+}
+
+/** Returns the nodes at these addresses. By default, those of all members and learners, which must then all be reached. */
+export async function findNodes(addresses: readonly string[], cluster: KnownCluster) {
+  const { nodes, learners = [] } = cluster.record;
+  // One that has never joined may not exist.
+  const holders: readonly Holder[] = [...nodes, ...learners.filter(({ id }) => id !== undefined)];
+  const all = holders.map(({ address }) => address);
+  if (all.length + addresses.length === 0)
+    throw new CommandError('no node is known or answers; name their addresses');
+  const found: { readonly holder: Holder; readonly node: InstalledNode }[] = [];
+  for (const address of addresses.length > 0 ? addresses : all) {
+    const node = await InstalledNode.expect(address, cluster).catch((error: unknown) => {
+      if (error instanceof CommandError && addresses.length === 0 && all.length > 1)
+        error.message += `\nTo go on without it, name the others: ${all.filter((one) => one !== address).join(' ')}`;
+      throw error;
+    });
+    const holder = node.isLearner
+      ? learners.find((one) => one.address === address)
+      : { id: node.id, address };
+    if (holder === undefined)
+      throw conflict(`${address} is not a known learner; run metadctl cluster add-learner ${address}`);
+    found.push({ holder, node });
+  }
+  return found;
+}
+
+/**
+ * Checks machines that are to become these nodes, and makes their keys and files. Changes no machine but for its package.
+ * Returns a step for each, which sets it up with the addresses of `record`. They start only those that had no node.
+ */
+export async function planSetup(
+  nodes: readonly RecordedNode[],
+  installed: ReadonlyMap<string, InstalledNode | null>,
+  cluster: KnownCluster,
+  record = cluster.record,
+): Promise<(() => Promise<void>)[]> {
+  const { keys, installer } = cluster;
+  const steps: (() => Promise<void>)[] = [];
+  await keys.tentatively(async () => {
+    for (const node of nodes) {
+      await keys.certify(node);
+      const file = await keys.makeNodeFile(node, record);
+      const present = installed.get(node.address);
+      if (present) {
+        const text = movedSettings(present.text, node, record);
+        await present.expectAddressOf(text);
+        steps.push(() => present.writeCertificate(node, cluster).then(() => present.writeSettings(text)));
+        continue;
+      }
+      const moved = { ...file, settings: movedSettings(file.settings, node, record) };
+      await installer.check(node, moved);
+      steps.push(() => installer.install(node, moved));
+    }
+  });
+  return steps;
+}

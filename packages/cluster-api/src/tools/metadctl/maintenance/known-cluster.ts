@@ -1,0 +1,224 @@
+import { lookup } from 'node:dns/promises';
+import { existsSync, realpathSync } from 'node:fs';
+import { networkInterfaces } from 'node:os';
+import { join } from 'node:path';
+import type { ClusterStatus } from '@metad/metad-api/client';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { isLoopback } from '../../../common/values/address.ts';
+import { type ClusterView, hasCaughtUp, isStuck, listNodes, spareVoters } from '../../shared/cluster-view.ts';
+import { printable } from '../../shared/text.ts';
+import { ClusterContext, directoryOfContext } from '../bootstrap/cluster-context.ts';
+import { findMember, refuseDuringRestore, updated } from '../bootstrap/cluster-plan.ts';
+import { withLock } from '../bootstrap/directory-lock.ts';
+import { askEach, connectionTo, isStatus } from '../bootstrap/form-cluster.ts';
+import { KeyDirectory } from '../bootstrap/key-directory.ts';
+import { Machine } from '../bootstrap/machine.ts';
+import { MachineInstaller } from '../bootstrap/machine-installer.ts';
+import { endpointOf, OWN_KEYS } from '../bootstrap/node-settings.ts';
+import { readCluster } from '../cluster/read-cluster.ts';
+import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
+import { type ManageSession, type ProgramOptions, withConnection } from '../framework/manage-command.ts';
+import { waitUntil } from '../framework/progress.ts';
+import { type ClusterRecord, type RecordedNode, readRecord } from '../setup/cluster-record.ts';
+
+// The base of the `cluster` commands. Like `init`, each first checks all machines, and then takes steps that look at what
+// exists and do the rest. So a second run completes an interrupted one.
+
+/** How long a node may take to start and to catch up. */
+export const PATIENCE_MS = 3 * 60_000;
+
+export interface ClusterFlags {
+  readonly ssh?: string;
+  readonly package?: string;
+  readonly dir?: string;
+  readonly context?: string;
+  readonly force?: true;
+}
+
+/** Runs `act` while no other command works with the keys. */
+export function withCluster(
+  flags: ClusterFlags,
+  options: ProgramOptions,
+  act: (cluster: KnownCluster) => Promise<void>,
+): Promise<void> {
+  const keys = findKeys(flags);
+  return withLock(keys.path, options.interruption(), () => act(new KnownCluster(keys, flags, options)));
+}
+
+/** Refuses to guess, because these commands can replace all data of a cluster. */
+function findKeys({ dir, context }: ClusterFlags): KeyDirectory {
+  const named = dir ?? (context && (directoryOfContext(context) ?? ''));
+  const paths = named === undefined ? [directoryOfContext(undefined), 'pki'] : [named];
+  const withKeys = (all: readonly (string | undefined)[]) =>
+    all.flatMap((path) => (path && existsSync(join(path, 'cluster-token')) ? [realpathSync(path)] : []));
+  const [path = named === undefined ? withKeys([OWN_KEYS])[0] : undefined, other] = new Set(withKeys(paths));
+  if (other !== undefined)
+    throw conflict(`both ${path} and ${other} have the keys of a cluster; choose one with --dir`);
+  if (path !== undefined) return new KeyDirectory(path);
+  throw new CommandError(
+    'found no keys of a cluster; name their directory with --dir. After metadctl setup, run this as root',
+  );
+}
+
+/** A cluster whose keys the operator has, with its machines. */
+export class KnownCluster {
+  readonly keys: KeyDirectory;
+  readonly options: ProgramOptions;
+  readonly context: ClusterContext;
+  readonly installer: MachineInstaller;
+  readonly signal: AbortSignal;
+  /** It may be ahead of the file, until {@link save}. */
+  record: ClusterRecord;
+  readonly isForced: boolean;
+
+  constructor(keys: KeyDirectory, flags: ClusterFlags, options: ProgramOptions) {
+    this.keys = keys;
+    this.options = options;
+    this.signal = options.interruption();
+    this.context = new ClusterContext(keys, flags.context);
+    this.record = { ...(readRecord(keys.path) ?? { nodes: [] }), ...(flags.ssh && { ssh: flags.ssh }) };
+    this.isForced = flags.force === true;
+    this.installer = new MachineInstaller({
+      machineAt: (address) => this.machineAt(address),
+      packageFile: flags.package,
+      print: options.print,
+    });
+  }
+
+  print(text: string): void {
+    this.options.print(text);
+  }
+
+  warn(text: string): void {
+    process.stderr.write(`metadctl: warning: ${text.split('\n').map(printable).join(' ')}\n`);
+  }
+
+  /** Returns whether a step has worked. If not, it warns, so that the other steps can run. */
+  async attempt(step: Promise<unknown>, advice: string): Promise<boolean> {
+    const [outcome] = await Promise.allSettled([step]);
+    this.signal.throwIfAborted();
+    if (outcome.status === 'rejected') this.warn(`${advice}. The cause: ${reasonOf(outcome.reason)}`);
+    return outcome.status === 'fulfilled';
+  }
+
+  /** The machine of `setup` needs no SSH to itself. */
+  async machineAt(address: string): Promise<Machine> {
+    const isLocal = this.keys.path === OWN_KEYS && (await isOwnAddress(address));
+    return new Machine(address, isLocal ? null : (this.record.ssh ?? 'root'), this.signal);
+  }
+
+  /** Takes the members into the record, if one answers at a known address or at `more`. Returns its status. */
+  async refresh(more: readonly string[] = []): Promise<ClusterStatus | undefined> {
+    refuseDuringRestore(this.record);
+    const member = await findMember(this.record, this, more);
+    if (member !== undefined) this.record = updated(this.record, member);
+    return member;
+  }
+
+  /** Like {@link refresh}, but waits for a quorum. */
+  async refreshWithQuorum(): Promise<ClusterView> {
+    if ((await this.refresh()) === undefined)
+      throw new CommandError(
+        'no member of the cluster answers; to see why, run metadctl status',
+        EXIT.unavailable,
+      );
+    const obstacle =
+      'the cluster has no quorum. If its voters are lost for good, run metadctl cluster restore';
+    return await this.waitFor(
+      ({ hasQuorum, leader }) => (hasQuorum && leader !== null ? null : obstacle),
+      15_000,
+    );
+  }
+
+  /** Writes the record, and gives the context its nodes. The context comes first, because only the old record names the nodes to drop. */
+  async save(changes: Partial<ClusterRecord> = {}): Promise<void> {
+    this.record = { ...this.record, ...changes };
+    const former = [...(readRecord(this.keys.path)?.nodes ?? []), ...(this.record.non_members ?? [])];
+    await this.context.include(this.record.nodes, former);
+    this.keys.save(this.record);
+  }
+
+  withSession<T>(
+    act: (session: ManageSession) => Promise<T>,
+    nodes: readonly RecordedNode[] = this.record.nodes,
+  ): Promise<T> {
+    return withConnection(connectionTo(nodes.map(endpointOf), this.keys), this.options, act);
+  }
+
+  /** Returns the nodes that answer at their address, with a status that `fits`. */
+  async answering(
+    nodes: readonly RecordedNode[],
+    fits = (_: ClusterStatus) => true,
+  ): Promise<RecordedNode[]> {
+    const statuses = (await askEach(nodes.map(endpointOf), this)).map((one) => (isStatus(one) ? one : null));
+    return nodes.filter(({ id }, at) => statuses[at]?.id === id && fits(statuses[at]));
+  }
+
+  /** A text says why there is no view. */
+  view(): Promise<ClusterView | string> {
+    return this.withSession(({ client, signal }) => readCluster(client.cluster, { signal })).catch(
+      (error: unknown) => {
+        if (error instanceof CommandError && !this.signal.aborted) return reasonOf(error);
+        throw error;
+      },
+    );
+  }
+
+  /** Waits until `findObstacle` returns null. */
+  async waitFor(
+    findObstacle: (view: ClusterView) => string | null,
+    patienceMs = PATIENCE_MS,
+  ): Promise<ClusterView> {
+    const giveUp = (obstacle: string) =>
+      new CommandError(
+        `${obstacle}. To see more, run metadctl check health; then run this command again`,
+        EXIT.unavailable,
+      );
+    const view = await waitUntil(
+      () => this.view(),
+      (found) => (typeof found === 'string' ? found : findObstacle(found)),
+      { signal: this.signal, patienceMs, giveUp },
+    );
+    return view as ClusterView;
+  }
+
+  /** Waits until these members work, and have all data. */
+  waitUntilHealthy(nodes: readonly RecordedNode[]): Promise<ClusterView> {
+    return this.waitFor((view) => {
+      const unwell = nodes.filter(({ id }) => !isHealthy(view, id));
+      if (unwell.length > 0) return `${listNodes(unwell)} is not healthy`;
+      return view.leader === null ? 'the cluster has no leader' : null;
+    });
+  }
+
+  /** Throws a CommandError if the other voters could not go on without the node. A single voter has no others. */
+  async expectSpare(id: number): Promise<void> {
+    if (this.isForced) return;
+    const isNeeded = (view: ClusterView) =>
+      view.voters.length > 1 &&
+      view.voters.includes(id) &&
+      spareVoters(view, (one) => one.id !== id && isHealthy(view, one.id)) < 0;
+    // A node that was just restarted needs a moment.
+    await this.waitFor(
+      (view) => (isNeeded(view) ? `node ${id} is needed for the quorum` : null),
+      15_000,
+    ).catch((error: unknown) => {
+      if (this.signal.aborted) throw error;
+      throw conflict(
+        `a restart of node ${id} would cost the cluster its quorum; start or add another voter. To accept some seconds without writes, pass --force`,
+      );
+    });
+  }
+}
+
+export function isHealthy({ members }: ClusterView, id: number): boolean {
+  return members.some((one) => one.id === id && one.isWorking && hasCaughtUp(one) && !isStuck(one));
+}
+
+async function isOwnAddress(host: string): Promise<boolean> {
+  const { address } = await lookup(host).catch(() => ({ address: host }));
+  const own = Object.values(networkInterfaces()).flatMap((all = []) =>
+    all.filter(({ internal }) => !internal),
+  );
+  return isLoopback({ host: address, port: 0 }) || own.some((one) => one.address === address);
+}

@@ -1,0 +1,132 @@
+import type { Invitation } from '@metad/metad-api/client';
+import { shellWord } from '../../shared/text.ts';
+import type { Machine } from '../bootstrap/machine.ts';
+import { endpointOf, learnerSettingsOf, SETTINGS_DIR } from '../bootstrap/node-settings.ts';
+import { MemberChanges } from '../cluster/member-changes.ts';
+import { conflict } from '../framework/command-error.ts';
+import type { RecordedLearner } from '../setup/cluster-record.ts';
+import { InstalledNode, START, STOP } from './installed-node.ts';
+import type { KnownCluster } from './known-cluster.ts';
+import { waitForPort } from './node-port.ts';
+
+export interface LearnerFlags {
+  readonly reports?: true;
+  readonly tokens?: true;
+  /** The addresses of the hypervisors whose gateways are to prefer it. */
+  readonly for?: readonly string[];
+}
+
+/** `cluster add-learner`. */
+export async function addLearner(address: string, flags: LearnerFlags, cluster: KnownCluster): Promise<void> {
+  await cluster.refreshWithQuorum();
+  const hypervisors: Machine[] = [];
+  for (const one of flags.for ?? []) hypervisors.push(await cluster.machineAt(one));
+  for (const machine of hypervisors)
+    await machine.run([
+      'metad-gateway --help 2>&1 | grep -qw prefer || { echo "it needs metad-gateway 0.7.0 or later" >&2; exit 1; }',
+      '[ -e /etc/metad-gateway/gateway.yaml ] || { echo "its gateway is not set up" >&2; exit 1; }',
+    ]);
+  const { learners, non_members } = cluster.record;
+  if (non_members?.some((node) => node.address === address) && !cluster.isForced)
+    throw conflict(
+      `${address} was a voter, so old contexts would send their tokens to the learner; choose another address, or pass --force`,
+    );
+  await cluster.installer.prepare([address]);
+  const { reports = false, tokens = false } = {
+    ...learners?.find((one) => one.address === address),
+    ...flags,
+  };
+  await setUpLearner({ address, reports, tokens }, cluster);
+  const endpoint = endpointOf({ address });
+  for (const machine of hypervisors) {
+    await machine.run([`metad-gateway prefer "${endpoint}"`]);
+    cluster.print(`${machine.address}: the gateway prefers the learner`);
+  }
+  if (hypervisors.length === 0) tellToPrefer(address, cluster);
+}
+
+export function tellToPrefer(address: string, cluster: KnownCluster): void {
+  const command = `metad-gateway prefer ${shellWord(endpointOf({ address }))}`;
+  cluster.print(`A gateway uses this learner once you run on its hypervisor: ${command}`);
+}
+
+/** Returns the record of the learner on a machine, which may have had another address. */
+export function recordOf(
+  node: InstalledNode | null,
+  address: string,
+  { record }: KnownCluster,
+): RecordedLearner | undefined {
+  const addresses = [node?.learnerAddress, address];
+  return addresses.flatMap((one) => record.learners?.find((learner) => learner.address === one) ?? [])[0];
+}
+
+/** Makes a machine an invited learner with these rights. One that is that already keeps its data. */
+export async function setUpLearner(wanted: RecordedLearner, cluster: KnownCluster): Promise<void> {
+  const { keys } = cluster;
+  const { address, reports, tokens } = wanted;
+  const present = await InstalledNode.find(address, cluster);
+  if (present?.isLearner === false || cluster.record.nodes.some((node) => node.address === address))
+    throw conflict(
+      `${address} has the keys of a voter, which a learner must not have; choose another machine`,
+    );
+  const before = recordOf(present, address, cluster);
+  const machine = present?.machine ?? (await cluster.machineAt(address));
+  const text = learnerSettingsOf(wanted, cluster.record, present?.text);
+  const node = new InstalledNode(machine, text);
+  await node.expectAddressOf(text);
+  if (present === null)
+    await machine.run([
+      `[ -z "$(ls -A ${node.dataDir} 2> /dev/null | grep -vx lost+found)" ] || { echo "${node.dataDir} has the data of another node; move it away" >&2; exit 4; }`,
+    ]);
+  await keys.tentatively(() => keys.certify(wanted));
+  const others = cluster.record.learners?.filter((one) => ![address, before?.address].includes(one.address));
+  const save = (invitation?: Invitation) =>
+    cluster.save({
+      learners: [
+        ...(others ?? []),
+        { address, reports, tokens, invitation: invitation?.id, id: invitation?.learners[0] },
+      ],
+    });
+  const invitations = () =>
+    cluster.withSession(({ client, signal }) => client.cluster.invitations({ signal }));
+
+  let invitation = (await invitations()).find(({ id }) => id === before?.invitation);
+  const isKept =
+    present !== null &&
+    invitation?.reports === reports &&
+    invitation.tokens === tokens &&
+    invitation.learners.length > 0 &&
+    (await machine.test(`[ -e ${node.dataDir}/log.db ]`));
+  if (!isKept)
+    invitation = await cluster.withSession(async (session) => {
+      const { client, signal } = session;
+      if (present !== null) await present.setDataAside(cluster.options.print);
+      const former = invitation && (await client.cluster.revokeInvitation(invitation.id, { signal }));
+      for (const id of former?.learners ?? []) await new MemberChanges(session).remove(id);
+      const made = await client.cluster.invite({ uses: 1, removeAfter: null, reports, tokens }, { signal });
+      // Before the machine can join with it, so that the next run finds it.
+      await save(made);
+      await machine.write(`${SETTINGS_DIR}/invitation`, `${made.invitation}\n`);
+      return made;
+    });
+  await save(invitation);
+  await node.writeCertificate(wanted, cluster);
+  if (text !== present?.text) await machine.run([STOP]);
+  await (present ?? new InstalledNode(machine, '')).writeSettings(text);
+  await machine.run([START]);
+  await waitForPort(wanted, 'data', cluster);
+  const used = (await invitations()).find((one) => one.id === invitation?.id);
+  await save(used);
+  cluster.print(`${address}: learner ${used?.learners[0]} serves, and has all data`);
+}
+
+/** After a restore, or when all voters have moved at once, the learners have lost their cluster. */
+export async function reconnectLearners(cluster: KnownCluster): Promise<void> {
+  for (const learner of cluster.record.learners ?? []) {
+    const { address } = learner;
+    await cluster.attempt(
+      InstalledNode.expect(address, cluster).then(() => setUpLearner(learner, cluster)),
+      `the learner at ${address} may serve old data; stop it, or run metadctl cluster add-learner ${address}`,
+    );
+  }
+}

@@ -1,0 +1,48 @@
+import { endpointOf } from '../bootstrap/node-settings.ts';
+import { isInvited } from '../setup/cluster-record.ts';
+import { findNodes, START } from './installed-node.ts';
+import type { KnownCluster } from './known-cluster.ts';
+import { waitForPort } from './node-port.ts';
+
+/** `cluster renew`. It needs no answer of a node, because an expired cluster gives none. */
+export async function renew(
+  addresses: readonly string[],
+  days: number | undefined,
+  cluster: KnownCluster,
+): Promise<void> {
+  const { keys } = cluster;
+  await cluster.refresh();
+  const found = await findNodes(addresses, cluster);
+  await keys.tentatively(async () => {
+    for (const { holder } of found) await keys.certify(holder, { days });
+  });
+  const members = found.flatMap(({ holder }) => (isInvited(holder) ? [] : [holder]));
+  for (const { holder, node } of found) {
+    await node.writeCertificate(holder, cluster);
+    // A node with an expired certificate does not start.
+    await node.machine.run([
+      `if systemctl is-active --quiet metad; then systemctl reload metad; else ${START}; fi`,
+    ]);
+    const end = keys.certificateOf(holder)?.validToDate.toISOString().slice(0, 10);
+    cluster.print(`${holder.address}: the certificate lasts until ${end}`);
+  }
+  for (const node of members) await keys.makeNodeFile(node, cluster.record);
+  // A member may show another certificate than that of the cluster port.
+  for (const { holder, node } of found)
+    if (node.isLearner || !node.settings.has('tls_manage_cert'))
+      await waitForPort(holder, 'certificate', cluster);
+  await cluster.refresh(members.map(endpointOf));
+  await cluster.save();
+  // An expired cluster could not say who its members are.
+  const missed = cluster.record.nodes.filter(({ id }) => !members.some((one) => one.id === id));
+  if (addresses.length === 0 && missed.length > 0)
+    return await renew(
+      missed.map(({ address }) => address),
+      days,
+      cluster,
+    );
+  await cluster.waitUntilHealthy(
+    members.filter(({ id }) => cluster.record.nodes.some((one) => one.id === id)),
+  );
+  cluster.print('the cluster works with the new certificates');
+}

@@ -1,0 +1,237 @@
+import { X509Certificate } from 'node:crypto';
+import { existsSync, readdirSync, symlinkSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { LONG_ONLY } from '../../skips.ts';
+import { Lab, NEEDS_ROOT, OPERATOR } from './lab.ts';
+import { PACKAGE, SHARE, Site } from './site.ts';
+
+const THREE = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
+const SLOW = { ...NEEDS_ROOT, timeout: 600_000 };
+const LONG = { ...NEEDS_ROOT, ...LONG_ONLY, timeout: 1_200_000 };
+const DAY_MS = 86_400_000;
+
+function refusal(text: RegExp, code = 4): unknown {
+  return { code, output: expect.stringMatching(text) };
+}
+
+function daysLeft(pem: string): number {
+  return Math.round((new X509Certificate(pem).validToDate.getTime() - Date.now()) / DAY_MS);
+}
+
+/** Runs metadctl with a clock that is behind. */
+function daysAgo(days: number): string {
+  return `NODE_OPTIONS="--import=data:text/javascript,Date.now=(n=>()=>n()-${days * DAY_MS})(Date.now)"`;
+}
+
+test('one command revives an expired cluster of 0.6.0, and one upgrades it', SLOW, async () => {
+  const lab = await Lab.open();
+  const site = new Site(lab);
+  lab.buildOldRelease();
+  await site.ok(`apt-get install old.deb; ${daysAgo(400)} metadctl cert ca --dir pki`);
+  await site.ok(`metadctl init ${THREE.join(' ')} --ssh admin --package old.deb`);
+  await site.addGuests();
+  for (const [at, address] of THREE.entries()) {
+    await site.ok(
+      `${daysAgo(400)} metadctl cert node --dir pki --id ${at + 1} --address ${address},name.example --force`,
+    );
+    await lab.ok(
+      address,
+      `systemctl kill; cat ${lab.path(OPERATOR, `home/pki/node-${at + 1}.crt`)} > /etc/metad/node-${at + 1}.crt`,
+    );
+  }
+  await site.ok('apt-get install metad.deb');
+
+  expect(await site.ok('metadctl cluster renew --ssh admin --days 365')).toContain('the cluster works');
+  await site.expectWorking(THREE);
+  expect(
+    new X509Certificate(lab.read('10.0.0.2', 'etc/metad/node-2.crt')).checkHost('name.example'),
+  ).toBeDefined();
+
+  await lab.ok('10.0.0.3', 'systemctl kill');
+  const before = await site.files(...THREE);
+  expect(await site.run(`metadctl cluster upgrade 10.0.0.1 ${PACKAGE}`)).toEqual(
+    refusal(/restart of node 1 would cost the cluster its quorum/),
+  );
+  expect(await site.files(...THREE)).toBe(before);
+  expect(await site.ok(`metadctl cluster upgrade ${PACKAGE}`)).toMatch(
+    /^wrote pki\/backups\/.*\n10\.0\.0\.3 runs .*last only a year/s,
+  );
+  expect((await site.ok('metadctl status')).match(/ 0\.6\.0 /g)).toBeNull();
+  expect(await site.ok(`metadctl cluster upgrade ${PACKAGE} --renew`)).not.toContain('wrote');
+  expect(daysLeft(lab.read('10.0.0.1', 'etc/metad/node-1.crt'))).toBe(3650 - 400);
+  await site.expectWorking(THREE);
+  expect(await site.run('metadctl cluster upgrade --package old.deb')).toEqual(
+    refusal(/which is newer than 0\.6\.0/),
+  );
+});
+
+test('all machines are lost, and one command restores the cluster at other addresses', SLOW, async () => {
+  const site = await Site.open();
+  const { lab } = site;
+  expect(daysLeft(lab.read('10.0.0.1', 'etc/metad/node-1.crt'))).toBe(3650);
+  expect(await site.ok(`metadctl cluster add-learner 10.0.0.6 ${PACKAGE}`)).toContain(
+    'metad-gateway prefer https://10.0.0.6:9611',
+  );
+  expect(readdirSync(lab.path('10.0.0.6', 'etc/metad')).sort()).toEqual([
+    'invitation',
+    'learner.crt',
+    'learner.key',
+    'metad.yaml',
+  ]);
+  const { subjectAltName, keyUsage } = new X509Certificate(lab.read('10.0.0.6', 'etc/metad/learner.crt'));
+  expect([subjectAltName, keyUsage]).toEqual(['IP Address:10.0.0.6', ['1.3.6.1.5.5.7.3.1']]);
+  const [, checksum] =
+    /with the checksum (\w+)/.exec(await site.ok(`metadctl cluster schedule-backups ${SHARE} --keep 2`)) ??
+    [];
+  expect(lab.read('commands')).not.toContain(lab.read(OPERATOR, 'home/pki/backup-token').trim());
+
+  const files = await site.files(...THREE);
+  expect(await site.run(`metadctl cluster restore ${SHARE} --yes`)).toEqual(refusal(/has a quorum.*--force/));
+  const restore = `metadctl cluster restore ${SHARE} 10.0.0.4 10.0.0.5 10.0.0.2 ${PACKAGE}`;
+  await lab.ok('10.0.0.2', 'systemctl kill');
+  await lab.ok('10.0.0.3', 'systemctl kill; touch /etc/asks-for-password');
+  expect(await site.run(restore)).toEqual(
+    refusal(new RegExp(`${checksum}.*pass it with --checksum`, 's'), 2),
+  );
+  expect(await site.run(`${restore} --checksum ${'0'.repeat(16)}`)).toEqual(
+    refusal(/nothing was changed/, 6),
+  );
+  await lab.ok('10.0.0.3', 'rm /etc/asks-for-password');
+  expect(await site.files(...THREE)).toBe(files);
+  await lab.ok('10.0.0.3', 'touch /etc/asks-for-password');
+
+  await site.run(`${restore} --checksum ${checksum}`, { CRASH_AT: 'after cluster.json .*emptied' });
+  const { cluster } = site.record;
+  expect(await site.run('metadctl cluster renew')).toEqual(refusal(/a restore is not finished/));
+  // The new cluster takes a write, and loses a machine, before the restore goes on.
+  await site.write();
+  await site.lose('10.0.0.5');
+  const output = await site.ok(`${restore} --checksum ${checksum}`);
+  expect(output).toContain(
+    'metad-gateway use https://10.0.0.4:9611,https://10.0.0.5:9611,https://10.0.0.2:9611',
+  );
+  expect(output).toMatch(/stopped the old node 1\n.*could not stop the old node 3 at 10\.0\.0\.3/);
+  expect(site.record.cluster).toBe(cluster);
+  await site.expectWorking(['10.0.0.2', '10.0.0.4', '10.0.0.5']);
+  expect(await lab.ok('10.0.0.2', 'metadctl verify /var/lib/metad/old-*')).toContain('is intact');
+  expect(await site.ok(`metadctl backups ${SHARE}`)).toContain(cluster.slice(0, 8));
+  expect(await site.ok(`${restore} --checksum ${checksum}`)).toContain('restored from there already');
+});
+
+test('a single machine needs no SSH to schedule, move, upgrade and restore', SLOW, async () => {
+  const site = new Site(await Lab.open('10.0.0.1'), '10.0.0.1');
+  await site.ok('metadctl setup --bridge br0');
+  await site.addGuests();
+  await site.ok(`metadctl cluster schedule-backups ${SHARE}; metadctl backup first.backup`);
+  await site.ok('ip address add 10.0.0.7/24 dev br0');
+  symlinkSync('10.0.0.1', site.lab.path('10.0.0.7'));
+  expect(await site.run('metadctl setup --address 10.0.0.7')).toEqual(
+    refusal(/metadctl cluster move 10\.0\.0\.7/),
+  );
+  await site.ok(`metadctl cluster move 10.0.0.7 && metadctl cluster upgrade ${PACKAGE} && metadctl setup`);
+  expect(site.lab.read('commands')).toContain('metad-gateway use https://10.0.0.7:9611');
+  await site.ok('systemctl start metad-backup');
+
+  // The same backup twice must not repeat the versions.
+  for (const times of [1, 2]) {
+    await site.ok('metadctl cluster restore first.backup --force --yes');
+    const version = Number(/ leader +(\d+)/.exec(await site.ok('metadctl status'))?.[1]);
+    expect(Math.floor(version / 2 ** 40)).toBe(times);
+  }
+  await site.expectWorking(['10.0.0.7']);
+
+  const copy = site.lab.path('share');
+  await site.ok(`cp -a /etc/metad/pki first.backup ${copy}`);
+  await site.lose('10.0.0.1');
+  await site.ok(`apt-get install; cp -a ${copy}/pki /etc/metad; metadctl cluster restore ${copy}/first.backup 10.0.0.1 --yes
+    rm /etc/metad/pki/*.gateway.yaml && metadctl setup --bridge br0`);
+  await site.expectWorking(['10.0.0.1']);
+  expect(site.lab.read('10.0.0.1', 'etc/metad-gateway/gateway.yaml')).toContain('["https://10.0.0.1:9611"]');
+  expect(site.lab.read('commands')).not.toMatch(/^\S+ ssh /m);
+});
+
+test('a command that is refused changes no machine and no key', SLOW, async () => {
+  const site = await Site.open('10.0.0.1 10.0.0.2');
+  const { lab } = site;
+  await lab.ok('10.0.0.3', 'apt-get install; metadctl setup --address 10.0.0.3');
+  await lab.ok('10.0.0.4', 'apt-get install; mkdir /var/lib/metad; touch /var/lib/metad/state.db');
+  await lab.ok('10.0.0.2', 'touch /var/lib/file');
+  symlinkSync('10.0.0.1', lab.path('10.0.0.41'));
+  symlinkSync('10.0.0.1', lab.path('10.0.0.77'));
+  await site.ok('metadctl cert ca --dir rotated; cp -n pki/* rotated || true');
+  const machines = [...THREE, '10.0.0.4'];
+  const before = await site.files(...machines);
+  const faults = {
+    'replace 2 10.0.0.3': /10\.0\.0\.3 has a node that does not use the token and the CA in pki/,
+    'replace 2 10.0.0.4': /data of another node: \/var\/lib\/metad/,
+    'replace 2 10.0.0.1': /10\.0\.0\.1 is the voter 1/,
+    'replace 9': /has no voter 9/,
+    'renew --context typo': /found no keys/,
+    'renew --dir rotated --context rotated': /does not use the token and the CA in rotated/,
+    'add-learner 10.0.0.2': /has the keys of a voter/,
+    'add-learner 10.0.0.4': /has the data of another node/,
+    'add-learner 10.0.0.5 --for 10.0.0.33': /Make sure that "ssh admin@10\.0\.0\.33" works/,
+    'move 10.0.0.41': /would cost the cluster its quorum/,
+    'move 10.0.0.77 --force': /10\.0\.0\.77: this machine does not have that address/,
+    'move 10.0.0.41 10.0.0.77': /two of these addresses lead to node 1/,
+    'renew 10.0.0.1 10.0.0.5': /10\.0\.0\.5 has no node/,
+    'schedule-backups /tmp/backups': /the timer can't write/,
+    'schedule-backups "/srv/$(reboot)x y"': /expected an absolute path/,
+    'schedule-backups /var/lib/file': /10\.0\.0\.2: the user metad must be able to write/,
+    'schedule-backups s3://backups': /10\.0\.0\.1: a bucket needs AWS_ACCESS_KEY_ID/,
+    [`schedule-backups ${SHARE} --recipient age1x`]: /expected a public key/,
+    'restore missing.backup --force --yes': /missing\.backup/,
+  };
+  for (const [args, fault] of Object.entries(faults))
+    expect(await site.run(`metadctl cluster ${args.replace('$', '\\$')}`), args).toEqual({
+      code: expect.toSatisfy((code) => code > 0),
+      output: expect.stringMatching(fault),
+    });
+  expect(await site.files(...machines)).toBe(before);
+});
+
+test('all voters have lost their addresses, and their learner follows the move', SLOW, async () => {
+  const site = await Site.open();
+  await site.ok(
+    `metadctl cluster add-learner 10.0.0.6 ${PACKAGE} --reports; metadctl cluster add-learner 10.0.0.6`,
+  );
+  expect(await site.ok('metadctl member invitations')).toMatch(/^ID.*\n.* never +reports .*\n$/);
+  const moved = THREE.map((address) => address.replace(/\d$/, '4$&'));
+  for (const [at, address] of THREE.entries()) {
+    symlinkSync(address, site.lab.path(moved[at] ?? ''));
+    await site.lab.ok(address, 'systemctl kill');
+  }
+  expect(await site.ok(`metadctl cluster move ${moved.join(' ')}`)).toContain('On each hypervisor, run:');
+  await site.write();
+  await site.expectWorking(moved);
+});
+
+test('the member commands keep the keys and the context true', LONG, async () => {
+  const site = await Site.open();
+  symlinkSync('10.0.0.2', site.lab.path('10.0.0.42'));
+  await site.ok(
+    'metadctl cert node --dir pki --id 2 --address 10.0.0.2,10.0.0.42 --force; metadctl cluster renew 10.0.0.2',
+  );
+  await site.lab.ok(
+    '10.0.0.2',
+    'systemctl stop metad; sed -i s/10.0.0.2:/10.0.0.42:/ /etc/metad/metad.yaml; systemctl enable metad',
+  );
+  await site.ok('metadctl member move 2=10.0.0.42:21001; metadctl member remove 3; metadctl status --wait');
+  await site.expectWorking(['10.0.0.1', '10.0.0.42']);
+  expect(await site.ok('cat pki/cluster.json pki/setup-[12].yaml')).not.toMatch(/10\.0\.0\.2\b/);
+});
+
+test("a lost pki is made anew by the manual's recipe", LONG, async () => {
+  const site = await Site.open('10.0.0.1');
+  const etc = site.lab.path('10.0.0.1', 'etc/metad');
+  await site.ok(`rm -r pki; mkdir pki; cp ${etc}/ca.crt ${etc}/cluster-token ${etc}/manage-token pki
+    metadctl cert ca --dir pki-new; cat pki-new/ca.crt >> ${etc}/ca.crt; cat pki-new/ca.crt >> pki/ca.crt
+    metadctl cert node --dir pki-new --id 1 --address 10.0.0.1; cp pki-new/node-1.* ${etc}; cp pki-new/ca.crt ${etc}
+    cp -rn pki/* pki-new/; rm -r pki; mv pki-new pki`);
+  await site.lab.ok('10.0.0.1', 'systemctl reload metad');
+  await site.ok(
+    `metadctl status --wait; metadctl cluster renew; metadctl init --add 10.0.0.2 --ssh root ${PACKAGE}`,
+  );
+  await site.expectWorking(['10.0.0.1', '10.0.0.2']);
+  expect(existsSync(site.lab.path(OPERATOR, 'home/pki/ca.key'))).toBe(true);
+});
