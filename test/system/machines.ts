@@ -25,6 +25,7 @@ export class Machines {
   readonly #name = `metad-${process.pid}`;
   readonly #debian: string;
   readonly #addresses: string[] = [];
+  readonly #destroyed = new Set<string>();
   /** Each machine has a control group below this one. */
   #group = '';
 
@@ -51,6 +52,7 @@ export class Machines {
   async add(address: string): Promise<void> {
     const { folder, root } = this.#partsOf(address);
     if (!this.#addresses.includes(address)) this.#addresses.push(address);
+    this.#destroyed.delete(address);
     await sh(`
       mkdir -p ${folder}/changes ${folder}/work ${root}
       mount -t overlay -o lowerdir=${this.#debian},upperdir=${folder}/changes,workdir=${folder}/work overlay ${root}
@@ -72,13 +74,19 @@ export class Machines {
     this.start(address);
   }
 
-  /** Destroys a machine with its disk, and starts a new one at its address. */
-  async replace(address: string): Promise<void> {
+  /** Destroys a machine with its disk. */
+  async destroy(address: string): Promise<void> {
     const { folder, group, network, root } = this.#partsOf(address);
     await killGroup(group);
     await sh(
       `ip -n ${network} link delete eth0 && ip netns delete ${network} && umount ${root} && rm -r ${folder}`,
     );
+    this.#destroyed.add(address);
+  }
+
+  /** Destroys a machine, and starts a new one at its address. */
+  async replace(address: string): Promise<void> {
+    await this.destroy(address);
     await this.add(address);
     this.start(address);
   }
@@ -101,7 +109,7 @@ export class Machines {
   /** Kills and removes all machines. */
   async stop(): Promise<void> {
     await killGroup(this.#group);
-    for (const address of this.#addresses) {
+    for (const address of this.#addresses.filter((one) => !this.#destroyed.has(one))) {
       const { network, root } = this.#partsOf(address);
       await sh(`ip netns delete ${network} && umount ${root}`);
     }

@@ -78,10 +78,10 @@ describe('SeaweedFS', WITH_SEAWEED, () => {
       ).toBe('active\nno\n'.repeat(3));
     });
 
-    test('Back up every day: one voter stores a backup, and the others skip', async () => {
-      expect(await follow('../guide/keep-it-running.md', '## Back up every day')).toMatch(
-        /last backup: \d+s ago.*newest.*is intact/s,
-      );
+    test('Set up the timer by hand: one voter stores a backup, and the others skip', async () => {
+      for (const heading of ['## Set up the timer by hand', '## After a restore'])
+        await follow(PAGE, heading);
+      expect(await operate('metadctl status')).toMatch(/last backup: \d+s ago/);
       expect(await backups()).toHaveLength(1);
       expect((await onAll('journalctl -u metad-backup')).match(/skipped: this period/g)).toHaveLength(2);
     });
@@ -105,7 +105,7 @@ describe('SeaweedFS', WITH_SEAWEED, () => {
 
     test('a backup that the timers make under writes brings back what guests read, on empty servers', async () => {
       await operate('scp backup.env root@10.0.0.3:/etc/metad/');
-      await onAll(`sed -i s/^EVERY=.*/EVERY=1s/ /etc/metad/backup.env
+      await onAll(`sed -i s/^KEEP=.*/EVERY=1s/ /etc/metad/backup.env
         mkdir /etc/systemd/system/metad-backup.timer.d
         printf "[Timer]\\nOnActiveSec=3\\nAccuracySec=1\\nRandomizedDelaySec=0\\n" > /etc/systemd/system/metad-backup.timer.d/soon.conf`);
       const acknowledged = await operate(`

@@ -125,6 +125,7 @@ describe('the runbooks', () => {
   test('an upgrade leaves a node running if the new release would refuse its settings', async () => {
     const pid = await pidOfNode();
     await onNode('echo election_timeout: 5ms >> /etc/metad/metad.yaml');
+    await operate('scp metad_*.deb root@10.0.0.1:/tmp/metad.deb');
     expect(await onNode('dpkg --install /tmp/metad.deb 2>&1')).toMatch(
       /expected a time .*still runs the old one/s,
     );
