@@ -12,20 +12,20 @@ import (
 	"metad/integrations/gateway/relay"
 )
 
-// NewRelay checks the nodes, the CA and the key of a file.
+// NewRelay makes a relay from the gateway's file. It fails if the node URLs, the CA or the key are invalid.
 func NewRelay(c *config.Config, log *slog.Logger) (*relay.Relay, error) {
-	// systemd names the folder.
+	// systemd sets STATE_DIRECTORY.
 	memory := filepath.Join(cmp.Or(os.Getenv("STATE_DIRECTORY"), "/var/lib/metad-gateway"), "members.json")
 	return relay.New(relay.Config{Nodes: c.Nodes, Prefer: c.Prefer, HasFixedNodes: c.FixedNodes, MemoryFile: memory,
 		CA: []byte(c.CA), Key: []byte(c.Key), Log: log})
 }
 
-// report hands the gateway's condition to the relay, whose probes bring it to the nodes.
+// report gives the gateway's current condition to the relay, which sends it to the nodes.
 func (g *gateway) report() {
 	if g.topology == nil {
 		return
 	}
-	// A network with only attached taps is no reason for an alert.
+	// Skip networks without a bridge. They have only attached taps, which is no reason for an alert.
 	bridged := slices.DeleteFunc(slices.Clone(g.config.Networks), func(n config.Network) bool { return n.Bridge == "" })
 	condition := relay.Condition{Release: g.Version, HasGuard: g.guard.State().Installed, Warnings: g.warnings(bridged)}
 	for _, nic := range g.ports.nics {

@@ -19,8 +19,9 @@ import (
 	"metad/integrations/gateway/background"
 )
 
-// The commands talk HTTP with the service, over a socket in the run folder that only root can open. The same name in the
-// abstract namespace works while that folder hangs. It has no permissions, so there each side checks that the other is root.
+// Commands such as `status` talk HTTP to the service, over a socket in the run folder that only root can open. The service
+// also listens on an abstract socket of the same name, which works even if that folder hangs. An abstract socket has no file
+// permissions, so each side checks that its peer is root.
 const (
 	controlSocket  = "control.sock"
 	controlTimeout = 30 * time.Second
@@ -43,7 +44,7 @@ func (g *gateway) listen(ctx context.Context) (stop func(), err error) {
 		stopCommands()
 		return nil, inFolder.Last
 	}
-	// Any user can take this name first. The commands then use the folder.
+	// Any local user can bind the abstract name first. The commands then use the socket in the folder.
 	if listener, err := net.Listen("unix", "@"+path); err == nil {
 		context.AfterFunc(ctx, serveHTTP(ctx, rootListener{listener}, commands))
 	}
@@ -62,7 +63,7 @@ func (g *gateway) listen(ctx context.Context) (stop func(), err error) {
 }
 
 func serveInFolder(ctx context.Context, path string, handler http.Handler) error {
-	// This process owns the wires' table, so the socket is that of a dead one.
+	// Only one gateway can own the wires' nftables table, and this process does. So an existing socket is a dead gateway's.
 	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.RemoveAll(path)); err != nil {
 		return err
 	}
@@ -85,7 +86,7 @@ func (l rootListener) Accept() (net.Conn, error) {
 	}
 }
 
-// keepIfRoot closes a connection with any other peer.
+// keepIfRoot closes the connection unless its peer is root.
 func keepIfRoot(conn net.Conn) (isRoot bool) {
 	if socket, err := conn.(*net.UnixConn).SyscallConn(); err == nil {
 		socket.Control(func(fd uintptr) {

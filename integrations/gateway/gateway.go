@@ -22,10 +22,10 @@ const (
 	maxPollInterval = 2 * time.Second
 )
 
-// filePatience is how long a loop waits for a folder, before it goes on with what it knows.
+// filePatience is how long a loop waits for a folder. After that, it continues with the files that it last read.
 const filePatience = time.Second
 
-// Options are the surroundings of a gateway.
+// Options holds everything that a gateway needs besides its file.
 type Options struct {
 	Folders discovery.Folders
 	Version string
@@ -34,7 +34,7 @@ type Options struct {
 	Ready func()
 }
 
-// gateway is owned by the goroutine of Run. Others reach it through calls.
+// gateway is owned by the goroutine of Run. Other goroutines must use the method `call`.
 type gateway struct {
 	Options
 	config    *config.Config
@@ -45,7 +45,7 @@ type gateway struct {
 	topology  *topology.Topology
 	// When a device last changed.
 	changedAt time.Time
-	// The topology is behind the kernel.
+	// Whether devices may have changed since `topology` was read.
 	isStale                        bool
 	calls                          chan func()
 	failure, fileFailure, exposure lastFailure
@@ -64,7 +64,7 @@ func Run(ctx context.Context, c *config.Config, nodes *relay.Relay, options Opti
 	if err := dropSysAdmin(); err != nil {
 		return err
 	}
-	// Not earlier: a thread in a hung file system would hold up the drop.
+	// This must follow dropSysAdmin, which waits for all threads. Discovery can leave a thread stuck in a hung file system.
 	g.discovery = discovery.New(c.Networks, options.Folders)
 	if g.guard, err = newGuard(ctx, options.Log); err != nil {
 		return err
@@ -111,7 +111,8 @@ func (g *gateway) loop(ctx context.Context) {
 	}
 }
 
-// sync compares everything with how it should be. No step depends on which event came, or on having seen all events.
+// sync brings the guard and the ports in line with the current devices and files. It looks at the whole state, so a missed
+// event does no harm.
 func (g *gateway) sync() error {
 	defer g.report()
 	if g.isStale {
@@ -126,7 +127,7 @@ func (g *gateway) sync() error {
 	nics := g.discovery.Find(g.topology, time.Now())
 	saveErr := g.discovery.Save(g.topology)
 	serveErr := g.ports.serve(nics)
-	// These two don't fail a start.
+	// These two errors are only logged. Returning them would make the gateway's start fail.
 	g.fileFailure.log(g.Log, errors.Join(g.discovery.Hang(), saveErr))
 	g.exposure.log(g.Log, g.guard.check(g.ports.open))
 	return errors.Join(guardErr, serveErr)
@@ -144,7 +145,7 @@ func (g *gateway) call(ctx context.Context, function func()) bool {
 	}
 }
 
-// lastFailure keeps a lasting error from filling the log.
+// lastFailure logs a repeated error at most once a minute.
 type lastFailure struct {
 	text string
 	at   time.Time

@@ -14,27 +14,29 @@ import (
 	"metad/integrations/gateway/topology"
 )
 
-// The two processes see a change of a device at different moments. A longer disagreement is a fault.
+// A served tap may be unguarded for this long before that is an error. The gateway and the guard's process see a change of a
+// device at slightly different moments.
 const exposureDelay = 2 * time.Second
 
-// guard is the tables, with the events after which it must be synced.
+// guard combines the guard's tables with the kernel events after which they must be synced.
 type guard struct {
 	*datapath.Guard
 	log                        *slog.Logger
 	linksChanged, rulesChanged <-chan struct{}
-	// When served taps were first seen unguarded, and whether that has lasted.
+	// When a served tap was first seen unguarded, and whether that has lasted for exposureDelay.
 	exposedSince time.Time
 	isExposed    bool
 }
 
-// State does not count a guard that leaves a served tap alone.
+// State reports the guard as not installed if it leaves a served tap unguarded.
 func (g *guard) State() datapath.GuardState {
 	state := g.Guard.State()
 	state.Installed = state.Installed && !g.isExposed
 	return state
 }
 
-// check compares the kernel's table with the served taps. Its owner may be a guard that hangs, or that has a newer file.
+// check returns an error if the kernel's table exempts a served tap for too long. That can happen if the guard's own process
+// maintains the table, and either hangs or has read a newer configuration.
 func (g *guard) check(open map[int]*port) error {
 	var taps []string
 	for _, index := range g.Unguarded() {
@@ -91,8 +93,9 @@ func (last guardFile) reload(path string) guardFile {
 	return guardFile{config: c}
 }
 
-// RunGuard keeps only the guard, until the context ends. It runs from early boot on, and through restarts and outages
-// of the gateway: a table resists `nft flush ruleset` only while a process owns it. It follows changes of the file.
+// RunGuard maintains the guard until the context ends, and serves no guests. It runs from early boot on, also while the
+// gateway is stopped, because a table resists `nft flush ruleset` only while a process owns it. It follows changes of the
+// gateway's file.
 func RunGuard(ctx context.Context, path string, options Options) error {
 	g, err := newGuard(ctx, options.Log)
 	if err != nil {
@@ -110,7 +113,7 @@ func RunGuard(ctx context.Context, path string, options Options) error {
 			file.Last.err = fmt.Errorf("the file system hangs in %s", path)
 		}
 		failure.log(options.Log, file.Last.err)
-		// Any bridge may have guests if the file is unknown.
+		// Without a valid file, we don't know which bridges have guests. So guard all ports.
 		if file.Last.config == nil {
 			return g.sync(topology.Foreign{})
 		}

@@ -15,7 +15,7 @@ import (
 	"metad/integrations/gateway/relay"
 )
 
-// SetList installs a file in which only the list `nodes` or `prefer` has changed, and hands it to the service.
+// SetList replaces the list `nodes` or `prefer` in the installed file, and sends the new file to the running service.
 func SetList(ctx context.Context, c *config.Config, list string, urls []string, options SetupOptions, out io.Writer) error {
 	named, err := relay.New(relay.Config{Nodes: urls, HasFixedNodes: true, CA: []byte(c.CA), Key: []byte(c.Key)})
 	// The caller has checked the file, so only an empty list fails here.
@@ -47,7 +47,7 @@ func SetList(ctx context.Context, c *config.Config, list string, urls []string, 
 	return nil
 }
 
-// takeLists refuses a file that differs from that of the start in more than its lists of nodes.
+// takeLists applies new lists `nodes` and `prefer` without a restart. It answers 409 if any other setting has changed.
 func (g *gateway) takeLists(w http.ResponseWriter, r *http.Request) {
 	text, _ := io.ReadAll(r.Body)
 	if next, err := config.Parse(text); err == nil {

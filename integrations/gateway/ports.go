@@ -13,13 +13,14 @@ import (
 )
 
 const (
-	// Each attempt to open a port changes a device, which would start the next attempt at once.
+	// The pause after a failed attempt to open a port. Each attempt changes a device, and that event would otherwise start the
+	// next attempt at once.
 	reopenDelay = time.Second
 	// A new tap is on no bridge and in no file for a moment. That is not worth a warning.
 	warningDelay = 5 * time.Second
 )
 
-// ports is the NICs that are served, by the index of their tap.
+// ports holds a wire and a relay port for each served NIC. The maps of open and failed ports use the tap's index.
 type ports struct {
 	wires *datapath.Wires
 	relay *relay.Relay
@@ -28,7 +29,7 @@ type ports struct {
 	// All NICs, also those that are not served.
 	nics     []discovery.NIC
 	failures map[int]openFailure
-	// When each unserved NIC was first seen so. The zero time means that it has been logged.
+	// Since when each NIC has been unserved. The zero time means that the warning has been logged.
 	unserved map[discovery.NIC]time.Time
 }
 
@@ -97,7 +98,7 @@ func relayNIC(nic discovery.NIC) relay.NIC {
 	return relay.NIC{MAC: nic.MAC, Network: nic.Network, VM: nic.VM, UUID: nic.UUID}
 }
 
-// close ends the connections while the wire can still tell the guest.
+// close closes the connections before the wire, so that the guest learns of their end.
 func (p *ports) close(open *port) {
 	open.Close()
 	delete(p.open, open.nic.Index)
@@ -107,7 +108,8 @@ func (p *ports) close(open *port) {
 	}
 }
 
-// closeBroken closes the ports whose veth or device group another program has deleted or changed. The topology must be new.
+// closeBroken closes each port whose veth, or whose tap's device group, another program has changed or deleted. The topology
+// must have been read after the last port was opened.
 func (p *ports) closeBroken(t *topology.Topology) {
 	for _, open := range p.open {
 		tap, _ := t.ByIndex(open.nic.Index)

@@ -78,8 +78,8 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 	return nil
 }
 
-// succeed lets a file replace the installed one. `metadctl gateway add` knows nothing of the operator's edits, so it
-// keeps the address of the metrics, and returns a warning for each setting and network that is lost.
+// succeed prepares c to replace the installed file. `metadctl gateway add` does not know the operator's edits, so succeed
+// carries metrics_listen over. It returns a warning for each other setting or network that would be lost.
 func succeed(c, installed *config.Config) (losses []string) {
 	c.MetricsListen = cmp.Or(c.MetricsListen, installed.MetricsListen)
 	lacks := func(what string) { losses = append(losses, "the new file lacks "+what+", which the installed one has") }
@@ -158,7 +158,7 @@ func checkNodes(ctx context.Context, c *config.Config, nodes *relay.Relay, out i
 	return nil
 }
 
-// printPlan returns the NICs in the gateway's networks that will get no metadata.
+// printPlan prints what the gateway would do with each NIC. It returns the NICs in its networks that would get no metadata.
 func printPlan(out io.Writer, ports []Port) (losers []Port) {
 	fmt.Fprintln(out)
 	printPorts(out, ports, "WITH THE GATEWAY", func(port Port) string {
@@ -194,7 +194,7 @@ func install(c *config.Config) error {
 	if err := systemctl("enable", guardUnit, gatewayUnit); err != nil {
 		return err
 	}
-	// This also starts the guard. One that runs already reads the file by itself.
+	// This also starts the guard. A guard that is already running notices the new file by itself.
 	return systemctl("restart", gatewayUnit)
 }
 

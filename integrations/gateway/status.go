@@ -20,7 +20,7 @@ import (
 	"metad/integrations/gateway/topology"
 )
 
-// Limits of the questions for the hosts of all ports.
+// Limits for looking up the hosts of all ports at the nodes.
 const (
 	parallelQuestions = 8
 	questionsTimeout  = 5 * time.Second
@@ -39,7 +39,7 @@ type Status struct {
 	Warnings []string            `json:"warnings"`
 }
 
-// Port is a NIC with what the cluster makes of it.
+// Port is a NIC with its host in the cluster, and the last response that it got.
 type Port struct {
 	discovery.NIC
 	// Host is empty if no host has the NIC. If no node answers, it is the host of the last answer.
@@ -51,7 +51,7 @@ type Port struct {
 type Answer struct {
 	Time   time.Time `json:"time"`
 	Status int       `json:"status"`
-	// Why the gateway answered, and no node.
+	// Why the gateway answered by itself. Empty if the response came from a node.
 	Problem string `json:"problem,omitempty"`
 }
 
@@ -121,7 +121,8 @@ func warnings(t *topology.Topology, networks []config.Network) []string {
 	return found
 }
 
-// hasRecipe recognises examples/hypervisor by the port of its namespace.
+// hasRecipe tells whether the HAProxy recipe of examples/hypervisor is active in the network. It looks for the recipe's bridge
+// port.
 func hasRecipe(t *topology.Topology, network config.Network) bool {
 	port, _ := t.ByName("md-" + network.Bridge)
 	return t.PlaceOf(port).Is(network.Bridge, network.VLAN)
@@ -163,7 +164,7 @@ func describeNode(node relay.NodeState) string {
 	return strings.TrimSuffix(node.URL+" is "+node.State+": "+node.Problem, ": ")
 }
 
-// printPorts fills the last column of a served port by the function, and that of any other with the reason.
+// printPorts prints a table of ports. The last column has `describe(port)` for a served port, and the reason for any other.
 func printPorts(w io.Writer, ports []Port, heading string, describe func(Port) string) {
 	if len(ports) == 0 {
 		fmt.Fprintln(w, "No VM is running.")

@@ -17,7 +17,7 @@ const (
 	guardUnit   = "metad-gateway-guard.service"
 )
 
-// dropSysAdmin gives up the capability that only the making of the namespace needed, before any guest is heard.
+// dropSysAdmin gives up CAP_SYS_ADMIN, which is needed only to make the namespace. Call it before serving any guest.
 func dropSysAdmin() error {
 	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
 	var sets [2]unix.CapUserData

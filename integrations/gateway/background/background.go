@@ -1,4 +1,5 @@
-// Package background keeps files away from the loops. A call to a hung file system can't be cancelled, only left behind.
+// Package background does file I/O and logging outside of the gateway's loops. A call to a hung file system can't be
+// cancelled, so the loops must be able to continue without its result.
 package background
 
 import (
@@ -11,17 +12,17 @@ import (
 	"time"
 )
 
-// Task runs one piece of work at a time, each from the result of the last. It is not safe for concurrent use.
+// Task runs one function at a time in the background, and passes it the previous result. It is not safe for concurrent use.
 type Task[T any] struct {
 	// Last is the newest result. The work must not change what it refers to.
 	Last    T
 	running chan T
-	// How long the last work took. Only the work writes it, before its result.
+	// How long the last work took. The work's goroutine writes this field before it sends its result.
 	took time.Duration
 }
 
-// Run starts the work, and waits for it at most this long. While earlier work hangs, it returns at once. It does not wait
-// either if the last work took longer, so that a slow folder does not delay each turn of a loop.
+// Run starts the work, and waits at most `patience` for its result. If earlier work is still running, Run starts nothing. If
+// the last work took longer than `patience`, Run does not wait, so that a slow folder does not delay each turn of a loop.
 func (t *Task[T]) Run(patience time.Duration, work func(last T) T) {
 	if t.Hangs() {
 		select {
@@ -47,14 +48,14 @@ func (t *Task[T]) Run(patience time.Duration, work func(last T) T) {
 	}
 }
 
-// Hangs says whether the last Run has left work behind.
+// Hangs tells whether the work was still running when the last Run returned.
 func (t *Task[T]) Hangs() bool {
 	return t.running != nil
 }
 
 const maxFileBytes = 4 << 20
 
-// ReadFile reads only a regular file of a sane size. It looks first, because even opening a FIFO or a device can block.
+// ReadFile reads a regular file of at most 4 MiB. It checks the type first, because even opening a FIFO or a device can block.
 func ReadFile(path string) ([]byte, error) {
 	info, err := os.Stat(path)
 	if err != nil {

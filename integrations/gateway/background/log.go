@@ -10,7 +10,8 @@ import (
 
 const maxWaitingLines = 4096
 
-// Log passes lines on to a writer that may stall, such as the journal. If too many wait, it drops the new ones, and says so later.
+// Log queues lines for a writer that may stall, such as the journal. If the queue is full, it drops new lines, and later logs
+// their number.
 type Log struct {
 	jobs    chan func()
 	to      io.Writer
@@ -40,7 +41,7 @@ func (l *Log) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// Flush waits at most this long for the earlier lines.
+// Flush waits until the queued lines are written, or until `patience` has passed.
 func (l *Log) Flush(patience time.Duration) {
 	done := make(chan struct{})
 	go func() { l.jobs <- func() { close(done) } }()

@@ -45,7 +45,7 @@ var (
 	deviceName  = regexp.MustCompile(`^[^\x00-\x20\x7f/:]{1,15}$`)
 )
 
-// IsNetworkName applies the rule of the nodes.
+// IsNetworkName tells whether the nodes would accept the name.
 func IsNetworkName(name string) bool {
 	return networkName.MatchString(name)
 }
@@ -164,7 +164,8 @@ func (n Network) Place() string {
 	return fmt.Sprintf("%s:%d", n.Bridge, n.VLAN)
 }
 
-// TextWith returns the text after a change of one list. It keeps the comments, unless the old text is unusual YAML.
+// TextWith returns the file's text with the list `nodes` or `prefer` replaced by `urls`. c must have the new list already. The
+// operator's comments are kept, unless the old text is YAML that this simple edit can't handle.
 func (c *Config) TextWith(old []byte, list string, urls []string) ([]byte, error) {
 	var line []byte
 	// A gateway of release 0.6.0 refuses even an empty `prefer`.

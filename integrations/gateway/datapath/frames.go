@@ -1,5 +1,5 @@
-// Package datapath connects each tap with a listener of its own, and keeps the metadata addresses off the bridges.
-// gateway/DESIGN.md has the picture.
+// Package datapath connects each tap to its own listeners, through a veth pair called a wire. It also has the guard: nftables
+// rules that keep the metadata addresses off the bridges. gateway/DESIGN.md has a diagram.
 package datapath
 
 import (
@@ -14,9 +14,9 @@ import (
 var (
 	metadataIPv4 = netip.MustParseAddr("169.254.169.254").AsSlice()
 	metadataIPv6 = netip.MustParseAddr("fe80::a9fe:a9fe").AsSlice()
-	// Nobody serves EC2's IPv6 address, but cloud-init asks it and believes any answer.
+	// metad does not serve EC2's IPv6 address. The guard must still block it, because cloud-init trusts any answer from it.
 	ec2IPv6 = netip.MustParseAddr("fd00:ec2::254").AsSlice()
-	// It is the same on all wires and hypervisors, so a guest's ARP cache stays right after a migration or a restart.
+	// All wires on all hypervisors use this MAC address, so a guest's ARP cache stays valid after a migration or a restart.
 	metadataMAC = net.HardwareAddr{0x02, 0x00, 0xa9, 0xfe, 0xa9, 0xfe}
 )
 

@@ -13,23 +13,24 @@ import (
 
 var (
 	guardTable = nft.Table{Family: unix.NFPROTO_BRIDGE, Name: "metad-gateway"}
-	// It protects the taps of topology.GuardedGroup that are on no bridge.
+	// This table protects the taps of topology.GuardedGroup that are on no bridge.
 	routerTable = nft.Table{Family: unix.NFPROTO_INET, Name: "metad-gateway"}
 	guardChains = map[nft.Table][]chain{guardTable: bridgeChains(), routerTable: routerChains()}
 )
 
-// The sets of topology.Foreign.
+// The nftables sets that hold topology.Foreign.Ports and topology.Foreign.Trunks.
 const (
 	foreignSet = "foreign_ports"
 	trunkSet   = "foreign_without_tag"
 )
 
-// Guard keeps the tables that drop frames to or from a metadata address. They outlive the process.
+// Guard maintains the nftables tables that drop frames to or from a metadata address. The tables outlive the process.
 //
-// It lists the ports that it leaves alone, not those that it guards. So a port that appears while no process runs is
-// guarded, on every kernel: matching a bridge by name would need an optional module, and could not tell VLANs apart.
+// The tables list the exempt ("foreign") ports, and guard all others. So a port that appears while no process runs is guarded,
+// on every kernel. Matching a bridge by name would need an optional kernel module, and could not tell VLANs apart.
 //
-// Two processes may each have a Guard. Where tables can be owned, the first keeps it, and the other takes over later.
+// Two processes may each have a Guard. If the kernel lets a process own a table, the first process maintains the tables, and
+// the second takes over when the first exits.
 type Guard struct {
 	conn  *nft.Conn
 	flags uint32
@@ -38,7 +39,7 @@ type Guard struct {
 	foreign topology.Foreign
 }
 
-// NewGuard changes nothing yet.
+// NewGuard opens a netlink socket. The tables are installed by Sync.
 func NewGuard() (*Guard, error) {
 	conn, err := nft.Dial()
 	return &Guard{conn: conn, flags: nft.Owner | nft.Persist, written: map[nft.Table]bool{}}, err
@@ -54,7 +55,7 @@ func (g *Guard) Sync(foreign topology.Foreign) (restored bool, failure error) {
 	for _, table := range []nft.Table{guardTable, routerTable} {
 		wasRestored, err := g.sync(table, foreign)
 		if errors.Is(err, unix.EEXIST) || errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EPERM) {
-			// The other process, or a flush, came between the look and the change.
+			// The other process, or a flush, changed the table after we read its state. Try once more.
 			wasRestored, err = g.sync(table, foreign)
 		}
 		if err != nil {
@@ -65,7 +66,8 @@ func (g *Guard) Sync(foreign topology.Foreign) (restored bool, failure error) {
 	return restored, nil
 }
 
-// isComplete is no equality: during an upgrade, two releases would replace each other's table without end.
+// isComplete tells whether the table has at least as many rules as this release writes. It accepts more rules, because
+// otherwise two releases would keep replacing each other's table during an upgrade.
 func (g *Guard) isComplete(table nft.Table) bool {
 	rules, err := g.conn.CountRules(table)
 	for _, chain := range guardChains[table] {
@@ -89,7 +91,7 @@ func (g *Guard) sync(table nft.Table, foreign topology.Foreign) (restored bool, 
 	return false, g.commit(&nft.Batch{Table: table}, foreign)
 }
 
-// commit also fills the sets, if the table has them.
+// commit applies the batch. For the bridge table, it also writes the sets of foreign ports.
 func (g *Guard) commit(batch *nft.Batch, foreign topology.Foreign) error {
 	if batch.Table != guardTable {
 		return g.conn.Commit(batch)
@@ -119,7 +121,7 @@ func (g *Guard) replace(table nft.Table, exists bool, foreign topology.Foreign) 
 	}
 	err := g.commit(batch, foreign)
 	if g.flags != 0 && (errors.Is(err, unix.EOPNOTSUPP) || errors.Is(err, unix.EINVAL)) {
-		// Without Persist, an owned table would end with the process.
+		// This kernel lacks the flag Persist, so it would delete an owned table when the process exits. Use an unowned table.
 		g.flags = 0
 		return g.replace(table, exists, foreign)
 	}
@@ -129,10 +131,10 @@ func (g *Guard) replace(table nft.Table, exists bool, foreign topology.Foreign) 
 	return err
 }
 
-// GuardState is what the kernel says of the tables, whichever process keeps them.
+// GuardState is the state of the guard's tables in the kernel, whichever process maintains them.
 type GuardState struct {
 	Installed bool `json:"installed"`
-	// WithstandsFlush is false before Linux 6.9.
+	// WithstandsFlush is true if `nft flush ruleset` can't remove the tables. That needs Linux 6.9.
 	WithstandsFlush bool   `json:"withstandsFlush"`
 	DroppedFrames   uint64 `json:"droppedFrames"`
 }
@@ -151,7 +153,7 @@ func (g *Guard) State() GuardState {
 
 // Unguarded returns the ports whose untagged frames the table leaves alone. The other process may have written them.
 func (g *Guard) Unguarded() []int {
-	// State notices a table without its sets.
+	// Errors are ignored here, because State reports a damaged table.
 	ports, _ := g.conn.Indexes(guardTable, foreignSet)
 	trunks, _ := g.conn.Indexes(guardTable, trunkSet)
 	return append(ports, trunks...)

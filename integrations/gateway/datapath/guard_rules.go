@@ -19,7 +19,8 @@ var (
 	fromGroup = nft.All(nft.InputGroup.Is(nft.Index(topology.GuardedGroup)...), countAndDrop)
 	toGroup   = nft.All(nft.OutputGroup.Is(nft.Index(topology.GuardedGroup)...), countAndDrop)
 	untagged  = nft.All(etherType.IsNot(type8021Q...), etherType.IsNot(type8021AD...))
-	// No other chain comes earlier, so none can rewrite a destination first. On a bridge, br_netfilter would apply DNAT.
+	// This hook runs first, so no other chain can rewrite the destination before it. On a bridge, br_netfilter would apply
+	// DNAT.
 	beforeAll = &nft.Hook{Number: unix.NF_INET_PRE_ROUTING, Priority: math.MinInt32}
 )
 
@@ -44,7 +45,8 @@ func routerChains() []chain {
 func bridgeChains() []chain {
 	fromForeign, judge := nft.All(nft.InputDevice.In(foreignSet), nft.Accept), nft.Goto("metadata")
 	other := matching(typeARP, judge, arpSender.Is(metadataIPv4...), arpTarget.Is(metadataIPv4...))
-	// A guest strips any number of tags with the id 0, but the rules look behind only one. Nothing else stacks such tags.
+	// A guest strips any number of VLAN tags with the id 0, but our rules see past only one tag. So treat every frame with two
+	// such tags as metadata traffic. Normal traffic never has them.
 	for _, tag := range [][]byte{type8021Q, type8021AD} {
 		other = append(other, matching(tag, judge, outerVLAN.Is(0, 0), innerVLAN.Is(0, 0))...)
 	}
@@ -54,13 +56,14 @@ func bridgeChains() []chain {
 			nft.All(isAdvertisement, neighbourTarget.Is(address...)))...)
 	}
 	chains := []chain{
-		// A tagged frame may be on its way to a foreign port, which is known only later.
+		// Don't drop a tagged frame here: it may be bound for a foreign port, and the output port is known only at a later
+		// hook.
 		{"request", nil, []nft.Rule{fromGroup, fromForeign, nft.All(nft.InputDevice.NotIn(trunkSet), untagged, countAndDrop)}},
 		{"prerouting", beforeAll, withMetadataAddress(ipv4Destination, ipv6Destination, nft.Goto("request"))},
 		// A frame that enters or leaves by a foreign port is in none of our networks, even if the other port is a trunk.
 		{"metadata", nil, []nft.Rule{fromGroup, toGroup, fromForeign,
 			nft.All(nft.OutputDevice.In(foreignSet), nft.Accept),
-			// At this hook, a frame has the tag with which it leaves. Only one for this machine still has the tag with which it came.
+			// At this hook, a forwarded frame has its outgoing VLAN tag. A frame for this machine still has its incoming tag.
 			nft.All(nft.OutputDevice.In(trunkSet), untagged, nft.Accept),
 			nft.All(nft.OutputDevice.Is(nft.Index(0)...), nft.InputDevice.In(trunkSet), untagged, nft.Accept),
 			countAndDrop}},

@@ -25,12 +25,12 @@ const (
 var namespaceSettings = []string{
 	"ipv4/ip_unprivileged_port_start=0",
 	"ipv4/conf/all/forwarding=0",
-	// Each wire has a default route, which only the sockets that are bound to it use.
+	// Each wire has its own default route, so a reverse path filter would drop the packets of most wires.
 	"ipv4/conf/all/rp_filter=0", "ipv4/conf/default/rp_filter=0",
 	"ipv4/conf/all/arp_filter=0", "ipv4/conf/default/arp_filter=0",
 	"ipv4/conf/all/arp_ignore=0", "ipv4/conf/default/arp_ignore=0",
 	"ipv4/conf/all/arp_accept=0", "ipv4/conf/default/arp_accept=0",
-	// That cache is keyed by addresses, which guests choose and may share.
+	// The kernel caches TCP metrics by IP address. Guests choose their addresses, and may share them.
 	"ipv4/tcp_no_metrics_save=1",
 	"ipv6/conf/default/disable_ipv6=0", "ipv6/conf/default/addr_gen_mode=1",
 	"ipv6/conf/default/accept_dad=0", "ipv6/conf/default/accept_ra=0",
@@ -41,8 +41,8 @@ var (
 	linkLocal = &net.IPNet{IP: net.ParseIP("fe80::"), Mask: net.CIDRMask(64, 128)}
 )
 
-// namespace is a network namespace without a name, which holds the listeners. One thread lives in it. No thread
-// ever changes its namespace again, so the process needs CAP_SYS_ADMIN only at its start.
+// namespace is the unnamed network namespace that holds the listeners. One dedicated thread stays in it, and runs `calls`. No
+// thread switches namespaces later, so the process needs CAP_SYS_ADMIN only at its start.
 type namespace struct {
 	file    *os.File
 	links   *netlink.Handle
@@ -89,7 +89,8 @@ func (n *namespace) create() (err error) {
 	if n.links, err = netlink.NewHandle(unix.NETLINK_ROUTE); err != nil {
 		return err
 	}
-	// The first default route leads nowhere. A reset that belongs to no socket would otherwise reach some other guest.
+	// The first default route points to the loopback device. Otherwise a TCP reset that belongs to no socket would leave by
+	// the default route of some wire, and reach the wrong guest.
 	loopback := &netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: 1}}
 	return errors.Join(n.links.LinkSetUp(loopback),
 		n.links.RouteAdd(&netlink.Route{LinkIndex: loopback.Index, Dst: everyIPv4, Scope: netlink.SCOPE_LINK}))
@@ -113,8 +114,8 @@ func sysctl(setting string) error {
 	return err
 }
 
-// serve gives a device in the namespace the metadata addresses, and returns listeners that hear only that device.
-// Responses are routed to a permanent neighbour with the NIC's MAC address, so the kernel never asks the guest for one.
+// serve gives a device in the namespace the metadata addresses, and returns listeners that are bound to that device. Responses
+// are routed to a permanent neighbour entry with the NIC's MAC address, so the kernel need not resolve the guest's address.
 func (n *namespace) serve(name string, mac net.HardwareAddr) (listeners []net.Listener, err error) {
 	device, err := n.links.LinkByName(name)
 	if err != nil {
@@ -147,7 +148,7 @@ func (n *namespace) serve(name string, mac net.HardwareAddr) (listeners []net.Li
 	return listeners, err
 }
 
-// listen does without net.Listen, which can't set the backlog.
+// listen uses system calls directly, because net.Listen can't set the backlog.
 func listen(family, device int, address unix.Sockaddr) (net.Listener, error) {
 	fd, err := unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
 	if err != nil {

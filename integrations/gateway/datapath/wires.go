@@ -19,15 +19,18 @@ const (
 	maxPacketsPerSecond = 20_000
 	// Each source address of ARP or neighbour discovery takes an entry in the neighbour table, whose limit all namespaces of the machine share.
 	maxSourceAddresses = 8
-	// TCP's keep-alive probes renew the addresses of an idle connection.
+	// How long a guest's source address is remembered. On an idle connection, TCP's keep-alive probes renew it.
 	sourceTimeout = time.Minute
-	// The wire follows a change of the guest's MAC address within this time. A SYN is repeated after a second.
+	// The wire notices a new MAC address of the guest within this time. That is before the guest repeats its SYN, after a
+	// second.
 	senderInterval = 500 * time.Millisecond
-	// Beyond this many IP addresses, responses go to the NIC's own MAC address.
+	// For how many of a guest's IP addresses the wire remembers a MAC address. Responses to others go to the NIC's MAC
+	// address.
 	maxSenders = 64
 )
 
-// The kernel deletes a group of devices as quickly as one device. The numbers spell "mdg" and a digit.
+// The device groups of open and of closed wires. The kernel deletes a whole group as quickly as one device. In ASCII, the
+// numbers spell "mdg1" and "mdg0".
 const (
 	wireGroup   = 0x6d646731
 	closedGroup = 0x6d646730
@@ -35,8 +38,8 @@ const (
 
 var wireTable = nft.Table{Family: unix.NFPROTO_NETDEV, Name: "metad-gateway"}
 
-// Wires makes and removes the wires of all taps. Their table belongs to the process: no flush removes it, and the
-// kernel does when the process ends. It is not safe for concurrent use.
+// Wires makes and removes the wires of all taps. The process owns their nftables table: `nft flush ruleset` skips it, and the
+// kernel deletes it when the process exits. Wires is not safe for concurrent use.
 type Wires struct {
 	conn      *nft.Conn
 	namespace *namespace
@@ -83,7 +86,7 @@ func (w *Wires) start() error {
 	if err := w.conn.Commit(batch); err != nil {
 		return fmt.Errorf("can't make the nftables table netdev %s, which needs Linux 5.13 or later: %w", wireTable.Name, err)
 	}
-	// The namespace of a killed gateway lives on until its last connection has timed out.
+	// Delete the veths of a killed gateway. Its namespace keeps them alive until its last connection has timed out.
 	if err := errors.Join(deleteGroup(wireGroup), deleteGroup(closedGroup)); err != nil {
 		return err
 	}
@@ -121,7 +124,7 @@ func (w *Wires) Open(tapIndex int, tapName string, mac net.HardwareAddr) (*Wire,
 }
 
 func (w *Wires) connect(wire *Wire, veth netlink.Link, tapIndex int, tapName string, mac net.HardwareAddr) (err error) {
-	// Any local user can bind a socket to a device. Without ARP and IPv6, its packets can't address the listeners.
+	// Any local user can bind a socket to this end of the veth. With ARP and IPv6 off, that user can't reach the listeners.
 	if err := errors.Join(sysctl("ipv6/conf/"+wire.Name+"/disable_ipv6=1"), netlink.LinkSetARPOff(veth)); err != nil {
 		return err
 	}
@@ -141,13 +144,14 @@ const (
 	admit       = "_admit"
 	ipv4Sources = "_ipv4"
 	ipv6Sources = "_ipv6"
-	// These follow one of the two above.
+	// These are appended to ipv4Sources or ipv6Sources.
 	senders = "_senders"
 	checked = "_checked"
 )
 
-// followSender adds the sets by which a response goes to the MAC address that has sent the request. So the guest need not
-// answer ARP or neighbour discovery. An entry can't be changed, so it is made anew once in each interval.
+// followSender adds a map from the guest's IP addresses to the MAC addresses that it sends from, and returns the rules that
+// use it. So a response goes to the sender of the request, and the guest need not answer ARP or neighbour discovery. A rule
+// can't change a map entry, so `forget` deletes the entry once in each senderInterval, and `learn` adds it again.
 func followSender(batch *nft.Batch, name string, key nft.Key, source, destination nft.Field) (forget, learn, address nft.Rule) {
 	batch.AddDynamicSet(name+checked, key, maxSenders, senderInterval)
 	batch.AddSenderMap(name+senders, key, maxSenders, sourceTimeout)
@@ -162,9 +166,9 @@ func (w *Wire) chains(tapIndex int, tapName string) *nft.Batch {
 	forget4, learn4, address4 := followSender(batch, w.Name+ipv4Sources, nft.IPv4Key, ipv4Source, ipv4Destination)
 	forget6, learn6, address6 := followSender(batch, w.Name+ipv6Sources, nft.IPv6Key, ipv6Source, ipv6Destination)
 
-	// A frame with a VLAN tag is none of these. It belongs to another network, and is left to the guard.
+	// A frame with a VLAN tag matches none of these. It belongs to another network, and is left to the guard.
 	ipv4, arp, ipv6 := etherType.Is(typeIPv4...), etherType.Is(typeARP...), etherType.Is(typeIPv6...)
-	// The guest may have addressed its router.
+	// Rewrite the destination MAC address, because the guest may have sent the frame to its router.
 	pass := nft.All(nft.SetDestination(nft.Constant(metadataMAC)), nft.Forward(w.Index))
 	fromIPv6 := nft.All(ipv6Source.Remember(w.Name+ipv6Sources), pass)
 	batch.AddChain(w.Name+admit, nil,
@@ -183,7 +187,7 @@ func (w *Wire) chains(tapIndex int, tapName string) *nft.Batch {
 		nft.All(ipv4, ipv4Destination.Is(metadataIPv4...), divert),
 		nft.All(arp, arpTarget.Is(metadataIPv4...), divert),
 		nft.All(ipv6, ipv6Destination.Is(metadataIPv6...), divert),
-		// By its target, because other addresses share the multicast group.
+		// Match a solicitation by its target, because other addresses share its multicast group.
 		nft.All(ipv6, isSolicitation, neighbourTarget.Is(metadataIPv6...), divert))
 	batch.AddChain(w.Name+toGuest, ingress(w.Name),
 		nft.All(ipv4, address4), nft.All(ipv6, ipv6NextHeader.Is(unix.IPPROTO_TCP), address6), nft.Forward(tapIndex))
@@ -219,7 +223,7 @@ func (w *Wires) discard(wire *Wire) error {
 	return unlessGone(topology.SetGroup(wire.Index, closedGroup))
 }
 
-// Sweep deletes the devices of closed wires. That takes tens of milliseconds, so it comes after opening new ones.
+// Sweep deletes the devices of closed wires. That takes tens of milliseconds, so call it after opening new wires.
 func (w *Wires) Sweep() error {
 	if !w.hasClosed {
 		return nil

@@ -13,8 +13,9 @@ import (
 	"metad/integrations/gateway/topology"
 )
 
-// Attachment is an operator's statement that a tap is a NIC. Its file is named for the device's index, so it outlives
-// the gateway, and never passes to a later device with the tap's name.
+// Attachment records a call of `metad-gateway attach`: the operator states which NIC a tap belongs to. It is stored in a file,
+// so it survives a restart of the gateway. The file is named for the device's index, so it never applies to a later tap of the
+// same name.
 type Attachment struct {
 	Tap string `json:"tap"`
 	MAC string `json:"mac"`
@@ -41,7 +42,7 @@ func Detach(runFolder string, index int) error {
 	return os.Remove(filepath.Join(attachmentFolder(runFolder), attachmentFile(index)))
 }
 
-// attachments has the files by name.
+// attachments holds the parsed attachment files, by file name.
 type attachments files[Attachment]
 
 func parseAttachment(text []byte) (attachment Attachment, err error) {
@@ -56,7 +57,7 @@ func parseAttachment(text []byte) (attachment Attachment, err error) {
 
 func (a attachments) identify(nic *NIC, t *topology.Topology, networks []config.Network) bool {
 	attachment := a[attachmentFile(nic.Index)].value
-	// A device that comes from another namespace can bring a used index with it.
+	// Compare the name too: a device that moves in from another namespace can have the index of a deleted tap.
 	if attachment.Tap != nic.Tap {
 		return false
 	}
@@ -79,7 +80,7 @@ func (a attachments) identify(nic *NIC, t *topology.Topology, networks []config.
 	return true
 }
 
-// explainRename names a device that has the index of an attachment, but another name.
+// explainRename marks the NIC as unserved if its device was attached under another name. It returns whether it did.
 func (a attachments) explainRename(nic *NIC) bool {
 	before := a[attachmentFile(nic.Index)].value.Tap
 	if before != "" {
@@ -112,7 +113,7 @@ func (a attachments) prune(folder string, t *topology.Topology) (err error) {
 	return nil
 }
 
-// Forget removes all attachments, and the record of which device has which name.
+// Forget removes all attachments, and the file that records which tap holds each NIC name.
 func Forget(runFolder string) error {
 	return errors.Join(os.RemoveAll(attachmentFolder(runFolder)), os.RemoveAll(filepath.Join(runFolder, holdersFile)))
 }

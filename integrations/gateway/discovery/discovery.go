@@ -1,5 +1,5 @@
-// Package discovery decides which NICs the gateway serves, and under which names. It believes the hypervisor's files
-// and the kernel, and never looks at a frame.
+// Package discovery decides which NICs the gateway serves, and under which names (MAC@network). It trusts only the
+// hypervisor's files and the kernel, and never looks at a guest's frames.
 package discovery
 
 import (
@@ -58,14 +58,15 @@ func (n *NIC) Refuse(format string, args ...any) {
 // Folders are the places of the files that name NICs.
 type Folders struct {
 	Libvirt, Proxmox string
-	// Run is the gateway's own. It must be empty after a reboot, because its files have indexes of devices.
+	// Run is the gateway's own folder. It must be empty after a reboot, because its files refer to device indexes.
 	Run string
 }
 
 // DefaultFolders are those of a real hypervisor.
 var DefaultFolders = Folders{Libvirt: "/run/libvirt/qemu", Proxmox: "/etc/pve/nodes", Run: "/run/metad-gateway"}
 
-// Discovery remembers files that it has read. While a folder hangs, it goes on with those. It is not safe for concurrent use.
+// Discovery finds the NICs of running VMs. While a folder hangs, it uses the files that it last read from that folder. It is
+// not safe for concurrent use.
 type Discovery struct {
 	// Patience is how long one call waits for one folder.
 	Patience time.Duration
@@ -83,7 +84,7 @@ type savedHolders struct {
 	err     error
 }
 
-// New writes nothing.
+// New loads the decisions that Save has stored. It writes no file.
 func New(networks []config.Network, folders Folders) *Discovery {
 	d := &Discovery{Patience: 3 * time.Second, networks: networks, folders: folders}
 	d.saved.Run(d.Patience, func(savedHolders) savedHolders { return savedHolders{holders: loadHolders(folders.Run)} })
@@ -101,7 +102,7 @@ func (d *Discovery) read(t *topology.Topology, now time.Time) {
 	})
 }
 
-// Hang names the folders that don't answer, if there are any.
+// Hang returns an error that names the folders whose file system hangs, or nil.
 func (d *Discovery) Hang() error {
 	var hung []string
 	for folder, hangs := range map[string]bool{
@@ -149,7 +150,7 @@ func (d *Discovery) Find(t *topology.Topology, now time.Time) []NIC {
 	return append(nics, withoutTap...)
 }
 
-// Save keeps the last decisions of Find for the next process, and drops the attachments of devices that are gone.
+// Save stores which tap holds each NIC name, for the next process. It also deletes the attachments of devices that are gone.
 func (d *Discovery) Save(t *topology.Topology) error {
 	current, attached := d.holders, d.attached.Last
 	d.saved.Run(d.Patience, func(last savedHolders) savedHolders {

@@ -20,8 +20,8 @@ type parsedFile[T any] struct {
 	err error
 }
 
-// refresh keeps what it knew if a read fails, so that a shortage of file descriptors cuts no guest off.
-// It returns a new map, and leaves the known one unchanged.
+// refresh reads the changed files, and returns a new map. If a read fails, it keeps the earlier value, so that a shortage of
+// file descriptors cuts no guest off.
 func (known files[T]) refresh(folder, suffix string, parse func([]byte) (T, error)) files[T] {
 	entries, err := os.ReadDir(folder)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -11,10 +11,11 @@ import (
 
 const holdersFile = "holders.json"
 
-// holders knows which device has each name. The order of indexes would not do: an old tap can move into a network.
+// holders maps each NIC name (MAC@network) to the index of the tap that had it first. If two taps have the same name, only the
+// holder is served. The lower index is not always the first, because an old tap can move into a network later.
 type holders map[string]int
 
-// loadHolders returns none for a missing or damaged file. The older device then wins.
+// loadHolders returns nil for a missing or damaged file. Among duplicates, the tap with the lower index then wins.
 func loadHolders(runFolder string) (h holders) {
 	if text, err := background.ReadFile(filepath.Join(runFolder, holdersFile)); err != nil || json.Unmarshal(text, &h) != nil {
 		return nil
@@ -22,8 +23,9 @@ func loadHolders(runFolder string) (h holders) {
 	return h
 }
 
-// refuseDuplicates takes NICs in the order of their indexes, and returns the new holders. A holder keeps its name while
-// it is not served, as on its way between bridges, until it is gone or has another name. Otherwise a copy would take over.
+// refuseDuplicates marks a NIC as unserved if another tap holds its name, and returns the new holders. The NICs must be sorted
+// by index. A holder keeps its name until it is deleted or gets another name, even while it is not served, as during a move
+// between bridges. Otherwise a clone of its VM could take the name.
 func (h holders) refuseDuplicates(nics []NIC, isIncomplete bool) holders {
 	byIndex, next := make(map[int]NIC, len(nics)), holders{}
 	for _, nic := range nics {

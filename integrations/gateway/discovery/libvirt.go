@@ -18,7 +18,8 @@ import (
 // processors start, also in a migration, and after each change of a device.
 type libvirt struct {
 	domains files[domain]
-	// The devices before the files were read. An older file must not name a later device with a reused name.
+	// The devices as they were before the files were read. So an old file never matches a later device that reuses a tap's
+	// name.
 	devices *topology.Topology
 }
 
@@ -83,7 +84,7 @@ type domainInterface struct {
 type claim struct {
 	vm, mac string
 	smbios  SMBIOS
-	// libvirt has made the tap, and has given it the NIC's address with another first byte.
+	// Whether libvirt has made the tap. The tap then has the NIC's MAC address, with another first byte.
 	isManaged bool
 }
 
@@ -94,7 +95,7 @@ func parseDomain(text []byte) (d domain, err error) {
 	return d, nil
 }
 
-// claims returns those for each tap by its index.
+// claims returns the claims of the running domains, by the index of the tap. It also returns the NICs that have no usable tap.
 func (l libvirt) claims() (byTap map[int][]claim, withoutTap []NIC) {
 	byTap = map[int][]claim{}
 	for _, name := range slices.Sorted(maps.Keys(l.domains)) {

@@ -19,8 +19,9 @@ import (
 	"metad/integrations/gateway/topology"
 )
 
-// Proxmox changes a NIC first, and its configuration afterwards. So the file of a new or moved tap is read each time,
-// for this long. Later it is read at this interval, because each read is a request to Proxmox's cluster file system.
+// Proxmox changes a NIC first, and the VM's configuration file afterwards. So after a tap appears or moves, each refresh reads
+// its file, for this long. Later the file is read only once in this interval, because each read is a request to Proxmox's
+// cluster file system.
 const proxmoxSettleTime = 10 * time.Second
 
 // A VM's NIC is tapIDiN, and a container's is vethIDiN.
@@ -28,7 +29,7 @@ var proxmoxPort = regexp.MustCompile(`^(tap|veth)(\d+)i(\d+)$`)
 
 var proxmoxBase64 = regexp.MustCompile(`(?i)^base64=(1|on|yes|true)$`)
 
-// proxmox has the taps by their indexes.
+// proxmox holds what Proxmox's files say about each tap, by the tap's index.
 type proxmox map[int]proxmoxTap
 
 type proxmoxTap struct {
@@ -60,7 +61,7 @@ func (known proxmox) refresh(folder string, t *topology.Topology, now time.Time)
 			tap.place, tap.changedAt = place, now
 		}
 		if tap.err != nil || now.Sub(tap.changedAt) < proxmoxSettleTime || now.Sub(tap.readAt) >= proxmoxSettleTime {
-			// A tap is still the same NIC while /etc/pve is away, as during a restart of pve-cluster.
+			// Keep the known NIC if the read fails: /etc/pve is unavailable during a restart of pve-cluster.
 			if found, err := readProxmoxNIC(folder, parts[2], parts[3]); err == nil || tap.nic.mac == "" {
 				tap.nic, tap.err = found, err
 			}
@@ -71,7 +72,8 @@ func (known proxmox) refresh(folder string, t *topology.Topology, now time.Time)
 	return current
 }
 
-// identify is false for a tap whose file has not been read yet.
+// identify fills in the NIC from Proxmox's files. It returns false if the device is not Proxmox's, or its file is not read
+// yet.
 func (known proxmox) identify(nic *NIC, place topology.Place) bool {
 	parts := proxmoxPort.FindStringSubmatch(nic.Tap)
 	if parts == nil {
@@ -91,14 +93,15 @@ func (known proxmox) identify(nic *NIC, place topology.Place) bool {
 		return true
 	}
 	nic.VM, nic.MAC, nic.SMBIOS = tap.nic.vm, tap.nic.mac, tap.nic.smbios
-	// On its way to a VLAN, a port is in the bridge's default VLAN for a moment.
+	// While Proxmox moves a port into a VLAN, the port is briefly in the bridge's default VLAN. It must not be served there.
 	if !place.Is(tap.nic.bridge, tap.nic.tag) {
 		nic.Refuse("it is on %s, but Proxmox has it on %s", place, config.Network{Bridge: tap.nic.bridge, VLAN: tap.nic.tag}.Place())
 	}
 	return true
 }
 
-// readProxmoxNIC looks in the folders of all nodes: during a migration, the file is still in that of the other one.
+// readProxmoxNIC searches the folders of all Proxmox nodes: during a migration, the VM's file is still in the source node's
+// folder.
 func readProxmoxNIC(folder, id, number string) (proxmoxNIC, error) {
 	nodes, failure := os.ReadDir(folder)
 	for _, node := range nodes {

@@ -7,14 +7,15 @@ import (
 
 // SMBIOS is what a VM's firmware tells its guest. cloud-init chooses its data source by it.
 type SMBIOS struct {
-	// IsKnown is false if the hypervisor's files don't settle the other fields, as with QEMU's own option -smbios.
+	// IsKnown is false if the hypervisor's files don't show what the guest sees, for example with QEMU's own option -smbios.
 	IsKnown bool `json:"-"`
 	// UUID is in lower case. It is empty if the VM has none.
 	UUID    string `json:"uuid,omitempty"`
 	Product string `json:"product,omitempty"`
-	// That of the chassis. Like the product, it can select OpenStack.
+	// The asset tag of the chassis. Like the product, it can make cloud-init choose the data source OpenStack.
 	AssetTag string `json:"-"`
-	// NoCloud tells whether the serial number or a kernel option selects that data source. Their text may hold a secret.
+	// NoCloud tells whether the serial number or a kernel option selects the data source NoCloud. We keep neither text,
+	// because it may hold a secret.
 	NoCloud bool `json:"-"`
 }
 

@@ -106,7 +106,7 @@ func (b *Batch) DeleteSet(name string) {
 // ReplaceIndexes sets the devices of a set with an IndexKey.
 func (b *Batch) ReplaceIndexes(set string, indexes []int) {
 	b.add(unix.NFT_MSG_DELSETELEM, 0, text(unix.NFTA_SET_ELEM_LIST_SET, set))
-	// An attribute holds 64 KiB.
+	// Send the indexes in chunks, because a netlink attribute holds at most 64 KiB.
 	for chunk := range slices.Chunk(indexes, 1000) {
 		elements := nested(unix.NFTA_SET_ELEM_LIST_ELEMENTS)
 		for _, index := range chunk {

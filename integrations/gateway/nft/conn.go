@@ -41,7 +41,7 @@ func Dial() (*Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("this kernel has no nftables: %w", err)
 	}
-	// An error would otherwise quote the whole request.
+	// Without NETLINK_CAP_ACK, each error from the kernel would contain a copy of the whole request.
 	err = errors.Join(unix.SetsockoptInt(fd, unix.SOL_NETLINK, unix.NETLINK_CAP_ACK, 1),
 		unix.Bind(fd, &unix.SockaddrNetlink{Family: unix.AF_NETLINK}))
 	address, nameErr := unix.Getsockname(fd)
@@ -72,13 +72,13 @@ type Ownership int
 const (
 	Missing Ownership = iota
 	Unowned
-	// Dormant is unowned, with rules that see no frame.
+	// Dormant is an unowned table whose rules are switched off.
 	Dormant
 	Ours
 	Theirs
 )
 
-// Ownership looks a table up.
+// Ownership tells whether the table exists, and who owns it.
 func (c *Conn) Ownership(table Table) (Ownership, error) {
 	answers, err := c.exchange(table.message(unix.NFT_MSG_GETTABLE, 0))
 	if errors.Is(err, unix.ENOENT) {
@@ -150,7 +150,7 @@ func (c *Conn) exchange(request []byte) (answers [][]byte, failure error) {
 		case errors.Is(err, unix.EAGAIN):
 			return answers, failure
 		case errors.Is(err, unix.ENOBUFS):
-			// More errors than the socket holds. The first ones follow.
+			// The kernel had more errors than fit into the socket's buffer. The next read returns the first ones.
 			continue
 		case err != nil:
 			return nil, err
@@ -169,7 +169,7 @@ func (c *Conn) exchange(request []byte) (answers [][]byte, failure error) {
 	}
 }
 
-// message asks for no acknowledgement: the kernel reports errors anyway.
+// message encodes one netlink message. It asks for no acknowledgement, because the kernel reports errors anyway.
 func message(kind, flags uint16, family uint8, attributes ...*nl.RtAttr) []byte {
 	data := make([]byte, unix.NLMSG_HDRLEN, 256)
 	data = append(data, family, unix.NFNETLINK_V0, 0, unix.NFNL_SUBSYS_NFTABLES)

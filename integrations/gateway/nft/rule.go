@@ -38,7 +38,8 @@ func Ethernet(offset, length uint32) Field {
 	return Field(payload(unix.NFTA_PAYLOAD_DREG, unix.NFT_PAYLOAD_LL_HEADER, offset, length))
 }
 
-// Network is a field of the IP or ARP header. Behind a VLAN tag as Protocol, it would crash every `nft list`.
+// Network is a field of the IP or ARP header. Don't use it in a rule that requires Protocol to be a VLAN tag: the kernel
+// accepts that rule, but `nft list` then crashes.
 func Network(offset, length uint32) Field {
 	return Field(payload(unix.NFTA_PAYLOAD_DREG, unix.NFT_PAYLOAD_NETWORK_HEADER, offset, length))
 }
@@ -48,7 +49,7 @@ func Transport(offset, length uint32) Field {
 	return Field(payload(unix.NFTA_PAYLOAD_DREG, unix.NFT_PAYLOAD_TRANSPORT_HEADER, offset, length))
 }
 
-// Index is a device's index as a value of InputDevice or OutputDevice, or the number of its group.
+// Index encodes a device's index or group number, for a comparison with fields such as InputDevice and InputGroup.
 func Index(index int) []byte {
 	return binary.NativeEndian.AppendUint32(nil, uint32(index))
 }
@@ -108,7 +109,7 @@ func (f Field) change(set string, operation uint32, more ...*nl.RtAttr) Rule {
 		number(unix.NFTA_DYNSET_OP, operation), number(unix.NFTA_DYNSET_SREG_KEY, register))...))
 }
 
-// Over matches the packets beyond this many each second. A burst may have as many.
+// Over matches the packets that exceed the rate. It allows a burst of one second's packets.
 func Over(packetsPerSecond uint32) Rule {
 	return expression("limit", longNumber(unix.NFTA_LIMIT_RATE, uint64(packetsPerSecond)),
 		longNumber(unix.NFTA_LIMIT_UNIT, 1), number(unix.NFTA_LIMIT_BURST, packetsPerSecond),

@@ -10,9 +10,11 @@ import (
 // The paths of cloud-init's data sources, as in view/cloud-init.ts of the nodes. tiny-cloud doubles a slash.
 var bootPath = regexp.MustCompile(`^/+(nocloud|openstack|latest|\d{4}-\d\d-\d\d|1\.0/+(?:meta|user)-data)(?:/|$)`)
 
-// answer forwards a request, and gives one for boot files the time that suits its data source:
-//   - NoCloud waits without a limit, but cloud-init before 24.4 tries only 11 times. Its request is held instead of getting 503.
-//   - OpenStack gives up after 10 seconds of silence, but later releases repeat a 503. All other sources get that in time.
+// answer forwards a request. For cloud-init's boot files, it sets a deadline that suits the data source:
+//   - NoCloud waits for a response without a limit, but cloud-init before 24.4 tries only 11 times. So the gateway keeps the
+//     request open and retries, instead of answering 503 at once.
+//   - OpenStack gives up after 10 seconds without a response, but later releases retry after a 503. So it gets a 503 within
+//     that time, as do all other sources.
 func (p *Port) answer(ctx context.Context, incoming *http.Request, r *request) (*response, error) {
 	source := bootPath.FindStringSubmatch(incoming.URL.Path)
 	switch {
@@ -26,13 +28,14 @@ func (p *Port) answer(ctx context.Context, incoming *http.Request, r *request) (
 	return p.forward(ctx, r)
 }
 
-// forwardUntilServed asks again while the guest would get 503. It stops near the deadline, or once the guest has hung up.
+// forwardUntilServed repeats the request while the result is an error or 503. It stops near the deadline, or when the guest
+// hangs up.
 func (p *Port) forwardUntilServed(ctx context.Context, r *request, hungUp <-chan struct{}) (*response, error) {
 	l := &p.relay.limits
 	for {
 		got, err := p.forward(ctx, r)
 		isServed := err == nil && got.StatusCode != http.StatusServiceUnavailable
-		// The last try needs some time too. If it were cut short, `status` would blame a healthy node.
+		// Don't start a try just before the deadline. It would time out, and `status` would blame a healthy node.
 		if isServed || ctx.Err() != nil || time.Until(r.deadline) < 2*l.probeInterval || !p.requests.take(l) {
 			return got, err
 		}

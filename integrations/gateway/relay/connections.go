@@ -22,10 +22,11 @@ import (
 const (
 	// A node closes an idle connection after 75 seconds.
 	maxIdleTime = 30 * time.Second
-	// A learner may be less trusted than the hypervisor.
+	// Responses are limited too, because a learner may be less trusted than the hypervisor.
 	maxResponseHeadBytes = 64 << 10
-	// The most that waits here for a guest that reads slowly. A node allows 4,096 streams on a connection. So all of them
-	// together take only half of the connection's window, and don't stall the other guests. `lostResponses` has the rest.
+	// HTTP/2's flow control windows. The first is the most that the gateway buffers for a guest that reads slowly. A node
+	// allows 4,096 streams on a connection, so all streams together fill at most half of the connection's window. Slow guests
+	// therefore can't stall the others. The other half is a reserve for lost responses; see nodeConn.lost.
 	streamWindowBytes     = 128 << 10
 	connectionWindowBytes = 1 << 30
 )
@@ -40,7 +41,7 @@ type pool struct {
 	mutex sync.Mutex
 	// The oldest first.
 	conns []*nodeConn
-	// Nil unless requests wait for a connection that they may share.
+	// The dial in progress, if other requests can wait for it and share its connection. Otherwise nil.
 	dialing *dialing
 	// Whether the last handshake has chosen HTTP/1.1.
 	isOldRelease bool
@@ -50,10 +51,10 @@ type nodeConn struct {
 	*http.ClientConn
 	isShared bool
 	usedAt   time.Time
-	// It gets no more requests, and is closed after its last one.
+	// A retired connection gets no new requests, and is closed when its last request ends.
 	isRetired bool
-	// Responses that have arrived, but were not returned. If a request is cancelled at that moment, Go never gives the
-	// bytes of its response back to the connection's window.
+	// Counts responses that had begun to arrive when their request was cancelled. Go never returns their bytes to the
+	// connection's flow control window. So the connection is replaced after limits.lostResponses of them.
 	lost  atomic.Int64
 	trace httptrace.ClientTrace
 }
@@ -71,8 +72,8 @@ type dialing struct {
 	err  error
 }
 
-// reserve returns a connection with room for one request, and whether that has waited for its handshake. The caller must
-// send the request. A handshake is charged to `payer`, unless that is nil.
+// reserve returns a connection with room for one request, and the caller must then send that request. isNew tells whether it
+// had to wait for a new connection. A handshake is charged to the rate limit `payer`, unless that is nil.
 func (p *pool) reserve(ctx context.Context, r *request, l *limits, payer *bucket) (conn *nodeConn, isNew bool, err error) {
 	for {
 		p.mutex.Lock()
@@ -102,7 +103,8 @@ func (p *pool) reserve(ctx context.Context, r *request, l *limits, payer *bucket
 	}
 }
 
-// suits keeps a request that can't be repeated from an idle HTTP/1.1 connection, which a node closes without notice.
+// suits tells whether the request may reuse this connection. A node closes an idle HTTP/1.1 connection without notice, so only
+// a repeatable request may use one.
 func (c *nodeConn) suits(r *request) bool {
 	return c.isShared || r.isRepeatable
 }
@@ -118,7 +120,8 @@ func (p *pool) reserveOpen(r *request, l *limits) *nodeConn {
 	return nil
 }
 
-// dialFor returns a new connection, reserved. Those who wait for it share its failure, unless only its request has ended.
+// dialFor opens a connection, and reserves it for the request. If that fails, the requests that wait for the same dial get the
+// error too, unless the cause is that this request was cancelled.
 func (p *pool) dialFor(ctx context.Context, r *request, own *dialing, l *limits, payer *bucket) (*nodeConn, error) {
 	conn, err := p.dial(ctx, l)
 	if payer != nil && !errors.Is(err, syscall.ECONNREFUSED) {
@@ -134,7 +137,8 @@ func (p *pool) dialFor(ctx context.Context, r *request, own *dialing, l *limits,
 		p.dialing = nil
 	}
 	if err == nil {
-		// Otherwise each such request would leave one more connection behind.
+		// An unrepeatable request never reuses an HTTP/1.1 connection. Retire its connection, or each such request would add
+		// an idle one.
 		conn.isRetired = !conn.suits(r)
 		p.conns, p.isOldRelease = append(p.conns, conn), !conn.isShared
 	} else if ctx.Err() == nil {
@@ -145,8 +149,8 @@ func (p *pool) dialFor(ctx context.Context, r *request, own *dialing, l *limits,
 }
 
 func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
-	// The kernel of a node that is slow or hangs still acknowledges each probe. If not, the path is lost, or a firewall
-	// has forgotten the connection.
+	// Drop the connection if packets stay unacknowledged. The kernel of a slow or hung node still acknowledges them, so
+	// silence means that the network path is lost, or that a firewall has forgotten the connection.
 	limitUnacknowledged := func(_, _ string, socket syscall.RawConn) error {
 		return socket.Control(func(fd uintptr) {
 			unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(l.dialTimeout.Milliseconds()))
@@ -171,7 +175,7 @@ func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
 		secured.Close()
 		return nil, errNoGateways
 	}
-	// To the transport, the connection is a plain one. It knows only the usual names of the two protocols.
+	// The transport gets the finished TLS connection as if it were plain TCP, because it does not know our ALPN names.
 	transport := &http.Transport{
 		DialContext:            func(context.Context, string, string) (net.Conn, error) { return secured, nil },
 		Protocols:              new(http.Protocols),
@@ -194,7 +198,7 @@ func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
 	return conn, nil
 }
 
-// abruptConn closes without TLS's farewell, which could wait for a node that hangs.
+// abruptConn closes without sending TLS's close_notify, which could block on a node that hangs.
 type abruptConn struct{ *tls.Conn }
 
 func (c abruptConn) Close() error { return c.NetConn().Close() }
@@ -208,8 +212,8 @@ func (p *pool) retireAll() {
 	}
 }
 
-// closeIdle closes the connections without a request that have got none for at least this long. Probes keep one in use.
-// It returns the number of the others.
+// closeIdle closes the connections that are broken, or that have no open request and are retired or unused for `age`. It
+// returns how many remain. Probes keep one connection in use.
 func (p *pool) closeIdle(age time.Duration) int {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()

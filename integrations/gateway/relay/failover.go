@@ -12,14 +12,14 @@ import (
 	"time"
 )
 
-// forward asks one node after the other, the healthiest first, and returns a response that confirms the NIC. It returns a
-// stale response or a node's 503 only if no other node promises a better one.
+// forward tries the nodes in the order of their health, and returns a response that confirms the NIC. It returns a stale
+// response or a node's 503 only if no untried node is healthy enough to give a better one.
 func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 	var best *response
 	var problems failures
 	var tried []*node
 	for ctx.Err() == nil && (tried == nil || !r.isLate()) {
-		// A long poll may have taken minutes, so each step looks at the present health.
+		// Read the nodes' health again for each try, because a long poll may have taken minutes.
 		n, state := p.relay.healthiest(p.rank, tried)
 		if n == nil || best != nil && state.health <= best.worth() {
 			break
@@ -31,7 +31,7 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 		began := time.Now()
 		got, err := p.ask(ctx, n, r)
 		if err != nil {
-			// The nodes that had failed earlier may be back by now.
+			// Time has passed, so allow another try at the nodes that failed earlier and are usable now.
 			if errors.Is(err, errEvicted) || r.isHeld && time.Since(began) > p.relay.limits.probeTimeout {
 				tried = slices.DeleteFunc(tried, func(other *node) bool { return other != n && other.state.Load().health >= stale })
 			}
@@ -60,7 +60,7 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 
 type failure struct{ url, reason string }
 
-// failures are those of the nodes that a request has tried.
+// failures lists why each node that a request has tried has failed.
 type failures []failure
 
 // Error states each reason once, because the nodes usually fail alike.
@@ -81,7 +81,7 @@ func (f failures) Error() string {
 	return strings.Join(parts, "; ")
 }
 
-// ask returns only a response that confirms the NIC.
+// ask sends the request to one node. A response that does not confirm the NIC becomes an error.
 func (p *Port) ask(ctx context.Context, n *node, r *request) (*response, error) {
 	got, err := n.exchange(ctx, r, &p.relay.limits, &p.requests)
 	if err == nil && !got.confirms(p.nic) {
@@ -97,20 +97,22 @@ func (p *Port) ask(ctx context.Context, n *node, r *request) (*response, error) 
 	return got, nil
 }
 
-// isFinal tells whether the request must not go on, even to a healthier node.
+// isFinal tells whether the guest must get this response, even if a healthier node could be tried.
 func (r *response) isFinal(to *request) bool {
 	if r.StatusCode == http.StatusServiceUnavailable {
-		// A node that answers a POST so invites its repetition. A long poll may have been held before.
+		// A POST that got 503 is safe to repeat at another node. A long poll without a version is not: the node may have held
+		// it for a while, and a repetition could miss a change.
 		return to.isHeld && !to.isRepeatable
 	}
-	// A long poll has had its time, and a POST its effect.
+	// A long poll has already waited, and a POST has already taken effect.
 	return to.isHeld && !r.isStream() || !to.isRepeatable
 }
 
-// worth is the health that a node must exceed for its response to be worth the try.
+// worth rates the response on the scale of node health. forward tries another node only if that node's health is higher.
 func (r *response) worth() health {
 	switch {
-	// With that header, it tells a guest to wait for its registration. Every current node would say the same.
+	// A 503 with this header tells the guest to wait until it is registered. That is a valid answer, which every current node
+	// would give.
 	case r.StatusCode == http.StatusServiceUnavailable && r.Header.Get("X-Metad-Unregistered") != "true":
 		return refusing
 	case r.Header.Get("X-Metad-Stale") == "true":
@@ -127,8 +129,8 @@ func isWithoutEffect(err error) bool {
 // ranking gives each node a number. The lowest comes first.
 type ranking func(*node) uint64
 
-// rankFor shuffles the nodes in a way that is the NIC's own. So the guests of a lost node spread over all others, and go
-// back to it with their next request.
+// rankFor gives each NIC its own fixed order of the nodes (rendezvous hashing). So the guests of a failed node spread over all
+// other nodes, and return with their next request once it is back.
 func rankFor(nic NIC) ranking {
 	seed := hashOf(nic.String())
 	return func(n *node) uint64 {
@@ -142,7 +144,8 @@ func hashOf(text string) uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-// healthiest returns the best node, or nil if all are excepted or unused. Among equals, a preferred one wins.
+// healthiest returns the best node that is not in `except` and not unused, or nil. With equal health, a preferred node wins,
+// and then the lower rank.
 func (r *Relay) healthiest(rank ranking, except []*node) (best *node, bestState *nodeState) {
 	for _, n := range r.nodes() {
 		state := n.state.Load()
@@ -157,7 +160,8 @@ func (r *Relay) healthiest(rank ranking, except []*node) (best *node, bestState 
 	return best, bestState
 }
 
-// hasRegainedNode tells whether the port would now choose another node, which has become current after that time.
+// hasRegainedNode tells whether the port would now choose a node other than `used`, and that node became current after
+// `after`.
 func (p *Port) hasRegainedNode(used *node, after time.Time) bool {
 	n, state := p.relay.healthiest(p.rank, nil)
 	return n != nil && n != used && state.health == current && state.since.After(after)

@@ -14,7 +14,7 @@ import (
 
 // findings are the faults between this gateway and the cluster, which no node can see.
 type findings struct {
-	// Living members to which no new connection can be opened.
+	// Members that answer their peers, but to which this gateway can't open a new connection.
 	unreachable []failure
 	// Current voters of a cluster that the gateway does not use.
 	otherClusters []string
@@ -69,7 +69,7 @@ func (f findings) equals(other findings) bool {
 		slices.Equal(f.warnings, other.warnings)
 }
 
-// Warnings returns the findings for an operator.
+// Warnings returns the findings as sentences for an operator.
 func (r *Relay) Warnings() (warnings []string) {
 	found := r.findings()
 	if len(found.otherClusters) > 0 {
@@ -82,12 +82,13 @@ func (r *Relay) Warnings() (warnings []string) {
 	return append(warnings, found.warnings...)
 }
 
-// tryNewConnections finds what an old connection hides until the node restarts: a certificate that the gateway does not
-// trust, or a firewall. It reports the second failure in a row.
+// tryNewConnections regularly opens a trial connection to the node. An established connection hides some faults until the node
+// restarts, such as a new certificate that the gateway does not trust, or a new firewall rule. A fault is reported after two
+// failures in a row.
 func (r *Relay) tryNewConnections(ctx context.Context, n *node) {
 	l := &r.limits
 	hasFailed, reloads, skipped := false, 0, rand.N(4)
-	// Gateways that have started together must not try together.
+	// The first wait is random, so that gateways that started together don't all connect at once.
 	for wait := l.trialInterval/2 + rand.N(l.trialInterval/2); ; {
 		select {
 		case <-ctx.Done():
@@ -98,7 +99,8 @@ func (r *Relay) tryNewConnections(ctx context.Context, n *node) {
 		r.mutex.Lock()
 		said := *cmp.Or(n.said, new(Status))
 		r.mutex.Unlock()
-		// Each second of rest that a node asks for skips one trial, up to three, unless it may have a new certificate.
+		// A busy node asks for fewer probes with RestMs. Skip one trial for each second of it, up to three. Skip none after a
+		// failure, or if the node has reloaded its certificates.
 		if skipped++; skipped <= min(int(said.RestMs/1000), 3) && !hasFailed && said.Reloads == reloads {
 			continue
 		}
@@ -122,7 +124,8 @@ func (r *Relay) tryNewConnections(ctx context.Context, n *node) {
 
 var changingParts = regexp.MustCompile(`\S+->|: current time .*`)
 
-// steady leaves out the parts of an error that differ each time, such as the own port. They would cause a new report.
+// steady removes the parts of an error that differ each time, such as the local port. Each difference would cause a new
+// report.
 func steady(problem string) string {
 	return changingParts.ReplaceAllString(problem, "")
 }

@@ -7,34 +7,36 @@ import (
 	"time"
 )
 
-// limits has every bound of the relay. They are no settings; only tests change them.
+// limits holds the relay's limits and timeouts. Users can't configure them; only tests change them.
 type limits struct {
-	// Of one guest. Each has reservedConnections for certain, and takes the others from sharedConnections.
+	// A guest may have up to `connections` connections. The first reservedConnections are guaranteed. Further ones come from a
+	// pool of sharedConnections for all guests.
 	connections, reservedConnections, sharedConnections int64
-	// Of one guest, for requests and for new connections alike.
+	// The rate limit of one guest. It applies to requests and, separately, to new connections.
 	ratePerSecond, burst float64
-	// For a guest to send a request, to send its next one, and to take one piece of a response.
+	// How long a guest may take to send a request, to begin its next request, and to accept one piece of a response.
 	requestTimeout, idleTimeout, writeTimeout time.Duration
-	// For a node to complete a handshake or to acknowledge a packet, and to send the next part of a response.
+	// How long a node may take to complete a handshake or acknowledge a packet, and to send the next part of a response.
 	dialTimeout, responseTimeout time.Duration
-	// Longer than the highest max_wait_timeout.
+	// How long a node may be silent in a long poll or a stream. This must exceed the highest max_wait_timeout.
 	holdTimeout                 time.Duration
 	probeInterval, probeTimeout time.Duration
 	// The most that a node may add to probeInterval.
 	maxRest time.Duration
-	// For a probe while the other nodes are slow too.
+	// How long a probe may take while no other node is much faster.
 	slowProbeTimeout time.Duration
-	// A node must be down for this long before it is reported, and a cluster without a current voter before a lower one replaces it.
+	// downGrace is how long a node must be down before it is reported. clusterGrace is how long the cluster in use may lack a
+	// current voter before a cluster with a lower version replaces it.
 	downGrace, clusterGrace time.Duration
-	// Between two tests of a new connection.
+	// The time between two trial connections to a node.
 	trialInterval time.Duration
-	// For all nodes to answer their first probe.
+	// How long requests wait after the start for the first probes of all nodes.
 	startTimeout time.Duration
 	// A connection is pinged after this much silence, and closed after as much again.
 	pingTimeout time.Duration
-	// A connection is replaced after this many; see nodeConn.
+	// A connection is replaced after this many lost responses; see nodeConn.lost.
 	lostResponses int64
-	// For the answer to a boot request. boot.go has the reasons.
+	// The deadlines for requests for boot files. boot.go explains them.
 	bootTimeout, noCloudTimeout time.Duration
 }
 
@@ -52,16 +54,16 @@ var defaultLimits = limits{
 const (
 	// With the gateway's own headers, this stays below the 16 KiB that a node accepts.
 	maxHeadBytes = 12 << 10
-	// Each one costs far more memory than its bytes, for as long as a long poll lasts.
+	// Each header costs far more memory than its length, for as long as a long poll lasts.
 	maxHeaders = 100
-	// Twice the largest report.
+	// Twice the size of the largest report that a guest may send.
 	maxBodyBytes = 16 << 10
 	// The kernel would otherwise keep megabytes for each connection that a guest does not read.
 	sendBufferBytes = 128 << 10
 	// A TLS handshake costs a node as much as this many requests. With a node of 0.6.0, a guest causes one with each
 	// long poll that it abandons.
 	handshakeCost = 20
-	// A refusal takes this long, so that a guest can't keep the processor busy with them.
+	// The gateway delays each refusal by this time, so that a guest can't keep the processor busy with refused requests.
 	refusalPause = 50 * time.Millisecond
 )
 
@@ -157,7 +159,8 @@ type guestConn struct {
 	closed sync.Once
 }
 
-// Write has a time limit of its own, because the one of http.Server would end long polls and streams.
+// Write sets a deadline for each write. The WriteTimeout of http.Server covers a whole response, and would end long polls and
+// streams.
 func (c *guestConn) Write(data []byte) (int, error) {
 	c.SetWriteDeadline(time.Now().Add(c.port.relay.limits.writeTimeout))
 	return c.Conn.Write(data)

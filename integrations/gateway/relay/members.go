@@ -8,21 +8,20 @@ import (
 	"time"
 )
 
-// Which nodes a gateway knows, and which of them it uses. All of this needs Relay.mutex. The other side is
-// member-directory.ts of the nodes.
+// This file decides which nodes the gateway knows, and which of them it uses. Callers must hold Relay.mutex. The nodes' side
+// of the protocol is in member-directory.ts.
 
-// A cluster's members are forgotten only when this many later clusters have answered. So a restore that was a mistake
-// does not cut the gateway off from the original.
+// The gateway remembers the members of this many clusters. So it can return to the original cluster after a mistaken restore.
 const maxRosters = 3
 
 const voter, learner, invited = "voter", "learner", "invited"
 
-// identity is what a node says of itself. That of a node of release 0.6.0 is empty.
+// identity is what a node says about itself. It is empty for a node of release 0.6.0.
 type identity struct {
 	Cluster string `json:"cluster"`
 	ID      uint64 `json:"id"`
 	Role    string `json:"role"`
-	// Of the latest membership that it knows. Later ones have higher indexes.
+	// The log index of the latest membership that the node knows.
 	Index uint64 `json:"index"`
 }
 
@@ -32,7 +31,7 @@ func (i identity) is(other identity) bool {
 
 type member struct {
 	ID uint64 `json:"id"`
-	// Of its manage port. In an answer, it is empty while the member does not answer its peers.
+	// The address of the member's manage port. A node leaves it empty while that member does not answer its peers.
 	Address string `json:"address"`
 }
 
@@ -57,13 +56,13 @@ func (r *Relay) rosterOf(cluster string) *roster {
 	return nil
 }
 
-// hasSay tells whether the gateway believes what a node says of its cluster. A node that the file has only in `prefer` can't
-// gain that by calling itself a voter.
+// hasSay tells whether the gateway trusts what the node says about its cluster. The node must be in the file's `nodes` or in a
+// roster, and must not be an invited learner. A node that is only in `prefer` gains no trust by calling itself a voter.
 func (n *node) hasSay() bool {
 	return (n.isSeed || n.isAdvertised) && n.who.Cluster != "" && n.who.Role != invited
 }
 
-// isTeller tells whether the node has a say, and is current.
+// isTeller tells whether the gateway may learn members from the node: it must be trusted (see hasSay) and current.
 func (n *node) isTeller() bool {
 	return n.hasSay() && n.probed.health == current
 }
@@ -80,7 +79,7 @@ func (r *Relay) learnFrom(n *node) (hasNews bool) {
 	known := r.rosterOf(n.who.Cluster)
 	if known == nil {
 		if len(r.rosters) == maxRosters {
-			// Otherwise the clusters would push each other out without end.
+			// Only the cluster in use may replace the oldest roster. Otherwise the clusters would keep replacing each other.
 			if n.who.Cluster != r.cluster {
 				return false
 			}
@@ -99,9 +98,9 @@ func (r *Relay) learnFrom(n *node) (hasNews bool) {
 	return hasNews
 }
 
-// chooseCluster takes the cluster with the highest version among those with a current voter. The one in use counts as
-// current for clusterGrace longer, so that an election or a restart does not send guests to older data. If no voter is
-// current, the stale ones decide.
+// chooseCluster decides which cluster guests use, if the nodes belong to several. It takes the one with the highest version
+// among those with a current voter. The cluster in use counts as current for another clusterGrace, so that an election or a
+// restart does not send guests to older data. If no voter is current, it compares the stale voters.
 func (r *Relay) chooseCluster() {
 	countsAsCurrent := func(n *node) bool {
 		return n.probed.health == current || n.who.Cluster == r.cluster && time.Since(r.clusterCurrentAt) < r.limits.clusterGrace
@@ -136,7 +135,7 @@ func compareBools(a, b bool) int {
 	return -1
 }
 
-// advertised returns the members of all rosters by their URLs. If clusters share a URL, the one in use has it.
+// advertised returns the members of all rosters, by URL. If several clusters list a URL, the cluster in use wins.
 func (r *Relay) advertised() map[string]identity {
 	members := map[string]identity{}
 	for _, one := range r.rosters {
@@ -149,17 +148,17 @@ func (r *Relay) advertised() map[string]identity {
 	return members
 }
 
-// isListedAs tells whether an address of the file leads to a member. The advertised one is then not needed, and may not
-// even work from here.
+// isListedAs tells whether an address in the gateway's file already reaches this member. The gateway then ignores the member's
+// advertised address, which may be unreachable from here.
 func (r *Relay) isListedAs(who identity) bool {
 	return slices.ContainsFunc(r.listed, func(n *node) bool {
-		// This may be a machine that another one has replaced.
+		// A stale node with an older membership may be the member's former machine, which has been replaced.
 		isLeftBehind := n.probed.health == stale && n.who.Index < who.Index
 		return n.hasSay() && n.who.is(who) && n.probed.health >= stale && !isLeftBehind
 	})
 }
 
-// updateNodes makes the nodes those of the file and of the rosters.
+// updateNodes rebuilds the list of known nodes from the gateway's file and the rosters, and stops probing the others.
 func (r *Relay) updateNodes() {
 	advertised, before, nodes := r.advertised(), r.nodes(), slices.Clone(r.listed)
 	for _, url := range slices.Sorted(maps.Keys(advertised)) {
@@ -170,9 +169,10 @@ func (r *Relay) updateNodes() {
 	}
 	for _, n := range nodes {
 		who, isAdvertised := advertised[n.url]
-		// A former cluster's word is not enough for a preferred node, which may be an invited learner by now.
+		// Only the roster of the cluster in use can make a preferred node trusted. A member of a former cluster may be an
+		// invited learner by now.
 		n.isAdvertised = isAdvertised && (!n.isPreferred || r.cluster == "" || r.cluster == who.Cluster)
-		// An address that does not answer counts as the member that advertises it.
+		// If the address does not answer, assume that it belongs to the member that the roster names.
 		if isAdvertised && n.probed.health < stale && !n.who.is(who) {
 			n.who, n.said = who, nil
 		}
@@ -207,7 +207,8 @@ func (r *Relay) start(n *node) {
 	r.watchers.Go(func() { r.tryNewConnections(ctx, n) })
 	r.watchers.Go(func() {
 		r.watch(ctx, n)
-		// This waits for POSTs, which can't move. It evicts more than once, because a request may just have chosen the node.
+		// Close the connections once their last requests have ended; a POST can't move to another node. Evict repeatedly,
+		// because a request may have chosen this node just before it was forgotten.
 		for isLast := false; !isLast && running.Err() == nil; time.Sleep(min(minProbeGap, r.limits.probeInterval)) {
 			isLast = n.closeIdle(0) == 0
 			n.evict()
@@ -216,7 +217,7 @@ func (r *Relay) start(n *node) {
 	})
 }
 
-// whyUnused returns "" for a node that guests may use.
+// whyUnused returns why guests must not use the node, or "" if they may.
 func (r *Relay) whyUnused(n *node) string {
 	known := r.rosterOf(n.who.Cluster)
 	answersElsewhere := func(other *node) bool {
@@ -242,14 +243,15 @@ func (r *Relay) whyUnused(n *node) string {
 	return ""
 }
 
-// settle brings the nodes and their states in line with the latest probes. News are a change of a list, a health or an identity.
+// settle chooses the cluster, and sets each node's state from the latest probes. hasNews means that a list of nodes, or a
+// node's health or identity, has changed.
 func (r *Relay) settle(hasNews bool) {
 	cluster := r.cluster
 	if r.chooseCluster(); hasNews || r.cluster != cluster {
 		r.updateNodes()
 		r.isUnsaved.Store(true)
 	}
-	// A file with only learners is meant to keep guests away from the voters.
+	// If the file lists only learners, the operator wants to keep guests away from the voters. So prefer those learners.
 	listsOnlyLearners := !slices.ContainsFunc(r.listed, func(n *node) bool {
 		return n.isSeed && n.who.Role != learner && n.who.Role != invited
 	})

@@ -11,14 +11,14 @@ import (
 	"metad/integrations/gateway/background"
 )
 
-// memory is what a gateway keeps over a restart. It does not say which cluster was in use.
+// memory is the content of the file in which the gateway keeps the members across restarts. It omits which cluster was in use.
 type memory struct {
 	Rosters []*roster `json:"clusters"`
-	// Who has last answered at each URL of the gateway's file.
+	// The node that last answered at each URL of the gateway's file.
 	Listed map[string]identity `json:"listed"`
 }
 
-// recall reads the memory. Without it, the gateway still has the nodes of its file.
+// recall loads the stored members. If that fails, the gateway starts with only the nodes of its file.
 func (r *Relay) recall() {
 	if r.memoryFile == "" {
 		return
@@ -49,7 +49,8 @@ func (r *Relay) recall() {
 	r.settle(true)
 }
 
-// remember reads the memory, and then keeps its file up to date until the context ends. Nothing else waits for the disk.
+// remember loads the stored members, and then saves each change until the context ends. It has its own goroutine, so that
+// requests and probes never wait for the disk.
 func (r *Relay) remember(ctx context.Context, recalled chan<- struct{}) {
 	r.recall()
 	close(recalled)

@@ -20,14 +20,14 @@ type metrics struct {
 
 func newMetrics() *metrics {
 	m := &metrics{responses: map[int]int64{}, refusals: map[string]int64{}}
-	// An alert sees the first increase only of a series that exists.
+	// Start each series at zero. Otherwise a Prometheus alert would miss its first increase.
 	for _, r := range []refusal{tooManyConnections, tooManyRequests, badMethod, badTarget, largeHead, largeBody, noNode} {
 		m.refusals[r.reason] = 0
 	}
 	return m
 }
 
-// countResponse takes an empty reason for the response of a node.
+// countResponse counts a response to a guest. `reason` is empty unless the gateway itself refused the request.
 func (m *metrics) countResponse(status int, reason string) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()

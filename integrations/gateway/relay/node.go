@@ -25,7 +25,7 @@ var (
 	errReset      = errors.New("broke off the request; `metadctl status` shows whether it serves")
 )
 
-// notTaken is a failure before a node has looked at a request.
+// notTaken is a failure that came before the node processed the request. So the request is safe to repeat.
 type notTaken struct{ error }
 
 func (e notTaken) Unwrap() error { return e.error }
@@ -36,27 +36,27 @@ type node struct {
 	// A hash of the URL; see rankFor.
 	hash uint64
 	pool
-	// What requests go by. Only `settle` sets it.
+	// The state by which requests choose a node. Only `settle` changes it.
 	state atomic.Pointer[nodeState]
 	pace  pace
-	// The first asks for a probe before its time, the second for one at the usual time.
+	// `wake` asks for a probe at once. `endRest` only ends the extra pause that the node has asked for; see `rest`.
 	wake, endRest chan struct{}
-	// Whether a report is on its way.
+	// Whether a report is being sent to the node.
 	isReporting atomic.Bool
 	observations
 
 	stayMutex sync.Mutex
-	// Ends when open requests should move to a healthier node, and is then replaced.
+	// `evict` cancels and replaces this context, so that open requests move to a healthier node.
 	stay    context.Context
 	endStay context.CancelFunc
 }
 
-// observations need Relay.mutex.
+// observations holds what the gateway knows about a node. Relay.mutex guards it.
 type observations struct {
-	// Whether the file has it in `nodes`, and in `prefer`.
+	// Whether the gateway's file lists the node in `nodes`, and in `prefer`.
 	isSeed, isPreferred bool
 	probed              probeResult
-	// The latest answer and its time. They outlast a failure.
+	// The node's latest answer to a probe, and its time. A failed probe does not clear them.
 	said    *Status
 	heardAt time.Time
 	// The node that last answered here, or the member that advertises the URL.
@@ -92,12 +92,12 @@ func newNode(text string, secure *tls.Config, handshakes *atomic.Int64) *node {
 	return n
 }
 
-// exchange sends a request, and returns as soon as the response can be passed on. New connections are charged to `payer`.
-// Without one, the request is the gateway's own, and stays at this node whatever its health.
+// exchange sends a request, and returns as soon as the response can be passed on. `payer` is the guest's rate limit, to which
+// new connections are charged. It is nil for the gateway's own requests, which are never evicted.
 func (n *node) exchange(ctx context.Context, r *request, l *limits, payer *bucket) (*response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	unwatch := func() bool { return false }
-	// A POST can't move, so it gets its full time here.
+	// A POST must not be repeated at another node, so an eviction does not cancel it.
 	if payer != nil && r.method != http.MethodPost {
 		n.stayMutex.Lock()
 		unwatch = context.AfterFunc(n.stay, func() { cancel(errEvicted) })
@@ -107,7 +107,7 @@ func (n *node) exchange(ctx context.Context, r *request, l *limits, payer *bucke
 	if r.isHeld {
 		timeout = l.holdTimeout
 	} else if payer != nil {
-		// A boot must not wait long for a node that hangs.
+		// Resume the usual probes, so that a booting guest does not wait long for a node that hangs.
 		signal(n.endRest)
 	}
 	got := &response{node: n, limits: l, silence: time.AfterFunc(r.within(timeout), func() { cancel(errSilent) })}
@@ -120,7 +120,7 @@ func (n *node) exchange(ctx context.Context, r *request, l *limits, payer *bucke
 		return nil, err
 	}
 	got.silence.Stop()
-	// Only a stream must still move. Any other response ends by itself.
+	// From here on, only a stream needs to be evicted. Any other response ends by itself.
 	if !got.isStream() {
 		unwatch()
 	}
@@ -130,7 +130,8 @@ func (n *node) exchange(ctx context.Context, r *request, l *limits, payer *bucke
 	return got, nil
 }
 
-// send tries a second connection if the first had served others before, and has ended: the node itself may be well.
+// send sends the request. If a reused connection fails, it tries once more where that is safe, because the node itself may be
+// healthy.
 func (n *node) send(ctx context.Context, r *request, got *response, payer *bucket) error {
 	for isLastTry := false; ; isLastTry = true {
 		conn, isNew, err := n.reserve(ctx, r, got.limits, payer)
@@ -150,7 +151,8 @@ func (n *node) send(ctx context.Context, r *request, got *response, payer *bucke
 	}
 }
 
-// explain replaces the errors that only say how an exchange has ended. Those of HTTP/2 have no exported types.
+// explain turns low-level errors into errSilent, errClosed or errReset. It must match texts, because Go does not export the
+// types of its HTTP/2 errors.
 func explain(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
@@ -161,7 +163,7 @@ func explain(ctx context.Context, err error) error {
 		return errSilent
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF), strings.HasPrefix(text, "http2: server sent GOAWAY"):
 		return errClosed
-	// The request was not sent, or the node has said that it stopped reading before it.
+	// Either the request was not sent, or the node has said that it did not process it.
 	case text == "http2: client conn not usable", strings.HasSuffix(text, "graceful shutdown GOAWAY"), strings.Contains(text, "REFUSED_STREAM"):
 		return notTaken{errClosed}
 	case strings.HasPrefix(text, "stream error"):

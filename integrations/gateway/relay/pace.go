@@ -25,7 +25,7 @@ func (p *pace) end() {
 	p.askedAt.Store(nil)
 }
 
-// delay is the time of the last probe, or that of the open one if it has taken longer already.
+// delay is the duration of the last probe, or the age of the running probe if that is longer.
 func (p *pace) delay() time.Duration {
 	if askedAt := p.askedAt.Load(); askedAt != nil {
 		return max(time.Since(*askedAt), time.Duration(p.last.Load()))

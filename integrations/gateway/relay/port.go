@@ -16,7 +16,7 @@ const logInterval = time.Minute
 type Port struct {
 	relay *Relay
 	nic   NIC
-	// Orders equally healthy nodes. So its reads don't jump between nodes that lag differently.
+	// Orders equally healthy nodes, so that the guest's reads don't alternate between nodes with different lags.
 	rank      ranking
 	server    *http.Server
 	listeners []net.Listener
@@ -95,8 +95,8 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 	p.relay.awaitStart()
 	ctx, cancel := context.WithCancel(p.ctx)
 	defer cancel()
-	// A guest that has left looks like one that has only closed its sending half, as nc does. Like a node, the gateway
-	// takes that for leaving only in a long poll or a stream.
+	// The gateway can't tell a guest that has disconnected from one that has closed only its sending half, as nc does. So,
+	// like a node, it cancels only long polls and streams when that happens.
 	if request.isHeld {
 		defer context.AfterFunc(incoming.Context(), cancel)()
 	}
@@ -113,7 +113,7 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 	p.noteResponse(response)
 	began := time.Now()
 	if err := response.copyTo(w, func() bool { return p.hasRegainedNode(response.node, began) }); err != nil {
-		// A regular end would pass off a part of the body as the whole.
+		// Abort the connection. After a normal end, the guest would take the partial body for the whole.
 		panic(http.ErrAbortHandler)
 	}
 }

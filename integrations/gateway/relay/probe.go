@@ -18,16 +18,16 @@ const minProbeGap = 100 * time.Millisecond
 type health int
 
 const (
-	// No guest may use it, whatever it answers. No probe has this result; see whyUnused.
+	// Guests must not use the node, whatever it answers. This comes from whyUnused, never from a probe.
 	unused health = iota
-	// It is unreachable or hangs, or it resets connections because it is quarantined or has not caught up.
+	// The node is unreachable or hangs, or it resets connections because it is quarantined or has not caught up.
 	down
-	// It does not know the key, perhaps because it was wiped, or its release has no gateways.
+	// The node does not know the gateway's key, perhaps because it was wiped. Or its release does not support gateways.
 	refusing
 	// No probe has ended yet.
 	unknown
 	stale
-	// It is about to stop, and ends its long polls and streams itself.
+	// The node is about to stop, and ends its long polls and streams itself.
 	draining
 	current
 )
@@ -58,7 +58,7 @@ type NodeState struct {
 	Problem string `json:"problem,omitempty"`
 }
 
-// Status is what a node knows of the gateway.
+// Status is a node's answer to a probe, or to Ask.
 type Status struct {
 	Name     string   `json:"name"`
 	Networks []string `json:"networks"`
@@ -66,15 +66,15 @@ type Status struct {
 	Current bool `json:"current"`
 	// The host that has the NIC. Empty if there is none.
 	Host string `json:"host"`
-	// The node lacks the report that the probe has named.
+	// Whether the node asks for the condition report, because it does not have the one whose digest the probe carried.
 	WantsVMs bool `json:"wantsVms"`
-	// The rest is only in the answer to a probe. An invited learner gives neither a version nor members.
+	// The remaining fields are set only in the answer to a probe. An invited learner sends neither a version nor members.
 	Node    identity `json:"node"`
 	Version uint64   `json:"version"`
 	Members []member `json:"members"`
 	// A node with many gateways asks for this much more time between two probes.
 	RestMs uint16 `json:"restMs"`
-	// How often it has read its certificates again.
+	// How many times the node has reloaded its certificates.
 	Reloads int `json:"reloads"`
 }
 
@@ -101,8 +101,8 @@ func (r *Relay) Check(ctx context.Context) []NodeState {
 	return r.Nodes()
 }
 
-// Ask returns the status from the first node that proves current, or else from a stale one. With a NIC, it names its host.
-// It does not need Run, and leaves no trace in the request log.
+// Ask asks all usable nodes, and returns the first current answer, or else a stale one. If a NIC is given, the answer names
+// its host. Ask works without Run, and does not appear in the nodes' request log.
 func (r *Relay) Ask(ctx context.Context, nic *NIC) (Status, error) {
 	type result struct {
 		status Status
@@ -177,15 +177,16 @@ func (r *Relay) probe(ctx context.Context, n *node, timeout time.Duration) probe
 	return probeResult{health: current, status: &status}
 }
 
-// watch probes a node until the context ends. The time of a request can't tell a hung node from a long poll, but a probe
-// beside it can. Requests leave a node only for one that does better, as in client/probe.go.
+// watch probes a node until the context ends. Probes are needed because a long poll on a hung node looks like any other long
+// poll. Requests leave a node only if another node is healthier, as in client/probe.go.
 func (r *Relay) watch(ctx context.Context, n *node) {
 	for {
 		result := r.awaitProbe(ctx, n)
 		if ctx.Err() != nil {
 			return
 		}
-		// The fault may lie in the connection. Only this goroutine writes `probed`.
+		// After two unanswered probes, try a new connection: the old one may be broken. Reading `probed` without the mutex is
+		// safe, because only this goroutine writes it.
 		if result.problem == errSilent.Error() && n.probed.problem == result.problem {
 			n.retireAll()
 		}
@@ -204,7 +205,7 @@ func (r *Relay) watch(ctx context.Context, n *node) {
 	}
 }
 
-// rest puts off a probe, unless something depends on it.
+// rest delays the next probe by the time that a busy node has asked for. A guest's request or a new report ends the delay.
 func (n *node) rest(ctx context.Context, duration time.Duration) {
 	select {
 	case <-ctx.Done():
@@ -221,7 +222,7 @@ func signal(channel chan<- struct{}) {
 	}
 }
 
-// awaitProbe returns the result of a probe. It waits beyond the usual time only while no other node is much faster.
+// awaitProbe runs one probe. After probeTimeout, it keeps waiting only while no other node is much faster.
 func (r *Relay) awaitProbe(ctx context.Context, n *node) probeResult {
 	n.pace.begin()
 	defer n.pace.end()
@@ -237,7 +238,8 @@ func (r *Relay) awaitProbe(ctx context.Context, n *node) probeResult {
 			if hasRivals, areFaster := r.rivalsOf(n); areFaster {
 				cancel(errSilent)
 			} else if !hasRivals {
-				// This moves no request, and a late answer still counts.
+				// No other node is usable, so marking this one as down evicts no request. The probe continues, and its answer
+				// still counts.
 				r.setState(n, probeResult{health: down, problem: errSilent.Error()})
 			}
 		}
@@ -247,7 +249,8 @@ func (r *Relay) awaitProbe(ctx context.Context, n *node) probeResult {
 func (r *Relay) setState(n *node, result probeResult) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	// After an election, the nodes are current again within moments of each other. So a stale one gets a second probe.
+	// Leave a stale node only after its second stale probe. After an election, all nodes become current at almost the same
+	// time.
 	staysStale := result.health == stale && n.probed.health == stale
 	health, who := n.probed.health, n.who
 	if n.probed = result; result.status != nil {
@@ -260,7 +263,7 @@ func (r *Relay) setState(n *node, result probeResult) {
 	}
 }
 
-// probeSoon is for a node that has failed a request, or is about to stop, although it counts as usable.
+// probeSoon brings the next probe forward, if the node still counts as usable. Call it when a request shows otherwise.
 func (n *node) probeSoon() {
 	if n.state.Load().health >= stale {
 		signal(n.wake)
@@ -268,7 +271,7 @@ func (n *node) probeSoon() {
 }
 
 func (r *Relay) logChange(n *node, before, now *nodeState) {
-	// Some problems differ each time, by a port number.
+	// Log a changed reason at most once in logInterval, because some errors contain a different port number each time.
 	hasNewReason := now.problem != n.loggedProblem && time.Since(n.loggedAt) >= logInterval
 	if now.health == before.health && !hasNewReason {
 		return

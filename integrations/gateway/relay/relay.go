@@ -32,7 +32,7 @@ import (
 // The ALPN protocols by which the manage port of a node recognizes a gateway: HTTP/2, and the HTTP/1.1 of release 0.6.0.
 const protocol, oldProtocol = "metad-gateway/2", "metad-gateway/1"
 
-// In the file, and of each cluster.
+// The most nodes in one list of the gateway's file, and the most members taken from one cluster.
 const maxNodes = 64
 
 // Config is the part of the gateway's file that the relay needs.
@@ -41,9 +41,9 @@ type Config struct {
 	Nodes []string
 	// URLs of the nodes that guests use first. They need not be among Nodes.
 	Prefer []string
-	// Whether it uses only Nodes and Prefer, and no member that it learns of.
+	// If true, the relay uses only Nodes and Prefer, and ignores the members that it learns of.
 	HasFixedNodes bool
-	// Where it keeps what it has learned. Empty: nowhere.
+	// The file in which the relay stores the members that it learns of. If empty, it stores nothing.
 	MemoryFile string
 	// PEM. Without it, the machine's authorities verify the nodes.
 	CA []byte
@@ -71,13 +71,13 @@ type Relay struct {
 	// Fingerprint is the SHA-256 of the public key (SPKI) in hex, by which the nodes know the gateway.
 	Fingerprint string
 
-	// The listed nodes, followed by the learned ones; see `nodes`.
+	// The nodes of the gateway's file, followed by the learned ones. Read it with `nodes`.
 	known         atomic.Pointer[[]*node]
 	hasFixedNodes bool
 	memoryFile    string
-	// Why the memory could not be stored.
+	// The last error from writing memoryFile.
 	saveProblem atomic.Pointer[string]
-	// Whether the memory may differ from its file.
+	// Whether memoryFile may be out of date.
 	isUnsaved atomic.Bool
 	// Nil before Run.
 	startedAt atomic.Pointer[time.Time]
@@ -88,19 +88,19 @@ type Relay struct {
 	// The nodes of the file.
 	listed  []*node
 	rosters []*roster
-	// The one in use, and when it last had a current voter. It is empty while no voter answers.
+	// The id of the cluster in use, and when it last had a current voter. The id is empty while no voter answers.
 	cluster          string
 	clusterCurrentAt time.Time
 
 	secure *tls.Config
 	log    *slog.Logger
 	limits limits
-	// Connections of guests beyond those that each port has for certain.
+	// How many connections of the shared pool are in use; see limits.sharedConnections.
 	sharedConnections atomic.Int64
 	metrics           *metrics
 	// The SHA-256 of each certificate in Config.CA, in hex.
 	authorities []string
-	// Tells this process from another with the same key.
+	// A random id, by which the nodes tell this process from another with the same key.
 	runID string
 	// Nil until SetCondition.
 	report atomic.Pointer[conditionReport]
@@ -153,7 +153,8 @@ func New(config Config) (*Relay, error) {
 	return r, nil
 }
 
-// TakeLists replaces the nodes of the file by those of an idle relay. A node that stays known keeps its requests.
+// TakeLists copies the lists `nodes` and `prefer` from a relay that is not running. Requests to nodes that stay known
+// continue.
 func (r *Relay) TakeLists(from *Relay) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -168,7 +169,7 @@ func (r *Relay) TakeLists(from *Relay) {
 	r.settle(true)
 }
 
-// nodes returns all that are known now. The list never changes.
+// nodes returns the known nodes. The slice is never modified, so the caller needs no lock.
 func (r *Relay) nodes() []*node {
 	return *r.known.Load()
 }
@@ -181,7 +182,7 @@ func (r *Relay) Run(ctx context.Context) {
 		defer close(remembered)
 		r.remember(ctx, recalled)
 	}()
-	// That goroutine may hang in the file system.
+	// Don't wait long for `remember`, which may hang in the file system.
 	awaitBriefly := func(done <-chan struct{}) {
 		select {
 		case <-done:
@@ -213,7 +214,7 @@ func tlsConfig(certificate *tls.Certificate, ca []byte) (*tls.Config, error) {
 	secure := &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		NextProtos: []string{protocol, oldProtocol},
-		// With `Certificates`, Go would withhold it from a node that names its own authorities.
+		// With `Certificates`, Go would send no certificate to a node that asks for one from its own authorities.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return certificate, nil },
 	}
 	if len(ca) > 0 {

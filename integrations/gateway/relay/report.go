@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// As much as a node accepts.
+// The limits that a node enforces on a report.
 const (
 	maxReportedNICs = 2000
 	maxWarnings     = 32
@@ -27,10 +27,10 @@ type Condition struct {
 	Unserved []Unserved
 }
 
-// VM is a running VM, by one of its served NICs.
+// VM describes one served NIC of a running VM.
 type VM struct {
 	NIC
-	// Without it, the following fields are unknown.
+	// If false, the following fields are unknown.
 	HasSMBIOS         bool
 	Product, AssetTag string
 	// Whether its serial number or a kernel option selects cloud-init's data source NoCloud.
@@ -43,8 +43,9 @@ type Unserved struct {
 	Tap, State, Reason string
 }
 
-// conditionReport tells the nodes of all VMs, also of those that never ask. Each probe names its digest, and a node that
-// lacks it asks for the rest. So it has only facts that rarely change.
+// conditionReport tells the nodes about all VMs, including those that send no requests. Each probe carries the report's
+// digest, and a node that does not know the digest asks for the whole report. So a report should hold only facts that rarely
+// change.
 type conditionReport struct {
 	Condition
 	findings findings
@@ -107,7 +108,7 @@ func first[T any](list []T, count int) []T {
 	return list[:min(len(list), count)]
 }
 
-// each never returns nil, which JSON would have as null.
+// each converts every element. It never returns nil, which JSON would encode as null.
 func each[T, R any](list []T, convert func(T) R) []R {
 	results := make([]R, len(list))
 	for i, one := range list {
@@ -116,7 +117,7 @@ func each[T, R any](list []T, convert func(T) R) []R {
 	return results
 }
 
-// sendReport outlasts the probe: waiting for it would delay the next one. After a failure, the node asks again.
+// sendReport sends the report in the background, so that it does not delay the next probe. If it fails, the node asks again.
 func (r *Relay) sendReport(ctx context.Context, n *node, report *conditionReport) {
 	if !n.isReporting.CompareAndSwap(false, true) {
 		return

@@ -35,11 +35,11 @@ type request struct {
 	method, target string
 	header         http.Header
 	body           []byte
-	// A long poll or a stream.
+	// Whether the request is a long poll or a stream, which a node holds open.
 	isHeld bool
-	// Whether a second node may get it although the first may have acted on it.
+	// Whether the request may be sent to a second node, even if the first may have acted on it.
 	isRepeatable bool
-	// No node is waited for beyond this time, unless it is zero.
+	// When the gateway stops waiting for nodes. Zero means no deadline.
 	deadline time.Time
 }
 
@@ -106,7 +106,7 @@ func readRequest(incoming *http.Request, nic NIC) (*request, *refusal) {
 	return r, nil
 }
 
-// readBody leaves trailers behind.
+// readBody reads the guest's body, up to maxBodyBytes. Trailers are not forwarded.
 func readBody(incoming *http.Request) ([]byte, *refusal) {
 	if incoming.ContentLength == 0 {
 		return nil, nil
@@ -124,8 +124,8 @@ func readBody(incoming *http.Request) ([]byte, *refusal) {
 	return body, nil
 }
 
-// classify finds the two kinds of request that must not be repeated. A POST may have been stored. A long poll that names
-// no version would miss a change between its two attempts, and its client would never know.
+// classify tells whether a request is a long poll or a stream, and whether it may be repeated. Two kinds must not be repeated.
+// A POST may already have been stored. A long poll without a version would silently miss a change between the two attempts.
 func classify(incoming *http.Request) (isHeld, isRepeatable bool) {
 	if incoming.Method != http.MethodGet && incoming.Method != http.MethodHead {
 		return false, incoming.Method != http.MethodPost
@@ -144,7 +144,8 @@ func classify(incoming *http.Request) (isHeld, isRepeatable bool) {
 	return true, err == nil || strings.Contains(incoming.Header.Get("If-None-Match"), `"`)
 }
 
-// concernsOneHop is a fixed list. Names in `Connection` don't count: they would let a guest remove any header.
+// concernsOneHop tells whether a header is hop-by-hop. It ignores the names in `Connection`, which would let a guest remove
+// any header.
 func concernsOneHop(name string) bool {
 	switch name {
 	case "Connection", "Content-Length", "Expect", "Host", "Http2-Settings", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding", "Upgrade":
@@ -153,15 +154,16 @@ func concernsOneHop(name string) bool {
 	return strings.HasPrefix(name, "Proxy-")
 }
 
-// namesSender takes a canonical name. Some servers read an underscore as a hyphen, and nodes know no name with one.
+// namesSender tells whether a guest could use the header to pose as another machine. `name` must be in canonical form. All
+// names with an underscore count, because some servers read it as a hyphen, and the nodes use no such header.
 func namesSender(name string) bool {
 	return name == "Forwarded" || name == "X-Metad-Network" || name == "X-Tenant-Id" || name == "X-Real-Ip" ||
 		strings.HasPrefix(name, gatewayPrefix) || strings.HasPrefix(name, "X-Forwarded-") ||
 		strings.HasPrefix(name, "X-Instance-Id") || strings.Contains(name, "_")
 }
 
-// affectsSharing names the headers that HTTP/2 acts on, and the metadata API ignores. With one, a guest could go before
-// the others. The other is split into any number of fields.
+// affectsSharing tells whether a header could harm other guests on the shared HTTP/2 connection. Priority would let a guest
+// jump the queue, and HTTP/2 splits Cookie into any number of fields. The metadata API uses neither.
 func affectsSharing(name string) bool {
 	return name == "Priority" || name == "Cookie"
 }
@@ -180,7 +182,7 @@ func statusRequest(nic *NIC, report *conditionReport) *request {
 }
 
 func newRequest(method, target string) *request {
-	// Without that entry, Go would name itself.
+	// The nil entry keeps Go from adding its own User-Agent.
 	return &request{method: method, target: target, header: http.Header{"User-Agent": nil}, isRepeatable: true}
 }
 
@@ -196,7 +198,7 @@ func (r *request) setNIC(nic NIC) {
 
 // outgoing returns the request for one try.
 func (r *request) outgoing(ctx context.Context) *http.Request {
-	// Go sends an opaque target as it is, but would take one with two slashes for a host.
+	// Go sends an opaque target unchanged, but would read a leading "//" as the start of a host name.
 	target := &url.URL{Scheme: "http", Host: authority, Opaque: r.target}
 	if strings.HasPrefix(r.target, "//") {
 		target.Opaque = "//" + authority + r.target
@@ -208,12 +210,12 @@ func (r *request) outgoing(ctx context.Context) *http.Request {
 	return outgoing.WithContext(ctx)
 }
 
-// shortened makes a text of the hypervisor's users acceptable to the nodes.
+// shortened cuts a text, such as a VM's name, to the length that the nodes accept, and removes invalid UTF-8.
 func shortened(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), maxVMBytes)], "")
 }
 
-// header leaves a valid NIC unchanged. No other can end the line.
+// header escapes the NIC's name for use in a header. A valid name is unchanged, and an invalid one can't inject a line break.
 func (n NIC) header() string {
 	return url.PathEscape(n.String())
 }

@@ -23,7 +23,7 @@ type response struct {
 	isWhole bool
 	node    *node
 	limits  *limits
-	// Ends the exchange. It runs only while the gateway waits for the node.
+	// Cancels the exchange if the node is silent for too long. It runs only while the gateway waits for the node.
 	silence *time.Timer
 	onClose func()
 }
@@ -38,7 +38,7 @@ func (r *response) readIfSmall() error {
 		return nil
 	}
 	defer r.closeBody()
-	// It reads to the end of the stream: closing it any earlier would send a reset.
+	// Read to the end of the stream. Closing the body earlier would send an HTTP/2 reset.
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxBufferedBytes+1))
 	r.body, r.isWhole = body, err == nil
 	return err
@@ -52,7 +52,8 @@ func (r *response) close() {
 	}
 }
 
-// closeBody closes it only once: each time, Go would add its unread bytes to the connection's window.
+// closeBody makes sure that the body is closed only once. Each further Close would add the unread bytes to the connection's
+// flow control window again.
 func (r *response) closeBody() {
 	r.Body.Close()
 	r.Body = http.NoBody
@@ -86,7 +87,7 @@ func (r *response) rejection() error {
 		return denial{errors.New(printable(string(r.start())))}
 	}
 	if r.StatusCode == http.StatusServiceUnavailable {
-		// It has no room for the connection, and has not looked at the request.
+		// The node has no room for the connection, and has not processed the request.
 		return notTaken{fmt.Errorf("is full: %s", printable(string(r.start())))}
 	}
 	if r.StatusCode >= http.StatusBadRequest {
@@ -115,7 +116,8 @@ func printable(text string) string {
 	}, text[:min(len(text), 300)]))
 }
 
-// copyTo ends a stream between two events once `shouldMove` says so. Its client then connects again, and misses nothing.
+// copyTo sends the response to the guest. It ends a stream between two events if `shouldMove` returns true. The guest then
+// reconnects, reaches a better node, and misses no event.
 func (r *response) copyTo(w http.ResponseWriter, shouldMove func() bool) error {
 	header := w.Header()
 	// Otherwise http.Server would guess a type.

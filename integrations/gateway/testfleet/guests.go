@@ -62,7 +62,7 @@ func (f *fleet) boot() {
 
 type guest struct {
 	fleet *fleet
-	// Gets the number of failures so far.
+	// Opens a connection. The number of failures so far selects the node.
 	dial     func(failures int) (net.Conn, error)
 	failures int
 	header   string

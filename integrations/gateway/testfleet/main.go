@@ -61,7 +61,7 @@ func main() {
 		for next := (command{}); input.Decode(&next) == nil; {
 			commands <- next
 		}
-		// Also in the middle of a command.
+		// Exit when the input ends, even in the middle of a command.
 		os.Exit(0)
 	}()
 	for next := range commands {

@@ -56,7 +56,8 @@ func read() (*Topology, error) {
 	return New(links), nil
 }
 
-// readVLANs asks for ranges. The library's BridgeVlanList would return 4094 entries for each untagged NIC of Proxmox.
+// readVLANs reads the VLANs of all ports as ranges. The library's BridgeVlanList would return 4094 entries for each untagged
+// NIC of Proxmox.
 func readVLANs(links []Link) error {
 	const filterCompressedVLANs = 1 << 2
 	request := nl.NewNetlinkRequest(unix.RTM_GETLINK, unix.NLM_F_DUMP)

@@ -24,15 +24,15 @@ type Link struct {
 	// DefaultVLAN is the VLAN of a bridge's untagged ports. VLANAware says whether the bridge filters by VLAN.
 	DefaultVLAN int
 	VLANAware   bool
-	// VLANs are those that a port of a VLAN-aware bridge may carry. PVID is that of its untagged frames, or 0.
+	// VLANs are the VLANs that a port of a VLAN-aware bridge may carry. PVID is the VLAN of its untagged frames, or 0.
 	VLANs []VLANRange
 	PVID  int
 	// Untagged are the VLANs whose frames leave the port without a tag.
 	Untagged []VLANRange
 }
 
-// GuardedGroup is the device group of taps that the guard protects wherever they are. Unlike a file, a group reaches the
-// rules without any process, and ends with its device. The number spells "mdg2".
+// GuardedGroup is the device group of taps that the guard protects wherever they are. The nftables rules match the group
+// directly, so this needs no running process, and ends when the device is deleted. In ASCII, the number spells "mdg2".
 const GuardedGroup = 0x6d646732
 
 // IsTapOrVeth is false for the devices that never lead to just one guest, such as a bridge or the machine's own NIC.
@@ -87,7 +87,8 @@ type Place struct {
 	VLAN int
 }
 
-// outerPort looks through the bridge of pve-firewall. It returns the port that stands for a device, and its bridge.
+// outerPort returns the port and the bridge by which a device joins its network. That is usually the device itself. If
+// pve-firewall has put a bridge in between, it is the port that connects that bridge to the real one.
 func (t *Topology) outerPort(link Link) (port, bridge Link) {
 	bridge, _ = t.ByIndex(link.Master)
 	if ids := firewallBridge.FindStringSubmatch(bridge.Name); ids != nil {
@@ -101,7 +102,7 @@ func (t *Topology) outerPort(link Link) (port, bridge Link) {
 	return link, bridge
 }
 
-// PlaceOf looks through the bridge of pve-firewall.
+// PlaceOf returns the bridge and VLAN of a device. It skips the extra bridge of pve-firewall.
 func (t *Topology) PlaceOf(link Link) Place {
 	link, bridge := t.outerPort(link)
 	if !bridge.VLANAware {
@@ -141,15 +142,17 @@ func (p Place) String() string {
 	return config.Network{Bridge: p.Bridge.Name, VLAN: p.VLAN}.Place()
 }
 
-// Foreign lists bridge ports by their indexes, in ascending order.
+// Foreign lists the bridge ports that the guard exempts, by index in ascending order.
 type Foreign struct {
-	// Ports carry none of the networks.
+	// Ports carry none of the gateway's networks.
 	Ports []int
-	// Trunks carry networks only with a tag, as an untagged NIC of Proxmox does. Their untagged frames are foreign.
+	// Trunks carry the gateway's networks only with a VLAN tag, as an untagged NIC of Proxmox does. Only their untagged frames
+	// are exempt.
 	Trunks []int
 }
 
-// Foreign counts the ports of a bridge of pve-firewall like its outer port, because rules can rewrite a frame on that bridge.
+// Foreign returns the ports that the guard exempts. All ports of a pve-firewall bridge are treated like its outer port,
+// because firewall rules can rewrite a frame on that bridge.
 func (t *Topology) Foreign(networks []config.Network) (foreign Foreign) {
 	for _, link := range t.Links {
 		if master, _ := t.ByIndex(link.Master); master.Kind != "bridge" {
