@@ -22,7 +22,7 @@ func (a *Agent) noteAccess(access client.Access) {
 	}
 }
 
-// lockOut returns why the answers show a loss of access rather than data, or nil.
+// lockOut returns an error if the nodes say that this machine has lost its access. Its files must then stay as they are.
 func (t *target) lockOut() error {
 	for _, s := range t.sources {
 		switch registration := t.agent.registration; {
@@ -37,7 +37,8 @@ func (t *target) lockOut() error {
 	return nil
 }
 
-// possibleLockOut handles the nodes that don't tell the access. Their 404 may mean that the machine is not registered.
+// possibleLockOut is lockOut for nodes before 0.6.0, which don't report the access. Their 404 may mean either a missing value
+// or an unregistered machine.
 func (t *target) possibleLockOut(values snapshot) error {
 	for _, s := range t.sources {
 		switch {
@@ -55,7 +56,8 @@ func (t *target) lacksSelf(values snapshot) bool {
 	return values.at(self) == nil && slices.ContainsFunc(t.Keys, func(key string) bool { return isWithin(key, self) })
 }
 
-// mayUseDefaults tells whether a machine that may not be registered gets a new file from the template's defaults, as with confd.
+// mayUseDefaults tells whether a missing file may be rendered from the template's defaults although the machine may be
+// unregistered. confd does that too.
 func (t *target) mayUseDefaults(values snapshot) bool {
 	return t.Src != "" && !t.lacksSelf(values)
 }

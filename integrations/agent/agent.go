@@ -1,4 +1,11 @@
 // Package agent keeps files up to date with metadata, and tells the cluster what it has applied.
+//
+// The package uses these terms:
+//   - A resource is a file in conf.d. It describes one destination file. A target is a resource with its run-time state.
+//   - A source is a watched metadata path. Its state is its value at a version.
+//   - A task is due when it should be attempted as soon as possible.
+//   - A claim tells a node that the agent has applied a version, or at which step it has failed.
+//   - A run is one process of the agent. Several runs may work on the same files, such as a service and a call with -once.
 package agent
 
 import (
@@ -23,7 +30,7 @@ type Agent struct {
 	settings config.Settings
 	client   *client.Client
 	log      *slog.Logger
-	// Gets the differences of a dry run.
+	// A dry run prints its diffs here.
 	out     io.Writer
 	hangups <-chan os.Signal
 	timing  timing
@@ -35,7 +42,7 @@ type Agent struct {
 	visits             state.Visits
 
 	folder config.Folder
-	// Reads conf.d again.
+	// The task of reading conf.d again.
 	loading task
 	// In the order of their resource files.
 	targets []*target
@@ -49,30 +56,31 @@ type Agent struct {
 	drafts map[*target]*draft
 	// Gets each draft whose check has ended in the background.
 	checked chan *draft
-	// The lock of all targets. It stays while there are drafts, because another run would remove them.
+	// The Writing lock of all targets. It is held while there are drafts, because another run would delete their files.
 	writing *os.File
-	// Whether further reloads and retries wait for a reload that is not slow yet.
+	// Whether other reloads and retries are waiting for a running reload; see nextTurn.
 	isWaitingForTurn bool
-	// Counts the replaced files and the successful reloads. Each may help a task that has failed before it.
+	// Counts the replaced files and the successful reloads. A failed task is retried when this has grown, because the cause of
+	// its failure may be gone.
 	progress int
-	// In a row. The pause before the next one grows with them.
+	// The number of retries in a row. The pause before the next retry grows with it.
 	retries int
 	// Whether the staged copies of earlier runs are gone.
 	isTidy bool
-	// The last outcome. It stays while the next version is being applied.
+	// The claims for the last outcome. They stay in effect while the next version is being applied.
 	claims  claims
 	promise *promise
 }
 
-// Tests have other values.
+// timing holds the agent's delays. Tests shorten them.
 type timing struct {
 	// Between the attempts at a task.
 	backoff client.Backoff
-	// How long a reload keeps the next one waiting.
+	// The longest time that a running reload delays the next reload.
 	slowReload time.Duration
 	// How long a stop waits for a reload that may be restarting the agent.
 	restartWait time.Duration
-	// How long a check keeps the other files waiting.
+	// The longest time that a running check delays the other files. After that, it continues in the background.
 	slowCheck time.Duration
 }
 
@@ -116,12 +124,12 @@ func (a *Agent) renewAll() {
 	}
 }
 
-// load reads conf.d again, and then the paths that are new.
+// load reads conf.d again, and then fetches the metadata of newly watched paths.
 func (a *Agent) load(ctx context.Context) {
 	folder, err := config.LoadFolder(a.settings)
 	if err != nil {
 		a.log.Error("keeping the previous resources", "error", err)
-		// The version is incomplete only if it may have changed the resources.
+		// A broken conf.d counts as a failure of this version only if some resource writes resource files.
 		if !slices.ContainsFunc(a.folder.Resources, a.folder.IsWrittenBy) {
 			err = nil
 		}
@@ -135,7 +143,8 @@ func (a *Agent) load(ctx context.Context) {
 	a.read(ctx, slices.DeleteFunc(slices.Clone(a.sources), func(s *source) bool { return slices.Contains(known, s) }))
 }
 
-// use keeps the unchanged targets, the reloads that may be running, and the sources, which know the versions that were seen.
+// use switches to the resources of this folder. It keeps the unchanged targets and any running reloads. It also keeps the
+// sources, because they remember which versions were seen.
 func (a *Agent) use(folder config.Folder) {
 	for _, name := range folder.LinkedFolders {
 		if !slices.Contains(a.folder.LinkedFolders, name) {
@@ -172,7 +181,7 @@ func (a *Agent) targetFor(resource config.Resource, known []*target) *target {
 		}
 		t.replacements = known[i].replacements
 	}
-	// An earlier promise does not cover this resource.
+	// This resource is new or changed, so the pending claims don't cover it.
 	a.promise = nil
 	if i := slices.IndexFunc(a.targets, func(other *target) bool { return other.RealDest == t.RealDest }); i >= 0 {
 		a.log.Warn("two resources have the same dest, and overwrite each other", "dest", t.Dest, "first", a.targets[i].Name, "second", t.Name)

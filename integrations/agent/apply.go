@@ -8,8 +8,8 @@ import (
 	"metad/integrations/client"
 )
 
-// apply does all that needs no waiting for a reload or for another run: the files, then the reloads, then the failed
-// tasks again. Call it again after each event.
+// apply updates the files, starts the reloads, and retries failed tasks. It returns when the remaining work must wait for a
+// reload or for another run. Call it again after each event.
 func (a *Agent) apply(ctx context.Context) {
 	for ctx.Err() == nil {
 		select {
@@ -22,7 +22,7 @@ func (a *Agent) apply(ctx context.Context) {
 		}
 		a.catchUp(ctx)
 		a.updateFiles(ctx)
-		// The files of a new resource belong to this version too, so they come before the reloads.
+		// A resource file has changed. Load it and write its files before any reload, because they belong to the same version.
 		if a.loading.isDue {
 			continue
 		}
@@ -39,8 +39,8 @@ func (a *Agent) hangUp() {
 	a.renewAll()
 }
 
-// updateFiles handles the due targets in their order, and queues their reloads. Targets stay due while another run has
-// them, or while their reload or a slow check runs.
+// updateFiles handles the due targets in order, and queues their reloads. A target stays due while another run has locked it,
+// or while its reload or a slow check is running.
 func (a *Agent) updateFiles(ctx context.Context) {
 	a.locks.forgetConflicts()
 	if !a.hasDueTask() && !a.hasHadVisit() {
@@ -70,7 +70,8 @@ func (a *Agent) unlock() {
 	a.writing = nil
 }
 
-// sweep returns whether it must be repeated. `isFresh` tells that the states were read while this run had the lock.
+// sweep makes one pass over the due targets, and returns whether another pass is needed. `isFresh` is true once the metadata
+// has been read under this run's lock.
 func (a *Agent) sweep(ctx context.Context, isFresh *bool) (again bool) {
 	for _, t := range a.targets {
 		if !t.isDue || !a.reserve(t) {
@@ -84,9 +85,10 @@ func (a *Agent) sweep(ctx context.Context, isFresh *bool) (again bool) {
 		needsRead := !*isFresh && t.mayBeNewer(change)
 		switch {
 		case t.reload.isRunning() || t.waitsForCheck():
-			// The command must not see its files change.
+			// The target stays due: a running command must not see its files change.
 		case ctx.Err() != nil && (needsRead || t.CheckCmd != "" && !t.hasOutcomeFor(change)):
-			// A stop starts no request and no command. Files that need neither still get the version of their neighbours.
+			// The agent is stopping, so it starts no request and no check. It still installs files that need neither, up to
+			// this one.
 			return false
 		case needsRead:
 			a.readAgain(ctx)
@@ -101,8 +103,9 @@ func (a *Agent) sweep(ctx context.Context, isFresh *bool) (again bool) {
 	return again
 }
 
-// maybeRecheck repeats a failed check before its reload, if a file with that reload has been replaced since. For example,
-// a certificate may be checked against its key, which comes later. The reload must not meet only half of the pair.
+// maybeRecheck makes a failed check due again if another file with the same reload has been replaced since. For example, a
+// certificate fails its check until its key, which comes later, is installed. The reload must not run with only half of the
+// pair.
 func (a *Agent) maybeRecheck() (hasRetry bool) {
 	for _, t := range a.targets {
 		if t.isDue || t.reload == nil || t.failure == nil || t.failure.step != client.Check || t.hasTimedOut() {
@@ -115,7 +118,8 @@ func (a *Agent) maybeRecheck() (hasRetry bool) {
 	return hasRetry
 }
 
-// markDependents handles a destination that is a resource file or a template. It returns whether it is a template.
+// markDependents is called after a file is written. If that is a resource file, conf.d must be read again. If it is a
+// template, the targets that use it become due, and the result is true.
 func (a *Agent) markDependents(written *target) (isTemplate bool) {
 	if a.settings.DryRun {
 		return false
@@ -129,10 +133,11 @@ func (a *Agent) markDependents(written *target) (isTemplate bool) {
 	return isTemplate
 }
 
-// markAffected makes the targets due whose render a successful reload has outdated. With confd, a later resource sees all
-// that an earlier reload has done, such as a new file, or a disk mounted over its destination.
+// markAffected makes the targets due that a successful reload has made out of date. This matches confd, where a later resource
+// sees all effects of an earlier reload, such as a new file, or a disk mounted over its destination.
 func (a *Agent) markAffected(r *reload) {
-	// Effects only travel forward, so that two reloads can't keep each other due.
+	// Apart from changed templates, a reload affects only later targets. Otherwise two reloads could trigger each other for
+	// ever.
 	earlier := a.reloads[:slices.Index(a.reloads, r)+1]
 	isLater := false
 	for _, t := range a.targets {

@@ -8,12 +8,13 @@ import (
 	"metad/integrations/client"
 )
 
-// claims has what to say at each path. Each claim speaks for all files: a node may have no record of the other paths, as
-// after its restart, and would take this claim for the whole truth.
+// claims holds the claim to send with the requests for each path. Each claim must be true for all files, not only for those of
+// its path: after a restart, a node may know only one of the agent's paths, and trusts that claim alone.
 type claims map[*source]client.Claim
 
-// promise is a version whose files are installed. It is applied once its reloads have succeeded. Without it, versions
-// that follow each other faster than a reload would never be claimed.
+// promise holds the claims for a version whose files are installed, but whose reloads are pending. The claims take effect when
+// those reloads have succeeded. Without this, the agent would never claim anything while versions arrive faster than it
+// reloads.
 type promise struct {
 	claims  claims
 	reloads []*reload
@@ -55,8 +56,8 @@ func (a *Agent) notePromised(ended *reload) {
 	}
 }
 
-// claimsToHold returns the claims for long polls. A node that has restarted takes an open poll with a claim to mean that it
-// sees all paths again. So while a path can't be read, the others don't say "applied".
+// claimsToHold returns the claims to send with long polls. While any path can't be read, it omits the "applied" claims. A
+// restarted node would take such a claim as proof that it has seen all of the agent's paths again.
 func (a *Agent) claimsToHold() claims {
 	held := maps.Clone(a.claims)
 	if slices.ContainsFunc(a.sources, func(s *source) bool { return s.problem != "" }) {
@@ -65,7 +66,7 @@ func (a *Agent) claimsToHold() claims {
 	return held
 }
 
-// report sends the claims when no long poll will carry them.
+// report sends the claims with ordinary reads. It is for runs without -watch, which have no long polls.
 func (a *Agent) report(ctx context.Context) {
 	each(a.sources, func(s *source) {
 		if a.claims[s].Version == 0 || s.problem != "" {

@@ -16,7 +16,7 @@ import (
 
 const self = "/self"
 
-// The documents of cloud-init. The answer for a path above one does not contain it.
+// The paths of cloud-init's documents. Each must be watched by itself, because a read of a parent path does not include it.
 var documentPaths = regexp.MustCompile(`^/(latest|\d{4}-\d\d-\d\d|openstack|nocloud|1\.0/(meta|user)-data)(/|$)`)
 
 // watchedPaths returns the paths that contain the keys of the resource: each document, and one path for all other keys.
@@ -33,7 +33,8 @@ func watchedPaths(r config.Resource) []string {
 	case others == nil && paths != nil:
 		return paths
 	case others != nil && allWithin(others, self):
-		// A deeper 404 would not tell a removed value from a machine that is not registered.
+		// Watch all of /self. From a 404 for a deeper path, the agent could not tell a removed value from an unregistered
+		// machine.
 		return append(paths, self)
 	case r.Src == "":
 		return others
@@ -75,7 +76,7 @@ func contentOf(r config.Resource, s snapshot, probes render.Probes) ([]byte, err
 	for _, key := range r.Keys {
 		flatten(store, path.Join("/", strings.TrimPrefix(key, r.Prefix)), s.at(key))
 	}
-	// Like confd, take an edited template without a restart.
+	// Read the template each time, so that an edit takes effect without a restart, as in confd.
 	text, err := config.ReadFile(r.Src)
 	if err != nil {
 		return nil, err

@@ -9,7 +9,8 @@ import (
 	"metad/integrations/client"
 )
 
-// draft is a staged copy. It outlasts Agent.updateFiles only because of a slow check.
+// draft is the new content of a target, staged in a hidden file beside the destination. It outlives a call of
+// Agent.updateFiles only if its check is slow.
 type draft struct {
 	file
 	staged string
@@ -28,11 +29,12 @@ func (t *target) prepare(ctx context.Context, c *change) (isReady bool) {
 		return true
 	}
 	if outdated := a.drafts[t]; outdated != nil {
-		// This check is slow, but does not hang. Without the wait, a file that keeps changing would never be replaced.
+		// The content has changed during a slow check. Wait long enough for the new check to finish, or a file that keeps
+		// changing would never be replaced.
 		patience += 2 * outdated.took
 		t.discard()
 	}
-	// Without the marker, the next start still finds the copy, unless the resource has gone.
+	// The error is harmless. Without the marker, the next start still removes the staged copy, unless its resource is gone.
 	_ = a.staged.Add(t.Dest)
 	staged, err := c.wanted.stage(t.Dest)
 	d := &draft{file: c.wanted, staged: staged, progress: a.progress, failure: failedAt(client.Install, err)}
@@ -61,7 +63,8 @@ func (t *target) check(ctx context.Context, staged string) error {
 	return command.Command{Line: line, Limit: t.agent.settings.CommandTimeout}.Run(ctx)
 }
 
-// hasOutcomeFor takes a failure for any content, so that a check which always fails does not hold back its reload for ever.
+// hasOutcomeFor tells whether the target's draft settles this change. A failed draft settles any content. Otherwise a check
+// that always fails could hold back its reload for ever, while the content keeps changing.
 func (t *target) hasOutcomeFor(c *change) bool {
 	d := t.agent.drafts[t]
 	return d != nil && (d.failure != nil || d.equals(&c.wanted))

@@ -100,8 +100,8 @@ func (f file) overwrite(dest string, old file) error {
 		return err
 	}
 	defer out.Close()
-	// The file grows first, so that a full disk shows before an old byte is lost. The filler is no secret, because the
-	// file still has its old mode.
+	// Grow the file first, so that a full disk fails before any old byte is overwritten. Pad with newlines, not with the new
+	// content, which may be secret while the file has its old mode.
 	if size := len(old.content); len(f.content) > size {
 		_, err := out.WriteAt(bytes.Repeat([]byte("\n"), len(f.content)-size), int64(size))
 		if err == nil {
@@ -112,7 +112,8 @@ func (f file) overwrite(dest string, old file) error {
 		}
 	}
 	if err := f.write(out); err != nil {
-		// The content comes back by itself, because the owner or the mode may be what has failed.
+		// Restore the old content separately: old.write sets the owner and the mode first, and that may be the step that
+		// fails.
 		_, writeErr := out.WriteAt(old.content, 0)
 		return errors.Join(err, writeErr, out.Truncate(int64(len(old.content))), old.write(out))
 	}

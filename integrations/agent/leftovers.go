@@ -22,7 +22,8 @@ const (
 )
 
 var (
-	// confd and release 0.5.0 append only the number. A short one, or a date, is more likely someone else's file.
+	// Also matches the staged copies of confd and of release 0.5.0, which append only the number. A short number or a date is
+	// more likely someone else's file.
 	anyStagedSuffix = regexp.MustCompile(`^(\.staged\d+|\d{5,10})$`)
 	dateSuffix      = regexp.MustCompile(`^20\d\d[01]\d[0-3]\d$`)
 )
@@ -36,7 +37,7 @@ func hiddenName(dest string) string {
 	return filepath.Join(filepath.Dir(dest), name)
 }
 
-// tidyUp removes the leftovers at a start. If another run has the files, Agent.updateFiles does so later.
+// tidyUp calls removeLeftovers at the start. If another run has locked the files, Agent.updateFiles calls it later.
 func (a *Agent) tidyUp() {
 	if lock, isTaken := a.locks.take(state.Writing, realDests(a.targets)); isTaken {
 		defer state.Release(lock)

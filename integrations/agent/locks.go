@@ -13,7 +13,7 @@ import (
 type locks struct {
 	state.Locks
 	log *slog.Logger
-	// A dry run needs none.
+	// Set in a dry run, which takes no locks.
 	isOff     bool
 	conflicts []conflict
 	// So that a long wait does not fill the log.
@@ -25,7 +25,8 @@ type conflict struct {
 	dests   []string
 }
 
-// take also succeeds on a machine that has no place for locks. The file is then nil.
+// take locks the destinations, or returns false if another run has locked one. If no lock file can be opened, it warns, and
+// returns true with a nil file.
 func (l *locks) take(purpose state.Purpose, dests []string) (file *os.File, isTaken bool) {
 	if l.isOff || len(dests) == 0 {
 		return nil, true
@@ -61,13 +62,13 @@ func (l *locks) hasEndedConflict() bool {
 	return slices.ContainsFunc(l.conflicts, func(c conflict) bool { return !l.AreTaken(c.purpose, c.dests) })
 }
 
-// hasHadVisit tells a watching agent that a run which does not watch has replaced a file. That run may have written a
-// version which this one has missed, and whose undo is therefore no news.
+// hasHadVisit tells a watching agent whether a run without -watch has replaced a file. That run may have written a version
+// that this agent never saw. If that version was undone, this agent sees no change, but must still restore the file.
 func (a *Agent) hasHadVisit() bool {
 	return a.isWatching() && !a.locks.isOff && a.visits.HasNews()
 }
 
-// renewVisited compares the files again that another run has written. The caller has locked the targets.
+// renewVisited makes the targets due whose files another run has written. The caller has locked the targets.
 func (a *Agent) renewVisited() {
 	if !a.hasHadVisit() {
 		return

@@ -17,14 +17,14 @@ type reload struct {
 	task
 	line    string
 	targets []*target
-	// Whether this run has locked the targets. Outside of Agent.updateFiles, the command then waits for its turn, or runs.
+	// Whether this run has locked the targets. Outside of Agent.updateFiles, that means that the command is queued or running.
 	isReserved bool
 	lock       *os.File
-	// Since when the command waits for its turn. Zero if it does not.
+	// When the command was queued. Zero if it is not queued.
 	queuedAt time.Time
 	// Zero unless the command runs.
 	startedAt time.Time
-	// Whether this run has started the command, or has put it off.
+	// Whether this run has ever started or postponed the command; see maybePutOff.
 	hasHadTurn bool
 }
 
@@ -46,7 +46,8 @@ func (r *reload) release() {
 	r.isReserved, r.lock, r.startedAt = false, nil, time.Time{}
 }
 
-// groupReloads gives the targets their reloads. A running one stays until it ends, even without a target.
+// groupReloads gives all targets with the same command one shared reload. A running reload is kept until it ends, even if no
+// target has it any more.
 func (a *Agent) groupReloads() {
 	known := a.reloads
 	a.reloads = nil
@@ -74,7 +75,8 @@ func (a *Agent) groupReloads() {
 	a.reloads = append(a.reloads, slices.DeleteFunc(known, func(r *reload) bool { return r.targets != nil || !r.isRunning() })...)
 }
 
-// reserve returns false while another run, or a command of an earlier one, has the reload of the target.
+// reserve takes the lock for the target's reload. It returns false while another run, or a command that an earlier run has
+// left running, holds that lock.
 func (a *Agent) reserve(t *target) bool {
 	r := t.reload
 	if r == nil || r.isRunning() {
@@ -94,7 +96,8 @@ func (a *Agent) maybeLock(r *reload) bool {
 	return r.isReserved
 }
 
-// queueReloads keeps the reservations of the reloads that have a replaced file, whichever version or run has replaced it.
+// queueReloads queues each reserved reload that has a replaced file, whichever version or run has replaced it. It releases the
+// locks of the others.
 func (a *Agent) queueReloads() {
 	now := time.Now()
 	for _, r := range a.reloads {
@@ -105,7 +108,7 @@ func (a *Agent) queueReloads() {
 			continue
 		}
 		if slices.ContainsFunc(r.targets, func(t *target) bool { return a.drafts[t] != nil }) {
-			// The command must not meet only some of its files.
+			// One of its files is still being checked. The command must not run with only some of its files replaced.
 			r.release()
 			r.isDue = true
 		} else if a.replacedTargets(r) == nil {
@@ -127,8 +130,8 @@ func (a *Agent) replacedTargets(r *reload) (replaced []*target) {
 	return replaced
 }
 
-// nextTurn returns when the running reloads stop holding up the others. Reloads run one after the other, because one
-// may need an earlier one. But none waits long for one that may hang, and not at all for one that hung last time.
+// nextTurn returns when the next reload may start. Reloads run one after the other, because one may depend on an earlier one.
+// But a running reload delays the others by at most slowReload, and not at all if it timed out last time.
 func (a *Agent) nextTurn() (turn time.Time) {
 	for _, r := range a.reloads {
 		if slowAt := r.startedAt.Add(a.timing.slowReload); r.isRunning() && !r.hasTimedOut() && slowAt.After(turn) {
@@ -143,7 +146,8 @@ func (a *Agent) isInReloads() bool {
 	return slices.ContainsFunc(a.reloads, (*reload).isQueued) || time.Now().Before(a.nextTurn())
 }
 
-// startReloads prefers those of earlier versions. Otherwise a first file that keeps changing would starve the others.
+// startReloads starts the queued reloads, the oldest first. In the order of the files, a first file that keeps changing would
+// starve the others.
 func (a *Agent) startReloads(ctx context.Context) {
 	byAge := func(x, y *reload) int { return x.queuedAt.Compare(y.queuedAt) }
 	for _, r := range slices.SortedStableFunc(slices.Values(a.reloads), byAge) {
@@ -173,7 +177,8 @@ func (a *Agent) start(ctx context.Context, r *reload) {
 	ended.mayRestart = a.mayRestart(r.line, replaced)
 	run.StopWait = a.stopWait(ended.mayRestart)
 	if i := slices.IndexFunc(r.targets, (*target).needsRetry); i >= 0 {
-		// Holding the reload back would let one broken file block all others, and its check may need this very reload.
+		// Reload anyway. Otherwise one broken file would block all others with this command, and its check may even need this
+		// reload.
 		a.log.Warn("reloading although a file with the same reload has failed", "dest", ended.dests[0], "failed", r.targets[i].Dest)
 	}
 	r.startedAt, r.isDue = time.Now(), false
@@ -185,7 +190,8 @@ func (a *Agent) start(ctx context.Context, r *reload) {
 
 func (a *Agent) endReload(ended endedReload) {
 	r, about := ended.reload, []any{"dest", ended.dests[0], "files", len(ended.dests)}
-	// An innocent command that a stop has ended must stay due. But one that restarts the agent would then do so for ever.
+	// A command that was killed by the agent's stop normally stays due. But if it restarts the agent, count it as a success,
+	// or it would restart the agent for ever.
 	if errors.Is(ended.err, command.ErrStopped) && ended.mayRestart {
 		ended.err = nil
 	}

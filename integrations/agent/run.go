@@ -14,17 +14,18 @@ import (
 )
 
 const (
-	// How often the agent looks whether another run has left its files.
+	// How often the agent checks whether another run has released its locks.
 	lockPause = 25 * time.Millisecond
-	// Most reloads end within this time. The agent asks for no news meanwhile, so that the next long poll carries their claim.
+	// Most reloads end within this time. The agent delays its next long poll until then, so that the poll can carry their
+	// claim.
 	quickReload = 300 * time.Millisecond
 )
 
-// Run returns when the context ends, and the running commands have had their time. Only with Settings.Once does it end
-// by itself, or return an error. Each hangup makes it read the resources again.
+// Run works until the context ends, and then waits for the running commands. Only with Settings.Once does it end by itself, or
+// return an error. Each signal on `hangups` makes it read the resources again.
 func (a *Agent) Run(ctx context.Context, hangups <-chan os.Signal) error {
 	a.hangups = hangups
-	// The leftovers must not wait for a node.
+	// Remove staged copies before the first request, because the nodes may be unreachable for a long time.
 	a.tidyUp()
 	switch {
 	case a.settings.Once:
@@ -43,7 +44,8 @@ func (a *Agent) isWatching() bool {
 }
 
 func (a *Agent) runOnce(ctx context.Context) error {
-	// The other agent waits for this run, so this run must not wait for its reloads. It also knows the outcome, and claims it.
+	// If a command of another agent has started this run, that agent is waiting for it. Waiting for that agent's reloads would
+	// deadlock. This run also sends no claim, and leaves that to the other agent.
 	isNested := command.IsAncestor()
 	deadline := time.Now().Add(a.settings.RetryFor)
 	for ctx.Err() == nil {
@@ -74,7 +76,7 @@ func (a *Agent) runOnce(ctx context.Context) error {
 	return nil
 }
 
-// settleOnce applies the states. It gives up on files that another run keeps for too long.
+// settleOnce applies the metadata that was read. It gives up on files that another run keeps locked for too long.
 func (a *Agent) settleOnce(ctx context.Context, isNested bool) {
 	patience := a.settings.RetryFor + a.settings.CommandTimeout
 	for a.apply(ctx); !a.isSettled() && ctx.Err() == nil; a.apply(ctx) {
@@ -150,7 +152,7 @@ func (a *Agent) poll(ctx context.Context, until time.Time) {
 		a.waitUntil(ctx, until)
 		return
 	}
-	// An event may replace the claims, so the long polls get theirs now.
+	// Copy the claims before the goroutine starts, because a.wait may replace them.
 	claims, behind, isSettled := a.claimsToHold(), a.behind(), a.isSettled()
 	pause := time.Until(a.nextTurn().Add(quickReload - a.timing.slowReload))
 	polls, cancel := context.WithCancel(ctx)
@@ -163,7 +165,8 @@ func (a *Agent) poll(ctx context.Context, until time.Time) {
 		each(sources, func(s *source) {
 			defer cancel()
 			if polls.Err() == nil {
-				// For these, an answer without news may allow a claim, or must not be claimed like the last one.
+				// In these cases, return even on an answer without a change. It may make a new claim possible, or the old
+				// claim may not hold for it.
 				s.wait(polls, claims[s], until, !isSettled || claims[s].Version == 0 || slices.Contains(behind, s))
 			}
 		})
@@ -179,7 +182,8 @@ func (a *Agent) waitUntil(ctx context.Context, until time.Time) {
 	a.wait(ctx, timer.Done())
 }
 
-// wait returns when `done` is closed, or at the next event that gives the agent work. It touches no source.
+// wait returns when `done` is closed, or at the next event that gives the agent work. It must not touch the sources, which the
+// long polls use at the same time.
 func (a *Agent) wait(ctx context.Context, done <-chan struct{}) {
 	var turn, look <-chan time.Time
 	if a.isWaitingForTurn {

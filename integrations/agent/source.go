@@ -10,7 +10,7 @@ import (
 	"metad/integrations/client"
 )
 
-// How often the agent reads the other paths after a change, before it goes on.
+// The most rounds of reads in catchUp. The paths may keep changing, and the agent must get to its files.
 const maxCatchUps = 3
 
 // source is a watched path.
@@ -23,11 +23,12 @@ type source struct {
 	hasState bool
 	// The first version at which the agent saw this value.
 	changedAt uint64
-	// Whether a current node has answered. From then on, no state is older than the files.
+	// Whether a current node has answered. From then on, the state can't be older than the files on disk.
 	wasCurrent bool
-	// The news that the targets have not got yet: another value or access, the first answer of a current node, and a new cluster.
+	// Events that takeNews has not handled yet. hasChanged: the value or the access differs. hasRecovered: a current node has
+	// answered for the first time. hasGoneBack: the version has dropped, so the cluster is a new one.
 	hasChanged, hasRecovered, hasGoneBack bool
-	// The last error of the nodes, so that an outage does not fill the log.
+	// The error of the last request, or "". A repeated error is not logged again.
 	problem string
 }
 
@@ -38,8 +39,8 @@ func findSource(sources []*source, path string) *source {
 	return nil
 }
 
-// wait returns with news, at the given time, or when the context ends. With anyAnswer, it also returns without news.
-// It returns when a problem begins or ends too, because that decides what the other paths may claim.
+// wait long-polls the path until it has news, the time `until` comes, or the context ends. With anyAnswer, any answer ends the
+// wait. It also returns when requests begin or cease to fail, because that changes which claims the other paths may send.
 func (s *source) wait(ctx context.Context, claim client.Claim, until time.Time, anyAnswer bool) {
 	for {
 		state, err := s.watch.Next(ctx, claim, time.Until(until))
@@ -70,7 +71,7 @@ func (s *source) accept(state client.State, err error) {
 		s.agent.log.Info("a node answers again", "path", s.path, "version", state.Version)
 	}
 	isChange := !s.hasState || !reflect.DeepEqual(state.Value, s.state.Value)
-	// During an upgrade, the same answer from an older node must not end a lock-out.
+	// A node before 0.6.0 does not report the access. Keep the known one, so that its answer does not end a lock-out.
 	if !isChange && state.Access == "" {
 		state.Access = s.state.Access
 	}
@@ -104,14 +105,15 @@ func (a *Agent) read(ctx context.Context, sources []*source) {
 	a.takeNews()
 }
 
-// catchUp reads the paths that a change at another one may concern too, so that all files get the same version.
+// catchUp reads again the paths that were last read before another path changed, so that all files get the same version.
 func (a *Agent) catchUp(ctx context.Context) {
 	for range maxCatchUps {
 		a.read(ctx, slices.DeleteFunc(a.behind(), func(s *source) bool { return s.problem != "" }))
 	}
 }
 
-// readAgain gets states that are at least as new as those of every other run. If it fails, no existing file is replaced.
+// readAgain reads all paths linearizably, so that the states are at least as new as those of any other run. If that fails, no
+// existing file is replaced.
 func (a *Agent) readAgain(ctx context.Context) {
 	for _, s := range a.sources {
 		s.watch.Doubt()
@@ -126,7 +128,7 @@ func (a *Agent) behind() []*source {
 	return slices.DeleteFunc(slices.Clone(a.sources), func(s *source) bool { return !slices.ContainsFunc(a.sources, s.isBehind) })
 }
 
-// takeNews marks the targets whose sources have news, and returns whether there were any.
+// takeNews makes the targets due whose sources have changed or recovered. It returns whether any source had news.
 func (a *Agent) takeNews() (hasNews bool) {
 	for _, t := range a.targets {
 		if slices.ContainsFunc(t.sources, func(s *source) bool { return s.hasChanged || (s.hasRecovered && t.failure.isKept()) }) {

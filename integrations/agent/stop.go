@@ -30,7 +30,8 @@ func (a *Agent) leave(ctx context.Context) {
 	}
 }
 
-// mayRestart guesses whether a reload restarts the agent. A stop during its last attempt counts as a sign.
+// mayRestart guesses whether a reload restarts the agent. It probably does if the command mentions metad-agent, if it belongs
+// to a resource file, or if the agent was stopped during its last attempt.
 func (a *Agent) mayRestart(line string, replaced []*target) bool {
 	writesResource := func(t *target) bool { return a.folder.IsWrittenBy(t.Resource) }
 	return strings.Contains(line, "metad-agent") || slices.ContainsFunc(replaced, writesResource) || a.stops.Count(replaced[0].Dest) > 0
@@ -42,14 +43,15 @@ func (a *Agent) stopWait(mayRestart bool) time.Duration {
 	case !mayRestart:
 		return a.settings.CommandTimeout
 	case os.Getpid() == 1:
-		// The command can't go on alone, so it gets half of the time after which Docker kills a container.
+		// The command can't outlive process 1. Give it half of the 10 seconds after which Docker kills a container.
 		return 5 * time.Second
 	default:
 		return a.timing.restartWait
 	}
 }
 
-// runCountingStop notes a stop as soon as it begins, because the agent may be killed while it waits for the command.
+// runCountingStop runs a reload, and records it if the agent is stopped meanwhile. It records that at once, because the agent
+// may be killed while it waits for the command.
 func (a *Agent) runCountingStop(ctx context.Context, run command.Command, dest string) error {
 	count := sync.OnceFunc(func() { a.stops.Add(dest) })
 	forget := context.AfterFunc(ctx, count)
@@ -60,8 +62,9 @@ func (a *Agent) runCountingStop(ctx context.Context, run command.Command, dest s
 	return err
 }
 
-// maybePutOff handles a command that restarts the agent and then fails. It gets its second try at the next start. After
-// that, each start claims the failure and pauses first, as if the agent had been running all the time.
+// maybePutOff slows down a reload that restarts the agent and then fails, which would otherwise loop. The first restart may
+// repeat the reload at once. After that, each start claims the failure, and waits for the usual backoff before it tries again.
+// The result tells whether the reload was postponed.
 func (a *Agent) maybePutOff(r *reload, dest string) bool {
 	stops, isFirstTurn := a.stops.Count(dest), !r.hasHadTurn
 	r.hasHadTurn = true

@@ -15,7 +15,8 @@ import (
 	"metad/integrations/client"
 )
 
-// How often one version may replace a file, because other resources change its template or its resource file.
+// How often one version may replace the same file. This ends cycles of resources that write each other's templates or resource
+// files.
 const maxReplacements = 10
 
 var (
@@ -32,14 +33,14 @@ type target struct {
 	sources []*source
 	// Nil without a command.
 	reload *reload
-	// The destination, when it was last known to be no newer than the states.
+	// The destination's fingerprint when this run last wrote it, or found it up to date.
 	seen fingerprint
-	// Whether its own reload has changed the destination since, as some services do.
+	// Whether the target's own reload has changed the destination since then, as some services do.
 	isEditedByReload bool
-	// The template, and the files that it has asked about, at the last render.
+	// The template's fingerprint, and the results of its `fileExists` calls, at the last render.
 	template fingerprint
 	probes   render.Probes
-	// Since the last news.
+	// How often the file was replaced since `renew`; see maxReplacements.
 	replacements int
 	// Agent.progress after the last replacement.
 	replacedAt int
@@ -50,22 +51,25 @@ type change struct {
 	// Nil: the destination is missing.
 	old    *file
 	wanted file
-	// The outcome if the file is installed.
+	// A failure to report even if the file is installed, as when a locked-out machine gets a file from the template's
+	// defaults.
 	failure *failure
 }
 
-// renew is called for news.
+// renew makes the target due with fresh retry limits, for example because its metadata has changed.
 func (t *target) renew() {
 	t.isDue, t.hasSecondTry, t.replacements = true, true, 0
 }
 
-// lacksMetadata tells that a later answer may well help, as when a machine boots before it is registered.
+// lacksMetadata tells whether the target has failed for lack of metadata, as when a machine boots before it is registered. A
+// later answer may then help.
 func (t *target) lacksMetadata() bool {
 	isEmpty := slices.ContainsFunc(t.sources, func(s *source) bool { return s.state.Value == nil })
 	return t.failure != nil && t.failure.err != errCycle && (t.failure.isKept() || (t.failure.step == client.Render && isEmpty))
 }
 
-// isOutdated tells whether the machine has changed since a successful render, other than by the target's own reload.
+// isOutdated tells whether the destination, or a file that the template has tested with `fileExists`, has changed since a
+// successful render. A change by the target's own reload does not count.
 func (t *target) isOutdated() bool {
 	isOverwritten := t.seen != fingerprintOf(t.Dest) && !t.isEditedByReload && !t.reload.isRunning()
 	return t.failure == nil && (isOverwritten || t.probes.AreOutdated())
@@ -90,7 +94,7 @@ func (t *target) finish(f *failure) {
 	}
 }
 
-// plan renders the file, and changes nothing. Without a change and a failure, the destination is right.
+// plan renders the file, and writes nothing. If both results are nil, the destination is up to date.
 func (t *target) plan() (*change, *failure) {
 	values, wasCurrent := snapshot{}, true
 	for _, s := range t.sources {
@@ -138,9 +142,9 @@ func (t *target) fileWith(content []byte, old *file) file {
 	return wanted
 }
 
-// mayBeNewer tells whether another run may have handled the destination with a later version than that of the states.
-// That run may have found nothing to change, so the file proves nothing. Only a watching agent may trust an untouched
-// file, because it will get the later version at once.
+// mayBeNewer tells whether another run may have seen a later version than this run has. An untouched file does not rule that
+// out, because the other run may have found nothing to change. Only a watching agent can trust an untouched file, because it
+// will get any later version at once.
 func (t *target) mayBeNewer(c *change) bool {
 	return c.old != nil && !t.agent.settings.DryRun && (!t.agent.isWatching() || t.seen != fingerprintOf(t.Dest))
 }
@@ -157,11 +161,12 @@ func (t *target) replace(c *change) *failure {
 	if d.failure == nil {
 		return cmp.Or(failedAt(client.Install, t.install(d.staged, c)), c.failure)
 	}
-	// A failed check is tried again and again, so there is only one such file.
+	// Use a fixed name, because a failed check is retried many times.
 	if kept := hiddenName(t.Dest) + rejectedSuffix; a.settings.KeepStageFile && os.Rename(d.staged, kept) == nil {
 		a.log.Info("keeping the staged file", "file", kept)
 	}
-	// A task that has succeeded during the check may help it. A later content gets its try even after a time-out.
+	// Retry at once if another task has succeeded during the check, because that may have removed the cause. If the content
+	// has changed meanwhile, %v drops ErrTimeLimit from the error, so that the new content is tried even after a time-out.
 	if t.hasSecondTry = t.hasSecondTry || d.progress < a.progress; !d.equals(&c.wanted) {
 		d.failure.err = fmt.Errorf("for an earlier content: %v", d.failure.err)
 	}

@@ -23,7 +23,7 @@ type task struct {
 }
 
 type failure struct {
-	// Empty if the agent did not try to apply an answer. It then claims nothing.
+	// The step that has failed. Empty if the agent had no usable answer to apply; it then claims nothing.
 	step client.Step
 	err  error
 }
@@ -35,7 +35,7 @@ func failedAt(step client.Step, err error) *failure {
 	return &failure{step, err}
 }
 
-// keptError is a reason to keep a file that only another answer can remove.
+// keptError is a reason to keep the old file. A retry can't help; only new metadata can.
 type keptError struct{ error }
 
 func (f *failure) isKept() bool {
@@ -67,7 +67,7 @@ func (a *Agent) logFailure(t *task, attributes ...any) {
 	a.log.Log(context.Background(), level, message, append(attributes, "error", t.failure.err)...)
 }
 
-// tasks leaves out the reloads that wait for their turn, or run.
+// tasks returns all tasks except the reloads that are queued or running.
 func (a *Agent) tasks() []*task {
 	tasks := []*task{&a.loading}
 	for _, t := range a.targets {
@@ -85,13 +85,13 @@ func (a *Agent) hasDueTask() bool {
 	return len(a.locks.conflicts) > 0 || len(a.drafts) > 0 || slices.ContainsFunc(a.tasks(), func(t *task) bool { return t.isDue })
 }
 
-// isSettled tells that the agent has done all it can for the states that it has.
+// isSettled tells whether the agent has finished all work for the metadata that it has read.
 func (a *Agent) isSettled() bool {
 	return !a.hasDueTask() && !slices.ContainsFunc(a.reloads, (*reload).isActive)
 }
 
-// maybeRetryAtOnce repeats each failed task once, and again whenever another task has succeeded since. So a check may
-// need an earlier reload, in a chain of any length.
+// maybeRetryAtOnce makes each failed task due for one more try, and again whenever another task has succeeded since. So a
+// check that depends on an earlier reload passes in the end, however long the chain of such dependencies is.
 func (a *Agent) maybeRetryAtOnce() (hasRetry bool) {
 	for _, t := range a.tasks() {
 		if t.needsRetry() && !t.isDue && (t.getsSecondTry() || t.progress < a.progress) {

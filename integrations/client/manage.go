@@ -20,7 +20,7 @@ const (
 	// Longer than a node waits for a leader and then for a commit.
 	minAttemptTimeout = 10 * time.Second
 	maxAttemptTimeout = 5 * time.Minute
-	// An unresponsive node delays the first write by this time.
+	// How long expectOneCluster waits for the nodes. An unresponsive node delays the first write by this time.
 	compareTimeout = 1500 * time.Millisecond
 )
 
@@ -28,7 +28,7 @@ const (
 type ManageOptions struct {
 	Options
 	Token string
-	// Author names the sender in the history, unless it has a credential.
+	// Author is the name that the history records for writes without a credential.
 	Author string
 	// Timeout limits a call with all its attempts. Default 30 s. By default one attempt may take half of it.
 	Timeout time.Duration
@@ -57,7 +57,8 @@ type Write struct {
 	IfAbsent bool
 	// IfVersion requires that the path exists, and is unchanged since this version. 0 requires nothing.
 	IfVersion uint64
-	// IsVersioned says that the body has conditions, and that each of them names a version.
+	// IsVersioned says that the body has conditions, and that each of them requires a version. A 412 then proves that the
+	// write was not applied.
 	IsVersioned bool
 }
 
@@ -78,7 +79,7 @@ func NewManage(options ManageOptions) (*Manage, error) {
 	if options.AttemptTimeout == 0 {
 		options.AttemptTimeout = min(max(options.Timeout/2, minAttemptTimeout), maxAttemptTimeout)
 		if len(options.Nodes) > 1 {
-			// A node that answers only its probes must leave time for the next one.
+			// A node may answer its probes, but not the request. Leave time to try the next node.
 			options.AttemptTimeout = min(options.AttemptTimeout, options.Timeout/2)
 		}
 	}
@@ -139,8 +140,9 @@ func (m *Manage) call(ctx context.Context, r request, isVersioned bool) (Answer,
 	failures := make([]error, len(nodes))
 	mayBeApplied := false
 	fail := func(err error) (Answer, error) {
-		// A node looks for the key before it checks the conditions. So a 412 says that no earlier attempt was applied so far.
-		// A path stays changed since a version. But it can be absent again, and then a slow node may still apply that attempt.
+		// A node checks the idempotency key before the conditions, so a 412 means that no earlier attempt has been applied
+		// yet. With a condition on a version, none ever will be. But a condition "absent" can become true again, and a slow
+		// node may then still apply an earlier attempt.
 		if mayBeApplied && !(isVersioned && HasStatus(err, http.StatusPreconditionFailed)) {
 			err = fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 		}
@@ -228,8 +230,9 @@ func (m *Manage) attempt(ctx context.Context, node *url.URL, r request) (Answer,
 	return answer, nil
 }
 
-// admit checks a node before its first request. At a metadata port everything would look deleted, and a node of another
-// cluster would apply a write again. Only the scope `metrics` may see the cluster's id.
+// admit checks, before a node's first request, that it is a manage port of the right cluster. At a metadata port everything
+// would look deleted, and a node of another cluster would apply a repeated write again. A credential without the scope
+// `metrics` can't see the cluster's id, so a 403 passes.
 func (m *Manage) admit(ctx context.Context, node *url.URL, maxPause time.Duration) error {
 	if _, isKnown := m.admitted.Load(node); isKnown {
 		return nil
@@ -258,7 +261,7 @@ func (m *Manage) admit(ctx context.Context, node *url.URL, maxPause time.Duratio
 	return nil
 }
 
-// expectOneCluster compares the clusters of all nodes that answer soon. A write would reach only one of several.
+// expectOneCluster fails if the nodes that answer quickly belong to different clusters. A write would reach only one of those.
 func (m *Manage) expectOneCluster(ctx context.Context) error {
 	if len(m.client.nodes) == 1 || m.isOneCluster.Load() {
 		return nil
@@ -278,7 +281,8 @@ func (m *Manage) expectOneCluster(ctx context.Context) error {
 	return nil
 }
 
-// commonDenial returns a denial if each node denies the sender. One that does not answer may be the one that knows it.
+// commonDenial returns a 401 or 403 only if every node has given one. A node that has not answered may still know the
+// credential.
 func commonDenial(failures []error) (denial error) {
 	for _, err := range failures {
 		uninformed, ok := errors.AsType[uninformedDenial](err)
@@ -300,8 +304,8 @@ func isTransient(err error) bool {
 	return !isWrong && !isOther
 }
 
-// leavesDoubt tells whether a write that has failed in this way may have been applied. The error is only that of the last
-// connection: the transport repeats a request by itself if a reused connection breaks.
+// leavesDoubt tells whether a failed write may have been applied. A node's refusal is trusted only if one connection was used:
+// the transport silently repeats a request if a reused connection breaks, and `err` covers only the last try.
 func leavesDoubt(err error, connections int32) bool {
 	if refusal, ok := errors.AsType[*Refusal](err); ok && connections == 1 {
 		return refusal.Status >= 500 && refusal.Status != http.StatusServiceUnavailable && refusal.Status != http.StatusInsufficientStorage

@@ -7,13 +7,14 @@ import (
 	"time"
 )
 
-// The time of a request can't tell a hung node from one that works on a large request, but a probe beside it can. The
-// Node.js client follows the same rules, in attempts.ts.
+// A slow response may come from a hung node, or from a large request. To tell which, the client probes the node while it
+// waits. The Node.js client follows the same rules, in attempts.ts.
 const (
-	// How long a node may fail its probes before a call leaves it. Within this time a stale node refuses a write by itself,
-	// and then the outcome is known.
+	// How long a node may fail its probes before a call moves to another node. Within this time, a stale node refuses a write
+	// by itself, so that the outcome is known.
 	maxPatience = 7 * time.Second
-	// If the replacement of a node stops answering too, the request itself is the likely cause. So it gets this much longer.
+	// The node that replaces a hung one gets this many times the patience. If it stops answering too, the request itself is
+	// the likely cause.
 	replacementFactor = 4
 )
 
@@ -42,7 +43,7 @@ func (m *Manage) probe(ctx context.Context, index int, limit time.Duration) heal
 	defer cancel()
 	reply, err := m.client.exchange(ctx, m.client.nodes[index], request{method: http.MethodGet, path: "/current", header: m.header})
 	switch {
-	// A proxy answers 502 or 504 for a node that does not.
+	// A proxy answers 502 or 504 if its node does not answer.
 	case err != nil || reply.status == http.StatusBadGateway || reply.status == http.StatusGatewayTimeout:
 		return unresponsive
 	case reply.status == http.StatusOK:
@@ -74,8 +75,8 @@ func (m *Manage) findBest(ctx context.Context, except int) (int, health) {
 	return best.index, best.health
 }
 
-// watchNode probes a node until the context ends. It calls leave when the node has not been current for the time of
-// patience, and another node is better.
+// watchNode probes a node until the context ends. It calls `leave` when the node has not been current for `patience`, and
+// another node is healthier.
 func (m *Manage) watchNode(ctx context.Context, index int, patience time.Duration, leave context.CancelCauseFunc) {
 	step := patience / 4
 	end := time.Now().Add(patience)
@@ -98,7 +99,8 @@ func (m *Manage) watchNode(ctx context.Context, index int, patience time.Duratio
 	}
 }
 
-// uninformedDenial does not unwrap, because a caller would take its status for the cluster's word on the sender.
+// uninformedDenial is a 401 or 403 from a node that is not current, and so may not know the credential. It has no Unwrap,
+// because callers would take the status as proof that the credential is invalid.
 type uninformedDenial struct {
 	denial error
 }

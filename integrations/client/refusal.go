@@ -11,7 +11,8 @@ import (
 // ErrUnknownOutcome marks the failure of a write that the cluster may have applied.
 var ErrUnknownOutcome = errors.New("the write may have been applied")
 
-// Nodes up to 0.4.0 send no details. This never follows a new wording: a node that has one sends details.
+// Nodes up to 0.4.0 send no details, so the client recognizes this advice by its text. Don't update the text: newer nodes send
+// details.
 const olderTakeOverAdvice = `; release it first, or take it over ("takeOver": true, or take_over=true)`
 
 var itemPrefix = regexp.MustCompile(`^(if|do)\[\d+\]: `)
@@ -20,7 +21,8 @@ var itemPrefix = regexp.MustCompile(`^(if|do)\[\d+\]: `)
 type Refusal struct {
 	Status  int `json:"-"`
 	Message string
-	// Details is empty if the message has none. Of a node up to 0.4.0, it has only the remedy takeOver.
+	// Details is empty if the node sends none. For a node up to 0.4.0, the client derives it from the message, but only for
+	// the remedy takeOver.
 	Details struct {
 		// Cause is the message without its advice.
 		Cause  string
@@ -33,7 +35,7 @@ func (r *Refusal) Error() string {
 	return r.Message
 }
 
-// WithoutPosition returns the message for a user who has not seen the batch.
+// WithoutPosition returns the message without a prefix such as "do[2]: ", for a user who has not seen the batch.
 func (r *Refusal) WithoutPosition() string {
 	return itemPrefix.ReplaceAllString(r.Message, "")
 }

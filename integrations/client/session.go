@@ -28,8 +28,8 @@ type session struct {
 	renewAt time.Time
 }
 
-// send adds the session token. It asks for one before any is required, because operators watch the reads without a
-// token before they require them.
+// send sends the request with a session token. It gets a token even while the nodes don't require one, because operators wait
+// until all clients send tokens before they require them.
 func (c *Client) send(ctx context.Context, node *url.URL, r request) (response, error) {
 	if last := c.session.Load(); last == nil || time.Now().After(last.renewAt) {
 		if _, err := c.renew(ctx, node); err != nil {
@@ -51,7 +51,8 @@ func (c *Client) send(ctx context.Context, node *url.URL, r request) (response, 
 	return c.exchange(ctx, node, c.withToken(r))
 }
 
-// renew fails only if the node does not answer. Without sessions, and behind Neutron's proxy, it refuses.
+// renew asks for a new session token. It fails only if the node does not answer. A refusal is normal if sessions are off, and
+// behind Neutron's proxy.
 func (c *Client) renew(ctx context.Context, node *url.URL) (response, error) {
 	header := http.Header{"X-Metad-Token-Ttl-Seconds": {strconv.Itoa(int(tokenLifetime.Seconds()))}}
 	answer, err := c.exchange(ctx, node, request{method: http.MethodPut, path: "/latest/api/token", header: header})
@@ -74,7 +75,7 @@ func (c *Client) withToken(r request) request {
 	return r
 }
 
-// token is empty if the answer is none.
+// token returns the session token in the response, or "" if there is none.
 func (r response) token() string {
 	if r.status != http.StatusOK || len(r.body) > maxTokenBytes || !tokenPattern.Match(r.body) {
 		return ""

@@ -23,7 +23,7 @@ type State struct {
 	Access Access
 }
 
-// Access tells which grant the guest has at the version of a state.
+// Access tells where the guest's mapping and rules (its grant) come from, at the version of a state.
 type Access string
 
 const (
@@ -31,7 +31,7 @@ const (
 	AccessOwn Access = "own"
 	// AccessRange is the grant of a range. The guest has no host.
 	AccessRange Access = "range"
-	// AccessForbidden is a grant whose rules allow nothing of its mapping.
+	// AccessForbidden is a grant whose rules forbid everything that its mapping leads to.
 	AccessForbidden Access = "forbidden"
 	// AccessNone is no grant at all.
 	AccessNone Access = "none"
@@ -46,7 +46,8 @@ var errUnregistered = errors.New("this machine is not registered yet")
 // Tree is a branch of the metadata. Each member is a string or a Tree.
 type Tree = map[string]any
 
-// state accepts only an answer with a version. The 404 of a proxy does not mean that the path is missing.
+// state parses the response. It requires a version, because a 404 without one may come from a proxy, and does not mean that
+// the path is missing.
 func (r response) state() (State, error) {
 	if r.header.Get("X-Metad-Unregistered") != "" {
 		return State{}, errUnregistered
@@ -100,7 +101,7 @@ func (r response) plainState(isJSON bool) (State, error) {
 	switch {
 	case r.status == http.StatusNotFound:
 	case !isJSON:
-		// A boot file comes as it is, whatever the client accepts.
+		// A node sends a boot file unencoded, whatever the Accept header says.
 		state.Value = string(r.body)
 	case json.Unmarshal(r.body, &state.Value) != nil || !isValue(state.Value):
 		return State{}, errNoValue

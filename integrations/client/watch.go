@@ -19,18 +19,20 @@ type Watch struct {
 	client *Client
 	path   string
 	node   int
-	// Of the last state.
+	// The version of the last state, and whether that state was stale.
 	version uint64
 	isStale bool
 	// Whether a linearizable read has succeeded. Before it, an earlier process may have seen a newer version.
 	isProven bool
-	// False after a failure: a long poll would miss that a new cluster has reached the same version.
+	// Whether the next request may be a long poll. After a failure it must be a plain read, because a long poll would miss
+	// that a new cluster has reached the same version with other data.
 	canWait bool
-	// In a row. A read does not reset them, or a node that refuses only long polls would make the watch spin.
+	// Failures in a row. Only a successful long poll resets the count. If a plain read did, a node that refuses only long
+	// polls would make the watch spin.
 	failures int
 }
 
-// Watch sends no request yet.
+// Watch returns a watch for the path. It sends no request yet.
 func (c *Client) Watch(path string) *Watch {
 	return &Watch{client: c, path: path, node: c.firstNode}
 }
@@ -51,7 +53,7 @@ func (w *Watch) Read(ctx context.Context, claim Claim) (State, error) {
 		if err != nil {
 			problems = append(problems, fmt.Errorf("%s: %w", nodes[node], err))
 			if errors.Is(err, errUnregistered) {
-				// A stale node may still know a host that was removed.
+				// Drop the answers of stale nodes: they may still know a host that has been removed.
 				best, w.node = nil, node
 				break
 			}
@@ -81,7 +83,8 @@ func (w *Watch) readFrom(ctx context.Context, node *url.URL, claim Claim) (State
 		return State{}, err
 	}
 	if !state.Stale && (!w.isProven || state.Version < w.version) {
-		// A linearizable read includes every version that this cluster ever showed. An older answer comes from a new cluster.
+		// A linearizable read returns at least every version that this cluster has ever shown. If it is still older than our
+		// version, the cluster is a new one.
 		r := w.request(Claim{})
 		r.query.Set("consistency", "linearizable")
 		if proven, err := w.ask(ctx, node, r); err == nil {
@@ -120,7 +123,7 @@ func (w *Watch) Next(ctx context.Context, claim Claim, atMost time.Duration) (St
 	}
 	// The first fail-over has no pause.
 	Sleep(ctx, w.client.options.Backoff.After(w.failures-1))
-	// The claim stays out, because its version may be one of an earlier cluster.
+	// Send no claim, because its version may belong to an earlier cluster.
 	state, err := w.Read(ctx, Claim{})
 	if err != nil && ctx.Err() == nil {
 		w.failures++
@@ -149,7 +152,7 @@ func (w *Watch) wait(ctx context.Context, claim Claim, atMost time.Duration) (St
 		return State{}, fmt.Errorf("the node has only version %d", state.Version)
 	}
 	if state.Version == w.version {
-		// A proxy or a stopping node may not hold the request.
+		// A proxy or a stopping node may answer a long poll at once. Pause, so that the watch does not spin.
 		Sleep(ctx, min(r.hold, w.client.options.Backoff.First)-time.Since(asked))
 	}
 	w.failures = 0

@@ -16,24 +16,28 @@ import (
 
 const (
 	maxOutputBytes = 8 << 10
-	// A daemon that a command starts may keep the output open for good.
+	// How long to keep reading the output after the command has ended. A daemon that it has started may keep the pipe open for
+	// ever.
 	outputGrace = 200 * time.Millisecond
-	// How much later than its command the agent may get a signal that was sent to both.
+	// If a signal is sent to both the agent and its command, the agent may notice it this much later.
 	signalGrace = time.Second
-	// The least time that a command has after the agent has left it. A service manager needs some to start the next agent.
+	// The minimum time that a command may keep running after the agent has exited. A service manager needs it to start the
+	// next agent.
 	exitGrace = 10 * time.Second
 )
 
-// The runner waits for its guard, runs the command, and removes the markers after a success. It does so even if the
-// command has ended the agent. The command gets a subshell, in which $PPID is still the agent. Descriptor 3 leads to
-// the guard, and 4 is the lock. A daemon must inherit neither. The command is no argument, or a `pkill -f` in it would match
-// its own shells.
+// Each command runs under two shell scripts, the runner and the guard, so that it can finish without the agent.
+//
+// The runner waits until the guard is ready, runs the command, and removes the markers if it succeeds. The command runs in a
+// subshell, where $PPID is still the agent. Descriptor 3 leads to the guard, and 4 is the lock; the subshell closes both, so
+// that no daemon inherits them. The command is passed in a variable, because a `pkill -f` in it would match an argument of
+// these shells.
 const runner = `read -r _ <&3 || exit
 (exec 3>&- 4>&-; eval "set --; unset METAD_COMMAND; $METAD_COMMAND") || exit
 [ $# = 0 ] || rm -f -- "$@" || true`
 
-// The guard shares the runner's process group, and sleeps until the agent has gone. Then it reads the output, and
-// enforces the time limit. An agent that stops tells it the seconds that are left.
+// The guard shares the runner's process group, and waits until the agent is gone. It then drains the command's output, and
+// kills the group at the time limit. An agent that stops in an orderly way first sends it the remaining seconds.
 const guard = `echo >&3
 read -r left || left=$1
 cat /dev/fd/4 3>&- &
@@ -44,7 +48,8 @@ wait $timer && kill -9 0`
 var (
 	// ErrTimeLimit means that the command's process group was killed at the time limit.
 	ErrTimeLimit = errors.New("killed")
-	// ErrLeftRunning means that the command goes on without the agent, until its time limit or for exitGrace.
+	// ErrLeftRunning means that the command continues without the agent, until its time limit, or for exitGrace if that ends
+	// later.
 	ErrLeftRunning = errors.New("still running")
 	// ErrStopped means that the stop of the agent has also ended the command.
 	ErrStopped = errors.New("stopped together with the agent")
@@ -54,8 +59,9 @@ var (
 type Command struct {
 	Line  string
 	Limit time.Duration
-	// How long a stop waits before it leaves the command running, because the command may be waiting for that stop.
-	// It waits no longer than the time limit. Zero: the command is never left, but killed at its limit.
+	// How long a stopping agent waits for the command, at most until Limit. It then leaves the command running, because the
+	// command may itself be waiting for the agent to exit. If zero, the agent waits until the command ends or is killed at
+	// Limit.
 	StopWait time.Duration
 	// Stays open until the command ends, even if the agent ends first. It may be nil.
 	Lock *os.File
@@ -69,7 +75,7 @@ func (c Command) Run(ctx context.Context) error {
 	if err := syscall.Pipe2(output[:], syscall.O_CLOEXEC); err != nil {
 		return err
 	}
-	// Only such a file has deadlines.
+	// os.File supports deadlines only on a non-blocking descriptor.
 	_ = syscall.SetNonblock(output[0], true)
 	reader := os.NewFile(uintptr(output[0]), "output")
 	defer reader.Close()
@@ -109,7 +115,7 @@ func (c Command) start(output [2]int) (p processes, err error) {
 	if err != nil {
 		return p, err
 	}
-	// Without a guard, this ends the runner before the command has begun.
+	// If the guard fails to start, closing this socket makes the runner exit before it runs the command.
 	defer syscall.Close(link[0])
 	defer syscall.Close(link[1])
 	lock := null
@@ -151,7 +157,7 @@ func (c Command) wait(ctx context.Context, p processes) error {
 				limit, leave = nil, time.After(min(c.StopWait, time.Until(deadline)))
 			}
 		case <-leave:
-			// No process outlives process 1.
+			// As process 1, the agent can't leave the command running: all processes end with it.
 			if os.Getpid() == 1 {
 				_ = syscall.Kill(-p.runner.pid, syscall.SIGKILL)
 				<-p.runner.ended
@@ -167,7 +173,8 @@ func outcome(ctx context.Context, status syscall.WaitStatus) error {
 	if status.ExitStatus() == 0 {
 		return nil
 	}
-	// The runner may outlive the command by a moment, and then passes its signal on as an exit status.
+	// The signal may be the one that stops the agent, so wait briefly for that. If it has killed only the command, the runner
+	// reports it as the exit status 128+SIGTERM.
 	if status.Signaled() || status.ExitStatus() == 128+int(syscall.SIGTERM) {
 		select {
 		case <-ctx.Done():
@@ -188,7 +195,8 @@ func seconds(duration time.Duration) string {
 	return strconv.Itoa(int(math.Ceil(max(duration, 0).Seconds())))
 }
 
-// discard gives the output of a daemon a reader that outlives the agent. Without one, the daemon would die of SIGPIPE.
+// discard starts a `cat` that drains the output of a daemon, also after the agent has exited. Otherwise the daemon would die
+// of SIGPIPE.
 func discard(output int) {
 	_ = syscall.SetNonblock(output, false)
 	_, _ = spawn("exec cat", nil, nil, 0, output, null, null)

@@ -11,7 +11,7 @@ import (
 
 const (
 	shell = "/bin/sh"
-	// In place of a descriptor: /dev/null.
+	// Pass this to spawn in place of a descriptor, for /dev/null.
 	null = -1
 )
 
@@ -22,8 +22,8 @@ type child struct {
 	status syscall.WaitStatus
 }
 
-// One goroutine waits for all children. Process 1 must also wait for orphans, and that would take the exit status away
-// from a second waiter such as os/exec.
+// One goroutine reaps all children. The agent does not use os/exec: as process 1 it must also reap orphans, and waiting for
+// any child would steal the exit statuses that os/exec waits for.
 var children = struct {
 	sync.Mutex
 	byPID map[int]*child
@@ -70,7 +70,7 @@ func (c *child) end() {
 // kill returns when the process has ended.
 func (c *child) kill() {
 	children.Lock()
-	// After its end, the number may belong to another process.
+	// Once the child is reaped, its pid may belong to another process.
 	if children.byPID[c.pid] == c {
 		_ = syscall.Kill(c.pid, syscall.SIGKILL)
 	}
@@ -103,8 +103,8 @@ func spawn(script string, args, variables []string, group int, descriptors ...in
 	return children.byPID[pid], nil
 }
 
-// IsAncestor tells whether this process descends from the running command of an agent. Unlike a variable of the
-// environment, the ancestry survives sudo, and a daemon loses it.
+// IsAncestor tells whether this process was started by a running command of another agent. It looks at the parent processes,
+// because an environment variable would be lost through sudo, and would wrongly stay in a daemon.
 func IsAncestor() bool {
 	for pid := os.Getppid(); pid > 1; pid = parentOf(pid) {
 		if line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)); bytes.Contains(line, []byte(runner)) {

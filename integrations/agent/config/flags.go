@@ -14,7 +14,7 @@ const defaultFile = "/etc/confd/confd.toml"
 // Parse combines the defaults, confd.toml, the environment and the flags. Later ones win.
 // It returns flag.ErrHelp for -help.
 func Parse(args []string) (Settings, error) {
-	// The first pass finds the file. The second one puts the flags over its settings.
+	// Parse the flags twice: first to find the config file, and then to override the file's settings.
 	settings := defaults()
 	file, err := settings.readFlags(args)
 	if err != nil || settings.PrintVersion {

@@ -14,12 +14,12 @@ import (
 type Folder struct {
 	// In the lexical order of their files.
 	Resources []Resource
-	// The mistakes in resource files that other resources write. They must not keep the agent from starting, or no later
-	// version could correct them.
+	// The errors in resource files that another resource writes. They must not keep the agent from starting, or no later
+	// version could correct those files.
 	Broken error
-	// Like confd, the agent does not enter them.
+	// Symbolic links to folders. Like confd, the agent does not follow them.
 	LinkedFolders []string
-	// Without symbolic links: conf.d, and its resource files.
+	// The real paths of conf.d and of its resource files.
 	root  string
 	files []string
 }
@@ -63,7 +63,7 @@ func (f *Folder) list(root string) (names []string, err error) {
 			return err
 		}
 		if stat, err := os.Stat(name); err == nil && stat.IsDir() {
-			// The walk reaches a folder within conf.d anyway, as in a volume of Kubernetes.
+			// Don't report a link to a folder inside conf.d, as in a Kubernetes volume. The walk visits that folder anyway.
 			if !f.contains(realPath(name)) {
 				f.LinkedFolders = append(f.LinkedFolders, name)
 			}
@@ -99,7 +99,8 @@ func realPath(name string) string {
 	return RealDest(name)
 }
 
-// RealDest gives all spellings of a destination the same name. It follows no link at the end, because the agent replaces that.
+// RealDest returns the canonical path of a destination. It resolves symbolic links in the folders, but not in the last
+// element, because the agent would replace such a link.
 func RealDest(dest string) string {
 	return filepath.Join(realPath(filepath.Dir(dest)), filepath.Base(dest))
 }

@@ -20,22 +20,22 @@ import (
 type Resource struct {
 	// The resource file.
 	Name string
-	// The template file. Empty: the destination equals the only key.
+	// The template file. If empty, the destination gets the value of the only key.
 	Src  string
 	Dest string
-	// The same files, without symbolic links on the way.
+	// Src and Dest with symbolic links resolved.
 	RealSrc, RealDest string
 	// Absolute paths of the metadata.
 	Prefix string
 	Keys   []string
-	// Nil: that of the existing destination.
+	// If nil, an existing destination keeps its mode.
 	Mode      *fs.FileMode
 	UID, GID  int
 	CheckCmd  string
 	ReloadCmd string
-	// The names in the file that confd ignores too.
+	// Unknown settings in the file. Like confd, the agent ignores them.
 	Ignored []string
-	// The setting `mode`, if it looks octal but is decimal.
+	// The text of the setting `mode`, if it looks octal but has no leading zero, such as "755". Used for a warning.
 	DecimalMode string
 }
 
@@ -112,8 +112,8 @@ func (r Resource) check() error {
 	return nil
 }
 
-// mayGetTemplateFrom tells whether the other resource writes the template, or names it in its reload. The template may
-// then be missing or wrong until that resource has run.
+// mayGetTemplateFrom tells whether the other resource writes r's template, or mentions it in its reload command. The template
+// may then be missing or invalid until that resource has run.
 func (r Resource) mayGetTemplateFrom(other Resource) bool {
 	withFolder := filepath.Base(filepath.Dir(r.Src)) + "/" + filepath.Base(r.Src)
 	return other.RealDest == r.RealSrc || (other.Name != r.Name && strings.Contains(other.ReloadCmd, withFolder))

@@ -21,7 +21,7 @@ const (
 	maxIntervalSeconds = 365 * 24 * 3600
 )
 
-// Settings has confd's names in confd.toml.
+// Settings is the agent's configuration. Its names in confd.toml are those of confd.
 type Settings struct {
 	Backend         string   `toml:"backend"`
 	Nodes           []string `toml:"nodes"`
@@ -44,7 +44,7 @@ type Settings struct {
 	RetryFor       time.Duration `toml:"retry-for"`
 
 	PrintVersion bool `toml:"-"`
-	// The names in confd.toml that confd ignores too.
+	// Unknown settings in confd.toml. Like confd, the agent ignores them.
 	Ignored []string `toml:"-"`
 }
 

@@ -18,7 +18,7 @@ import (
 	"go.yaml.in/yaml/v2"
 )
 
-// functions has those of confd 0.16 and of the fork with the backend metad.
+// functions returns the template functions of confd 0.16, and those of yunify's fork of confd.
 func functions(store Store, probes Probes) template.FuncMap {
 	return template.FuncMap{
 		"exists": store.exists,
@@ -109,10 +109,10 @@ func makeMap(items ...any) (map[string]any, error) {
 	return made, nil
 }
 
-// Probes has the answers of `fileExists`, by path.
+// Probes records the results of the template function `fileExists`, by path.
 type Probes map[string]bool
 
-// AreOutdated tells whether a render would get another answer now.
+// AreOutdated tells whether one of the files has appeared or disappeared since the render.
 func (p Probes) AreOutdated() bool {
 	for name, answer := range p {
 		if fileExists(name) != answer {

@@ -33,7 +33,7 @@ func filter(pattern string, list any) ([]any, error) {
 	return kept, nil
 }
 
-// reverse changes its argument, as do the sorts. Templates of confd may rely on that.
+// reverse works in place, as do the sort functions. Templates that were written for confd may rely on that.
 func reverse(list any) any {
 	switch items := list.(type) {
 	case []string:

@@ -12,16 +12,18 @@ import (
 
 const lookupTimeout = 10 * time.Second
 
-// Tests replace the way to the name server.
+// Tests set this to reach their own name server.
 var dialResolver func(ctx context.Context, network, address string) (net.Conn, error)
 
-// lookup gives nothing for a missing name, as in confd. A failure of the resolver is an error, so that the file stays.
+// lookup returns an empty result for a name that does not exist, as confd does. If the resolver fails, it returns an error, so
+// that the old file is kept.
 func lookup[T any](ask func(context.Context, *net.Resolver) ([]T, error)) ([]T, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
 	found, err := ask(ctx, &net.Resolver{PreferGo: true, Dial: dialResolver})
 	if isMissingName(err) {
-		// The first answer may hide that the resolver has failed for one of the search domains.
+		// Ask again with StrictErrors. Without it, "not found" can hide a failure of the resolver for one of the search
+		// domains.
 		found, err = ask(ctx, &net.Resolver{PreferGo: true, Dial: dialResolver, StrictErrors: true})
 	}
 	if isMissingName(err) {

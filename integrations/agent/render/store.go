@@ -14,7 +14,7 @@ type pair struct {
 	Key, Value string
 }
 
-// pairs is a type of its own, because confd's `reverse` leaves the result of `gets` unchanged.
+// pairs is a distinct type so that `reverse` does not match it. confd's `reverse` also leaves the result of `gets` unchanged.
 type pairs []pair
 
 func (s Store) exists(key string) bool {
@@ -76,7 +76,7 @@ func (s Store) lsdir(dir string) []string {
 	return sortedSet(branches)
 }
 
-// children finds no branches at the root, like confd.
+// children returns the names directly below dir. Like confd, it returns no branches for the root.
 func (s Store) children(dir string) (leaves, branches []string) {
 	dir = path.Clean(dir)
 	prefix := strings.TrimSuffix(dir, "/") + "/"

@@ -20,7 +20,7 @@ const (
 type Purpose int64
 
 const (
-	// Writing is held for all destinations of a run at once, while it compares and replaces files.
+	// Writing is held for all destinations of a run at once, while the run compares and replaces files.
 	Writing Purpose = iota
 	// Reloading is held for all destinations of one reload command, from their comparison to the end of the command.
 	Reloading
@@ -29,10 +29,11 @@ const (
 // ErrLocked means that another run, or a command of an earlier one, has one of the destinations.
 var ErrLocked = errors.New("another run works on the file")
 
-// Locks keeps the runs of one user apart, whatever their folders are. Each lock is one byte of a shared file, which
-// only that user can open. A lock on the destination's folder would let every user of the machine block the agent.
+// Locks keeps simultaneous runs of one user from working on the same destination, even if they have different state folders.
+// Each lock is one byte of a shared file, which only that user can open. A lock on the destination's folder would let every
+// user of the machine block the agent.
 type Locks struct {
-	// The first one that can be opened counts.
+	// Candidates for the lock file. The first that can be opened is used.
 	files []string
 }
 
@@ -63,7 +64,8 @@ func (l Locks) Take(purpose Purpose, dests []string) (*os.File, error) {
 	return file, nil
 }
 
-// Release ends the locks at once, although a child that is being started may still share the file. That may be nil.
+// Release unlocks and closes the file, which may be nil. Closing alone is not enough, because a child process that is being
+// started may still share the file.
 func Release(file *os.File) {
 	if file != nil {
 		_ = syscall.FcntlFlock(file.Fd(), setLock, &syscall.Flock_t{Type: syscall.F_UNLCK})
@@ -71,7 +73,7 @@ func Release(file *os.File) {
 	}
 }
 
-// AreTaken tells whether Take would return ErrLocked. It disturbs no other run.
+// AreTaken tells whether Take would return ErrLocked. It takes no lock itself.
 func (l Locks) AreTaken(purpose Purpose, dests []string) bool {
 	file, err := l.open()
 	if err != nil {

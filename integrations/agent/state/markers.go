@@ -12,13 +12,13 @@ import (
 	"syscall"
 )
 
-// Markers is a set of destinations. Each has a file in the state folder, so the set survives a restart. If the folder
-// fails, a change still holds until then.
+// Markers is a set of destinations. Each has a file in the state folder, so the set survives a restart. If the folder can't be
+// written, a change is kept in memory until the agent exits.
 type Markers struct {
 	folder, prefix string
 	// Whether an addition must survive a power failure.
 	isDurable bool
-	// The changes that the folder has refused.
+	// The changes that could not be written to the folder.
 	unsaved map[string]bool
 }
 
@@ -67,7 +67,7 @@ func (m *Markers) note(dest string, has bool, err error) error {
 	return err
 }
 
-// Saved lists the destinations that the folder has.
+// Saved lists the destinations that have a marker file.
 func (m *Markers) Saved() (dests []string) {
 	entries, _ := os.ReadDir(m.folder)
 	for _, entry := range entries {

@@ -8,15 +8,16 @@ import (
 	"path/filepath"
 )
 
-// A clone of an image gets another machine ID if the image was prepared, and another UUID from its hypervisor in any case.
+// The files that identify this machine. A clone gets a new machine ID if its image was prepared for cloning, and always gets a
+// new UUID from its hypervisor.
 var identityFiles = []string{"/etc/machine-id", "/sys/class/dmi/id/product_uuid"}
 
-// Registration remembers that this machine has had a grant of its own. Its file names the machine, so that a clone does
-// not inherit it. An operator may remove the file.
+// Registration remembers that this machine has had a host of its own, and not only a range. So the agent notices when that
+// host is lost. The file identifies the machine, so that a clone does not inherit it. An operator may remove the file.
 type Registration struct {
 	File    string
 	machine string
-	// Set if the folder has refused the file.
+	// Set if the file could not be written.
 	isUnsaved bool
 }
 
@@ -28,20 +29,20 @@ func NewRegistration(folder string) *Registration {
 		identity = append(identity, bytes.TrimSpace(content)...)
 	}
 	if len(identity) == 0 {
-		// A container may have nothing else.
+		// A container may have neither file, so use its host name.
 		name, _ := os.Hostname()
 		identity = []byte(name)
 	}
 	return &Registration{File: filepath.Join(folder, "registered"), machine: fmt.Sprintf("%x\n", sha256.Sum256(identity))}
 }
 
-// Exists reads the file.
+// Exists tells whether this machine has been registered. It reads the file each time.
 func (r *Registration) Exists() bool {
 	content, _ := os.ReadFile(r.File)
 	return r.isUnsaved || string(content) == r.machine
 }
 
-// Save returns an error if a restart would forget the registration. It does so only once.
+// Save records the registration. If the file can't be written, only the first call returns an error.
 func (r *Registration) Save() error {
 	if r.Exists() {
 		return nil

@@ -10,7 +10,8 @@ type Stops struct {
 	Folder string
 }
 
-// Count is 0 if the folder fails. No reload is due after a restart then.
+// Count returns 0 if the counter can't be read. That is harmless: without a working state folder, no reload is due after a
+// restart.
 func (s Stops) Count(dest string) int {
 	content, _ := os.ReadFile(s.File(dest))
 	count, _ := strconv.Atoi(string(content))

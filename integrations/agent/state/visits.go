@@ -5,11 +5,11 @@ import (
 	"io"
 )
 
-// The list starts anew at this size.
+// The list is emptied when it reaches this size.
 const maxVisitBytes = 1 << 20
 
-// Visits is a place in the list of the destinations that runs without --watch have replaced. The list is the content of
-// the lock file, because runs may have different state folders.
+// Visits tells a watching agent which destinations runs without --watch have replaced. Those runs append to a list, and a
+// Visits remembers how far it has read. The list is stored in the lock file, because runs may have different state folders.
 type Visits struct {
 	Locks Locks
 	// How much of the list this run has read.
@@ -40,7 +40,8 @@ func (v *Visits) HasNews() bool {
 	return size != v.offset
 }
 
-// Read returns a test for the destinations that were added since the last call. If some are lost, all pass it.
+// Read returns a function that tells whether a destination was added since the last call. If the list has been emptied
+// meanwhile, the function is true for all destinations.
 func (v *Visits) Read() (isVisited func(dest string) bool) {
 	var added []byte
 	var isCut bool
