@@ -5,11 +5,12 @@ import (
 	"slices"
 )
 
-// adopted has the parts of a host that its state has from an import or a refresh, and not from a configuration. A configuration that
-// lacks them has not dropped them: it leaves them to others. An update ends this, because the state then has the configuration.
+// adopted records which parts of a host came into the state through an import or a refresh, and not from the configuration. If
+// the configuration omits such a part, the provider leaves it unmanaged instead of deleting it. The next update clears the
+// record, because the state then matches the configuration.
 type adopted struct {
 	Data bool `json:"data,omitempty"`
-	// Files outlasts updates until the configuration names boot files: the state keeps the checksums.
+	// Files stays set across updates until the configuration names boot files, because the state keeps their checksums.
 	Files     bool     `json:"files,omitempty"`
 	Addresses []string `json:"addresses,omitempty"`
 }
@@ -20,7 +21,7 @@ func adoptedByImport(state object) adopted {
 	return a
 }
 
-// addAddresses adds those that a refresh brings into the state, and forgets those that are gone.
+// addAddresses records the addresses that a refresh brings into the state, and forgets those that are gone.
 func (a *adopted) addAddresses(prior, fresh object) {
 	known, listed := a.Addresses, addressesOf(prior["addresses"])
 	a.Addresses = nil
@@ -35,12 +36,13 @@ func (a adopted) keepsFiles(config object) bool {
 	return a.Files && !slices.ContainsFunc(bootFileAttributes, func(name string) bool { return config[name] != nil })
 }
 
-// after returns what is still adopted after an update. `planned` has the state's data if `ignore_changes` names them.
+// after returns what is still adopted after an update. Data stays adopted if `ignore_changes` has kept it in the plan.
 func (a adopted) after(planned, config object) adopted {
 	return adopted{Data: a.Data && planned["data"] != nil && config["data"] == nil, Files: a.keepsFiles(planned)}
 }
 
-// ownPart returns the state without the data and leases that `config` leaves to others. Without a configuration, all of it is its own.
+// ownPart returns the state without the adopted data and leases that `config` does not manage. If `config` is nil, it returns
+// the whole state.
 func (a adopted) ownPart(prior, config object) object {
 	if prior == nil || config == nil {
 		return prior

@@ -12,7 +12,8 @@ import (
 	"metad/integrations/client"
 )
 
-// An apply can move an address from one host to another, and OpenTofu changes both at the same time.
+// How long to retry a write that needs another host's address. An apply can move an address between two hosts, and OpenTofu
+// changes both at the same time.
 const (
 	addressWait  = 5 * time.Second
 	addressPause = 250 * time.Millisecond
@@ -24,7 +25,7 @@ type batch struct {
 	Do []object `json:"do"`
 }
 
-// require adds the condition that a path is still as it was read.
+// require adds the condition that a path is unchanged since `read`. If that read found nothing, the path must still be absent.
 func (b *batch) require(tree, path string, read *found) {
 	if read == nil || read.version == 0 {
 		b.If = append(b.If, object{"tree": tree, "path": path, "absent": true})

@@ -25,7 +25,7 @@ var (
 // bootFiles are the files of all attributes of a configuration.
 type bootFiles struct {
 	byName map[string]bootFile
-	// isOpen is set if a whole attribute is unknown, so that there may be more files.
+	// isOpen is set if a whole attribute is unknown in the plan. There may then be more files than byName has.
 	isOpen bool
 }
 
@@ -62,7 +62,8 @@ func bootFilesOf(config object) (bootFiles, error) {
 	return files, nil
 }
 
-// expectNoIgnoredFile guards the files whose content is not in the state. To a plan, `ignore_changes` looks like their removal.
+// expectNoIgnoredFile refuses an update in which `ignore_changes` covers a file whose content is not in the state. The plan
+// can't tell that from the file's removal.
 func expectNoIgnoredFile(plan, config, prior object) error {
 	files, err := bootFilesOf(config)
 	planned, present := membersOf(plan[checksumsName]), membersOf(prior[checksumsName])
@@ -102,7 +103,8 @@ func (f bootFiles) areKnown() bool {
 	return !f.isOpen
 }
 
-// plannedChecksums leaves that of a changed write-only file unknown: an ephemeral value can be another in the apply.
+// plannedChecksums returns the checksums for the plan. That of a changed write-only file stays unknown, because an ephemeral
+// value may differ in the apply.
 func (f bootFiles) plannedChecksums(prior object) any {
 	if !f.areKnown() {
 		return plain.Unknown{}
@@ -116,7 +118,8 @@ func (f bootFiles) plannedChecksums(prior object) any {
 	return checksums
 }
 
-// mayReplace tells whether these files may give the host another instance id. A node takes it from meta-data when files are written.
+// mayReplace tells whether writing these files may change the host's instance id. A node takes the id from meta-data whenever
+// files are written.
 func (f bootFiles) mayReplace(instanceID string, prior object) bool {
 	metaData, hasMetaData := f.byName["meta-data"]
 	if f.isOpen || (hasMetaData && !metaData.isKnown) {

@@ -72,7 +72,8 @@ func dataForm(value any, _ object) (any, error) {
 	return plain.Stored(value)
 }
 
-// readTree returns the stored tree as the attribute `value`. If there is none, that is nil, and the version is 0.
+// readTree returns the stored tree as the attribute `value`. If the path is missing, the result has no attributes, and the
+// version 0.
 func readTree(ctx context.Context, api *client.Manage, path string) (*found, error) {
 	answer, err := api.Read(ctx, "/v1/data"+path)
 	if err != nil || !answer.Found {
@@ -106,7 +107,7 @@ func writeData(ctx context.Context, api *client.Manage, c change) (written, erro
 	if c.before != nil && c.key != c.priorKey {
 		return moveData(ctx, api, c)
 	}
-	// Another spelling changes only the state. A write would delete hidden values.
+	// If only the spelling differs, as with 1 and "1", write nothing. A write would delete hidden values.
 	if c.before != nil {
 		if stored, err := dataForm(c.before.attributes["value"], nil); err == nil && reflect.DeepEqual(stored, c.wanted["value"]) {
 			return written{}, nil
@@ -164,7 +165,8 @@ func expectFreeData(ctx context.Context, api *client.Manage, t trial) error {
 	return err
 }
 
-// readFree reads a path, and refuses it if it has data outside the path `own`. That may be empty.
+// readFree reads a path that a resource wants to take, and refuses if others have data there. Data at or below `own`, the
+// resource's present path, is allowed. `own` may be empty.
 func readFree(ctx context.Context, api *client.Manage, path, own string) (*found, error) {
 	data, err := readTree(ctx, api, path)
 	if err != nil || data.version == 0 {
@@ -190,7 +192,7 @@ func readFree(ctx context.Context, api *client.Manage, path, own string) (*found
 	return data, nil
 }
 
-// orEmpty returns the document that replaces a path by this tree.
+// orEmpty turns a nil tree into an empty object. Writing that empties the path.
 func orEmpty(tree any) any {
 	if tree == nil {
 		return object{}

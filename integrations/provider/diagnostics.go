@@ -27,7 +27,7 @@ func addError(diagnostics *diag.Diagnostics, summary string, err error) {
 	diagnostics.AddError(printable(summary), printable(detail))
 }
 
-// addWarnings puts each text into the summary, because OpenTofu shows only the first warnings of those with equal summaries.
+// addWarnings puts each text into the summary, not the detail, because OpenTofu collapses warnings with equal summaries.
 func addWarnings(diagnostics *diag.Diagnostics, warnings []string) {
 	for _, warning := range warnings {
 		diagnostics.AddWarning(printable(warning), "")

@@ -60,7 +60,7 @@ func mappingForm(value any, all object) (any, error) {
 	return mapping, nil
 }
 
-// rulesForm keeps null apart from no rules: null allows the targets of the mapping, and no rules allow nothing.
+// rulesForm keeps null distinct from an empty map. Null allows the targets of the mapping, and an empty map allows nothing.
 func rulesForm(value any, _ object) (any, error) {
 	if value == nil {
 		return nil, nil

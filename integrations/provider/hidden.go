@@ -17,7 +17,8 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-// A write of data deletes the hidden values at and below its path. As an attribute, they show in its plan, and a newer one stops it.
+// A value is hidden when a branch is written at its path. A write of data deletes the hidden values at and below its path.
+// This computed attribute lists them, so the plan shows their deletion, and the apply stops if another has appeared since.
 const hiddenName = "hidden_sha256"
 
 var hiddenAttribute = schema.MapAttribute{
@@ -25,7 +26,8 @@ var hiddenAttribute = schema.MapAttribute{
 	Description: "A random text, by path, for each value that a branch hides in the data. It changes with that value. A change of the data deletes these values",
 }
 
-// tokensOf withholds the checksums of hidden values. A plan prints the attribute, and a checksum would let its reader test guesses.
+// tokensOf replaces the checksums of hidden values with random tokens. A plan prints the attribute, and a checksum would let
+// its reader test guesses.
 func tokensOf(checksums object, withholder plain.Withholder) object {
 	tokens := object{}
 	for path, checksum := range checksums {
@@ -49,7 +51,8 @@ func plannedHidden(attribute string, config, prior object) any {
 	return object{}
 }
 
-// readHiddenIn follows the read of `data`. So if a condition on that version holds, these are the hidden values that a write deletes.
+// readHiddenIn returns the checksums of the hidden values at and below a path. Call it after reading `data`: a write that is
+// conditional on that version then deletes exactly these values.
 func readHiddenIn(ctx context.Context, api *client.Manage, path string, data *found) (object, error) {
 	checksums := object{}
 	if data == nil || len(membersOf(data.attributes["value"])) == 0 {
@@ -71,8 +74,8 @@ func readHiddenIn(ctx context.Context, api *client.Manage, path string, data *fo
 	}
 }
 
-// watchHiddenAbove is called before a write replaces the data at a path, and its result after it. That returns a warning for each value
-// above the path that the write has hidden or uncovered.
+// watchHiddenAbove finds the values above a path that a write hides or uncovers. Call it before the write, and call the
+// returned function afterwards to get a warning for each.
 func watchHiddenAbove(ctx context.Context, api *client.Manage, path string) func() []string {
 	first, firstErr := readHiddenPage(ctx, api, path, "")
 	return func() (warnings []string) {

@@ -15,7 +15,7 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-// An import id with this ending leaves /nodes/NAME to others.
+// If an import id ends with this, the resource does not manage the host's data at /nodes/NAME.
 const withoutData = "/without-data"
 
 var hostName = regexp.MustCompile(`^[\w.-]{1,253}$`)
@@ -83,7 +83,8 @@ func dataPathOf(host string) string {
 	return "/nodes/" + host
 }
 
-// checkHostName is only for a new host. A mapping of the key `node` can have made a host with any name.
+// checkHostName applies only to new hosts. An existing host may have any name, if it was made by a mapping with the key
+// `node`.
 func checkHostName(name string) error {
 	if _, err := netip.ParseAddr(name); err == nil || !hostName.MatchString(name) || strings.Trim(name, ".-") == "" {
 		return fmt.Errorf(`%q is not a host name; expected up to 253 letters, digits, ".", "_" and "-" that are not an address`, name)
@@ -91,7 +92,7 @@ func checkHostName(name string) error {
 	return nil
 }
 
-// ownedByHost waits with unknown data, which may turn out to be null.
+// ownedByHost returns the places that a host owns. Unknown data does not count yet, because it may turn out to be null.
 func ownedByHost(host object) []place {
 	name, isKnown := host["name"].(string)
 	if !isKnown {

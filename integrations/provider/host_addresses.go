@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// A host is only in the networks that its configuration names. An address that `addresses` lacks is a lease, and stays, if
-// `networks` has its network. Any other is drift.
+// A host is only in the networks that its configuration names. If the host has an address that `addresses` lacks, and
+// `networks` lists its network, that address is a DHCP lease, and stays. Any other such address is drift.
 
 const defaultNetwork = "default"
 
@@ -81,7 +81,7 @@ func readAddresses(prior, stored, attributes object) {
 			if !isLease || slices.Contains(listed, address) {
 				addresses = append(addresses, address)
 			}
-			// A node lists this network because of the address.
+			// The node lists this network only because of the fixed address, so it does not belong in `networks`.
 			if !isLease {
 				networks = slices.DeleteFunc(networks, func(network any) bool { return network == networkOf(address) })
 			}
@@ -91,7 +91,7 @@ func readAddresses(prior, stored, attributes object) {
 	attributes["networks"] = networks
 }
 
-// addressesAfter returns the addresses that a write leaves the host with: the configuration's, and the leases in its networks.
+// addressesAfter returns the addresses that the host has after the write: the configured ones, and its leases in `networks`.
 func addressesAfter(c change) ([]string, error) {
 	wanted := addressesOf(c.config["addresses"])
 	if c.before == nil {

@@ -43,7 +43,7 @@ func macsOf(value any) []string {
 	return macs
 }
 
-// addMACs adds the member `macs` only if it changes, because a node up to release 0.5.0 refuses it.
+// addMACs adds the member `macs` only if the MAC addresses change, because nodes up to release 0.5.0 refuse that member.
 func addMACs(c change, document object) error {
 	if c.config["macs"] == nil {
 		return nil

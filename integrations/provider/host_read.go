@@ -58,7 +58,8 @@ func identityOf(stored object) any {
 	return identity
 }
 
-// differingGrants returns JSON by address. The grant for the next address of a network is under `@NETWORK`.
+// differingGrants returns, as JSON by address, the grants that differ from the host's own. The grant for the next address in a
+// network has the key `@NETWORK`.
 func differingGrants(stored object) object {
 	differs, own := object{}, grantOf(stored)
 	for member, prefix := range map[string]string{"differs": "", "macsDiffer": "", "next": "@"} {
@@ -72,7 +73,8 @@ func differingGrants(stored object) object {
 	return differs
 }
 
-// readBootFiles adds the checksums to `attributes`. It adds the text only of files that the state has as text: any other may be a secret.
+// readBootFiles adds the files' checksums to `attributes`. It adds a file's text only if the state already has it in
+// `boot_files`, because any other file may be a secret.
 func readBootFiles(ctx context.Context, api *client.Manage, prior, stored, attributes object) error {
 	checksums, texts := object{}, object{}
 	for _, item := range itemsOf(stored["files"]) {

@@ -79,7 +79,7 @@ func previewHost(t trial) client.Write {
 	} else if !t.isNew {
 		c.before = &found{attributes: t.prior, macs: macsOf(t.prior["macs"])}
 	}
-	// The plan has refused invalid files, and without leases there is no error of addresses.
+	// Neither call can fail here: the plan has already refused invalid files, and the preview knows of no leases.
 	files, _ := bootFilesOf(t.config)
 	_ = addHost(c, files, &b)
 	if t.config["data"] != nil {
@@ -105,7 +105,7 @@ func expectFreeHost(ctx context.Context, api *client.Manage, t trial) error {
 	return err
 }
 
-// hostDocument has the members that need a further scope only if they change.
+// hostDocument returns the host for the API. Members that need a further scope are included only if they change.
 func hostDocument(c change, files bootFiles) object {
 	before := object{checksumsName: object{}}
 	if c.before != nil {
@@ -119,11 +119,13 @@ func hostDocument(c change, files bootFiles) object {
 	if identity, _ := identityForm(before["identity"], nil); !reflect.DeepEqual(identity, c.wanted["identity"]) {
 		document["identity"] = c.wanted["identity"]
 	}
-	// The plan has the present checksums if it leaves the files to others.
+	// Write the files only if they differ. If the planned checksums equal the present ones, the plan keeps the files, such as
+	// imported ones.
 	if present := before[checksumsName]; !reflect.DeepEqual(files.checksums(), present) && !reflect.DeepEqual(c.config[checksumsName], present) {
 		document["cloudInit"] = files.document()
 	}
-	// With files, a node refuses meta-data that name another id. Without, an equal id would end that from a mapped `cloud-init` branch.
+	// With files, always send the id, so that the node refuses a meta-data that names another. Without files, omit an
+	// unchanged id: sending it would override the id that the host gets from a mapped `cloud-init` branch.
 	if id := c.wanted["instance_id"]; id != nil && (id != before["instance_id"] || document["cloudInit"] != nil) {
 		document["instanceId"] = id
 	}
@@ -158,7 +160,8 @@ func addData(ctx context.Context, api *client.Manage, c change, b *batch) (warni
 	return warnings, nil
 }
 
-// refuseOtherData does not advise to delete the data of a host that exists.
+// refuseOtherData explains why the data at /nodes/NAME is in the way. If a host to be created already exists, it reports that
+// instead, so that nobody is advised to delete that host's data.
 func refuseOtherData(ctx context.Context, api *client.Manage, c change) error {
 	if c.before == nil {
 		if err := expectAbsent(ctx, api, "/v1/hosts/"+c.key); err != nil {
@@ -172,7 +175,7 @@ func otherDataError(host string) error {
 	return fmt.Errorf("%s has other data, which the plan has not shown. Nothing was written. Copy them into data, or delete them", dataPathOf(host))
 }
 
-// readIDs returns the computed attributes, also if it fails.
+// readIDs returns the computed attributes after a write. On an error, it still returns those that it knows.
 func readIDs(ctx context.Context, api *client.Manage, c change, files bootFiles) (object, error) {
 	computed := object{checksumsName: files.checksums()}
 	if c.before != nil && !files.mayReplace(textOf(c.before.attributes["instance_id"]), membersOf(c.before.attributes[checksumsName])) {

@@ -26,24 +26,25 @@ type kind struct {
 	// key is the attribute that identifies a resource in the cluster.
 	key    string
 	schema schema.Schema
-	// forms has the attributes that have several spellings, or invalid values.
+	// forms has a function for each attribute that needs validation or has several spellings.
 	forms map[string]form
 	// read returns nil if the resource is gone. `prior` says which parts it manages, and how they are spelled.
 	read func(ctx context.Context, api *client.Manage, prior object) (*found, error)
 	// write sends one write, which fails with 412 unless the resource is still as in `before`.
 	write func(ctx context.Context, api *client.Manage, c change) (written, error)
-	// owns returns the known places of a resource. The first is that of its key; there are none if that is unknown.
+	// owns returns the places that a resource owns, as far as they are known. The first is the place of its key. If the key is
+	// unknown, the list is empty.
 	owns func(resource object) []place
 	// preview returns a request that the cluster refuses if it would refuse the write.
 	preview func(t trial) client.Write
-	// expectFree returns a refusal if the write would take something from others.
+	// expectFree returns a refusal if the write would overwrite something that the resource does not own.
 	expectFree func(ctx context.Context, api *client.Manage, t trial) error
 
 	// The rest is optional.
 
-	// imported returns the `prior` for an import. By default the id is the key.
+	// imported turns an import id into the `prior` for `read`. By default, the id is the key.
 	imported func(id string) object
-	// checkNew refuses a key that only an existing resource may have.
+	// checkNew validates the key of a new resource. Existing resources may have keys that it refuses.
 	checkNew func(key string) error
 	// plan returns the computed attributes, and warnings. `prior` is nil for a new resource.
 	plan func(config, prior object, a adopted) (object, []string, error)
@@ -69,13 +70,13 @@ type found struct {
 type change struct {
 	// priorKey differs from key if an update moves the resource.
 	key, priorKey string
-	// leaves is set if the two have nothing in common.
+	// leaves is set if key and priorKey name places that don't overlap.
 	leaves bool
 	// before is nil for a new resource.
 	before *found
 	// wanted has the canonical forms of the configuration. It is nil for a removal.
 	wanted object
-	// config is the configuration in its own spelling. It tells null from empty.
+	// config is the configuration as the user has spelled it. Unlike `wanted`, it distinguishes null from empty.
 	config object
 }
 
@@ -84,7 +85,7 @@ type written struct {
 	warnings []string
 	// computed has values for the attributes that the plan has left unknown.
 	computed object
-	// incomplete says which later step has failed.
+	// incomplete is the error of a step that has failed after the write.
 	incomplete error
 }
 
@@ -92,19 +93,20 @@ func (k kind) describe(resource object) string {
 	return fmt.Sprintf("the %s %q", k.name, resource[k.key])
 }
 
-// overlap tells whether the keys of two resources name the same place, or one a part of the other's.
+// overlap tells whether the keys of two resources name the same place, or one place inside the other.
 func (k kind) overlap(a, b object) bool {
 	first, second := k.owns(a), k.owns(b)
 	return len(first) > 0 && len(second) > 0 && first[0].overlaps(second[0])
 }
 
-// leaves tells whether the key of `config` is unknown, or has nothing in common with that of `prior`.
+// leaves tells whether the resource may move to an unrelated place: the key of `config` is unknown, or does not overlap that
+// of `prior`.
 func (k kind) leaves(prior, config object) bool {
 	return prior[k.key] != config[k.key] && !k.overlap(prior, config)
 }
 
-// removedBy returns the places that are emptied when `prior` changes to `config`, or is removed. Addresses don't count: they have no
-// content, and their next host waits for them.
+// removedBy returns the places that are emptied when `prior` changes to `config`, or is removed. Addresses don't count: they
+// hold no data, and the host that takes one waits until it is released.
 func (k kind) removedBy(prior, config object) []place {
 	kept := k.owns(config)
 	return slices.DeleteFunc(k.owns(prior), func(p place) bool { return p.tree == inAddresses || slices.Contains(kept, p) })
@@ -149,7 +151,7 @@ func keyAttribute(description string) schema.Attribute {
 	return schema.StringAttribute{Required: true, Description: description}
 }
 
-// expectAbsent is for the route of a resource that is to be created.
+// expectAbsent returns a refusal if the API already has something at this route.
 func expectAbsent(ctx context.Context, api *client.Manage, route string) error {
 	answer, err := api.Read(ctx, route)
 	if err == nil && answer.Found {
@@ -179,7 +181,8 @@ func documentOf(path string, answer client.Answer) (*found, error) {
 	return &found{attributes: document, version: answer.Version}, nil
 }
 
-// putDocument writes the document of a key below a route. A new key is created before the old one is removed: no batch has networks.
+// putDocument writes a document at the route plus its key. If the key changes, it creates the new document, and then removes
+// the old one. That takes two writes, because a batch can't contain networks.
 func putDocument(ctx context.Context, api *client.Manage, c change, route string, document object) (written, error) {
 	write := client.Write{Method: http.MethodPut, Path: route + c.key, Body: document}
 	if !c.leaves {
@@ -251,7 +254,7 @@ func setForm(value any, _ object) (any, error) {
 	return slices.Compact(texts), err
 }
 
-// distinct lets a list of the API be the value of a set.
+// distinct removes duplicates from a list of the API, so that it can be the value of a set.
 func distinct(list any) []any {
 	items := []any{}
 	for _, item := range itemsOf(list) {

@@ -22,14 +22,15 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-// How often a write is tried whose condition fails although the resource still equals the plan's.
+// How often `apply` tries a write. It tries again if the write's condition fails although the resource is still as the plan
+// saw it.
 const maxRounds = 5
 
 var roundPause = client.Backoff{First: 50 * time.Millisecond, Max: time.Second}
 
 var errExists = errors.New("it exists. Nothing was written. To manage it here, import it")
 
-// lifecycle is a resource of any kind.
+// lifecycle implements the plugin framework's resource interface for any kind.
 type lifecycle struct {
 	kind
 	cluster
@@ -39,7 +40,7 @@ type lifecycle struct {
 type cluster struct {
 	api    *client.Manage
 	owners *owners
-	// isUnreachable is set when a plan has waited in vain for the cluster. It does so only once.
+	// isUnreachable is set once a preview has failed to reach the cluster. The plan then skips all further previews.
 	isUnreachable *atomic.Bool
 }
 
@@ -64,7 +65,8 @@ func (l *lifecycle) Configure(_ context.Context, req resource.ConfigureRequest, 
 
 func (l *lifecycle) ValidateConfig(_ context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
 	config := objectOf(req.Config.Raw)
-	// OpenTofu validates a resource again just before it plans it. Only this call has the configuration without `ignore_changes`.
+	// Record this for ignoresAll. OpenTofu validates a resource just before it plans it, and only that call sees the
+	// configuration before `ignore_changes` is applied.
 	if id, hasID := config["instance_id"]; hasID && id == nil && l.owners != nil {
 		l.owners.omitsInstanceID.Store(textOf(config["name"]), true)
 	}
@@ -120,7 +122,7 @@ func (l *lifecycle) ImportState(ctx context.Context, req resource.ImportStateReq
 	}
 	state := object{l.key: seed[l.key]}
 	for name, value := range fresh.attributes {
-		// A configuration leaves out what has its default.
+		// Omit optional attributes that have their default value, as a configuration would.
 		attribute := l.schema.Attributes[name]
 		if attribute.IsComputed() || attribute.IsRequired() || !l.meanTheSame(name, nil, value, seed) {
 			state[name] = value
@@ -161,7 +163,8 @@ func (l *lifecycle) Update(ctx context.Context, req resource.UpdateRequest, resp
 	resp.State.Raw = l.finish(req.Plan.Raw, result, &resp.Diagnostics)
 }
 
-// planned returns the configuration that the plan has shown. An update gets the one that is written, without `ignore_changes`.
+// planned returns the configuration as the plan has shown it. The configuration that Update receives is not enough, because
+// `ignore_changes` has not been applied to it.
 func (l *lifecycle) planned(plan, config, prior object) (object, error) {
 	if l.checkPlan != nil {
 		if err := l.checkPlan(plan, config, prior); err != nil {
@@ -200,7 +203,7 @@ func (l *lifecycle) Delete(ctx context.Context, req resource.DeleteRequest, resp
 	addWarnings(&resp.Diagnostics, result.warnings)
 }
 
-// change updates or removes a resource, unless that removes what another resource of this apply has claimed.
+// change updates or removes a resource. It refuses if that would empty a place that another resource of this apply owns.
 func (l *lifecycle) change(ctx context.Context, n notes, prior, config object) (written, error) {
 	end, err := l.owners.beginRemoval(l.removedBy(prior, config), l.ownerOf(cmp.Or(n.Ticket, rand.Text()), prior, config))
 	if err != nil {
@@ -240,7 +243,8 @@ func (l *lifecycle) apply(ctx context.Context, prior, config object) (result wri
 			return result, err
 		}
 		if prior == nil || c.leaves {
-			// A host has a second condition, on its data.
+			// The resource to be created may exist by now. If it does not, a host's condition on its data has failed, so try
+			// again.
 			if present, err := l.read(ctx, l.api, config); err != nil || (present != nil && present.version != 0) {
 				return written{}, cmp.Or(err, errExists)
 			}
@@ -254,7 +258,8 @@ func (l *lifecycle) expectUnchanged(prior object, fresh *found) error {
 	if fresh == nil {
 		return errors.New("it was removed after the plan. " + advice)
 	}
-	// The removal of a tainted resource does not get its private state, so it can't compare what that has withheld.
+	// When OpenTofu removes a tainted resource, it does not pass the private state. The withheld values are then unknown, so
+	// assume that they are unchanged.
 	prior = membersOf(plain.Assumed(prior, fresh.attributes))
 	if changed := slices.Sorted(maps.Keys(l.differences(prior, fresh.attributes))); len(changed) > 0 {
 		return fmt.Errorf("it has changed after the plan: %s. %s", strings.Join(changed, ", "), advice)

@@ -64,7 +64,7 @@ func switchAttribute(description string) schema.Attribute {
 	return schema.BoolAttribute{Optional: true, Computed: true, Default: booldefault.StaticBool(false), Description: description}
 }
 
-// A node keeps a double.
+// secondsForm compares seconds as a float64, which is how a node stores them.
 func secondsForm(value any, _ object) (any, error) {
 	if number, ok := value.(json.Number); ok {
 		return number.Float64()

@@ -16,21 +16,22 @@ const notesKey = "notes"
 
 // notes are the private state of a resource. OpenTofu passes them from call to call, also through a saved plan and a state.
 type notes struct {
-	// Ticket joins the calls for one resource. A replacement is planned twice, and the second call looks like a new resource.
+	// Ticket is a random id that links the calls for one resource. OpenTofu plans a replacement twice, and without the ticket
+	// the second call would look like another resource.
 	Ticket string `json:"ticket,omitempty"`
 	// Successor is the known configuration of the resource that replaces this one, without write-only attributes.
 	Successor object  `json:"successor,omitempty"`
 	Adopted   adopted `json:"adopted,omitzero"`
-	// Withheld has what the tokens in the state stand for.
+	// Withheld holds the real values for the tokens in the state; see plain.Withheld.
 	Withheld plain.Withheld `json:"withheld,omitempty"`
 }
 
-// revealed returns the attributes of a state or a plan, without tokens.
+// revealed returns the attributes of a state or a plan, with each token replaced by its real value.
 func (n notes) revealed(value tftypes.Value) object {
 	return membersOf(n.Withheld.Revealed(plain.Of(value)))
 }
 
-// privateState is a type that the framework does not export.
+// privateState describes a type that the framework does not export.
 type privateState interface {
 	GetKey(ctx context.Context, key string) ([]byte, diag.Diagnostics)
 	SetKey(ctx context.Context, key string, value []byte) diag.Diagnostics

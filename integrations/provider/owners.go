@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// The trees in which a resource can own something. Those of a batch have its words.
+// The trees in which a resource can own something. The conditions of a batch use the same names.
 const (
 	inData      = "data"
 	inHosts     = "host"
@@ -42,15 +42,15 @@ func (p place) String() string {
 	return fmt.Sprintf("the %s %q", p.tree, p.name)
 }
 
-// owner is one resource of a plan or an apply. OpenTofu never tells a provider its label.
+// owner is one resource of a plan or an apply. It has no label, because OpenTofu never tells that to a provider.
 type owner struct {
-	// before and after describe it. They differ if its key changes.
+	// before and after name the resource in messages. They differ if its key changes.
 	before, after string
 	// prior is its state; nil for a new resource.
 	prior object
-	// advice says how it can give up its places without removing them.
+	// advice tells the user how the resource can give up its places without deleting them.
 	advice string
-	// removing is open while its removal runs. It is nil before.
+	// removing is nil until the resource's removal starts, and is closed when the removal ends.
 	removing   chan struct{}
 	hasRemoved bool
 }
@@ -73,7 +73,8 @@ func (index placeIndex) add(places []place, by *owner) {
 	}
 }
 
-// find returns the first of the places that overlaps with one of an owner that counts, and that owner. It is nil if there is none.
+// find returns the first of `places` that overlaps a place of an owner for which `counts` is true, and that owner. The owner
+// is nil if there is no overlap.
 func (index placeIndex) find(places []place, counts func(*owner) bool) (place, *owner) {
 	for _, p := range places {
 		lists := [][]*owner{index.at[p], index.below[p]}
@@ -89,11 +90,14 @@ func (index placeIndex) find(places []place, counts func(*owner) bool) (place, *
 	return place{}, nil
 }
 
-// owners knows what the resources of one plan, or of one apply, claim and remove.
+// owners detects conflicts between the resources of one plan or apply. It records which places each resource claims (names in
+// its configuration), and which it removes.
 //
-// OpenTofu plans resources in any order, and never says that a plan is complete. So each check is made from both sides, and the
-// later resource fails the plan. A handover between two resources is refused, not carried out: the apply has a new process that hears
-// nothing of unchanged resources, so a removal could not know that it must leave its data.
+// OpenTofu plans resources in any order, and never says that a plan is complete. So each resource is checked against all
+// earlier ones, and the later resource of a conflict fails the plan.
+//
+// A handover, where one resource removes a place that another claims, is refused. It can't be carried out safely: the apply
+// runs in a new process that is not told about unchanged resources, so a removal could not know that it must keep the data.
 //
 // An apply plans each creation and update again. So it makes the same checks for the places that were unknown in the plan.
 type owners struct {
@@ -102,7 +106,8 @@ type owners struct {
 	byTicket                  map[string]*owner
 	// omitsInstanceID has the names of the hosts whose written configuration has no instance_id.
 	omitsInstanceID sync.Map
-	// failure says why a creation will fail. `remover` is a resource that removes something. A plan must not have both.
+	// failure says why a creation will fail, and remover is a resource that removes something. A plan with both is refused,
+	// because its apply would delete something and then fail.
 	failure error
 	remover *owner
 }
@@ -111,7 +116,7 @@ func newOwners() *owners {
 	return &owners{claimed: newPlaceIndex(), removed: newPlaceIndex(), inState: newPlaceIndex(), byTicket: map[string]*owner{}}
 }
 
-// ownerOf returns the resource that has this ticket. If this process does not know one, `fresh` gets it.
+// ownerOf returns the owner with this ticket. If there is none yet, it registers and returns `fresh`.
 func (o *owners) ownerOf(ticket string, fresh *owner) *owner {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
@@ -121,7 +126,8 @@ func (o *owners) ownerOf(ticket string, fresh *owner) *owner {
 	return o.byTicket[ticket]
 }
 
-// claim records places that the configuration names, also if it fails: they must not be removed. It waits for their running removals.
+// claim records the places that a configuration names, and fails if another resource claims or removes one. They stay recorded
+// even then, so that nothing removes them. If their removal is already running, claim waits for its end.
 func (o *owners) claim(places []place, by *owner) error {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
@@ -194,8 +200,8 @@ func handoverError(p place, from, to *owner) error {
 	return fmt.Errorf("%s passes from one resource to another: %s. Nothing was written. %s", p, cause, from.advice)
 }
 
-// willFail records that a resource can't be created now. That refuses only a plan that removes something: any other loses nothing by
-// failing, and the place may be free by its apply.
+// willFail records that a resource can't be created now. It returns an error only if the plan also removes something. Any
+// other plan loses nothing if its apply fails, and the place may be free by then.
 func (o *owners) willFail(by *owner, cause error) error {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
@@ -217,8 +223,8 @@ func (o *owners) noteState(places []place) {
 	o.inState.add(places, &owner{})
 }
 
-// areInState tells whether a refreshed resource has one of the places. A tainted resource is planned as a new one, and this is
-// its only trace. An apply refreshes nothing.
+// areInState tells whether a refreshed resource owns one of the places. That is the only way to recognize a tainted resource,
+// which OpenTofu plans like a new one. In an apply it is always false, because an apply refreshes nothing.
 func (o *owners) areInState(places []place) bool {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()

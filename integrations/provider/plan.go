@@ -26,7 +26,8 @@ func (l *lifecycle) ModifyPlan(ctx context.Context, req resource.ModifyPlanReque
 	case config == nil:
 		err = l.owners.planRemoval(l.removedBy(prior, nil), self)
 	case prior == nil:
-		// Any creation may replace a tainted resource. OpenTofu tells only the removal of that one, which gets these notes.
+		// Any creation may be the replacement of a tainted resource, and OpenTofu does not say so. That resource's Delete gets
+		// these notes, and checks the successor.
 		n.Successor = knownPart(config)
 		maps.DeleteFunc(n.Successor, func(name string, _ any) bool { return l.schema.Attributes[name].IsWriteOnly() })
 		err = l.planCreation(ctx, self, n.Adopted, config, resp)
@@ -58,12 +59,13 @@ func (l *lifecycle) ownerOf(ticket string, prior, config object) *owner {
 	return l.owners.ownerOf(ticket, &owner{before: before, after: after, prior: prior, advice: advice})
 }
 
-// mustReplace is true for another key that the plan can check. Any other change of the key is an update, which removes the old
-// resource only together with the creation of the new one, or after it:
+// mustReplace tells whether a changed key replaces the resource: first a removal, then a creation. In the following cases, the
+// change is an update instead, which never removes the old resource before the new one exists:
 //
-//   - The key moves above or below itself, or gets another spelling. The two steps of a replacement would be in each other's way.
-//   - The key is unknown. A replacement would remove the resource before anybody knows whether the new key is free.
-//   - The resource was not refreshed. So it is when an apply plans that update again with the known key, and must get an update again.
+//   - The new key is above or below the old one, or only spelled differently. The two steps of a replacement would conflict.
+//   - The new key is unknown. A replacement would remove the resource before anybody knows whether that key is free.
+//   - The resource was not refreshed. That happens when an apply plans such an update again, now with a known key, and the
+//     result must again be an update.
 func (l *lifecycle) mustReplace(prior, config object) bool {
 	return plain.IsKnown(config[l.key]) && l.leaves(prior, config) && l.owners.areInState(l.owns(prior)[:1])
 }
@@ -75,7 +77,7 @@ func (l *lifecycle) ignoresAll(config object) bool {
 	return omitsID && config["instance_id"] != nil && config["boot_files_wo"] == nil && config["boot_files_base64_wo"] == nil
 }
 
-// planCreation is also for the second half of a replacement. `self.prior` is then the resource that goes.
+// planCreation plans a new resource, or the second half of a replacement. In that case, `self.prior` is the replaced resource.
 func (l *lifecycle) planCreation(ctx context.Context, self *owner, a adopted, config object, resp *resource.ModifyPlanResponse) error {
 	if self.prior != nil && !plain.IsKnown(config[l.key]) {
 		return fmt.Errorf("it would replace %s, and its %s can't be checked before that is removed. "+
@@ -104,7 +106,7 @@ func (l *lifecycle) checkNewKey(config object) error {
 	return nil
 }
 
-// planMove is for an update that may give the resource another place. Its result is that of a replacement.
+// planMove plans an update that may move the resource to another key. The outcome is the same as that of a replacement.
 func (l *lifecycle) planMove(ctx context.Context, self *owner, prior, config object, resp *resource.ModifyPlanResponse) error {
 	if !plain.IsKnown(config[l.key]) {
 		// The computed attributes stay unknown, because the key may turn out to be the same.

@@ -63,7 +63,7 @@ func (metadProvider) Configure(_ context.Context, req provider.ConfigureRequest,
 
 func connect(config object) (*client.Manage, error) {
 	for name, value := range config {
-		// A variable must not stand in for it: the plan would be made against another cluster.
+		// Don't fall back to an environment variable: the plan could be made against the wrong cluster.
 		if !plain.IsKnown(value) {
 			return nil, fmt.Errorf("%s is not known before the apply; first apply the resources that it depends on, with -target", name)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 )
 
-// A number with fewer digits before its zeros, such as 6.02e23, is meant as it arrives.
+// Warn only about numbers with at least this many significant digits. One with fewer, such as 6.02e23, is probably a literal.
 const minRoundedDigits = 13
 
 // NewServer returns the provider as a server of the plugin protocol.
@@ -22,11 +22,12 @@ type server struct {
 	tfprotov6.ProviderServer
 }
 
-// PlanResourceChange lets OpenTofu accept a number that it has rounded itself.
+// PlanResourceChange keeps OpenTofu from rejecting a plan because of a number that OpenTofu itself has rounded.
 //
-// The protocol drops the precision of a number: pow(2, 64) arrives as 18446744073709550000, just like that literal. OpenTofu then
-// compares the plan with the exact number, calls it invalid, and prints the whole value with its secrets. No answer is right for both
-// numbers, and a refusal would also hit the literal. So such a plan waives the comparison, and warns.
+// The plugin protocol loses precision: pow(2, 64) arrives as 18446744073709550000, exactly as that literal would. OpenTofu
+// then compares our plan with the exact number, calls the plan invalid, and prints the whole value with its secrets. We can't
+// tell the two cases apart, so we can neither correct nor refuse the number. Instead, the response turns that comparison off,
+// and has a warning.
 func (s server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
 	resp, err := s.ProviderServer.PlanResourceChange(ctx, req)
 	if err != nil || resp.PlannedState == nil {
@@ -59,7 +60,7 @@ func (s server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResou
 	return resp, nil
 }
 
-// doubtfulNumbers returns, by their digits, the paths of the numbers that OpenTofu may know with other digits.
+// doubtfulNumbers returns the paths of the numbers that may have been rounded on their way from OpenTofu, by their digits.
 func doubtfulNumbers(value tftypes.Value) map[string]*tftypes.AttributePath {
 	found := map[string]*tftypes.AttributePath{}
 	// The visitor returns no error.
@@ -73,8 +74,10 @@ func doubtfulNumbers(value tftypes.Value) map[string]*tftypes.AttributePath {
 	return found
 }
 
-// isDoubtful is true for the shortest spelling of a float64 whose exact digits are more. OpenTofu sends a large integer in that spelling,
-// and a fraction as the float64 itself. Integers of 64 bits, and other fractions, arrive whole.
+// isDoubtful tells whether the number may have been rounded on its way from OpenTofu. That is possible if it is the short
+// decimal form of a float64 whose exact value has other digits. For example, 2^64 is exactly 18446744073709551616, but its
+// short form is 18446744073709550000. Integers that fit an int64, and fractions that are not exactly a float64, always arrive
+// unchanged.
 func isDoubtful(number *big.Float) bool {
 	float, accuracy := number.Float64()
 	_, asInteger := number.Int64()

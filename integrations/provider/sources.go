@@ -17,7 +17,7 @@ import (
 
 const (
 	standardReportWait = 10 * time.Minute
-	// Reports make no version, so there is no long poll for them.
+	// A report does not create a version, so a long poll can't wait for it. The data source polls at this interval.
 	reportPause = time.Second
 )
 
@@ -122,7 +122,7 @@ func (s *hostSource) await(ctx context.Context, config object) (object, error) {
 			if err != nil {
 				return nil, err
 			}
-			// Otherwise the host was replaced between the two reads.
+			// If the ids differ, the host was replaced between the two reads. Read both again.
 			if host["instanceId"] == report["instanceId"] {
 				return hostWithReport(host, report), nil
 			}

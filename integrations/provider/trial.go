@@ -72,11 +72,12 @@ func withoutUnknown(value any) any {
 // refusal is a reason why a write would fail, which the cluster has given or shown.
 type refusal struct {
 	error
-	// isInvalid is set if no other write can help.
+	// isInvalid is set if the configuration itself is wrong, so that no change in the cluster can make the write succeed.
 	isInvalid bool
 }
 
-// try asks the cluster whether the write would succeed. It returns a refusal, or an error that has prevented the answer.
+// try asks the cluster whether the write would succeed. It returns nil if so, a refusal if not, and any other error if it
+// could not find out.
 func (l *lifecycle) try(ctx context.Context, t trial) error {
 	var err error
 	if t.wanted, err = l.canonical(t.config); err != nil {
@@ -110,7 +111,8 @@ func (l *lifecycle) try(ctx context.Context, t trial) error {
 	return refusal{error: errors.New(answer.WithoutPosition())}
 }
 
-// answerIn returns nil unless a node has checked the request. A node that is busy, or has no quorum, has not.
+// answerIn returns the node's verdict on the request, or nil if the error has none, as from a node that is busy or has no
+// quorum.
 func answerIn(err error) *client.Refusal {
 	answer, isRefused := errors.AsType[*client.Refusal](err)
 	if !isRefused || answer.Status == http.StatusTooManyRequests || (answer.Status >= 500 && answer.Status != http.StatusInsufficientStorage) {
@@ -119,7 +121,8 @@ func answerIn(err error) *client.Refusal {
 	return answer
 }
 
-// tryInPlan lets a plan pass that can't be tried: its cluster may not exist yet, and its credential may only read.
+// tryInPlan previews a write during the plan. If no preview is possible, the plan passes: the cluster may not exist yet, or
+// the plan's credential may be read-only.
 func (l *lifecycle) tryInPlan(ctx context.Context, self *owner, t trial, diagnostics *diag.Diagnostics) error {
 	if t.config[l.key] == nil || l.isUnreachable.Load() {
 		return nil
@@ -140,8 +143,8 @@ func (l *lifecycle) tryInPlan(ctx context.Context, self *owner, t trial, diagnos
 	return nil
 }
 
-// expectSuccessor tries a replacement again before its first step. The plan may be old, or made with a credential that only reads.
-// For a tainted resource this is the only check: its plan has seen just a creation.
+// expectSuccessor previews a replacement again, just before the old resource is removed. The plan may be old, or may have been
+// made with a read-only credential. For a tainted resource this is the only check, because its plan has seen only a creation.
 func (l *lifecycle) expectSuccessor(ctx context.Context, prior, successor object) error {
 	if successor == nil {
 		return nil
@@ -151,7 +154,7 @@ func (l *lifecycle) expectSuccessor(ctx context.Context, prior, successor object
 			"apply the resources that it depends on, with -target", l.key)
 	}
 	if err := l.try(ctx, trial{config: successor, prior: prior, isNew: true}); err != nil {
-		// Without %w: a preview writes nothing, whatever its outcome.
+		// %v, not %w: a preview writes nothing, so the caller must not see ErrUnknownOutcome.
 		return fmt.Errorf("it stays, because %s could not replace it: %v", l.describe(successor), err)
 	}
 	return nil

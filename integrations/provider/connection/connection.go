@@ -66,8 +66,9 @@ func Open(given Settings) (*client.Manage, error) {
 	return client.NewManage(options)
 }
 
-// complete adds the variables, and then the context. A context in the given settings replaces the variables. Unlike metadctl
-// it has no default: after `metadctl context use`, a state would otherwise be applied to another cluster.
+// complete fills in missing settings from the METADCTL_ variables, and then from the context. If the settings name a context,
+// the variables are ignored. Unlike metadctl, it never uses the current context: after `metadctl context use`, a state would
+// otherwise be applied to another cluster.
 func complete(settings Settings) (Settings, error) {
 	if settings.Context == "" {
 		settings = settings.or(fromVariables())
@@ -94,7 +95,7 @@ func (s Settings) or(other Settings) Settings {
 	s.CA = cmp.Or(s.CA, other.CA)
 	s.Insecure = cmp.Or(s.Insecure, other.Insecure)
 	s.Context = cmp.Or(s.Context, other.Context)
-	// A token and a certificate would contradict each other.
+	// Take all means of authentication from the same source. A token from one and a certificate from another would conflict.
 	if s.Token+s.TokenFile+s.Cert+s.Key == "" {
 		s.TokenFile, s.Cert, s.Key = other.TokenFile, other.Cert, other.Key
 	}
@@ -136,7 +137,7 @@ func readContext(name string) (Settings, error) {
 	return settings, nil
 }
 
-// token never repeats a token in an error, also not one that was given as the name of the file.
+// token returns the token. Its errors quote neither the token nor the file's name, which may be a token by mistake.
 func (s Settings) token() (string, error) {
 	if s.Token != "" && s.TokenFile != "" {
 		return "", errors.New("token and token_file: set only one")
@@ -190,7 +191,7 @@ func isLoopback(host string) bool {
 	return host == "localhost" || (err == nil && address.IsLoopback())
 }
 
-// readFile leaves the name out of its errors, because users give the secret itself by mistake.
+// readFile omits the name from its errors, because users sometimes pass the secret itself instead of a file name.
 func readFile(name string) (string, error) {
 	var content []byte
 	file, err := os.Open(name)

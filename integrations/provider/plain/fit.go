@@ -10,14 +10,18 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 )
 
-// OpenTofu never tells a provider which parts of a value are sensitive. It remembers their paths, and the path into a map is
-// another than that into an object or a list. So a refresh must keep each map a map, each object an object and each list a list,
-// or the secrets in them are printed.
+// This file converts the data that a refresh reads into the types that the state already has.
 //
-// The members of a map or a list should also keep their type. `ignore_changes` copies one from the state into the configuration, and
-// OpenTofu crashes if it has another type than the members beside it.
+// OpenTofu never tells a provider which parts of a value are sensitive. It remembers their paths, and a path into a map
+// differs from a path into an object or a list. So a refresh must keep each map a map, each object an object and each list a
+// list. Otherwise OpenTofu prints the secrets in them.
+//
+// The members of a map or a list should also keep their type. `ignore_changes` copies a member from the state into the
+// configuration, and OpenTofu crashes if its type differs from that of the other members.
+//
+// A part that does not fit its type is recorded as a patch; see placeholders.go.
 
-// fit converts a value so that each path of `like` leads to the same place in it.
+// fit converts a value to the types of `like`, its earlier value in the state, so that OpenTofu's paths into it stay valid.
 func fit(like tftypes.Value, value any, withhold func(part any) string) tftypes.Value {
 	f := fitter{withhold: withhold, maxItems: longestList(Of(like)), sets: map[string]bool{}}
 	must(tftypes.Walk(like, func(_ *tftypes.AttributePath, part tftypes.Value) (bool, error) {
@@ -30,11 +34,12 @@ func fit(like tftypes.Value, value any, withhold func(part any) string) tftypes.
 }
 
 type fitter struct {
-	// No path of `like` has a higher index. This bounds the gaps.
+	// The length of the longest list in `like`. A higher index is not made a list item, which limits the gaps in a list.
 	maxItems int
-	// sets has the key of each set in `like`. Their items are in OpenTofu's order.
+	// The setKey of each set in `like`. For these sets, we know in which order OpenTofu returns the items.
 	sets map[string]bool
-	// withhold returns the text that stands for a part in a patch. No path of `like` leads there, so OpenTofu would print it.
+	// withhold returns a token to use in place of a patch's value. No sensitive path covers a patch, so OpenTofu would print
+	// the value.
 	withhold func(part any) string
 }
 
@@ -42,10 +47,12 @@ func setKey(set tftypes.Type, items any) string {
 	return fmt.Sprintf("%v %#v", set, items)
 }
 
-// unordered stands for a branch that its set can't hold. A list shows more of it than a patch.
+// unordered marks a branch that does not fit its set type. The set then becomes a list, which shows more in a plan than a
+// patch would.
 type unordered struct{}
 
-// loosely keeps only the kinds of collections. `like` is nil for a new part.
+// loosely converts a value so that each collection keeps its kind. Members of objects and tuples may change their type. `like`
+// is nil for a part that the state does not have yet.
 func (f fitter) loosely(like tftypes.Type, value any) tftypes.Value {
 	object, isObject := value.(Object)
 	switch like := like.(type) {
@@ -91,8 +98,8 @@ func (f fitter) asTuple(like tftypes.Type, value any) tftypes.Value {
 	return tupleOf(items)
 }
 
-// asCollection keeps the type of the members of a map, or of the items of a list. Only if one of their sets can't hold its items, the
-// sets become lists. A list with patches becomes a tuple, whose last item has them.
+// asCollection converts a map or a list, and keeps its element type. Nested sets become lists only if one of them can't hold
+// its items. A list that needs patches becomes a tuple, with the patches in an extra last item.
 func (f fitter) asCollection(like tftypes.Type, value any) tftypes.Value {
 	wanted, patches, needsLists := definite(like, true), Object{}, false
 	fitted := f.exactly(wanted, value, "", func(path string, part any) {
@@ -138,7 +145,8 @@ func tupleOf(items []tftypes.Value) tftypes.Value {
 	return tftypes.NewValue(tftypes.Tuple{ElementTypes: mapped(items, tftypes.Value.Type)}, items)
 }
 
-// staysInOrder tells whether a set of this type comes back from OpenTofu as the same list.
+// staysInOrder tells whether the value is a list that OpenTofu would return in the same order after storing it as this set
+// type.
 func (f fitter) staysInOrder(wanted tftypes.Type, value any) bool {
 	items, isList := value.([]any)
 	if !isList || !wanted.Is(tftypes.Set{}) {
@@ -159,7 +167,7 @@ func (f fitter) staysInOrder(wanted tftypes.Type, value any) bool {
 // exactly returns a value of this type. It passes each part that the type can't hold to `patch`.
 func (f fitter) exactly(wanted tftypes.Type, value any, path string, patch func(path string, value any)) any {
 	object, isObject := value.(Object)
-	// After drift to a text and back, a number is still spelled as a text.
+	// A number that drifted to a text and back is still spelled as a text. Convert it back.
 	if text, isText := value.(string); isText && !wanted.Is(tftypes.String) {
 		value = spelledLeaf(text, nil)
 	}
@@ -218,7 +226,7 @@ func (f fitter) exactly(wanted tftypes.Type, value any, path string, patch func(
 
 func (f fitter) exactItems(wanted tftypes.Type, value any, path string, patch func(path string, value any)) []any {
 	tuple, _ := wanted.(tftypes.Tuple)
-	// An item must not be both absent and in the rest.
+	// The limit covers the whole tuple. Otherwise an item could be both marked as absent and listed in `rest`.
 	list, rest := split(value, max(f.maxItems, len(tuple.ElementTypes)))
 	for name, member := range rest {
 		patch(path+"/"+name, member)
@@ -237,7 +245,8 @@ func (f fitter) exactItems(wanted tftypes.Type, value any, path string, patch fu
 	return items
 }
 
-// split returns the part of a branch that fits into a list. The rest is nil if these items alone stand for the branch.
+// split divides a branch into list items, for the names that are indexes, and the other members. `rest` is nil if the items
+// alone are enough to restore the branch.
 func split(branch any, maxItems int) (items []any, rest Object) {
 	object, isObject := branch.(Object)
 	if !isObject {
@@ -255,14 +264,15 @@ func split(branch any, maxItems int) (items []any, rest Object) {
 		}
 		items[index] = member
 	}
-	// A gap is enough to tell this object from a list.
+	// A gap already shows that this was an object. Without a gap, an empty `rest` must mark it as one.
 	if len(rest) == 0 && len(items) > len(object) {
 		return items, nil
 	}
 	return items, rest
 }
 
-// definite replaces the open type of a null or an empty collection, which can't hold a stored tree. It can also turn sets into lists.
+// definite replaces each dynamic type inside a type by string. A null or an empty collection has such a type, which can't hold
+// stored data. Unless keepsSets is true, it also turns sets into lists.
 func definite(open tftypes.Type, keepsSets bool) tftypes.Type {
 	inner := func(part tftypes.Type) tftypes.Type { return definite(part, keepsSets) }
 	switch open := open.(type) {

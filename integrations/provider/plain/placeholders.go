@@ -12,22 +12,26 @@ import (
 const (
 	placeholder = "(metad: "
 	absentText  = placeholder + "absent)"
-	// It precedes the JSON of a branch where the type needs a string.
+	// Precedes the JSON of a branch, where the type requires a string.
 	jsonPrefix = placeholder + "JSON) "
-	// The only item of a set of strings. It precedes the JSON of what the cluster has instead, such as items in another order.
+	// Begins the only item of a set of strings, if the cluster's value does not fit that set, as with items in another order.
+	// The JSON of that value follows.
 	wholePrefix = placeholder + "whole) "
-	// These two are names, and have a slash, which no stored name has.
+	// The next two are member names. They contain a slash, so they can't collide with a stored name.
 	//
-	// The only member of a list's last item. It has the members that are no items, or the patches of the list.
+	// restName is the only member of an extra last item of a list. It holds the members whose names are not indexes, or the
+	// list's patches.
 	restName = placeholder + "rest)/"
-	// It precedes the JSON of a path below a map or a list, and of a token for the value there. Without one, the path is absent.
+	// Begins the name of a patch. A JSON array follows, with a path below the map or list, and a token for the value at that
+	// path. Without a token, the patch says that the path is absent.
 	patchPrefix = placeholder + "patch) "
 )
 
 // absent stands for a member or an item that the type requires, but the value lacks.
 type absent struct{}
 
-// escaped also wraps each stored text that looks like a placeholder.
+// escaped replaces `absent` by its placeholder. It also wraps each stored text that looks like a placeholder, so that the text
+// is not read as one.
 func escaped(value any) any {
 	switch value := value.(type) {
 	case absent:
@@ -62,8 +66,9 @@ func patchName(pathAndToken ...any) string {
 	return patchPrefix + jsonOf(pathAndToken)
 }
 
-// StrayNull returns the path of a null that is in a plan, but in neither the configuration nor the state; "" if there is none.
-// `ignore_changes` copies a member of a map or an item of a list without its patch. Writing the null in it would empty what is left to others.
+// StrayNull returns the path of a null that is in the plan, but in neither the configuration nor the state, or "". Such a null
+// appears when `ignore_changes` copies a member of a map or a list without its patch. Writing it would erase the value that
+// was to be ignored.
 func StrayNull(plan, config, state any) string {
 	configured, stored := partsOf(config), partsOf(state)
 	isEmptyIn := func(parts Object, name string) bool {
@@ -124,7 +129,7 @@ func restoredObject(members Object) any {
 	return object
 }
 
-// patched changes an object in place.
+// patched sets the value at a path in the tree, or deletes it if the value is `absent`. It changes objects in place.
 func patched(tree any, names []string, value any) any {
 	if len(names) == 0 {
 		return value

@@ -99,8 +99,9 @@ func With(object tftypes.Value, changed Object) tftypes.Value {
 	return with(object, changed, func(_ tftypes.Value, value any) tftypes.Value { return As(tftypes.DynamicPseudoType, value) })
 }
 
-// With is for a refresh. A dynamic attribute keeps the kinds of its collections, so that its sensitive parts stay hidden. The value
-// of a patch is withheld. A text that fits is never: with `ignore_changes`, other resources may read it.
+// With replaces attributes after a refresh. A dynamic attribute keeps the kinds of its collections, so that its sensitive
+// parts stay hidden. A value that does not fit its type is replaced by a token. A value that fits never is, because other
+// resources may read it through `ignore_changes`.
 func (h Withholder) With(state tftypes.Value, changed Object) tftypes.Value {
 	return with(state, changed, func(old tftypes.Value, value any) tftypes.Value {
 		return fit(old, value, h.Token)
@@ -139,7 +140,8 @@ func IsKnown(value any) bool {
 	return value != Unknown{}
 }
 
-// Parse reads JSON. Its texts come back in Unicode's form NFC: a state has no other, so they would never equal it.
+// Parse reads JSON, and normalizes its texts to Unicode NFC. OpenTofu does the same to a state, so other forms would always
+// look changed.
 func Parse(text []byte) (any, error) {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
@@ -158,7 +160,7 @@ func composed(value any) any {
 		}
 	case Object:
 		object := make(Object, len(value))
-		// Two names can become one. The order makes the result repeatable.
+		// Two names may normalize to the same one. Sorting makes the result repeatable.
 		for _, name := range slices.Sorted(maps.Keys(value)) {
 			object[norm.NFC.String(name)] = composed(value[name])
 		}

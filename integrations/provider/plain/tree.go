@@ -55,8 +55,8 @@ func CheckName(name string) error {
 	return nil
 }
 
-// Spelled returns a value that is stored as this tree, and is as close to `like` as possible. So a plan shows only real changes.
-// Where `like` has nothing, it guesses lists, numbers and booleans.
+// Spelled converts a stored tree, in which all leaves are strings, to a value that resembles `like` as closely as possible. So
+// a plan shows only real changes. For parts that `like` lacks, it guesses lists, numbers and booleans.
 func Spelled(tree, like any) any {
 	if stored, err := Stored(like); like != nil && err == nil && reflect.DeepEqual(stored, tree) {
 		return like

@@ -10,18 +10,18 @@ import (
 
 var tokenPattern = regexp.MustCompile(`^\(withheld [A-Z2-7]{10}\)$`)
 
-// Withheld has the parts of a resource that may be secrets, but lie where OpenTofu would print them. The state has a random token in
-// the place of each. This table from tokens to parts belongs into the private state, which no command prints.
+// Withheld maps random tokens to the values that they replace in the state. These values may be secrets, and lie where
+// OpenTofu would print them. The table is kept in the private state, which no command prints.
 type Withheld map[string]any
 
-// Withholder makes the table of one refresh. A part keeps its earlier token, so that it does not look changed.
+// Withholder builds the Withheld table during one refresh. A value keeps its earlier token, so that it does not look changed.
 type Withholder struct {
 	table Withheld
-	// tokens is by the JSON of the part.
+	// The token for each value, by the value's JSON.
 	tokens map[string]string
 }
 
-// Withholder returns one that starts with this table.
+// Withholder returns a Withholder that starts with a copy of this table.
 func (w Withheld) Withholder() Withholder {
 	h := Withholder{Withheld{}, map[string]string{}}
 	for token, part := range w {
