@@ -19,7 +19,10 @@ const MAX_LISTED_NETWORKS = 1000;
 const NETWORK_COST = 4;
 const NO_GUESTS = new Tally();
 
-/** The states of the guests, and the reports that count them. All callers of a node share one peer query and one count. */
+/**
+ * Counts the guests by state. It asks all members for their guests (`GuestStates`), counts these (`Census`), and turns
+ * the count into an answer of the API (`FleetStates` or `GuestCounts`). Concurrent callers share the first two steps.
+ */
 export class StateReports {
   readonly states: SharedResult<GuestStates>;
   readonly #census: SharedResult<Census>;
@@ -63,6 +66,7 @@ function* reportHosts(census: Census): Steps<FleetStates> {
     ),
     tenants: [...census.tenants].sort(compareUtf8),
     truncated: census.truncated,
+    // Public names: `surveyed` is when the members were asked, and `silent` lists the members that did not answer.
     surveyed: census.queriedAt,
     silent: census.unresponsive,
   };
@@ -70,6 +74,7 @@ function* reportHosts(census: Census): Steps<FleetStates> {
 
 function describeHosts({ counts, causes }: Tally): StateCounts {
   return {
+    // Here `silent` counts hosts, not members: those that have not asked lately.
     hosts: counts.served + counts.refused + counts.silent,
     ...counts,
     causes: commonestFirst(causes).map(([cause, count]) => ({ cause, count })),

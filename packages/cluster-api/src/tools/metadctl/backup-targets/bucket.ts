@@ -93,8 +93,8 @@ export class Bucket implements BackupTarget {
     try {
       return await requestS3(this.#server, { method: 'GET', key: '', query, failure }, documentOf);
     } catch (error) {
-      // The server has taken the request for that of an object. To a key that may not list, it answers 403, which must
-      // not pass for a missing right.
+      // If AWS_ENDPOINT_URL ends in the bucket's name, the server reads our listing as a request for an object of that
+      // name. It answers NoSuchKey, or 403 if the access key may not list. Blame the URL then, not a missing permission.
       const isMisread =
         error instanceof S3Refusal &&
         (error.code === 'NoSuchKey' || (this.#server.settings.repeatsBucket && error.status < 500));

@@ -27,7 +27,12 @@ import { backupPlaceCommand, parsePlaceName } from './place-commands.ts';
 import { type RestoreFlags, restore } from './restore.ts';
 import { type VerifyFlags, verify } from './verify.ts';
 
-/** The commands that take, list, check and restore backups. */
+/**
+ * The commands that take, list, check and restore backups.
+ *
+ * A folder or bucket with backups is a `target` in the code, and a "place" for users and in the cluster's records.
+ * `destination` and `source` are arguments as the user typed them, which may also name a single file or a pipe.
+ */
 export const BACKUP_COMMANDS = {
   backup: backupCommand,
   backups: listCommand,
@@ -108,8 +113,8 @@ async function backUpTo(destination: string, flags: BackupFlags, session: Manage
     const saving = { file: destination, replaces: force, encrypt, signal, output, print };
     if (flags.from_state !== undefined)
       return backUp(stateFileSource(flags.from_state, flags.salvage), { ...saving, local: true });
-    // That is no reason to refuse, because whoever merges the clusters wants a backup first. In a folder or a bucket,
-    // the attempt to record the backup gives the warning.
+    // If the endpoints belong to several clusters, only warn: whoever merges the clusters wants a backup first. For a
+    // folder or a bucket, the attempt to record the backup gives this warning.
     const split = findSplit(await session.probeEndpoints());
     if (split !== null) warn(`the backup is of only one cluster: ${describeSplit(split)}`);
     return backUp(cluster, { ...saving, local, warn });

@@ -27,7 +27,10 @@ export class SourceLocations {
     this.#items.set(item, where);
   }
 
-  /** Notes the source of all values since the last call. `where` takes their names below `base`. */
+  /**
+   * Notes the source of all values that were added since the last call. `where` returns `FILE:LINE` for a path relative
+   * to `base`: with the base `/roles`, it gets `['web', 'port']` for `/roles/web/port`.
+   */
   noteValues(base: string, where: Where): void {
     const end = this.#data.values.size;
     if (end > (this.#runs.at(-1)?.end ?? 0)) this.#runs.push({ end, base, where });
