@@ -10,6 +10,7 @@ import (
 	"metad/integrations/client"
 )
 
+// writeHost creates, changes or removes a host and its data at /nodes/NAME, in one batch.
 func writeHost(ctx context.Context, api *client.Manage, c change) (result written, err error) {
 	var b batch
 	if c.leaves {
@@ -49,6 +50,7 @@ func writeHost(ctx context.Context, api *client.Manage, c change) (result writte
 	return result, nil
 }
 
+// addHost adds the operation that creates or changes the host to the batch.
 func addHost(c change, files bootFiles, b *batch) error {
 	addresses, err := addressesAfter(c)
 	if err != nil {
@@ -58,6 +60,7 @@ func addHost(c change, files bootFiles, b *batch) error {
 	if c.before == nil {
 		operation = "put"
 	}
+	// If the resource does not manage the addresses, send them only to release some, as when the host leaves a network.
 	if c.before == nil || c.config["addresses"] != nil || len(addresses) != len(c.before.addresses) {
 		document["addresses"] = addresses
 	}
@@ -105,7 +108,8 @@ func expectFreeHost(ctx context.Context, api *client.Manage, t trial) error {
 	return err
 }
 
-// hostDocument returns the host for the API. Members that need a further scope are included only if they change.
+// hostDocument returns the host for the API. It omits an unchanged session mode, identity or set of boot files, because
+// the credential may lack the scope to write them.
 func hostDocument(c change, files bootFiles) object {
 	before := object{checksumsName: object{}}
 	if c.before != nil {

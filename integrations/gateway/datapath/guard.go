@@ -82,6 +82,8 @@ func (g *Guard) sync(table nft.Table, foreign topology.Foreign) (restored bool, 
 		return false, err
 	}
 	restored = g.written[table]
+	// Nobody else can change a table that we own. If the kernel has no owned tables (flags is 0), the table counts as intact
+	// if this Guard has written it, and no rule is missing.
 	if intact := ownership == nft.Ours || ownership == nft.Unowned && g.flags == 0 && restored && g.isComplete(table); !intact {
 		return restored, g.replace(table, ownership != nft.Missing, foreign)
 	}
