@@ -194,7 +194,7 @@ const RETENTION: readonly Row[] = [
     count('metad-api/delivery/request-log/quota', 'REQUEST_LIMITS.maxClients.registered'),
     'not recorded',
   ],
-  ['places of backups', count(REGISTRY, 'MAX_BACKUP_PLACES'), 'not watched'],
+  ['places of backups', count('kv-store/commands/admin', 'MAX_BACKUP_PLACES'), 'not watched'],
   [
     'a compressed backup in a bucket',
     size('cluster-api/tools/metadctl/backup-targets/bucket', 'MAX_OBJECT_BYTES'),

@@ -19,8 +19,9 @@ export {
   readInvitationUses,
   readRejoinRecord,
 } from './apply/settings/rejoin-records.ts';
+export * from './commands/admin.ts';
 export type { ChangeKind, ConditionKind } from './commands/command.ts';
-export { isRegistryCommand, mayGrowState } from './commands/command-table.ts';
+export { isAdminCommand, isRegistryCommand, mayGrowState } from './commands/command-table.ts';
 export {
   BACKUP_PLACES_LEVEL,
   BACKUPS_LEVEL,
@@ -47,7 +48,7 @@ export * from './commands/registry.ts';
 export { type Tag, tagOf, withTag } from './commands/tag.ts';
 export { VERSION_STEP } from './commands/version.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';
-export { namesMac } from './commands/write-level.ts';
+export { levelOfOperations, namesMac } from './commands/write-level.ts';
 export { hashState, type RowHash } from './compare/row-hash.ts';
 export { RowHasher } from './compare/row-hasher.ts';
 export { findDifferences, type StateDifference, type StateDifferences } from './compare/state-differences.ts';

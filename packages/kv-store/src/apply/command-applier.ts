@@ -1,5 +1,6 @@
 import { type Membership, voters } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
+import { ERASED_SETTING } from '../commands/admin.ts';
 import {
   type Command,
   type ContentCommand,
@@ -9,9 +10,9 @@ import {
   type WriteCommand,
   type WriteResult,
 } from '../commands/command.ts';
-import { isIssuerCommand, standsAlone } from '../commands/command-table.ts';
+import { standsAlone } from '../commands/command-table.ts';
 import { ERASES_HIDDEN_LEVEL, HOSTS_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
-import { ERASED_SETTING, type HostConflict } from '../commands/registry.ts';
+import type { HostConflict } from '../commands/registry.ts';
 import type { Setting, TreeName } from '../commands/state-content.ts';
 import { VERSION_STEP, type Version, version } from '../commands/version.ts';
 import { CommandSize } from './command-size.ts';
@@ -276,18 +277,15 @@ export class CommandApplier {
       return unversioned();
     }
     if (only === undefined || !standsAlone(only) || only.type === 'undo') return null;
-    if (isIssuerCommand(only)) {
-      const context = { time, voters: voters(before.membership.membership) };
-      return this.#setSettings(settingsAfter(this.#settings.keySet(), only, context), write, {
-        time,
-        before,
-      });
-    }
     if (only.type === 'erase') return this.#erase(only.path, write, { time, before });
     if (only.type === 'addReport' || only.type === 'deleteReport') this.#records.reports.apply(only, time);
-    else {
+    else if (only.type === 'recordBackup' || 'place' in only) {
       const settings = backupSettingsAfter(this.#settings.reader, only, time);
       this.#settings.apply([{ type: 'setSettings', settings }]);
+    } else {
+      const context = { time, voters: voters(before.membership.membership) };
+      const settings = settingsAfter(this.#settings.keySet(), only, context);
+      return this.#setSettings(settings, write, { time, before });
     }
     return unversioned();
   }

@@ -1,7 +1,7 @@
 import { unreachable } from '@metad/raft-core';
 import type { TreeCommand } from '../commands/combine-commands.ts';
 import type { ContentCommand } from '../commands/command.ts';
-import { isRegistryCommand } from '../commands/command-table.ts';
+import { isAdminCommand, isRegistryCommand } from '../commands/command-table.ts';
 import type { SettingsCommand } from './settings/settings-table.ts';
 import type { RuleCommand } from './tables/rule-table.ts';
 
@@ -20,7 +20,7 @@ export function byTable(operations: readonly ContentCommand[]) {
     if (operation.type === 'setRules' || operation.type === 'deleteRules') found.rules.push(operation);
     else if (operation.type === 'setSettings') found.settings.push(operation);
     else if ('tree' in operation) found[operation.tree].push(operation);
-    else if (!isRegistryCommand(operation)) unreachable(operation);
+    else if (!isRegistryCommand(operation) && !isAdminCommand(operation)) unreachable(operation);
   }
   return found;
 }

@@ -1,4 +1,5 @@
 import { unreachable } from '@metad/raft-core';
+import { adminFields, readAdminFields } from './admin-codec.ts';
 import {
   type Command,
   type ConditionKind,
@@ -12,7 +13,7 @@ import {
   type UndoCommand,
   type WriteCommand,
 } from './command.ts';
-import { COMMANDS, isRegistryCommand, standsAlone, WRITE_FORMATS } from './command-table.ts';
+import { COMMANDS, isAdminCommand, isRegistryCommand, standsAlone, WRITE_FORMATS } from './command-table.ts';
 import { FIRST_FEATURE_LEVEL, HOSTS_LEVEL, LAST_FEATURE_LEVEL, UNDO_LEVEL } from './feature-level.ts';
 import {
   CommandFormatError,
@@ -26,7 +27,7 @@ import {
   readText,
 } from './fields.ts';
 import { type Plain, packPlain, unpackPlain } from './message-pack.ts';
-import { readRegistryCommand, registryFields } from './registry-codec.ts';
+import { readRegistryFields, registryFields } from './registry-codec.ts';
 import type { TreeName } from './state-content.ts';
 import { TAGGED_FORMAT, untagged } from './tag.ts';
 import { type Version, version } from './version.ts';
@@ -175,6 +176,7 @@ const CONDITION_KINDS: readonly ConditionKind[] = [...TREES, 'rules', 'host', 'r
 
 function contentFields(command: ContentCommand | LeaderCommand): Plain[] {
   if (isRegistryCommand(command)) return registryFields(command);
+  if (isAdminCommand(command)) return adminFields(command);
   switch (command.type) {
     case 'merge':
       return [COMMANDS.merge.code, TREES.indexOf(command.tree), flatPairs(command.leaves, (leaf) => leaf)];
@@ -302,12 +304,22 @@ function readOperations(values: readonly unknown[]): Operations {
 }
 
 function readOperation(value: unknown): ContentCommand {
-  const command = readRegistryCommand(readList(value)) ?? readContent(value);
+  const command = readFieldByField(readList(value)) ?? readContent(value);
   if (command.type === 'setFeatureLevel')
     throw new CommandFormatError('a write cannot raise the feature level');
   if (command.type === 'compareRows') throw new CommandFormatError('a write cannot start a comparison');
   if (command.type === 'renewVersion') throw new CommandFormatError('a write cannot renew the version');
   return command;
+}
+
+/** Decodes a RegistryCommand or an AdminCommand. Returns null for the code of another command. */
+function readFieldByField(fields: readonly unknown[]): ContentCommand | null {
+  let count = 1;
+  const next = () => fields[count++];
+  const command =
+    readRegistryFields(fields[0], next, () => count < fields.length) ?? readAdminFields(fields[0], next);
+  if (command === null || count === fields.length) return command;
+  throw new CommandFormatError(`the command has ${fields.length - 1} fields, not ${count - 1}`);
 }
 
 function undoFields({ version, overwrites, exposes }: UndoCommand): Plain[] {

@@ -1,3 +1,4 @@
+import type { AdminCommand } from './admin.ts';
 import type { Command, ContentCommand, LeaderCommand, UndoCommand } from './command.ts';
 import {
   BACKUP_PLACES_LEVEL,
@@ -10,7 +11,6 @@ import {
   RENEWAL_LEVEL,
   UNDO_LEVEL,
 } from './feature-level.ts';
-import type { IssuerCommand } from './issuer.ts';
 import type { RegistryCommand } from './registry.ts';
 
 /**
@@ -43,10 +43,7 @@ interface CommandRow<Type extends CommandType> {
    * read it, and they would stop. Some content needs a higher level than its command: see `levelOfWrite`.
    */
   readonly level: Type extends LeaderCommand['type'] ? number : WriteLevel;
-  /**
-   * Says which file encodes the command: command-codec.ts (`basic`), registry-codec.ts (hosts and other records), or
-   * issuer-codec.ts (the issuer of identity tokens and its signing keys).
-   */
+  /** Says which file encodes the command: command-codec.ts (`basic`), registry-codec.ts or admin-codec.ts. */
   readonly family: FamilyOf<Type>;
   /** Whether the command never shares a write with another one. */
   readonly isAlone: boolean;
@@ -57,8 +54,8 @@ interface CommandRow<Type extends CommandType> {
   readonly grows: boolean;
 }
 
-type FamilyOf<Type> = Type extends IssuerCommand['type']
-  ? 'issuer'
+type FamilyOf<Type> = Type extends AdminCommand['type']
+  ? 'admin'
   : Type extends RegistryCommand['type']
     ? 'registry'
     : 'basic';
@@ -85,28 +82,16 @@ export const COMMANDS = {
   initSettings: { code: 38, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: false },
   addReport: { code: 39, level: HOSTS_LEVEL, family: 'registry', isAlone: true, grows: true },
   deleteReport: { code: 40, level: HOSTS_LEVEL, family: 'registry', isAlone: true, grows: false },
-  erase: { code: 41, level: HOSTS_LEVEL, family: 'registry', isAlone: true, grows: false },
-  setIssuer: { code: 42, level: HOSTS_LEVEL, family: 'issuer', isAlone: true, grows: false },
-  addKey: { code: 43, level: HOSTS_LEVEL, family: 'issuer', isAlone: true, grows: false },
-  retireKeys: { code: 44, level: HOSTS_LEVEL, family: 'issuer', isAlone: true, grows: false },
-  withdrawKey: { code: 45, level: HOSTS_LEVEL, family: 'issuer', isAlone: true, grows: false },
-  redateKeys: { code: 46, level: CORRECTED_TIME_LEVEL, family: 'issuer', isAlone: true, grows: false },
+  erase: { code: 41, level: HOSTS_LEVEL, family: 'admin', isAlone: true, grows: false },
+  setIssuer: { code: 42, level: HOSTS_LEVEL, family: 'admin', isAlone: true, grows: false },
+  addKey: { code: 43, level: HOSTS_LEVEL, family: 'admin', isAlone: true, grows: false },
+  retireKeys: { code: 44, level: HOSTS_LEVEL, family: 'admin', isAlone: true, grows: false },
+  withdrawKey: { code: 45, level: HOSTS_LEVEL, family: 'admin', isAlone: true, grows: false },
+  redateKeys: { code: 46, level: CORRECTED_TIME_LEVEL, family: 'admin', isAlone: true, grows: false },
   setNextGrant: { code: 48, level: NEXT_GRANTS_LEVEL, family: 'registry', isAlone: false, grows: true },
-  recordBackup: { code: 49, level: BACKUPS_LEVEL, family: 'registry', isAlone: true, grows: false },
-  recordBackupPlace: {
-    code: 50,
-    level: BACKUP_PLACES_LEVEL,
-    family: 'registry',
-    isAlone: true,
-    grows: false,
-  },
-  retireBackupPlace: {
-    code: 51,
-    level: BACKUP_PLACES_LEVEL,
-    family: 'registry',
-    isAlone: true,
-    grows: false,
-  },
+  recordBackup: { code: 49, level: BACKUPS_LEVEL, family: 'admin', isAlone: true, grows: false },
+  recordBackupPlace: { code: 50, level: BACKUP_PLACES_LEVEL, family: 'admin', isAlone: true, grows: false },
+  retireBackupPlace: { code: 51, level: BACKUP_PLACES_LEVEL, family: 'admin', isAlone: true, grows: false },
 } as const satisfies { readonly [Type in CommandType]: CommandRow<Type> };
 
 /** The commands whose row has `isAlone`. */
@@ -124,15 +109,13 @@ export function standsAlone(command: CodedCommand): command is LoneCommand {
   return COMMANDS[command.type].isAlone;
 }
 
-/** Whether this is a RegistryCommand. The commands on the issuer are among them. */
 export function isRegistryCommand(command: CodedCommand): command is RegistryCommand {
   // A JavaScript caller can pass an unknown type to `encodeCommand`, whose error then names that type.
-  const family = COMMANDS[command.type]?.family;
-  return family === 'registry' || family === 'issuer';
+  return COMMANDS[command.type]?.family === 'registry';
 }
 
-export function isIssuerCommand(command: CodedCommand): command is IssuerCommand {
-  return COMMANDS[command.type].family === 'issuer';
+export function isAdminCommand(command: CodedCommand): command is AdminCommand {
+  return COMMANDS[command.type]?.family === 'admin';
 }
 
 /** Whether the command needs quota and free disk space: see `CommandRow.grows`. A write does if any operation does. */

@@ -1,3 +1,4 @@
+import type { AdminCommand } from './admin.ts';
 import type { HostConflict, RecordKind, RegistryCommand } from './registry.ts';
 import type { AccessRule, Leaf, Setting, TreeName } from './state-content.ts';
 import type { Version } from './version.ts';
@@ -46,7 +47,8 @@ export type ContentCommand =
    * only who did this and when, and an undo does not restore them.
    */
   | { readonly type: 'setSettings'; readonly settings: readonly Setting[] }
-  | RegistryCommand;
+  | RegistryCommand
+  | AdminCommand;
 
 /** Restores the values that a version replaced. It can be refused, so it is the only operation of its write. */
 export interface UndoCommand {

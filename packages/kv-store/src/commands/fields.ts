@@ -71,3 +71,8 @@ export function readPairs<T>(value: unknown, read: (first: unknown, second: unkn
   for (let at = 0; at < flat.length; at += 2) pairs[at / 2] = read(flat[at], flat[at + 1]);
   return pairs;
 }
+
+export function readFlag(value: unknown): boolean {
+  if (!isFlag(value)) throw new CommandFormatError('a flag is 0 or 1');
+  return value === 1;
+}

@@ -1,17 +1,15 @@
 import { unreachable } from '@metad/raft-core';
-import { COMMANDS, isIssuerCommand } from './command-table.ts';
+import { COMMANDS } from './command-table.ts';
 import {
   CommandFormatError,
   flatPairs,
-  isFlag,
+  readFlag,
   readLeaves,
   readList,
   readPairs,
-  readPath,
   readRules,
   readText,
 } from './fields.ts';
-import { issuerFields, readIssuerFields } from './issuer-codec.ts';
 import { isMacClient } from './mac-address.ts';
 import type { Plain } from './message-pack.ts';
 import {
@@ -27,12 +25,8 @@ import {
 /** Encodes null. A field that may be undefined is wrapped in a list, which is then empty. */
 const NONE = 0;
 
-/**
- * Encodes a command on the registry (hosts, address ranges and networks), or another RegistryCommand: first its code,
- * then its fields in the order in which `readFields` reads them.
- */
+/** Encodes a command: first its code, then its fields in the order in which `readRegistryFields` reads them. */
 export function registryFields(command: RegistryCommand): Plain[] {
-  if (isIssuerCommand(command)) return issuerFields(command);
   const { code } = COMMANDS[command.type];
   switch (command.type) {
     case 'putHost': {
@@ -73,14 +67,6 @@ export function registryFields(command: RegistryCommand): Plain[] {
     }
     case 'addReport':
       return [code, command.address, command.tenure, command.instanceId, command.part, command.value];
-    case 'erase':
-      return [code, command.path];
-    case 'recordBackup':
-      return [code, command.value];
-    case 'recordBackupPlace':
-      return [code, command.place, command.value, Number(command.isScheduled)];
-    case 'retireBackupPlace':
-      return [code, command.place];
     case 'deleteHost':
     case 'deleteReport':
       return [code, command.name];
@@ -117,18 +103,11 @@ function ruleFields(rules: Grant['rules']): Plain {
 }
 
 /** Decodes a RegistryCommand. Returns null for the code of another command. Throws a CommandFormatError. */
-export function readRegistryCommand(fields: readonly unknown[]): RegistryCommand | null {
-  let count = 1;
-  const command = readFields(
-    fields[0],
-    () => fields[count++],
-    () => count < fields.length,
-  );
-  if (command === null || count === fields.length) return command;
-  throw new CommandFormatError(`the command has ${fields.length - 1} fields, not ${count - 1}`);
-}
-
-function readFields(code: unknown, next: () => unknown, hasMore: () => boolean): RegistryCommand | null {
+export function readRegistryFields(
+  code: unknown,
+  next: () => unknown,
+  hasMore: () => boolean,
+): RegistryCommand | null {
   switch (code) {
     case COMMANDS.putHost.code:
       return {
@@ -194,21 +173,8 @@ function readFields(code: unknown, next: () => unknown, hasMore: () => boolean):
       };
     case COMMANDS.deleteReport.code:
       return { type: 'deleteReport', name: readName(next()) };
-    case COMMANDS.erase.code:
-      return { type: 'erase', path: readPath(next()) };
-    case COMMANDS.recordBackup.code:
-      return { type: 'recordBackup', value: readText(next()) };
-    case COMMANDS.recordBackupPlace.code:
-      return {
-        type: 'recordBackupPlace',
-        place: readText(next()),
-        value: readText(next()),
-        isScheduled: readFlag(next()),
-      };
-    case COMMANDS.retireBackupPlace.code:
-      return { type: 'retireBackupPlace', place: readText(next()) };
     default:
-      return readIssuerFields(code, next);
+      return null;
   }
 }
 
@@ -237,11 +203,6 @@ function readMacs(value: unknown): string[] {
   if (!macs?.every(isMacClient))
     throw new CommandFormatError('the last part of a host is a list of MAC addresses');
   return macs;
-}
-
-function readFlag(value: unknown): boolean {
-  if (!isFlag(value)) throw new CommandFormatError('a flag is 0 or 1');
-  return value === 1;
 }
 
 function readRulesOrNone(value: unknown): Grant['rules'] {

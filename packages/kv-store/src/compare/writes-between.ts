@@ -2,8 +2,9 @@ import type Database from 'better-sqlite3';
 import { decodeNames } from '../apply/history/history-changes.ts';
 import { INVITATION_USES_SETTING, REJOIN_SETTING } from '../apply/settings/rejoin-records.ts';
 import type { Position } from '../apply/tables/position.ts';
+import { BACKUP_PLACE_SETTING, BACKUP_SETTING, ERASED_SETTING } from '../commands/admin.ts';
 import { HOSTS_LEVEL } from '../commands/feature-level.ts';
-import { BACKUP_PLACE_SETTING, BACKUP_SETTING, ERASED_SETTING, isRecordKind } from '../commands/registry.ts';
+import { isRecordKind } from '../commands/registry.ts';
 
 /**
  * Why a row differs between two states. `write`: a write between them has changed it. `none`: no write has, so one of

@@ -34,9 +34,9 @@ import {
   STATE_WORKER_CONNECTION,
 } from '../apply/tables/state-schema.ts';
 import { tablesInOldLayout } from '../apply/tables/table-layout.ts';
+import { ERASED_SETTING } from '../commands/admin.ts';
 import type { Command, WriteCommand, WriteResult } from '../commands/command.ts';
 import { COMPARISON_LEVEL } from '../commands/feature-level.ts';
-import { ERASED_SETTING } from '../commands/registry.ts';
 import { type Version, version } from '../commands/version.ts';
 import { checkPages, limitCache, openForWriting } from '../files/database.ts';
 import { DatabaseSize, type FileSpace } from '../files/database-size.ts';

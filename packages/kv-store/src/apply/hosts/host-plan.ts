@@ -113,15 +113,6 @@ export class HostPlan {
       // CommandApplier applies these without a plan.
       case 'addReport':
       case 'deleteReport':
-      case 'erase':
-      case 'recordBackup':
-      case 'recordBackupPlace':
-      case 'retireBackupPlace':
-      case 'setIssuer':
-      case 'addKey':
-      case 'retireKeys':
-      case 'redateKeys':
-      case 'withdrawKey':
         return null;
       default:
         return unreachable(command);

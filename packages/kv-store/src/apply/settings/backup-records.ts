@@ -3,7 +3,7 @@ import {
   BACKUP_SETTING,
   type BackupCommand,
   MAX_BACKUP_PLACES,
-} from '../../commands/registry.ts';
+} from '../../commands/admin.ts';
 import type { Setting } from '../../commands/state-content.ts';
 import type { SettingsReader } from './key-set.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { readBackupPlaces } from '../../../src/apply/settings/backup-records.ts';
+import { BACKUP_SETTING, type BackupCommand, MAX_BACKUP_PLACES } from '../../../src/commands/admin.ts';
 import { writeOf } from '../../../src/commands/command.ts';
-import { BACKUP_SETTING, type BackupCommand, MAX_BACKUP_PLACES } from '../../../src/commands/registry.ts';
 import { applyCommands, openBoth } from '../../support/fixtures.ts';
 
 function open() {

@@ -8,7 +8,7 @@ import {
   type StateView,
   type Version,
 } from '@metad/kv-store';
-import { isRecordKind, isRegistryCommand } from '@metad/kv-store/internal';
+import { isAdminCommand, isRecordKind, isRegistryCommand } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { findLack, type Need } from '../../credentials/permission.ts';
@@ -83,6 +83,7 @@ function findFirstLack(identity: Identity, needs: readonly Need[]): Problem | nu
 
 function findOperationLack(view: StateView, identity: Identity, operation: ContentCommand): Problem | null {
   if (isRegistryCommand(operation)) return findFirstLack(identity, needsOfCommand(view, operation));
+  if (isAdminCommand(operation)) return findLack(identity, ADMIN);
   switch (operation.type) {
     case 'setRules':
     case 'deleteRules':

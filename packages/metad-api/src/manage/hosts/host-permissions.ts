@@ -38,17 +38,8 @@ export function needsOfCommand(view: StateView, command: RegistryCommand): Need[
     case 'setRange':
       return [RULES];
     case 'addReport':
-    case 'erase':
-    case 'recordBackup':
-    case 'recordBackupPlace':
-    case 'retireBackupPlace':
     case 'setNetwork':
     case 'initSettings':
-    case 'setIssuer':
-    case 'addKey':
-    case 'retireKeys':
-    case 'redateKeys':
-    case 'withdrawKey':
       return [ADMIN];
     default:
       return unreachable(command);

@@ -13,7 +13,7 @@ import {
 import {
   type AccessChange,
   HOSTS_LEVEL,
-  isRegistryCommand,
+  levelOfOperations,
   MACS_LEVEL,
   namesMac,
 } from '@metad/kv-store/internal';
@@ -266,7 +266,7 @@ function adminMark(
   const isMarked =
     isAdministrative(operations) &&
     allows(identity, 'admin') &&
-    (operations.some(isRegistryCommand) || feed.read((view) => view.featureLevel()) >= HOSTS_LEVEL);
+    (levelOfOperations(operations) >= HOSTS_LEVEL || feed.read((view) => view.featureLevel()) >= HOSTS_LEVEL);
   return isMarked ? { isByAdmin: true } : {};
 }
 

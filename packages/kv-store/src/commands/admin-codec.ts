@@ -1,11 +1,12 @@
 import { unreachable } from '@metad/raft-core';
+import type { AdminCommand } from './admin.ts';
 import { COMMANDS } from './command-table.ts';
-import { CommandFormatError, readList, readText } from './fields.ts';
-import { type Issuer, type IssuerCommand, SIGNING_ALGORITHMS, type SigningAlgorithm } from './issuer.ts';
+import { CommandFormatError, readFlag, readList, readPath, readText } from './fields.ts';
+import { type Issuer, SIGNING_ALGORITHMS, type SigningAlgorithm } from './issuer.ts';
 import type { Plain } from './message-pack.ts';
 
 /**
- * Encodes a command on the issuer of identity tokens (JWTs that name a host), or on its signing keys.
+ * Encodes an AdminCommand. These concern the issuer of identity tokens (JWTs that name a host) and its signing keys:
  *
  * - `setIssuer` sets the issuer's URL, algorithms and periods. An empty list stands for null, which turns identity off.
  * - `addKey` publishes a voter's key. `follows` is the id of the key after which it starts to sign; empty = at once.
@@ -16,7 +17,7 @@ import type { Plain } from './message-pack.ts';
  * Numbers are strings of decimal digits. Equal commands must have equal bytes, and MessagePack has several forms for an
  * integer above 127.
  */
-export function issuerFields(command: IssuerCommand): Plain[] {
+export function adminFields(command: AdminCommand): Plain[] {
   const { code } = COMMANDS[command.type];
   switch (command.type) {
     case 'setIssuer': {
@@ -32,16 +33,24 @@ export function issuerFields(command: IssuerCommand): Plain[] {
       return [code];
     case 'withdrawKey':
       return [code, command.id];
+    case 'erase':
+      return [code, command.path];
+    case 'recordBackup':
+      return [code, command.value];
+    case 'recordBackupPlace':
+      return [code, command.place, command.value, Number(command.isScheduled)];
+    case 'retireBackupPlace':
+      return [code, command.place];
     default:
       return unreachable(command);
   }
 }
 
 /**
- * Decodes a command on the issuer. `next` returns the next field of the command. Returns null for the code of another
+ * Decodes an AdminCommand. `next` returns the next field of the command. Returns null for the code of another
  * command. Throws a CommandFormatError.
  */
-export function readIssuerFields(code: unknown, next: () => unknown): IssuerCommand | null {
+export function readAdminFields(code: unknown, next: () => unknown): AdminCommand | null {
   switch (code) {
     case COMMANDS.setIssuer.code:
       return { type: 'setIssuer', issuer: readIssuer(readList(next())) };
@@ -60,6 +69,19 @@ export function readIssuerFields(code: unknown, next: () => unknown): IssuerComm
       return { type: 'redateKeys' };
     case COMMANDS.withdrawKey.code:
       return { type: 'withdrawKey', id: readText(next()) };
+    case COMMANDS.erase.code:
+      return { type: 'erase', path: readPath(next()) };
+    case COMMANDS.recordBackup.code:
+      return { type: 'recordBackup', value: readText(next()) };
+    case COMMANDS.recordBackupPlace.code:
+      return {
+        type: 'recordBackupPlace',
+        place: readText(next()),
+        value: readText(next()),
+        isScheduled: readFlag(next()),
+      };
+    case COMMANDS.retireBackupPlace.code:
+      return { type: 'retireBackupPlace', place: readText(next()) };
     default:
       return null;
   }

@@ -1,0 +1,40 @@
+import type { IssuerCommand } from './issuer.ts';
+
+/** The commands that concern the whole cluster. Each needs the scope `admin`, and is the only operation of its write. */
+export type AdminCommand = EraseCommand | BackupCommand | IssuerCommand;
+
+/** Removes the old values at and below a path of the data. A boot file counts as `/nodes/HOST/cloud-init/FILE`. */
+export interface EraseCommand {
+  readonly type: 'erase';
+  readonly path: string;
+}
+
+/** The setting with the version of the last erase. */
+export const ERASED_SETTING = 'erase/version';
+
+/** Records the last backup: replaces `BACKUP_SETTING`, and makes no version. The state does not interpret the value. */
+export interface RecordBackupCommand {
+  readonly type: 'recordBackup';
+  readonly value: string;
+}
+
+/** The commands on the records of backups. None makes a version. */
+export type BackupCommand =
+  | RecordBackupCommand
+  /** Like `recordBackup`, and also sets the record of a place. No effect if `MAX_BACKUP_PLACES` others are watched. */
+  | {
+      readonly type: 'recordBackupPlace';
+      readonly place: string;
+      readonly value: string;
+      /** Whether more backups will follow there. */
+      readonly isScheduled: boolean;
+    }
+  /** Removes the record of a place. An unknown place is ignored. */
+  | { readonly type: 'retireBackupPlace'; readonly place: string };
+
+/** The setting that has, as JSON, the `time` and the `value` of the last recorded backup. */
+export const BACKUP_SETTING = 'backup/last';
+/** The setting with the record of a place is this prefix and the name of the place. */
+export const BACKUP_PLACE_SETTING = 'backup/place/';
+/** Part of the format: all nodes must keep the same records. */
+export const MAX_BACKUP_PLACES = 32;
