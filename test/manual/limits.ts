@@ -104,7 +104,7 @@ const HOSTS: readonly Row[] = [
   ['a request for an identity token', size(TOKENS, 'MAX_BODY_BYTES'), '400'],
   ['signing keys of a voter', count('kv-store/commands/issuer', 'MAX_NODE_KEYS'), 'a new key waits'],
   ['networks with settings', count('metad-api/hosts/networks', 'MAX_NETWORKS'), '400'],
-  ['proxies of a network', count('metad-api/hosts/networks', 'MAX_PROXIES'), '400'],
+  ['proxies of a network', count('metad-api/client/network-settings', 'MAX_PROXIES'), '400'],
   ['listeners per node', count('cluster-api/common/values/values', 'MAX_NETWORK_LISTENERS'), 'no start'],
 ];
 

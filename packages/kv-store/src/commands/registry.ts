@@ -36,6 +36,9 @@ export const SESSION_STAMP_SETTING = 'session/stamp';
 
 export const DEFAULT_NETWORK = 'default';
 
+/** The settings that every network has, with their defaults. This is part of the format: add no setting here. */
+export const UNSET_NETWORK = { proxies: [], maxLag: null, session: null, neutron: false, reports: false };
+
 // These limits are part of the format: with other values, a node would make other rows of the same log.
 export const MAX_HOST_ADDRESSES = 256;
 /** Maximum number of mapping keys and rules that one write may give to the addresses of its hosts. */

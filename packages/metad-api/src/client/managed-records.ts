@@ -3,6 +3,9 @@ import { type Query, targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions, type WriteResult } from './manage-call.ts';
 import type { TreeWriteOptions } from './managed-tree.ts';
 import { MetadError } from './metad-error.ts';
+import type { NetworkSettings } from './network-settings.ts';
+
+export type { NetworkSettings, SessionMode } from './network-settings.ts';
 
 /**
  * The keys of `/self`. Each leads to a path of the data, to a list of paths that are merged (*layers*, of which later
@@ -19,9 +22,6 @@ export interface Grant {
   readonly rules: readonly AccessRule[] | null;
 }
 
-/** Whether reads need a session token. `reported` serves reads without one, but counts them and lists their clients. */
-export type SessionMode = 'off' | 'reported' | 'required';
-
 export interface RangeSettings {
   readonly mapping: Mapping;
   readonly rules?: Grant['rules'] | undefined;
@@ -30,24 +30,6 @@ export interface RangeSettings {
 export interface ManagedRange extends Grant {
   /** `10.0.8.0/24`, or `10.0.8.0/24@red`. */
   readonly range: string;
-}
-
-export interface NetworkSettings {
-  /** Addresses and prefixes of the proxies that may name this network in `X-Metad-Network`. */
-  readonly proxies?: readonly string[] | undefined;
-  /** Seconds without contact to the leader after which a node refuses the network's reads. Null: never. */
-  readonly maxLag?: number | null | undefined;
-  /** Null: the default of the cluster. */
-  readonly session?: SessionMode | null | undefined;
-  /** Whether the network's requests come through OpenStack's metadata proxy. */
-  readonly neutron?: boolean | undefined;
-  /** Whether its hosts may report their boot, SSH host keys and password. */
-  readonly reports?: boolean | undefined;
-  /**
-   * Whether an unregistered guest gets 503 on the boot paths, so that it waits. Present only if true. A write that omits
-   * it keeps it. Needs feature level 6.
-   */
-  readonly holdUnregistered?: boolean | undefined;
 }
 
 export interface ManagedNetwork extends NetworkSettings {

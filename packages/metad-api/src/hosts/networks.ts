@@ -1,15 +1,16 @@
 import type { StateView } from '@metad/kv-store';
-import { isMacClient, networkNameOf, SESSION_MODES, type SessionMode } from '@metad/kv-store/internal';
+import { isMacClient, networkNameOf, SESSION_MODES, UNSET_NETWORK } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import type { NetworkSettings, SessionMode } from '../client/managed-records.ts';
+import { MAX_LAG_SECONDS, MAX_PROXIES, NETWORK_SETTINGS } from '../client/network-settings.ts';
 import { isAddressRange } from '../http/ip-address.ts';
 import { isAmong, PrefixSet, prefixLengthOf } from '../http/prefix-set.ts';
 import type { Problem } from '../http/problem.ts';
+import type { ShapeOf } from '../routing/schemas.ts';
 import { type Feed, RecordCache } from './record-cache.ts';
 
 /** Maximum number of network records, all of which each node keeps in memory. Networks without a record don't count. */
 export const MAX_NETWORKS = 10_000;
-const MAX_PROXIES = 32;
-const MAX_LAG_SECONDS = 86_400;
 
 const EXPECTED_PROXY = 'expected an IP address, or a range such as 10.0.9.0/28';
 const EXPECTED_LAG = `expected null, or 0 to ${MAX_LAG_SECONDS} seconds`;
@@ -19,47 +20,28 @@ const PROXY = z
   .refine(isAddressRange, { error: EXPECTED_PROXY, abort: true })
   .refine((text) => prefixLengthOf(text) > 0, 'this range would trust every address; list only the proxies');
 
-/**
- * The settings of a network: a named address space, so that tenants can use the same addresses. The state has them as
- * JSON.
- */
-export const NETWORK = z.strictObject({
-  proxies: z
-    .array(PROXY)
-    .max(MAX_PROXIES, `expected at most ${MAX_PROXIES} addresses or ranges`)
-    .default([])
-    .describe('Addresses and ranges of the proxies that may name this network in X-Metad-Network'),
-  maxLag: z
-    .number(EXPECTED_LAG)
-    .min(0, EXPECTED_LAG)
-    .max(MAX_LAG_SECONDS, EXPECTED_LAG)
-    .nullable()
-    .default(null)
-    .describe('Seconds that a node may be behind and still serve this network. null: no limit'),
-  session: z
-    .enum(SESSION_MODES)
-    .nullable()
-    .default(null)
-    .describe(
-      'Session mode of the clients that have none from /v1/sessions or their host. null: the default',
-    ),
-  neutron: z.boolean().default(false).describe("Whether OpenStack's metadata proxy may ask for its hosts"),
-  reports: z
-    .boolean()
-    .default(false)
-    .describe('Whether its hosts may report their boot, SSH host keys and password'),
-  // Stored and shown only if true, because programs of release 0.5.0 refuse a setting that they don't know.
-  holdUnregistered: z
-    .boolean()
-    .optional()
-    .describe(
-      'Whether an unregistered guest gets 503 on the boot paths, so that it waits. Shown only if true. A write that omits it keeps it. Needs feature level 6',
-    ),
-});
+const SCHEMAS = {
+  proxies: z.array(PROXY).max(MAX_PROXIES, `expected at most ${MAX_PROXIES} addresses or ranges`),
+  seconds: z.number(EXPECTED_LAG).min(0, EXPECTED_LAG).max(MAX_LAG_SECONDS, EXPECTED_LAG).nullable(),
+  session: z.enum(SESSION_MODES).nullable(),
+  switch: z.boolean(),
+};
 
-export type Network = Readonly<z.output<typeof NETWORK>>;
+/** The settings of a network: a named address space, so that tenants can use the same addresses. */
+export type Network = NetworkSettings & {
+  readonly [Name in keyof typeof UNSET_NETWORK]: Exclude<NetworkSettings[Name], undefined>;
+};
 
-const UNSET: Network = { proxies: [], maxLag: null, session: null, neutron: false, reports: false };
+/** The schemas of all settings. One without a default is optional. */
+export function networkShape(defaults: NetworkSettings) {
+  const fields = NETWORK_SETTINGS.map(([name, { type, description, since }]) => {
+    const schema: z.ZodType = SCHEMAS[type];
+    const field = name in defaults ? schema.default(defaults[name]) : schema.optional();
+    const note = `. Shown only if true. A write that omits it keeps it. Needs feature level ${since?.level}`;
+    return [name, field.describe(since ? description + note : description)];
+  });
+  return Object.fromEntries(fields) as ShapeOf<NetworkSettings>;
+}
 
 export function readNetwork(view: StateView, name: string): Network | undefined {
   const row = view.registry().row('network', name);
@@ -68,7 +50,7 @@ export function readNetwork(view: StateView, name: string): Network | undefined 
 
 /** Reads a stored record. A network without one has the defaults. */
 export function parseNetwork(text: string | null): Network {
-  return text === null ? UNSET : { ...UNSET, ...JSON.parse(text) };
+  return text === null ? UNSET_NETWORK : { ...UNSET_NETWORK, ...JSON.parse(text) };
 }
 
 /** Whether this peer may name the network in a request. */

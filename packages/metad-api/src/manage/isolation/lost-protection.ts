@@ -10,7 +10,7 @@ import {
   NO_GRANT,
   nextGrant,
 } from '@metad/kv-store/internal/host-model';
-import { NETWORK, readNetwork } from '../../hosts/networks.ts';
+import { parseNetwork, readNetwork } from '../../hosts/networks.ts';
 import { quote } from '../../render/quote.ts';
 import { readStandardMode } from '../../sessions/policy.ts';
 import { ANY, accessOf, allowedPaths } from './host-visibility.ts';
@@ -180,10 +180,9 @@ function ofRange(
 }
 
 function* ofNetwork(change: Extract<AccessChange, { type: 'network' }>, view: StateView): Iterable<string> {
-  const settingsIn = (text: string | null) => NETWORK.parse(JSON.parse(text ?? '{}'));
   const [before, after, defaultMode] = [
-    settingsIn(change.before),
-    settingsIn(change.after),
+    parseNetwork(change.before),
+    parseNetwork(change.after),
     readStandardMode(view),
   ];
   if ((before.session ?? defaultMode) === 'required' && (after.session ?? defaultMode) !== 'required')

@@ -1,15 +1,15 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
-import { HOLD_LEVEL, networkNameOf } from '@metad/kv-store/internal';
+import { networkNameOf, UNSET_NETWORK } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { ManagedNetwork, NetworkSettings, PageBody } from '../../client/managed-records.ts';
-import { MAX_NETWORKS, NETWORK, type Network, readNetwork, tokensDropped } from '../../hosts/networks.ts';
+import { NETWORK_SETTINGS } from '../../client/network-settings.ts';
+import { MAX_NETWORKS, networkShape, readNetwork, tokensDropped } from '../../hosts/networks.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import { tagHeaders } from '../../http/headers.ts';
 import { advised, badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
 import { addRoute } from '../../routing/add-route.ts';
-import type { NoExtras } from '../../routing/client-types.ts';
 import type { PortApp, PortContext, Result } from '../../routing/context.ts';
 import { findOtherName } from '../../routing/invalid.ts';
 import { FEW_VALUES } from '../../routing/json-shape.ts';
@@ -41,13 +41,11 @@ import { CONDITIONAL_HEADERS, conditionsAt, previewOf, WRITE_RESPONSES, write } 
 const NETWORK_PATH = '/v1/networks/:name{[^]+}';
 const RECORDS_PER_STEP = 128;
 
-NETWORK.shape satisfies ShapeOf<NetworkSettings> & NoExtras<typeof NETWORK, NetworkSettings>;
 const NAMED_NETWORK = z
-  .object({ name: z.string(), ...NETWORK.shape } satisfies ShapeOf<ManagedNetwork>)
+  .object({ name: z.string(), ...networkShape(UNSET_NETWORK) } satisfies ShapeOf<ManagedNetwork>)
   .meta({ id: 'Network' });
-const BODY = NETWORK.extend({
-  name: z.string().optional().describe('The name in the path'),
-} satisfies ShapeOf<Partial<Omit<ManagedNetwork, keyof NetworkSettings>>>);
+const NAME = z.string().optional().describe('The name in the path');
+const BODY = z.strictObject({ ...networkShape(UNSET_NETWORK), name: NAME });
 const PAGE = z
   .object({ networks: z.array(NAMED_NETWORK), cursor: z.string().nullable() } satisfies ShapeOf<
     PageBody<'networks', ManagedNetwork>
@@ -105,7 +103,7 @@ function* readPage(
   return ok(record({ networks, cursor: names.length > limit ? (names[limit - 1] ?? null) : null }));
 }
 
-function networkDocument(name: string, network: Network | undefined, showsHold = true): Document {
+function networkDocument(name: string, network: ReturnType<typeof readNetwork>, showsHold = true): Document {
   const { holdUnregistered, ...others } = network ?? {};
   return record({ name, ...others, ...(showsHold && holdUnregistered && { holdUnregistered }) });
 }
@@ -157,7 +155,7 @@ function writeRoutes(app: PortApp, parts: ManageParts): void {
   const set = async (
     c: PortContext,
     headers: z.output<typeof CONDITIONAL_HEADERS>,
-    network: Network | null,
+    network: NetworkSettings | null,
     isPreview: boolean,
   ) => {
     const name = nameIn(c);
@@ -166,7 +164,7 @@ function writeRoutes(app: PortApp, parts: ManageParts): void {
     if (conditions.type === 'problem') return respond(c, conditions.problem);
     const problem =
       (await parts.freshness.passBarrier()) ??
-      parts.feed.read(network?.holdUnregistered ? findHoldLevelProblem : findLevelProblem) ??
+      parts.feed.read((view) => findSettingLevelProblem(network, view) ?? findLevelProblem(view)) ??
       (network && (await findConflict(name.value, network, parts)));
     if (problem !== null) return respond(c, problem);
     // An empty value removes the settings.
@@ -196,14 +194,23 @@ function writeRoutes(app: PortApp, parts: ManageParts): void {
     addRoute(app, route, (c) => set(c, c.req.valid('header'), null, route !== remove));
 }
 
-/** Below its level, `holdUnregistered` can only be false, and an older node would store that. */
-function commandValue({ holdUnregistered, ...others }: Network, view: StateView): string {
-  return JSON.stringify({ ...others, ...(view.featureLevel() >= HOLD_LEVEL && { holdUnregistered }) });
+function settingsAboveLevel(view: StateView) {
+  return NETWORK_SETTINGS.filter(([, { since }]) => since && since.level > view.featureLevel());
 }
 
-function findHoldLevelProblem(view: StateView): Problem | null {
-  if (view.featureLevel() >= HOLD_LEVEL) return null;
-  const message = `holding unregistered guests needs feature level ${HOLD_LEVEL}: upgrade all nodes, and see metadctl status`;
+/** Below its level, a setting can only be unset, and an older node would store that. */
+function commandValue(network: NetworkSettings, view: StateView): string {
+  const omitted = settingsAboveLevel(view).map(([name]) => [name, undefined]);
+  return JSON.stringify({ ...network, ...Object.fromEntries(omitted) });
+}
+
+function findSettingLevelProblem(network: NetworkSettings | null, view: StateView): Problem | null {
+  const since = settingsAboveLevel(view).find(([name]) => (network?.[name] ?? false) !== false)?.[1].since;
+  return since ? levelTooLow(since) : null;
+}
+
+function levelTooLow({ feature, level }: { readonly feature: string; readonly level: number }): Problem {
+  const message = `${feature} needs feature level ${level}: upgrade all nodes, and see metadctl status`;
   return { reason: 'conflict', message };
 }
 
@@ -219,10 +226,15 @@ function nameIn(c: PortContext): Checked<string> {
  * which that proxy drops. A concurrent write can get past these checks. The metadata port then refuses Neutron's
  * requests for those clients.
  */
-async function findConflict(name: string, network: Network, parts: ManageParts): Promise<Problem | null> {
+async function findConflict(
+  name: string,
+  changes: NetworkSettings,
+  parts: ManageParts,
+): Promise<Problem | null> {
   const before = parts.networks.get(name);
   if (before === undefined && parts.networks.size >= MAX_NETWORKS)
     return badRequest(`at most ${MAX_NETWORKS} networks can have settings`);
+  const network = { ...UNSET_NETWORK, ...before, ...changes };
   if (!network.neutron) return null;
   const { standard, clients } = parts.sessions.policy;
   if (network.session === 'required') return tokensDropped(name, '"session"');

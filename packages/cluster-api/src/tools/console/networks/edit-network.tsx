@@ -1,4 +1,5 @@
 import type { ManagedNetwork, NetworkSettings } from '@metad/metad-api/client';
+import { NETWORK_SETTINGS, type NetworkSetting } from '@metad/metad-api/internal/network-settings';
 import { networkDifferences } from '../../shared/differences.ts';
 import { FormCard } from '../changes/form-card.tsx';
 import { type Plan, type PlanContext, Review } from '../changes/review.tsx';
@@ -11,14 +12,8 @@ import { shortened } from '../parts/text.tsx';
 const SESSION_MODES = ['default', 'off', 'reported', 'required'] as const;
 const MAX_NUMBER_CHARACTERS = 16;
 
-interface Form {
-  readonly proxies: string;
-  readonly maxLag: string;
-  readonly session: (typeof SESSION_MODES)[number];
-  readonly neutron: boolean;
-  readonly reports: boolean;
-  readonly holdUnregistered: boolean;
-}
+/** The text of each setting. It is empty for a setting that is unset or off. */
+type Form = Readonly<Record<keyof NetworkSettings, string>>;
 
 export interface NetworkDraft extends Form {
   readonly name: string;
@@ -27,37 +22,23 @@ export interface NetworkDraft extends Form {
   readonly base: Form;
 }
 
-export function networkDraft({
-  name,
-  proxies = [],
-  maxLag,
-  session,
-  neutron = false,
-  reports = false,
-  holdUnregistered = false,
-}: ManagedNetwork): NetworkDraft {
-  const base = {
-    proxies: proxies.join(' '),
-    maxLag: String(maxLag ?? ''),
-    session: session ?? 'default',
-    neutron,
-    reports,
-    holdUnregistered,
-  } as const;
-  return { name, isNew: name === '', base, ...base };
+export function networkDraft(network: ManagedNetwork): NetworkDraft {
+  const textOf = (value: unknown) => (value === false ? '' : [value].flat().join(' '));
+  const base = Object.fromEntries(NETWORK_SETTINGS.map(([name]) => [name, textOf(network[name])])) as Form;
+  return { name: network.name, isNew: network.name === '', base, ...base };
 }
+
+const PARSERS = {
+  proxies: wordsIn,
+  seconds: (text: string) => (text.trim() === '' ? null : Number(text)),
+  session: (text: string) => text || null,
+  switch: Boolean,
+};
 
 /** Returns only the settings that the user has changed. */
 function changesIn(draft: NetworkDraft): NetworkSettings {
-  const { base, proxies, maxLag, session, neutron, reports, holdUnregistered } = draft;
-  return {
-    ...(proxies !== base.proxies && { proxies: wordsIn(proxies) }),
-    ...(maxLag !== base.maxLag && { maxLag: maxLag.trim() === '' ? null : Number(maxLag) }),
-    ...(session !== base.session && { session: session === 'default' ? null : session }),
-    ...(neutron !== base.neutron && { neutron }),
-    ...(reports !== base.reports && { reports }),
-    ...(holdUnregistered !== base.holdUnregistered && { holdUnregistered }),
-  };
+  const changed = NETWORK_SETTINGS.filter(([name]) => draft[name] !== draft.base[name]);
+  return Object.fromEntries(changed.map(([name, { type }]) => [name, PARSERS[type](draft[name])]));
 }
 
 /** Whether a colleague has changed one of the user's settings in another way since the user began. */
@@ -107,10 +88,8 @@ export function NetworkEditor({
   readonly onChange: (draft: NetworkDraft | null) => void;
 }) {
   const name = draft.name.trim();
-  const setter =
-    <Part extends keyof NetworkDraft>(part: Part) =>
-    (value: NetworkDraft[Part]) =>
-      onChange({ ...draft, [part]: value });
+  const setter = (part: keyof Form | 'name') => (text: string) => onChange({ ...draft, [part]: text });
+  const controls = NETWORK_SETTINGS.map(([part, setting]) => controlOf(setting, draft[part], setter(part)));
   const review = (close: () => void) => (
     <Review
       title={`Save the settings of ${shortened(name)}?`}
@@ -137,49 +116,27 @@ export function NetworkEditor({
           onInput={setter('name')}
         />
       )}
-      <div class="columns even">
-        <Field
-          label="Proxies"
-          hint="The addresses and ranges that may name this network in X-Metad-Network."
-          limit={MAX_LIST_CHARACTERS}
-          value={draft.proxies}
-          onInput={setter('proxies')}
-        />
-        <Field
-          label="Maximum lag"
-          hint="Seconds that a node may be behind and still serve it. Empty: no limit."
-          fault={
-            /^\s*(\d+(\.\d+)?)?\s*$/.test(draft.maxLag) ? null : 'Enter a number of seconds, or nothing.'
-          }
-          limit={MAX_NUMBER_CHARACTERS}
-          value={draft.maxLag}
-          onInput={setter('maxLag')}
-        />
-      </div>
-      <div class="row">
-        Session tokens
-        <Switch
-          label="Session tokens"
-          options={SESSION_MODES}
-          value={draft.session}
-          onChange={setter('session')}
-        />
-      </div>
-      <Check
-        label="Its hosts may report their boot and password"
-        checked={draft.reports}
-        onChange={setter('reports')}
-      />
-      <Check
-        label="A guest without a host waits for its boot files"
-        checked={draft.holdUnregistered}
-        onChange={setter('holdUnregistered')}
-      />
-      <Check
-        label="OpenStack's proxy may ask for its hosts"
-        checked={draft.neutron}
-        onChange={setter('neutron')}
-      />
+      <div class="columns even">{controls.filter(({ type }) => type === Field)}</div>
+      {controls.filter(({ type }) => type !== Field)}
     </FormCard>
   );
+}
+
+function controlOf(setting: NetworkSetting, text: string, set: (text: string) => void) {
+  const { type, heading, label = heading, hint } = setting;
+  if (type === 'switch')
+    return <Check label={label} checked={text !== ''} onChange={(on) => set(on ? 'true' : '')} />;
+  if (type === 'session') {
+    const choose = (mode: string) => set(mode === 'default' ? '' : mode);
+    return (
+      <div class="row">
+        {label}
+        <Switch label={label} options={SESSION_MODES} value={text || 'default'} onChange={choose} />
+      </div>
+    );
+  }
+  const field = { label, hint, value: text, onInput: set };
+  if (type === 'proxies') return <Field {...field} limit={MAX_LIST_CHARACTERS} />;
+  const fault = /^\s*(\d+(\.\d+)?)?\s*$/.test(text) ? null : 'Enter a number of seconds, or nothing.';
+  return <Field {...field} limit={MAX_NUMBER_CHARACTERS} fault={fault} />;
 }

@@ -1,4 +1,5 @@
 import type { FleetCounts, ManagedNetwork } from '@metad/metad-api/client';
+import { NETWORK_SETTINGS, type NetworkSetting } from '@metad/metad-api/internal/network-settings';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { Review } from '../changes/review.tsx';
@@ -15,17 +16,11 @@ import { type NetworkDraft, NetworkEditor, networkDraft, planNetwork } from './e
 import { Ranges } from './ranges.tsx';
 
 const MAX_ROWS = 50;
-const HEADS = [
-  'Network',
-  'Hosts',
-  'Ranges',
-  'Proxies',
-  'Session tokens',
-  'Reports',
-  'OpenStack',
-  'Maximum lag',
-  'Unregistered guests',
-];
+/** These columns come first. The others follow in the order of their declaration. */
+const FIRST = ['proxies', 'session', 'reports', 'neutron'];
+const placeOf = (name: string) => (FIRST.includes(name) ? FIRST.indexOf(name) : FIRST.length);
+const COLUMNS = NETWORK_SETTINGS.toSorted(([a], [b]) => placeOf(a) - placeOf(b));
+const HEADS = ['Network', 'Hosts', 'Ranges', ...COLUMNS.map(([, setting]) => setting.heading)];
 
 /**
  * The page Networks: each network (a named address space) with its counts and settings, and below them the ranges. If
@@ -146,8 +141,13 @@ function NetworkRow({
   readonly settings: ManagedNetwork | undefined;
   readonly children: ComponentChildren;
 }) {
-  const { proxies = [], session, reports, neutron, maxLag = null, holdUnregistered } = settings;
   const muted = (text: string) => <span class="muted">{text}</span>;
+  const cellOf = (value: unknown, { type, states: [on, off] = ['on', 'off'] }: NetworkSetting) => {
+    if (type === 'switch') return value ? on : muted(off);
+    const text = [value].flat().join(', ');
+    if (text === '') return muted(type === 'session' ? 'default' : 'none');
+    return type === 'proxies' ? <Text of={text} /> : `${text}${type === 'seconds' ? ' s' : ''}`;
+  };
   return (
     <tr>
       <th scope="row">{name}</th>
@@ -155,12 +155,9 @@ function NetworkRow({
         {hosts === 0 ? muted('0') : <a href={LINKS.hosts({ network: name })}>{count(hosts, 'host')}</a>}
       </td>
       <td>{ranges === 0 ? muted('0') : ranges.toLocaleString('en')}</td>
-      <td>{proxies.length === 0 ? muted('none') : <Text of={proxies.join(', ')} />}</td>
-      <td>{session ?? muted('default')}</td>
-      <td>{reports ? 'on' : muted('off')}</td>
-      <td>{neutron ? 'on' : muted('off')}</td>
-      <td>{maxLag === null ? muted('none') : `${maxLag} s`}</td>
-      <td>{holdUnregistered ? 'wait' : muted('get 404')}</td>
+      {COLUMNS.map(([key, setting]) => (
+        <td key={key}>{cellOf(settings[key], setting)}</td>
+      ))}
       {children}
     </tr>
   );

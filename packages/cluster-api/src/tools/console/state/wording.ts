@@ -1,4 +1,5 @@
 import type { Warned } from '@metad/metad-api/client';
+import { NETWORK_SETTINGS } from '@metad/metad-api/internal/network-settings';
 import type { Difference } from '../../shared/differences.ts';
 import { detailsOf, type RemedyTexts, textOf, warningTexts } from '../../shared/error-texts.ts';
 
@@ -21,13 +22,10 @@ const REMEDIES: RemedyTexts = {
 const TYPED_PARAMETERS = new Set(['ip', 'search', 'prefix', 'text']);
 
 /** The fields of records that the console's pages call by another name than the API. */
-const FIELD_LABELS = new Map([
-  ['holdUnregistered', 'waiting of unregistered guests'],
+const FIELD_LABELS = new Map<string, string>([
   ['instanceId', 'instance id'],
   ['macs', 'MAC addresses'],
-  ['maxLag', 'maximum lag'],
-  ['neutron', 'OpenStack'],
-  ['session', 'session tokens'],
+  ...NETWORK_SETTINGS.map(([name, { term, heading }]) => [name, term ?? heading.toLowerCase()] as const),
 ]);
 
 export function errorText(error: unknown): string {

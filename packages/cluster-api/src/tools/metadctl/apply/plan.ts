@@ -1,5 +1,5 @@
 import { dataPathOf, isMacClient, networkNameOf } from '@metad/kv-store/internal';
-import type { BatchCondition, NetworkSettings, WritePreview, WriteResult } from '@metad/metad-api/client';
+import type { BatchCondition, WritePreview, WriteResult } from '@metad/metad-api/client';
 import { type Difference, networkDifferences } from '../../shared/differences.ts';
 import { grantOf, NO_GRANT } from '../../shared/grant.ts';
 import { warningsOfEmptyBoot } from '../../shared/hosts/held-networks.ts';
@@ -232,7 +232,7 @@ function planNetworks(
   for (const name of new Set([...networks.keys(), ...prune])) {
     const [found, wanted] = [actual.networks.get(name), networks.get(name)];
     const { name: _, ...before } = found ?? { name };
-    const after = changedNetwork<NetworkSettings>(before, wanted ?? {});
+    const after = changedNetwork(before, wanted ?? {});
     const differences = networkDifferences(name, found ? before : null, wanted ? after : null);
     if (differences.length === 0) continue;
     if (wanted === undefined) desired.expectSafeToPrune(`/networks/${name}`, `the settings of ${name}`);

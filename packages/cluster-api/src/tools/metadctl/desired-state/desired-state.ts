@@ -1,10 +1,10 @@
 import { parentOf } from '@metad/kv-store';
-import type { BootFile } from '@metad/metad-api/client';
+import type { BootFile, NetworkSettings } from '@metad/metad-api/client';
 import { Leaves } from '../../shared/files/leaves.ts';
 import type { Grant } from '../../shared/grant.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import type { HostSettings, NetworkSettings } from './setting-schemas.ts';
+import type { HostSettings } from './setting-schemas.ts';
 import { SourceLocations } from './source-locations.ts';
 
 /**

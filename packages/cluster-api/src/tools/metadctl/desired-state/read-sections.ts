@@ -15,7 +15,7 @@ import {
 } from '../framework/argument-parsers.ts';
 import { bootFileNamed } from '../framework/boot-files.ts';
 import { CLOUD_INIT, type DesiredState, type PartialGrant } from './desired-state.ts';
-import { HOST_SETTINGS, listOf, NETWORK_SETTINGS } from './setting-schemas.ts';
+import { HOST_SETTINGS, listOf, NETWORK_SCHEMAS } from './setting-schemas.ts';
 
 // Validates the YAML and JSON files of `apply`, and adds their content to the desired state. A section is a top-level
 // key of a document, or a top-level file or folder of the same name. Invalid content throws a FileError with its file
@@ -50,7 +50,7 @@ const HOST = objectWith({
   data: UNCHECKED_TREE,
 });
 const GRANT = objectWith(GRANT_FIELDS);
-const NETWORK = objectWith(NETWORK_SETTINGS);
+const NETWORK = objectWith(NETWORK_SCHEMAS);
 const PATH = z.string('expected a path').startsWith('/', 'expected a path that starts with "/"');
 const RULE = z.union(
   [

@@ -1,10 +1,11 @@
 import { SESSION_MODES } from '@metad/kv-store/internal';
-import type { HostIdentity, ManagedHost, ManagedNetwork, ManagedRange } from '@metad/metad-api/client';
+import type { HostIdentity, ManagedHost, ManagedRange, NetworkSettings } from '@metad/metad-api/client';
 import { HOST_IDENTITY, NETWORK_NAME, readSeconds } from '@metad/metad-api/internal';
+import { MAX_PROXIES, NETWORK_SETTINGS } from '@metad/metad-api/internal/network-settings';
 import { z } from 'zod';
 
-// The schemas of the settings that `export` writes and `apply` reads. A new field in the API's type of a host, a range
-// or a network does not compile until it is listed here, so that an export can't lose it.
+// The schemas of the settings that `export` writes and `apply` reads. A new field in the API's type of a host or a
+// range does not compile until it is listed here, so that an export can't lose it.
 
 /** The fields that need no schema here: the cluster generates them, or other code exports and applies them. */
 export const OTHER_FIELDS = {
@@ -73,31 +74,27 @@ export const HOST_SETTINGS = {
 
 export const RANGE_SETTINGS = {} satisfies Schemas<ManagedRange, 'range'>;
 
-export const NETWORK_SETTINGS = {
-  proxies: listOf(z.string(), 32),
-  maxLag: orNull(SECONDS),
+const BY_TYPE = {
+  proxies: listOf(z.string(), MAX_PROXIES),
+  seconds: orNull(SECONDS),
   session: SESSION,
-  neutron: SWITCH,
-  reports: SWITCH,
-  holdUnregistered: SWITCH,
-} satisfies Schemas<ManagedNetwork, 'network'>;
-
-type OptionalSettings<Shape extends Record<string, z.ZodType>> = {
-  readonly [Field in keyof Shape]?: z.output<Shape[Field]> | undefined;
+  switch: SWITCH,
 };
-export type HostSettings = OptionalSettings<typeof HOST_SETTINGS>;
-export type NetworkSettings = OptionalSettings<typeof NETWORK_SETTINGS>;
+export const NETWORK_SCHEMAS = Object.fromEntries(
+  NETWORK_SETTINGS.map(([name, { type }]) => [name, BY_TYPE[type]]),
+);
 
-/** Returns the settings of a network after some changes, as the body of a write. */
-export function changedNetwork<Settings extends { readonly holdUnregistered?: boolean | undefined }>(
-  before: Settings | null,
-  changes: Settings,
-): Settings {
+export type HostSettings = {
+  readonly [Field in keyof typeof HOST_SETTINGS]?: z.output<(typeof HOST_SETTINGS)[Field]> | undefined;
+};
+
+/** Returns the settings of a network after some changes, as the body of a write. It keeps unknown settings. */
+export function changedNetwork(before: NetworkSettings | null, changes: NetworkSettings): NetworkSettings {
   const after = { ...before, ...changes };
-  // A node of release 0.5.0 refuses this field, even if it is false.
-  return after.holdUnregistered || before?.holdUnregistered
-    ? after
-    : { ...after, holdUnregistered: undefined };
+  // An older node refuses a later setting, even if it is unset.
+  for (const [name, { since }] of NETWORK_SETTINGS)
+    if (since && before?.[name] === undefined && (after[name] ?? false) === false) delete after[name];
+  return after;
 }
 
 /** All settings of a host, also those that the API leaves out because they are unset. */
@@ -111,7 +108,7 @@ export function settingsOfHost(host: ManagedHost | null) {
   } satisfies Record<keyof HostSettings, unknown>;
 }
 
-const SETTINGS = { host: HOST_SETTINGS, range: RANGE_SETTINGS, network: NETWORK_SETTINGS };
+const SETTINGS = { host: HOST_SETTINGS, range: RANGE_SETTINGS, network: NETWORK_SCHEMAS };
 
 /** Returns the fields that `export` would lose, because they are newer than this program. */
 export function unknownFields(kind: keyof typeof SETTINGS, fields: readonly string[]): string[] {

@@ -30,13 +30,8 @@ export interface HostFlags extends WriteFlags, GrantFlags {
 
 export const TAKE_OVER = ['--take_over', 'Take an address from its present owner'] as const;
 
-export function sessionOption(): Option {
-  return new Option('--session <mode>', 'Whether reads need a session token').choices([
-    'off',
-    'reported',
-    'required',
-    'default',
-  ]);
+export function sessionOption(flag = '--session', help = 'Whether reads need a session token'): Option {
+  return new Option(`${flag} <mode>`, help).choices(['off', 'reported', 'required', 'default']);
 }
 
 export function addHostOptions(command: Command): Command {

@@ -1,5 +1,10 @@
-import type { ManagedNetwork, NetworkSettings, SessionMode } from '@metad/metad-api/client';
+import type { ManagedNetwork, NetworkSettings } from '@metad/metad-api/client';
 import { readSeconds } from '@metad/metad-api/internal';
+import {
+  MAX_LAG_SECONDS,
+  NETWORK_SETTINGS,
+  type NetworkSetting,
+} from '@metad/metad-api/internal/network-settings';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { networkDifferences } from '../../shared/differences.ts';
 import { printable } from '../../shared/text.ts';
@@ -24,16 +29,16 @@ const NETWORK = [
   'Name of the network; "default" is that of bare addresses',
   parseNetwork,
 ] as const;
-const HEADINGS = ['NAME', 'MAX LAG', 'SESSION', 'NEUTRON', 'REPORTS', 'HOLD', 'PROXIES'];
-const MAX_LAG_SECONDS = 86_400;
+/** The list of proxies can be long, so it comes last. */
+const COLUMNS = NETWORK_SETTINGS.toSorted(([a], [b]) => Number(a === 'proxies') - Number(b === 'proxies'));
+const HEADINGS = [
+  'NAME',
+  ...COLUMNS.map(([, one]) => one.column ?? one.flag.slice(2).replaceAll('_', ' ').toUpperCase()),
+];
+/** The words of flags that stand for another value. */
+const FLAG_VALUES: Record<string, boolean | null> = { true: true, false: false, none: null, default: null };
 
-interface SetFlags extends WriteFlags, ProxyFlags {
-  readonly max_lag?: number | 'none';
-  readonly session?: SessionMode | 'default';
-  readonly neutron?: 'true' | 'false';
-  readonly reports?: 'true' | 'false';
-  readonly hold_unregistered?: 'true' | 'false';
-}
+type SetFlags = WriteFlags & ProxyFlags;
 
 /**
  * `network`: manages the settings of networks. A network is a named address space, such as a tenant's: the same address
@@ -47,50 +52,30 @@ export function networkCommand(options: ProgramOptions): Command {
 
 function setCommand(options: ProgramOptions): Command {
   const set = writeCommand('set', 'Change some settings of a network. The others stay.').argument(...NETWORK);
-  for (const option of proxyOptions()) set.addOption(option);
-  return set
-    .option(
-      '--max_lag <seconds>',
-      'Seconds that a node may be behind and still serve it, or "none"',
-      parseLag,
-    )
-    .addOption(sessionOption())
-    .addOption(
-      new Option('--neutron <switch>', "Whether OpenStack's proxy may ask for its hosts").choices([
-        'true',
-        'false',
-      ]),
-    )
-    .addOption(
-      new Option('--reports <switch>', 'Whether its hosts may report their boot and password').choices([
-        'true',
-        'false',
-      ]),
-    )
-    .addOption(
-      new Option(
-        '--hold_unregistered <switch>',
-        'Whether a guest without a host gets 503 at its boot, and so waits',
-      ).choices(['true', 'false']),
-    )
-    .action((name: string, flags: SetFlags, command: Command) =>
-      withClient(command, options, (session) =>
-        writeRetrying(() => planSettings(name, flags, session), flags, session),
-      ),
-    );
+  for (const [, setting] of NETWORK_SETTINGS) for (const option of optionsOf(setting)) set.addOption(option);
+  return set.action((name: string, flags: SetFlags, command: Command) =>
+    withClient(command, options, (session) =>
+      writeRetrying(() => planSettings(name, flags, session), flags, session),
+    ),
+  );
+}
+
+function optionsOf({ type, flag, description, help = description }: NetworkSetting): Option[] {
+  if (type === 'proxies') return proxyOptions(flag, help);
+  if (type === 'session') return [sessionOption(flag, help)];
+  if (type === 'seconds') return [new Option(`${flag} <seconds>`, help).argParser(parseLag)];
+  return [new Option(`${flag} <switch>`, help).choices(['true', 'false'])];
 }
 
 async function planSettings(name: string, flags: SetFlags, session: ManageSession): Promise<SingleWrite> {
   const { settings: before, version } = await readNetwork(name, session);
-  const { max_lag: lag, session: mode, neutron, reports, hold_unregistered: hold } = flags;
   const proxies = editProxies(before?.proxies ?? [], flags);
-  const others: NetworkSettings = {
-    ...(lag !== undefined && { maxLag: lag === 'none' ? null : lag }),
-    ...(mode && { session: mode === 'default' ? null : mode }),
-    ...(neutron && { neutron: neutron === 'true' }),
-    ...(reports && { reports: reports === 'true' }),
-    ...(hold && { holdUnregistered: hold === 'true' }),
-  };
+  const others: Record<string, unknown> = {};
+  for (const [setting, { type, flag }] of NETWORK_SETTINGS) {
+    const given = Reflect.get(flags, flag.slice(2));
+    if (given !== undefined && type !== 'proxies')
+      others[setting] = given in FLAG_VALUES ? FLAG_VALUES[given] : given;
+  }
   const after = changedNetwork(before, { proxies, ...others });
   const onlyIf = before === null ? 'absent' : { version };
   // `--remove-proxies` on a network without settings must not create an empty record for it.
@@ -184,17 +169,12 @@ function noSettings(name: string): CommandError {
 }
 
 function cellsOf(network: ManagedNetwork): string[] {
-  const { name, maxLag, session, neutron, reports, holdUnregistered, proxies = [] } = network;
-  const lag = maxLag === null || maxLag === undefined ? '-' : `${maxLag} s`;
-  return [
-    name,
-    lag,
-    session ?? '-',
-    neutron ? 'yes' : 'no',
-    reports ? 'yes' : 'no',
-    holdUnregistered ? 'yes' : 'no',
-    proxies.join(' ') || '-',
-  ].map(printable);
+  const cells = COLUMNS.map(([name, { type }]) => {
+    const value = network[name] ?? null;
+    if (type === 'switch') return value ? 'yes' : 'no';
+    return type === 'seconds' && value !== null ? `${value} s` : [value].flat().join(' ') || '-';
+  });
+  return [network.name, ...cells].map(printable);
 }
 
 function parseLag(text: string): number | 'none' {

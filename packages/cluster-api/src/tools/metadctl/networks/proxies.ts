@@ -10,14 +10,11 @@ export interface ProxyFlags {
 }
 
 /** The flags of `network set` for the proxies that are trusted to send requests on behalf of the network's clients. */
-export function proxyOptions(): Option[] {
+export function proxyOptions(flag: string, help: string): Option[] {
   const edit = (flags: string, description: string): Option =>
     new Option(flags, description).argParser(collectProxies).conflicts('proxies');
   return [
-    new Option(
-      '--proxies <addresses>',
-      'Addresses and ranges of the proxies that may name it, separated by commas; empty for none',
-    ).argParser(splitList),
+    new Option(`${flag} <addresses>`, help).argParser(splitList),
     edit('--add_proxies <addresses>', 'Add these proxies, and keep the others'),
     edit('--remove_proxies <addresses>', 'Take off these proxies, and keep the others'),
   ];

@@ -1,0 +1,98 @@
+// The settings of a network, each declared once. The API's schema, the client's type, metadctl's flags and columns,
+// `apply`, `export` and the console all follow this table. Each change needs the scope `admin`.
+
+/** Whether reads need a session token. `reported` serves reads without one, but counts them and lists their clients. */
+export type SessionMode = 'off' | 'reported' | 'required';
+
+/** The values of each type of setting. */
+interface Values {
+  readonly proxies: readonly string[];
+  readonly seconds: number | null;
+  readonly session: SessionMode | null;
+  readonly switch: boolean;
+}
+
+export interface NetworkSetting {
+  readonly type: keyof Values;
+  /** For the OpenAPI document. */
+  readonly description: string;
+  /** Each new setting needs this. It is then shown only where it is set, and a `PUT` that omits it keeps it. */
+  readonly since?: { readonly level: number; readonly feature: string };
+  /** For metadctl. The `column` defaults to the flag in capitals, and `help` to the description. */
+  readonly flag: string;
+  readonly column?: string;
+  readonly help?: string;
+  /** For the console: its column, and its `label` in the form. `term` names it in a list of changes. */
+  readonly heading: string;
+  readonly label?: string;
+  readonly hint?: string;
+  readonly term?: string;
+  /** The console's words for a switch. Default: on and off. */
+  readonly states?: readonly [on: string, off: string];
+}
+
+export const MAX_PROXIES = 32;
+export const MAX_LAG_SECONDS = 86_400;
+
+const TABLE = {
+  proxies: {
+    type: 'proxies',
+    description: 'Addresses and ranges of the proxies that may name this network in X-Metad-Network',
+    flag: '--proxies',
+    help: 'Addresses and ranges of the proxies that may name it, separated by commas; empty for none',
+    heading: 'Proxies',
+    hint: 'The addresses and ranges that may name this network in X-Metad-Network.',
+  },
+  maxLag: {
+    type: 'seconds',
+    description: 'Seconds that a node may be behind and still serve this network. null: no limit',
+    flag: '--max_lag',
+    help: 'Seconds that a node may be behind and still serve it, or "none"',
+    heading: 'Maximum lag',
+    hint: 'Seconds that a node may be behind and still serve it. Empty: no limit.',
+  },
+  session: {
+    type: 'session',
+    description:
+      'Session mode of the clients that have none from /v1/sessions or their host. null: the default',
+    flag: '--session',
+    help: 'Whether reads need a session token',
+    heading: 'Session tokens',
+  },
+  neutron: {
+    type: 'switch',
+    description: "Whether OpenStack's metadata proxy may ask for its hosts",
+    flag: '--neutron',
+    help: "Whether OpenStack's proxy may ask for its hosts",
+    heading: 'OpenStack',
+    label: "OpenStack's proxy may ask for its hosts",
+    term: 'OpenStack',
+  },
+  reports: {
+    type: 'switch',
+    description: 'Whether its hosts may report their boot, SSH host keys and password',
+    flag: '--reports',
+    help: 'Whether its hosts may report their boot and password',
+    heading: 'Reports',
+    label: 'Its hosts may report their boot and password',
+  },
+  holdUnregistered: {
+    type: 'switch',
+    description: 'Whether an unregistered guest gets 503 on the boot paths, so that it waits',
+    since: { level: 6, feature: 'holding unregistered guests' },
+    flag: '--hold_unregistered',
+    column: 'HOLD',
+    help: 'Whether a guest without a host gets 503 at its boot, and so waits',
+    heading: 'Unregistered guests',
+    label: 'A guest without a host waits for its boot files',
+    term: 'waiting of unregistered guests',
+    states: ['wait', 'get 404'],
+  },
+} as const satisfies Record<string, NetworkSetting>;
+
+/** The settings of a network. The OpenAPI document describes each. */
+export type NetworkSettings = {
+  readonly [Name in keyof typeof TABLE]?: Values[(typeof TABLE)[Name]['type']] | undefined;
+};
+
+export const NETWORK_SETTINGS = Object.entries(TABLE) as [keyof NetworkSettings, NetworkSetting][];
