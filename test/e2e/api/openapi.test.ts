@@ -101,6 +101,7 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     ],
     'POST /v1/undo-preview': [{ body: { version: 1_000_000 }, status: 410 }],
     'PUT /v1/networks-preview/{name}': [{ at: 'tried', body: { maxLag: 5 } }],
+    'PATCH /v1/networks-preview/{name}': [{ at: 'tried', body: { maxLag: 5 } }],
     'DELETE /v1/networks-preview/{name}': [{ at: 'tried' }],
     'PUT /v1/sessions-preview': [{ at: '?reach=true', body: { default: 'required' } }],
     'POST /v1/undo': [
@@ -114,6 +115,7 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
       { at: 'blue', body: { neutron: true } },
       { at: 'red', body: { proxies: ['proxy'] }, status: 400 },
     ],
+    'PATCH /v1/networks/{name}': [{ at: 'red', body: { maxLag: 6 } }],
     'GET /v1/networks': [{}, { at: '?limit=1' }],
     'GET /v1/networks/{name}': [{ at: 'red' }, { at: 'green', status: 404 }],
     'DELETE /v1/networks/{name}': [{ at: 'blue' }],

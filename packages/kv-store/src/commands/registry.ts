@@ -194,7 +194,7 @@ export type RegistryCommand =
   | { readonly type: 'setNextGrant'; readonly name: string; readonly network: string; readonly grant: Grant }
   /** Null removes the range. */
   | { readonly type: 'setRange'; readonly name: string; readonly grant: Grant | null }
-  /** An empty value removes the record. The state interprets only `holdUnregistered`: see `networkRecord`. */
+  /** An empty value removes the record. Any other is a JSON object of settings: see `networkRecord`. */
   | { readonly type: 'setNetwork'; readonly name: string; readonly value: string }
   /**
    * Sets all these settings, unless one of them exists. The values may be random, so a retry of the write may have

@@ -121,6 +121,7 @@ export type {
   Grant,
   ManagedList,
   ManagedNetwork,
+  ManagedNetworks,
   ManagedRange,
   ManagedRecords,
   Mapping,

@@ -41,11 +41,10 @@ import {
 import { ManagedIdentity } from './managed-identity.ts';
 import {
   ManagedList,
-  type ManagedNetwork,
+  ManagedNetworks,
   type ManagedRange,
   ManagedRecords,
   NETWORKS,
-  type NetworkSettings,
   RANGES,
   type RangeListOptions,
   type RangeSettings,
@@ -114,7 +113,7 @@ export class MetadManageClient {
   /** The addresses that have a mapping or rules, and no host. */
   readonly clients: ManagedList<UnnamedClient, ClientListOptions>;
   readonly ranges: ManagedRecords<ManagedRange, RangeSettings, RangeListOptions>;
-  readonly networks: ManagedRecords<ManagedNetwork, NetworkSettings>;
+  readonly networks: ManagedNetworks;
   readonly gateways: ManagedGateways;
   readonly identity: ManagedIdentity;
   readonly credentials: ManagedCredentials;
@@ -144,7 +143,7 @@ export class MetadManageClient {
       filtersOf: ({ macs }) => ({ macs: macs ? 'true' : undefined }),
     });
     this.ranges = new ManagedRecords(this.#calls, RANGES);
-    this.networks = new ManagedRecords(this.#calls, NETWORKS);
+    this.networks = new ManagedNetworks(this.#calls, NETWORKS);
     this.gateways = new ManagedGateways(this.#calls);
     this.identity = new ManagedIdentity(this.#calls);
     this.credentials = new ManagedCredentials(this.#calls);

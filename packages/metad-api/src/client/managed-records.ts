@@ -147,6 +147,21 @@ export class ManagedRecords<Item, Settings, Options extends PageOptions = PageOp
   }
 }
 
+/** `manage.networks`. */
+export class ManagedNetworks extends ManagedRecords<ManagedNetwork, NetworkSettings> {
+  /** Changes the given settings, and keeps the others. Needs feature level 7. */
+  async patch(
+    name: string,
+    changes: NetworkSettings,
+    { onlyIf, ...options }: TreeWriteOptions = {},
+  ): Promise<WriteResult> {
+    return this.calls.write(
+      { method: 'PATCH', target: this.target(name), body: changes, condition: onlyIf },
+      options,
+    );
+  }
+}
+
 /** Throws for a name that would lead to another route. */
 export function segmentOf(name: string): string {
   if (name !== '' && !name.includes('/')) return name;

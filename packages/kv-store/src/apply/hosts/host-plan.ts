@@ -57,9 +57,11 @@ export class HostPlan {
   readonly #files = new Map<string, readonly string[]>();
   readonly #size = { rows: 0, characters: 0 };
   readonly #keepsNextGrants: boolean;
+  readonly #featureLevel: number;
 
   constructor(hosts: HostEdits, settings: SettingsTable, featureLevel: number) {
     this.#keepsNextGrants = featureLevel >= NEXT_GRANTS_LEVEL;
+    this.#featureLevel = featureLevel;
     this.#hosts = hosts;
     this.#grants = new PlannedGrants(hosts.rows);
     this.#storedSettings = settings;
@@ -103,7 +105,7 @@ export class HostPlan {
         records.record(
           'network',
           command.name,
-          networkRecord(command.value, records.get('network', command.name)),
+          networkRecord(command.value, records.get('network', command.name), this.#featureLevel),
         );
         return null;
       case 'initSettings':

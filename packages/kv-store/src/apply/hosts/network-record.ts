@@ -1,12 +1,23 @@
+import { NETWORK_MERGE_LEVEL } from '../../commands/feature-level.ts';
+import { UNSET_NETWORK } from '../../commands/registry.ts';
+
 /**
- * Returns the record that a `setNetwork` leaves, or null for none. A value without `holdUnregistered` keeps that setting,
- * because programs of release 0.5.0 don't know it. The state machine decides this, so that no concurrent change of the
- * setting is lost, and a repeated request is the same command.
+ * Returns the record that a `setNetwork` leaves, or null for none. The record keeps each setting that the value omits, so
+ * a program can't erase a setting that it does not know. The state machine decides this, so that no concurrent change is
+ * lost, and a repeated request is the same command.
  *
- * The setting is stored only if it is true. Below `HOLD_LEVEL` no value has it, so older nodes store the same text.
+ * A setting outside `UNSET_NETWORK` is stored only while it is neither false nor null.
  */
-export function networkRecord(value: string, before: string | null): string | null {
+export function networkRecord(value: string, before: string | null, featureLevel: number): string | null {
   if (value === '') return null;
+  if (featureLevel < NETWORK_MERGE_LEVEL) return keepingHold(value, before);
+  const merged = Object.entries({ ...UNSET_NETWORK, ...JSON.parse(before ?? '{}'), ...JSON.parse(value) });
+  const stored = merged.filter(([name, one]) => name in UNSET_NETWORK || (one !== false && one !== null));
+  return JSON.stringify(Object.fromEntries(stored));
+}
+
+/** Keeps only `holdUnregistered`. Below `HOLD_LEVEL` no value has it, so older nodes store the same text. */
+function keepingHold(value: string, before: string | null): string {
   if (![value, before].some((text) => text?.includes('"holdUnregistered"'))) return value;
   const { holdUnregistered = JSON.parse(before ?? '{}').holdUnregistered, ...others } = JSON.parse(value);
   return JSON.stringify({ ...others, ...(holdUnregistered && { holdUnregistered: true }) });

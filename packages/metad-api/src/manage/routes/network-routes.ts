@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
-import { networkNameOf, UNSET_NETWORK } from '@metad/kv-store/internal';
+import { NETWORK_MERGE_LEVEL, networkNameOf, UNSET_NETWORK } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { ManagedNetwork, NetworkSettings, PageBody } from '../../client/managed-records.ts';
 import { NETWORK_SETTINGS } from '../../client/network-settings.ts';
@@ -46,6 +46,7 @@ const NAMED_NETWORK = z
   .meta({ id: 'Network' });
 const NAME = z.string().optional().describe('The name in the path');
 const BODY = z.strictObject({ ...networkShape(UNSET_NETWORK), name: NAME });
+const PATCH_BODY = z.strictObject({ ...networkShape({}), name: NAME });
 const PAGE = z
   .object({ networks: z.array(NAMED_NETWORK), cursor: z.string().nullable() } satisfies ShapeOf<
     PageBody<'networks', ManagedNetwork>
@@ -145,6 +146,14 @@ function writeRoutes(app: PortApp, parts: ManageParts): void {
     request: { ...request, body: jsonBody(BODY) },
     'x-max-body-values': FEW_VALUES,
   });
+  const patch = createRoute({
+    ...put,
+    method: 'patch',
+    operationId: 'patchNetwork',
+    summary: 'Change some settings of a network',
+    description: `The others stay, or get their defaults if the network has no settings. Needs feature level ${NETWORK_MERGE_LEVEL}.`,
+    request: { ...request, body: jsonBody(PATCH_BODY) },
+  });
   const remove = createRoute({
     ...common,
     method: 'delete',
@@ -164,7 +173,10 @@ function writeRoutes(app: PortApp, parts: ManageParts): void {
     if (conditions.type === 'problem') return respond(c, conditions.problem);
     const problem =
       (await parts.freshness.passBarrier()) ??
-      parts.feed.read((view) => findSettingLevelProblem(network, view) ?? findLevelProblem(view)) ??
+      parts.feed.read(
+        (view) =>
+          findPatchLevelProblem(c, view) ?? findSettingLevelProblem(network, view) ?? findLevelProblem(view),
+      ) ??
       (network && (await findConflict(name.value, network, parts)));
     if (problem !== null) return respond(c, problem);
     // An empty value removes the settings.
@@ -181,12 +193,16 @@ function writeRoutes(app: PortApp, parts: ManageParts): void {
     );
   };
   const path = '/v1/networks-preview/:name{[^]+}';
-  for (const route of [put, previewOf(put, { path, operationId: 'previewSetNetwork' })]) {
+  const previews = [
+    previewOf(put, { path, operationId: 'previewSetNetwork' }),
+    previewOf(patch, { path, operationId: 'previewPatchNetwork' }),
+  ];
+  for (const route of [put, patch, ...previews]) {
     addRoute(app, route, async (c) => {
       const { name, ...network } = c.req.valid('json');
       const nameMismatch = findOtherName('name', name, c.var.path.slice(1));
       return nameMismatch === null
-        ? await set(c, c.req.valid('header'), network, route !== put)
+        ? await set(c, c.req.valid('header'), network, route.path === path)
         : respond(c, nameMismatch);
     });
   }
@@ -207,6 +223,12 @@ function commandValue(network: NetworkSettings, view: StateView): string {
 function findSettingLevelProblem(network: NetworkSettings | null, view: StateView): Problem | null {
   const since = settingsAboveLevel(view).find(([name]) => (network?.[name] ?? false) !== false)?.[1].since;
   return since ? levelTooLow(since) : null;
+}
+
+/** Below its level, the state machine would erase the settings that a `PATCH` omits. */
+function findPatchLevelProblem(c: PortContext, view: StateView): Problem | null {
+  if (c.req.method !== 'PATCH' || view.featureLevel() >= NETWORK_MERGE_LEVEL) return null;
+  return levelTooLow({ feature: 'PATCH of a network', level: NETWORK_MERGE_LEVEL });
 }
 
 function levelTooLow({ feature, level }: { readonly feature: string; readonly level: number }): Problem {

@@ -1,3 +1,5 @@
+import { writeOf } from '@metad/kv-store';
+import { NETWORK_MERGE_LEVEL, UNSET_NETWORK } from '@metad/kv-store/internal';
 import { describe, expect, test, vi } from 'vitest';
 import { ADDRESS, PROXY, SECRET_PATH, TenantNode, viaProxy } from '../../support/tenant-node.ts';
 import { requestOf, TestNode } from '../../support/test-node.ts';
@@ -12,6 +14,71 @@ async function openNode(...args: ConstructorParameters<typeof TestNode>): Promis
   await node.register('proxy', PROXY);
   return node;
 }
+
+describe('a write that omits settings', () => {
+  const RED = '/v1/networks/red';
+  const mergingNode = () => {
+    const node = new TenantNode();
+    node.replica.applyAll([{ type: 'setFeatureLevel', level: NETWORK_MERGE_LEVEL }]);
+    return { node, get: async (path = RED) => (await node.manage('GET', path)).json() };
+  };
+
+  test('PATCH creates the settings, changes only those that it names, and can be previewed and undone', async () => {
+    const { node, get } = mergingNode();
+    await node.write('PATCH', RED, { holdUnregistered: true, maxLag: 5 });
+    const red = { name: 'red', ...UNSET_NETWORK, maxLag: 5 };
+    const version = await node.write('PATCH', RED, { reports: true });
+    expect((await node.manage('PATCH', '/v1/networks-preview/red', { maxLag: 9 })).status).toBe(200);
+    expect(await get()).toEqual({ ...red, reports: true, holdUnregistered: true });
+    await node.write('POST', '/v1/undo', { version });
+    await node.write('PATCH', RED, { holdUnregistered: false, maxLag: null });
+    expect(await get()).toEqual({ ...red, maxLag: null });
+  });
+
+  test('PATCH keeps a concurrent change, and its retry is recognized after other changes', async () => {
+    const { node, get } = mergingNode();
+    const propose = node.replica.propose.bind(node.replica);
+    vi.spyOn(node.replica, 'propose').mockImplementationOnce(async (command) => {
+      await node.write('PUT', RED, { maxLag: 5 });
+      return await propose(command);
+    });
+    const patch = () => node.manage('PATCH', RED, { reports: true }, { headers: { 'idempotency-key': 'k' } });
+    await patch();
+    expect(await get()).toMatchObject({ maxLag: 5, reports: true });
+    await node.write('PUT', RED, { maxLag: 6 });
+    expect((await patch()).headers.get('idempotency-replayed')).toBe('true');
+    expect(await get()).toMatchObject({ maxLag: 6, reports: false });
+  });
+
+  test('PATCH checks its body, its condition, and conflicts with the settings that stay', async () => {
+    const { node } = mergingNode();
+    const status = async (body: object, headers = {}) =>
+      (await node.manage('PATCH', RED, body, { headers })).status;
+    expect(await status({}, { 'if-match': '*' })).toBe(412);
+    expect([await status({ proxy: [] }), await status({ maxLag: -1 })]).toEqual([400, 400]);
+    expect([await status({ neutron: true }), await status({ session: 'required' })]).toEqual([200, 409]);
+  });
+
+  test('PATCH needs its feature level', async () => {
+    const node = new TenantNode();
+    node.replica.applyAll([{ type: 'setFeatureLevel', level: NETWORK_MERGE_LEVEL - 1 }]);
+    const response = await node.manage('PATCH', RED, { reports: true });
+    expect([response.status, await response.text()]).toEqual([
+      409,
+      expect.stringContaining('feature level 7'),
+    ]);
+  });
+
+  test('PUT keeps a later setting, which the list shows', async () => {
+    const { node, get } = mergingNode();
+    node.replica.applyAll([
+      writeOf([{ type: 'setNetwork', name: 'red', value: '{"later":true,"maxLag":5}' }]),
+    ]);
+    await node.write('PUT', RED, { reports: true });
+    const red = { name: 'red', ...UNSET_NETWORK, reports: true, later: true };
+    expect(await get('/v1/networks')).toEqual({ networks: [red], cursor: null });
+  });
+});
 
 describe('/v1/networks', () => {
   test('replaces, lists, deletes and undoes settings', async () => {
