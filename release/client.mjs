@@ -20,6 +20,7 @@ export async function buildClient(dir, out) {
   const types = readFileSync(join(TYPES, 'index.d.ts'), 'utf8');
   writeFileSync(join(dir, 'index.d.ts'), `/// <reference types="node" />\n${types}`);
   cpSync(join(ROOT, 'LICENSE'), join(dir, 'LICENSE'));
+  cpSync(join(ROOT, 'release/client/README.md'), join(dir, 'README.md'));
   const manifest = {
     name: 'metad-client',
     version: VERSION,
@@ -28,7 +29,8 @@ export async function buildClient(dir, out) {
     type: 'module',
     exports: { '.': { types: './index.d.ts', default: './index.js' } },
     engines: { node: '^20.19 || >=22.12' },
-    dependencies: { '@types/node': '*' },
+    peerDependencies: { '@types/node': '*' },
+    peerDependenciesMeta: { '@types/node': { optional: true } },
   };
   writeFileSync(join(dir, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
   buildNpmPackage(dir, out);

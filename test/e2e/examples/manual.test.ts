@@ -35,10 +35,10 @@ test('the README of examples/raft-core shows its output and its loop', async () 
   expect(read('examples/raft-core/counter-node.ts').replace(/^ +/gm, '')).toContain(loop);
 });
 
-test('the program in docs/client.md reads its own write', async () => {
+test.for(['docs/client.md', 'release/client/README.md'])('%s reads its own write', async (page) => {
   const { manage, metadata } = cluster.node(1).ports;
   await cluster.client().mapping.merge('/127.0.0.1', { cluster: '/clusters/shop' });
-  const program = codeBlock('docs/client.md', 'js')
+  const program = codeBlock(page, 'js')
     .replace('metad-client', '@metad/metad-api/client')
     .replace(':9611', `:${manage}`)
     .replace(':8080', `:${metadata}`);
