@@ -1,11 +1,13 @@
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
+import { stringify } from 'yaml';
 import { useCluster } from '../harness/cluster.ts';
 import { json, send } from '../harness/http.ts';
 import { ROOT } from '../parts.ts';
 
-// Makes docs/routes.md from the OpenAPI documents of one node, because only a node has all routes of both ports.
-// `e2e/security/credentials.test.ts` checks that each route enforces its declared scopes. To update the page:
+// Makes docs/routes.md and two files of docs/openapi from the OpenAPI documents of one node, because only a node has all
+// routes of both ports. `e2e/security/credentials.test.ts` checks that each route enforces its declared scopes. To update
+// the files:
 //
 //     vitest run --config test/vitest.config.ts test/manual/routes.test.ts -u
 
@@ -33,9 +35,14 @@ interface Route {
 
 const cluster = useCluster();
 
+beforeAll(() => cluster.form(1));
+
+async function descriptionOf(port: 'manage' | 'cluster'): Promise<unknown> {
+  return json(await send({ port: cluster.node(1).ports[port], path: '/openapi.json' }));
+}
+
 async function routesOf(port: 'manage' | 'cluster'): Promise<Route[]> {
-  const reply = await send({ port: cluster.node(1).ports[port], path: '/openapi.json' });
-  const { paths } = json(reply) as { paths: Record<string, Record<string, Declared>> };
+  const { paths } = (await descriptionOf(port)) as { paths: Record<string, Record<string, Declared>> };
   return Object.entries(paths).flatMap(([path, methods]) =>
     Object.entries(methods).map(([method, declared]) => ({
       method: method.toUpperCase(),
@@ -71,7 +78,6 @@ function tableOf(routes: readonly Route[]): string {
 }
 
 test('docs/routes.md lists every route with its scopes', async () => {
-  await cluster.form(1);
   const manage = await routesOf('manage');
   const all = await routesOf('cluster');
   const shared = all.filter((route) => hasTwin(manage, route, `/v1/cluster${route.path}`));
@@ -85,3 +91,12 @@ test('docs/routes.md lists every route with its scopes', async () => {
   ].join('\n\n');
   await expect(`${page}\n`).toMatchFileSnapshot(join(ROOT, 'docs/routes.md'));
 });
+
+test.for(['manage', 'cluster'] as const)(
+  'docs/openapi/%s.yaml is the description of that port',
+  async (port) => {
+    const note = '# Generated from GET /openapi.json by test/manual/routes.test.ts. `vitest -u` updates it.';
+    const text = stringify(await descriptionOf(port), { lineWidth: 0 });
+    await expect(`${note}\n${text}`).toMatchFileSnapshot(join(ROOT, `docs/openapi/${port}.yaml`));
+  },
+);

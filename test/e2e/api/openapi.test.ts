@@ -1,9 +1,8 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { parse as parseYaml } from 'yaml';
 import { useCluster } from '../../harness/cluster.ts';
 import { json, type Reply, send } from '../../harness/http.ts';
-import { type Description, type Operation, schemaOf, strictAnswerOf } from '../../harness/openapi.ts';
+import { checkAnswer, type Description, schemaOf, strictAnswerOf } from '../../harness/openapi.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 
 // Both administrative ports describe themselves at /openapi.json. These tests compare the descriptions with a
@@ -388,23 +387,3 @@ describe('the status', () => {
     await waitUntil(listed(3), 'a silent member');
   });
 });
-
-function checkAnswer(reply: Reply, responses: Operation['responses'], description: Description): void {
-  const { content = {}, headers = {} } = responses[reply.status] ?? responses.default ?? {};
-  for (const name of reply.headerNames.filter((one) => /^(X-Metad-|Idempotency|ETag|Retry)/.test(one)))
-    expect(headers).toHaveProperty(name);
-  const type = String(reply.headers['content-type'] ?? '');
-  if (Object.keys(content).length === 0) {
-    expect(reply.text).toBe('');
-    return;
-  }
-  const declared = content[type] ?? content[type.replace(/;.*/, '')];
-  if (declared === undefined)
-    throw new Error(`${type} is missing in the description: ${Object.keys(content).join(', ')}`);
-  const document = type.endsWith('json')
-    ? json(reply)
-    : type.endsWith('yaml')
-      ? parseYaml(reply.text)
-      : reply.text;
-  expect(schemaOf(declared.schema, description).safeParse(document)).toMatchObject({ success: true });
-}
