@@ -1,7 +1,8 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { PARTS, ROOT } from './parts.ts';
+import { read } from './manual/markdown.ts';
+import { PARTS, ROOT, UNPACKAGED_PROGRAMS } from './parts.ts';
 
 const RUN = join(ROOT, 'test/run.ts');
 
@@ -28,4 +29,12 @@ test('the parts are listed for the workflow, and an unknown one is refused', () 
   const run = (...words: string[]) => spawnSync(process.execPath, [RUN, ...words], { encoding: 'utf8' });
   expect(JSON.parse(run('all', '--list').stdout)).toEqual([...PARTS.all.keys(), 'short-pass', 'oldest-node']);
   expect(run('long', 'nothing')).toMatchObject({ status: 2, stderr: expect.stringContaining('simulation') });
+});
+
+test('the workflow leaves out only the system tests whose program the manual names as an exception', () => {
+  const listed = JSON.parse(execFileSync(process.execPath, [RUN, 'system', '--list'], { encoding: 'utf8' }));
+  const leftOut = [...PARTS.system.keys()].filter((part) => !listed.includes(part));
+  expect(leftOut).toEqual(Object.keys(UNPACKAGED_PROGRAMS));
+  for (const program of Object.values(UNPACKAGED_PROGRAMS))
+    expect(read('docs/operations/untested.md')).toContain(`\`${program}\``);
 });

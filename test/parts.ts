@@ -15,7 +15,7 @@ type Patterns = Readonly<Record<string, readonly string[]>>;
 const FOR_EACH_CHANGE: Patterns = {
   main: [
     'packages/*/test/**/*',
-    'test/{go,parts,repository}',
+    'test/{find-programs,go,parts,repository}',
     'test/compatibility/stored-data',
     'test/manual/*',
     'test/simulation/{*,mutants/*,node/*,node/mutants/catalogue}',
@@ -54,6 +54,15 @@ const LONG: Patterns = {
   api: ['test/{conformance,console,garbage}/**/*', 'test/e2e/{api,identity,proxies,security}/*'],
   upgrades: ['test/e2e/{agent,upgrades}/*'],
   operation: ['**/*'],
+};
+
+/**
+ * System tests whose program neither Debian nor conda-forge has. They run only if they are named, so that CI does not
+ * pass them untested. docs/operations/untested.md must name each program.
+ */
+export const UNPACKAGED_PROGRAMS: Readonly<Record<string, string>> = {
+  confd: 'confd',
+  'opentofu-libvirt': 'terraform-provider-libvirt',
 };
 
 function find(...patterns: string[]): string[] {

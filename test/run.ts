@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { PARTS, type Parts, ROOT } from './parts.ts';
+import { PARTS, type Parts, ROOT, UNPACKAGED_PROGRAMS } from './parts.ts';
 
 // The command lines of `npm test`, `test:all`, `test:long` and `test:system`.
 
@@ -17,6 +17,8 @@ interface Suite {
   readonly parts: ReadonlyMap<string, Run>;
   /** What runs if no part is named. */
   readonly whole: ReadonlyMap<string, Run>;
+  /** The parts that `--list` prints, for the jobs of the workflow. Default: all. */
+  readonly listed?: readonly string[];
   readonly seed?: string;
 }
 
@@ -61,10 +63,16 @@ function seeded(parts: Parts, env: NodeJS.ProcessEnv, config?: string): Suite {
   return { parts: runs, whole: runs, seed };
 }
 
+function system(): Suite {
+  const suite = seeded(PARTS.system, {}, 'test/system/vitest.config.ts');
+  const whole = new Map([...suite.parts].filter(([part]) => !(part in UNPACKAGED_PROGRAMS)));
+  return { ...suite, whole, listed: [...whole.keys()] };
+}
+
 const SUITES: Readonly<Record<string, () => Suite>> = {
   all: forEachChange,
   long: () => seeded(PARTS.long, { TEST_LONG: '1' }),
-  system: () => seeded(PARTS.system, {}, 'test/system/vitest.config.ts'),
+  system,
 };
 
 /** Returns whether it has passed. A signal that ends the tests ends this process too. */
@@ -77,9 +85,9 @@ function passes({ command: [program, ...words], env }: Run): boolean {
 }
 
 /** Runs all parts, also after a failure. Returns the exit code. */
-function runSuite(name: string, { parts, whole, seed }: Suite, asked: readonly string[]): number {
+function runSuite(name: string, { parts, whole, listed, seed }: Suite, asked: readonly string[]): number {
   if (asked.includes('--list')) {
-    console.log(JSON.stringify([...parts.keys()]));
+    console.log(JSON.stringify(listed ?? [...parts.keys()]));
     return 0;
   }
   if (asked.some((part) => !parts.has(part))) {

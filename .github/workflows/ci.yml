@@ -4,6 +4,7 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call: # a release waits for these tests
   schedule:
     - cron: "17 2 * * *" # the long tests
     - cron: "47 3 * * 0" # the system tests
@@ -59,16 +60,15 @@ jobs:
           persist-credentials: false
       - name: Trust the checkout, which belongs to another user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - name: Install the programs that Debian lacks
-        if: startsWith(matrix.part, 'opentofu') || contains(fromJSON('["agents", "helm", "helm-values", "vault"]'), matrix.part)
+      - name: Install micromamba, with which .ci/run gets the programs that Debian lacks
+        if: env.SUITE == 'system'
         uses: mamba-org/setup-micromamba@v2
         with:
-          environment-name: tools
-          create-args: -c conda-forge kubernetes-helm kubernetes-client=1.34 kubernetes-server=1.34 kubernetes-node=1.34 etcd coredns opentofu rust vault
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - name: Run the part
         env:
           PART: ${{ matrix.part }}
         shell: bash
         run: |
-          export PATH="$PATH:${MAMBA_ROOT_PREFIX:-/opt}/envs/tools/bin"
           if [ "$SUITE" = all ]; then bash .ci/run "$PART"; else bash .ci/run "--$SUITE" "$PART"; fi

@@ -1,7 +1,7 @@
 name: Release
 
-# A tag such as 0.6.0 builds the packages and the image, and attaches them to the release of that name. A release that does
-# not exist yet is made as a draft, for a maintainer to publish.
+# A tag such as 0.6.0 builds the packages and the image, and attaches them to the release of that name once CI has passed.
+# A release that does not exist yet is made as a draft, for a maintainer to publish.
 on:
   push:
     tags: ["[0-9]+.[0-9]+.[0-9]+*"]
@@ -10,6 +10,9 @@ permissions:
   contents: read
 
 jobs:
+  ci:
+    uses: ./.github/workflows/ci.yml
+
   packages:
     runs-on: ubuntu-24.04
     container: node:24-bookworm
@@ -67,7 +70,7 @@ jobs:
 
   # Only this job may write, and it runs no code of the repository or of its dependencies.
   attach:
-    needs: [packages, image]
+    needs: [ci, packages, image]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:

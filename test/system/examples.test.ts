@@ -1,7 +1,5 @@
-import { spawnSync } from 'node:child_process';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { waitUntil } from '../harness/wait-until.ts';
-import { skipFor } from '../skips.ts';
 import { install } from './debian.ts';
 import { commandsIn } from './document.ts';
 import { Terminals } from './terminals.ts';
@@ -11,8 +9,6 @@ import { Terminals } from './terminals.ts';
 const CLUSTER_IS_UP = 'Ctrl-C stops';
 /** The default timeout of nginx is 60 seconds. */
 const LONG_WAIT_S = 65;
-
-const hasConfd = spawnSync('which', ['confd']).status === 0;
 
 describe('the example', () => {
   let terminals: Terminals;
@@ -70,27 +66,4 @@ describe('the example', () => {
     await terminals.run(change);
     await waitUntil(() => terminals.logOf(text).includes('3.0.0 connected'), 'the page to show the change');
   });
-
-  // Debian has no confd, and only some versions have the backend metad.
-  test(
-    'confd writes each change to its file, also after its node is killed',
-    skipFor(hasConfd ? null : 'confd is not on the PATH'),
-    async () => {
-      await terminals.run('rm -f /tmp/app.conf');
-      const change = await start('confd', CLUSTER_IS_UP, 'has been updated');
-      expect(await terminals.run('cat /tmp/app.conf')).toContain('# web-1.shop.internal, release 2.4.1\n');
-      await terminals.run(change);
-      await terminals.untilSuccess(`grep 'release 3[.]0[.]0$' /tmp/app.conf`);
-
-      const [, node] = await waitUntil(
-        async () => /:808([012])\b/.exec(await terminals.run('ss -Htn state established')),
-        "confd's node",
-      );
-      await terminals.killListener(8080 + Number(node));
-      await terminals.run(
-        'metadctl put /clusters/shop/release 3.1.0 --endpoints 127.0.0.1:9611,127.0.0.1:9612',
-      );
-      await terminals.untilSuccess(`grep 'release 3[.]1[.]0$' /tmp/app.conf`);
-    },
-  );
 });
