@@ -7,8 +7,8 @@ settings:
 catalogs:
   default:
     '@hono/node-server':
-      specifier: 2.1.13
-      version: 2.1.13
+      specifier: 2.2.0
+      version: 2.2.0
     '@hono/zod-openapi':
       specifier: 1.6.3
       version: 1.6.3
@@ -49,8 +49,8 @@ catalogs:
       specifier: 4.11.0
       version: 4.11.0
     hono:
-      specifier: 5.0.3
-      version: 5.0.3
+      specifier: 5.0.6
+      version: 5.0.6
     ipaddr.js:
       specifier: 2.5.0
       version: 2.5.0
@@ -163,7 +163,7 @@ importers:
     dependencies:
       '@hono/zod-openapi':
         specifier: 'catalog:'
-        version: 1.6.3(hono@5.0.3)(zod@4.6.7)
+        version: 1.6.3(hono@5.0.6)(zod@4.6.7)
       '@metad/kv-store':
         specifier: workspace:*
         version: link:../kv-store
@@ -202,7 +202,7 @@ importers:
         version: 10.0.1
       hono:
         specifier: 'catalog:'
-        version: 5.0.3
+        version: 5.0.6
       jose:
         specifier: 'catalog:'
         version: 6.3.1
@@ -267,10 +267,10 @@ importers:
     dependencies:
       '@hono/node-server':
         specifier: 'catalog:'
-        version: 2.1.13(hono@5.0.3)
+        version: 2.2.0(hono@5.0.6)
       '@hono/zod-openapi':
         specifier: 'catalog:'
-        version: 1.6.3(hono@5.0.3)(zod@4.6.7)
+        version: 1.6.3(hono@5.0.6)(zod@4.6.7)
       '@metad/kv-store':
         specifier: workspace:*
         version: link:../kv-store
@@ -279,7 +279,7 @@ importers:
         version: link:../raft-core
       hono:
         specifier: 'catalog:'
-        version: 5.0.3
+        version: 5.0.6
       ipaddr.js:
         specifier: 'catalog:'
         version: 2.5.0
@@ -375,9 +375,9 @@ packages:
     cpu: [x64]
     os: [win32]
 
-  '@hono/node-server@2.1.13':
-    resolution: {integrity: sha512-/GunSCimhJKMmv3jREzs5qk1DlWxjETtyxlqsQBSEsG7LUUeVpD2VEwrDsCqU4jdedRodnhJpOHW/64iugnQiw==}
-    engines: {node: '>=20'}
+  '@hono/node-server@2.2.0':
+    resolution: {integrity: sha512-eRiJ2DMgLE5RPSUmU/MApJpXf5TqK3RnGdqXldPExzX/90FdXN4o92r4TDSXowMSEJ6HSNJB6XfBiuiGsqdP4g==}
+    engines: {node: '>=22.12.0'}
     peerDependencies:
       hono: ^4 || ^5.0.0-0
 
@@ -909,8 +909,8 @@ packages:
   help-me@5.0.0:
     resolution: {integrity: sha512-7xgomUX6ADmcYzFik0HzAxh/73YlKR9bmFzf51CZwR+b6YtzU2m0u49hQCqV6SvlqIqsaxovfwdvbnsw3b/zpg==}
 
-  hono@5.0.3:
-    resolution: {integrity: sha512-2xMH6gh8+aX9cAOtx+IflNZIwEHP5tvs7ENACWW07kyAIAdSqKl3XkfcTvZLfIgmAuPvhOSVcCW6toMOMpHANw==}
+  hono@5.0.6:
+    resolution: {integrity: sha512-1mYlei4WmYX7vg/+hN1Ok4MLmC2U6quQBOG4xBfwVIuAzmfWMckdF8N7oNqRNZrsGLF7iuhMvvxt660gf/C5SQ==}
     engines: {node: '>=22.12.0'}
 
   ipaddr.js@2.5.0:
@@ -1350,21 +1350,21 @@ snapshots:
   '@biomejs/cli-win32-x64@2.6.11':
     optional: true
 
-  '@hono/node-server@2.1.13(hono@5.0.3)':
+  '@hono/node-server@2.2.0(hono@5.0.6)':
     dependencies:
-      hono: 5.0.3
+      hono: 5.0.6
 
-  '@hono/zod-openapi@1.6.3(hono@5.0.3)(zod@4.6.7)':
+  '@hono/zod-openapi@1.6.3(hono@5.0.6)(zod@4.6.7)':
     dependencies:
       '@asteasolutions/zod-to-openapi': 9.1.0(zod@4.6.7)
-      '@hono/zod-validator': 0.9.1(hono@5.0.3)(zod@4.6.7)
-      hono: 5.0.3
+      '@hono/zod-validator': 0.9.1(hono@5.0.6)(zod@4.6.7)
+      hono: 5.0.6
       openapi3-ts: 4.6.3
       zod: 4.6.7
 
-  '@hono/zod-validator@0.9.1(hono@5.0.3)(zod@4.6.7)':
+  '@hono/zod-validator@0.9.1(hono@5.0.6)(zod@4.6.7)':
     dependencies:
-      hono: 5.0.3
+      hono: 5.0.6
       zod: 4.6.7
 
   '@jridgewell/resolve-uri@3.1.3': {}
@@ -1743,7 +1743,7 @@ snapshots:
 
   help-me@5.0.0: {}
 
-  hono@5.0.3: {}
+  hono@5.0.6: {}
 
   ipaddr.js@2.5.0: {}
 
