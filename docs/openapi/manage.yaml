@@ -12847,6 +12847,176 @@ paths:
             text/plain; charset=utf-8:
               schema:
                 type: string
+    patch:
+      tags:
+        - networks
+      security:
+        - {}
+        - token:
+            - admin
+      operationId: patchNetwork
+      summary: Change some settings of a network
+      x-max-body-values: 5000
+      description: The others stay, or get their defaults if the network has no settings. Needs feature level 7.
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header it is text
+          schema:
+            type: string
+            default: application/json
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: name
+          in: path
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
+          required: false
+          name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: '"*", or the ETag of an earlier response'
+          required: false
+          description: '"*", or the ETag of an earlier response'
+          name: if-match
+          in: header
+        - schema:
+            type: string
+            enum:
+              - "*"
+          required: false
+          name: if-none-match
+          in: header
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                proxies:
+                  type: array
+                  items:
+                    type: string
+                  maxItems: 32
+                  description: Addresses and ranges of the proxies that may name this network in X-Metad-Network
+                maxLag:
+                  type:
+                    - number
+                    - "null"
+                  minimum: 0
+                  maximum: 86400
+                  description: "Seconds that a node may be behind and still serve this network. null: no limit"
+                session:
+                  type:
+                    - string
+                    - "null"
+                  enum:
+                    - off
+                    - reported
+                    - required
+                    - null
+                  description: "Session mode of the clients that have none from /v1/sessions or their host. null: the default"
+                neutron:
+                  type: boolean
+                  description: Whether OpenStack's metadata proxy may ask for its hosts
+                reports:
+                  type: boolean
+                  description: Whether its hosts may report their boot, SSH host keys and password
+                holdUnregistered:
+                  type: boolean
+                  description: Whether an unregistered guest gets 503 on the boot paths, so that it waits. Shown only if true. A write that omits it keeps it. Needs feature level 6
+                name:
+                  type: string
+                  description: The name in the path
+              additionalProperties: false
+      responses:
+        "200":
+          description: Committed, and applied on this node
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            ETag:
+              description: For If-Match and If-None-Match, if the response has one
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of texts, if the write is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: A JSON list with the ProblemDetails of each warning, or null
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with this key made the write'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+        default:
+          description: A problem
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: With status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
     delete:
       tags:
         - networks
@@ -13088,6 +13258,193 @@ paths:
                 reports:
                   type: boolean
                   default: false
+                  description: Whether its hosts may report their boot, SSH host keys and password
+                holdUnregistered:
+                  type: boolean
+                  description: Whether an unregistered guest gets 503 on the boot paths, so that it waits. Shown only if true. A write that omits it keeps it. Needs feature level 6
+                name:
+                  type: string
+                  description: The name in the path
+              additionalProperties: false
+      responses:
+        "200":
+          description: What the write would do. Nothing is written. If the write would be refused, so is its preview
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            ETag:
+              description: For If-Match and If-None-Match, if the response has one
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of texts, if the write is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: A JSON list with the ProblemDetails of each warning, or null
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with this key made the write'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/WritePreview"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/WritePreview"
+        default:
+          description: A problem
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: With status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+    patch:
+      tags:
+        - networks
+      security:
+        - {}
+        - token:
+            - admin
+      operationId: previewPatchNetwork
+      summary: "Preview: Change some settings of a network"
+      x-max-body-values: 5000
+      description: The others stay, or get their defaults if the network has no settings. Needs feature level 7.
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header it is text
+          schema:
+            type: string
+            default: application/json
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: name
+          in: path
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - "true"
+              - "false"
+            description: Find whom the write reaches, who would be refused, and what changed mappings and rules show
+          required: false
+          description: Find whom the write reaches, who would be refused, and what changed mappings and rules show
+          name: reach
+          in: query
+        - schema:
+            type: string
+            enum:
+              - "true"
+              - "false"
+            description: "Without `reach`: the node may leave out the changes of a write that only adds hosts and their data"
+          required: false
+          description: "Without `reach`: the node may leave out the changes of a write that only adds hosts and their data"
+          name: brief
+          in: query
+        - schema:
+            type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
+          required: false
+          name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: '"*", or the ETag of an earlier response'
+          required: false
+          description: '"*", or the ETag of an earlier response'
+          name: if-match
+          in: header
+        - schema:
+            type: string
+            enum:
+              - "*"
+          required: false
+          name: if-none-match
+          in: header
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                proxies:
+                  type: array
+                  items:
+                    type: string
+                  maxItems: 32
+                  description: Addresses and ranges of the proxies that may name this network in X-Metad-Network
+                maxLag:
+                  type:
+                    - number
+                    - "null"
+                  minimum: 0
+                  maximum: 86400
+                  description: "Seconds that a node may be behind and still serve this network. null: no limit"
+                session:
+                  type:
+                    - string
+                    - "null"
+                  enum:
+                    - off
+                    - reported
+                    - required
+                    - null
+                  description: "Session mode of the clients that have none from /v1/sessions or their host. null: the default"
+                neutron:
+                  type: boolean
+                  description: Whether OpenStack's metadata proxy may ask for its hosts
+                reports:
+                  type: boolean
                   description: Whether its hosts may report their boot, SSH host keys and password
                 holdUnregistered:
                   type: boolean
