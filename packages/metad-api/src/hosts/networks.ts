@@ -28,9 +28,8 @@ const SCHEMAS = {
 };
 
 /** The settings of a network: a named address space, so that tenants can use the same addresses. */
-export type Network = NetworkSettings & {
-  readonly [Name in keyof typeof UNSET_NETWORK]: Exclude<NetworkSettings[Name], undefined>;
-};
+export type Network = Stored & Required<Pick<Stored, keyof typeof UNSET_NETWORK>>;
+type Stored = { [Name in keyof NetworkSettings]: Exclude<NetworkSettings[Name], undefined> };
 
 /** The schemas of all settings. One without a default is optional. */
 export function networkShape(defaults: NetworkSettings) {
