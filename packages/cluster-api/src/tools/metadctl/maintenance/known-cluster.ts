@@ -97,8 +97,12 @@ export class KnownCluster {
   async attempt(step: Promise<unknown>, advice: string): Promise<boolean> {
     const [outcome] = await Promise.allSettled([step]);
     this.signal.throwIfAborted();
-    if (outcome.status === 'rejected') this.warn(`${advice}. The cause: ${reasonOf(outcome.reason)}`);
-    return outcome.status === 'fulfilled';
+    if (outcome.status === 'fulfilled') return true;
+    const lines = reasonOf(outcome.reason);
+    // For a machine that is gone, the advice on SSH would mislead.
+    const isGone = Object(outcome.reason).exitCode === EXIT.unavailable;
+    this.warn(`${advice}. The cause: ${isGone ? lines.split('\n')[0] : lines}`);
+    return false;
   }
 
   /** The machine of `setup` needs no SSH to itself. */

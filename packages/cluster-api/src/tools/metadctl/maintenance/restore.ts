@@ -82,7 +82,7 @@ export async function restore(
       const floor = Math.max(member?.version ?? 0, last?.version ?? 0);
       await begin({ source, file, manifest, floor }, { before, installed }, cluster);
     });
-  await formRestoredCluster(cluster);
+  await formRestoredCluster(installed, cluster);
   await finish(schedule, cluster);
 }
 
@@ -165,14 +165,14 @@ async function begin(
 }
 
 /** The first node serves before the others stop, so that gateways always find a node. */
-async function formRestoredCluster(cluster: KnownCluster): Promise<void> {
+async function formRestoredCluster(installed: Installed, cluster: KnownCluster): Promise<void> {
   const { nodes, cluster: id } = cluster.record;
   const restore = cluster.record.restore as Restore;
   const { old_nodes = [], emptied = [] } = restore.unfinished ?? {};
   const [first, ...others] = nodes as [RecordedNode, ...RecordedNode[]];
   const empty = await cluster.answering(nodes, (status) => status.cluster === null);
-  const setAside = (node: InstalledNode) =>
-    node.setDataAside(empty.some((one) => one.id === node.id) ? () => undefined : cluster.options.print);
+  const isNew = ({ id, machine }: InstalledNode) => installed.get(machine.address) === null || empty.some((one) => one.id === id);
+  const setAside = (node: InstalledNode) => node.setDataAside(isNew(node) ? () => undefined : cluster.options.print);
 
   const founder = await InstalledNode.expect(first.address, cluster);
   const { machine, dataDir } = founder;
