@@ -230,6 +230,9 @@ func (r *Relay) whyUnused(n *node) string {
 			return "it does not name its cluster, and the gateway's file does not list it"
 		}
 	case r.cluster != "" && n.who.Cluster != r.cluster:
+		if n.probed.health == down {
+			return "it does not answer, and was in another cluster"
+		}
 		return "it belongs to another cluster"
 	case n.who.Role == invited:
 		if !n.isSeed && !n.isPreferred {

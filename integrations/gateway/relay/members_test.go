@@ -495,6 +495,11 @@ func TestALostClusterDoesNotDelayTheRestoredOne(t *testing.T) {
 				}
 				untilKnown(t, r, want)
 				openGuest(t, r, web).send(get("/")).expect(200, "c")
+				if name == "crashed" {
+					until(t, "a reason that fits a dead node", func() bool {
+						return strings.Contains(fmt.Sprint(r.Nodes()), "it does not answer, and was in another cluster")
+					})
+				}
 			})
 		}
 	}

@@ -40,6 +40,9 @@ test('one command revives an expired cluster of 0.6.0, and one upgrades it', SLO
     );
   }
   await site.ok('apt-get install metad.deb');
+  expect(await site.run(`metadctl cluster upgrade ${PACKAGE}`)).toEqual(
+    refusal(/no member of the cluster answers: .*ECONNREFUSED/, 5),
+  );
 
   expect(await site.ok('metadctl cluster renew --ssh admin --days 365')).toContain('the cluster works');
   await site.expectWorking(THREE);
@@ -54,7 +57,7 @@ test('one command revives an expired cluster of 0.6.0, and one upgrades it', SLO
   );
   expect(await site.files(...THREE)).toBe(before);
   expect(await site.ok(`metadctl cluster upgrade ${PACKAGE}`)).toMatch(
-    /^wrote pki\/backups\/.*\n10\.0\.0\.3 runs .*last only a year/s,
+    /^wrote pki\/backups\/.*\n10\.0\.0\.3 runs .*last only a year/ms,
   );
   expect((await site.ok('metadctl status')).match(/ 0\.6\.0 /g)).toBeNull();
   expect(await site.ok(`metadctl cluster upgrade ${PACKAGE} --renew`)).not.toContain('wrote');
@@ -103,6 +106,7 @@ test('all machines are lost, and one command restores the cluster at other addre
   await site.run(`${restore} --checksum ${checksum}`, { CRASH_AT: 'after cluster.json .*emptied' });
   const { cluster } = site.record;
   expect(await site.run('metadctl cluster renew')).toEqual(refusal(/a restore is not finished/));
+  expect((await site.run('metadctl check health')).output).toContain('a restore is not finished');
   // The new cluster takes a write, and loses a machine, before the restore goes on.
   await site.write();
   await site.lose('10.0.0.5');
@@ -120,9 +124,11 @@ test('all machines are lost, and one command restores the cluster at other addre
 
 test('a single machine needs no SSH to schedule, move, upgrade and restore', SLOW, async () => {
   const site = new Site(await Lab.open('10.0.0.1'), '10.0.0.1');
-  await site.ok('metadctl setup --bridge br0');
+  await site.ok('metadctl setup');
   await site.addGuests();
-  await site.ok(`metadctl cluster schedule-backups ${SHARE}; metadctl backup first.backup`);
+  await site.ok(
+    `metadctl cluster schedule-backups ${SHARE}; metadctl backup first.backup; metadctl setup --bridge br0`,
+  );
   await site.ok('ip address add 10.0.0.7/24 dev br0');
   symlinkSync('10.0.0.1', site.lab.path('10.0.0.7'));
   expect(await site.run('metadctl setup --address 10.0.0.7')).toEqual(
@@ -139,12 +145,14 @@ test('a single machine needs no SSH to schedule, move, upgrade and restore', SLO
     expect(Math.floor(version / 2 ** 40)).toBe(times);
   }
   await site.expectWorking(['10.0.0.7']);
+  // The key of the gateway is newer than the backup.
+  expect(JSON.parse(await site.ok('metadctl gateway list -o json'))).toHaveLength(1);
 
   const copy = site.lab.path('share');
   await site.ok(`cp -a /etc/metad/pki first.backup ${copy}`);
   await site.lose('10.0.0.1');
   await site.ok(`apt-get install; cp -a ${copy}/pki /etc/metad; metadctl cluster restore ${copy}/first.backup 10.0.0.1 --yes
-    rm /etc/metad/pki/*.gateway.yaml && metadctl setup --bridge br0`);
+    metadctl setup --bridge br0`);
   await site.expectWorking(['10.0.0.1']);
   expect(site.lab.read('10.0.0.1', 'etc/metad-gateway/gateway.yaml')).toContain('["https://10.0.0.1:9611"]');
   expect(site.lab.read('commands')).not.toMatch(/^\S+ ssh /m);
@@ -166,6 +174,7 @@ test('a command that is refused changes no machine and no key', SLOW, async () =
     'replace 2 10.0.0.4': /data of another node: \/var\/lib\/metad/,
     'replace 2 10.0.0.1': /10\.0\.0\.1 is the voter 1/,
     'replace 9': /has no voter 9/,
+    'schedule-backups /srv/metad --every 1m': /expected at least 1h/,
     'renew --context typo': /found no keys/,
     'renew --dir rotated --context rotated': /does not use the token and the CA in rotated/,
     'add-learner 10.0.0.2': /has the keys of a voter/,
@@ -201,7 +210,10 @@ test('all voters have lost their addresses, and their learner follows the move',
     symlinkSync(address, site.lab.path(moved[at] ?? ''));
     await site.lab.ok(address, 'systemctl kill');
   }
-  expect(await site.ok(`metadctl cluster move ${moved.join(' ')}`)).toContain('On each hypervisor, run:');
+  expect(await site.ok(`metadctl cluster move ${moved.join(' ')}`)).toMatch(
+    /On each hypervisor, run now:.*add-learner 10\.0\.0\.6/s,
+  );
+  await site.ok('metadctl cluster add-learner 10.0.0.6');
   await site.write();
   await site.expectWorking(moved);
 });

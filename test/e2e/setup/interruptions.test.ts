@@ -46,7 +46,7 @@ test.for(seeds(isLong ? 3 : 1))(
         return `upgrade ${PACKAGE} --renew`;
       },
       renew: () => 'renew',
-      schedule: () => `schedule-backups ${SHARE} --every 1s --keep 3`,
+      schedule: () => `schedule-backups ${SHARE} --every 1h --keep 3`,
       learner: () => `add-learner ${LEARNER} --package ${file} --reports`,
       async wipe() {
         const { id, address } = anyVoter();

@@ -192,7 +192,7 @@ describe('the first year', WITH_SEAWEED, () => {
   });
 
   test('All nodes are lost', async () => {
-    await operate('metadctl cluster schedule-backups s3://backups/metad --every 1s');
+    await operate('metadctl cluster schedule-backups');
     for (const address of ['10.0.0.1', '10.0.0.2', '10.0.0.4', LEARNER]) await machines.destroy(address);
     await expect.poll(failures, { timeout: 60_000 }).not.toEqual([]);
     // The operator has only a copy of the keys, and answers the question on a terminal.

@@ -25,7 +25,7 @@ import { explainCommand } from './hosts/explain.ts';
 import { hostCommand } from './hosts/host-command.ts';
 import { identityCommand } from './identity/identity.ts';
 import { importCommand } from './imports/import-command.ts';
-import { clusterCommand, updatingKeys } from './maintenance/commands.ts';
+import { clusterCommand, updatingKeys, warningOfRestore } from './maintenance/commands.ts';
 import { networkCommand } from './networks/network.ts';
 import { rangeCommand } from './networks/range.ts';
 import { certCommand } from './setup/cert.ts';
@@ -46,7 +46,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, (options: ProgramO
     'transfer-leader': transferLeaderCommand,
     member: (options) => updatingKeys(memberCommand(options), options),
     cluster: clusterCommand,
-    check: checkCommand,
+    check: (options) => warningOfRestore(checkCommand(options)),
     found: foundCommand,
   },
   'Backups:': BACKUP_COMMANDS,

@@ -1,12 +1,12 @@
 import type { ClusterStatus } from '@metad/metad-api/client';
 import { parseDialAddress } from '../../../common/values/address.ts';
-import { printable, shellWord } from '../../shared/text.ts';
 import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
 import {
   type ClusterRecord,
   type RecordedLearner,
   type RecordedNode,
   readRecord,
+  refuseDuringRestore,
 } from '../setup/cluster-record.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import { type Access, askEach, isStatus, type Plan } from './form-cluster.ts';
@@ -95,13 +95,6 @@ export function withNodesAt(addresses: readonly string[], record: ClusterRecord,
     return node;
   });
   return { nodes, record: { ...record, non_members: others } };
-}
-
-export function refuseDuringRestore(record: ClusterRecord | null): void {
-  if (record?.restore?.unfinished === undefined) return;
-  throw conflict(
-    `a restore is not finished; run metadctl cluster restore ${shellWord(printable(record.restore.source || 'BACKUP'))}. If one of its machines has failed, name the voters that you want now`,
-  );
 }
 
 /** Returns the status of the member that knows most. After a restore by hand, it is of another cluster than the recorded one. */

@@ -40,6 +40,8 @@ export class Machine {
     const stdout = ended.stdout.slice(start + BEGIN.length).trim();
     if (start >= 0 && ended.code === 0) return stdout;
     const reason = `${this.address}: ${reasonIn({ ...ended, stdout }).replace(/^metadctl: /m, '')}`;
+    if (start >= 0 && ended.code === SSH_FAILED)
+      throw new CommandError(`${reason}\nRun this command again when the machine is back.`, EXIT.unavailable);
     if (start >= 0)
       throw new CommandError(reason, ended.code === EXIT.conflict ? EXIT.conflict : EXIT.failed);
     const advice =
@@ -92,6 +94,7 @@ export class Machine {
         'cd $dir',
         'cat > metad.deb',
         `echo "${hash('sha256', bytes)}  metad.deb" | sha256sum --check --quiet`,
+        'dpkg-deb --fsys-tarfile metad.deb > /dev/null 2>&1 || { echo "--package is cut off or damaged" >&2; exit 1; }',
         'name=$(dpkg-deb --field metad.deb Package)',
         '[ "$name" = metad ] || { echo "--package is $name, not metad; pass metad_VERSION_ARCH.deb" >&2; exit 1; }',
         ...script,
@@ -122,6 +125,7 @@ export function word(path: string): string {
   if (/^(\/[\w.+@:-]+)+\/?$/.test(path)) return path;
   throw new CommandError(
     `expected an absolute path of letters, digits and ._+@:-, not ${JSON.stringify(path)}`,
+    EXIT.usage,
   );
 }
 

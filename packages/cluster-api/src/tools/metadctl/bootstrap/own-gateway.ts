@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { load } from 'js-yaml';
 import { z } from 'zod';
 import { readUserText } from '../../../common/files/user-file.ts';
@@ -10,6 +10,7 @@ import { addGateway } from '../gateways/add-gateway.ts';
 import { connectionTo } from './form-cluster.ts';
 import type { Job } from './init.ts';
 import type { KeyDirectory } from './key-directory.ts';
+import { withSettings } from './node-settings.ts';
 import { interfaceNames } from './own-address.ts';
 import { run, runOrFail } from './run-program.ts';
 
@@ -50,31 +51,34 @@ export async function checkGateway(wanted: Bridged, { keys, options }: Job): Pro
 }
 
 /** `metad-gateway setup` replaces the installed file, which the operator may have changed. So that file wins. */
-export async function installGateway(
-  { bridge, network }: Bridged,
-  { keys, context, options }: Job,
-): Promise<void> {
+export async function installGateway({ bridge, network }: Bridged, job: Job): Promise<void> {
+  const { options } = job;
   const signal = options.interruption();
-  const isInstalled = existsSync(INSTALLED);
+  const [isInstalled, file] = [existsSync(INSTALLED), fileIn(job.keys)];
+  await registerOwnGateway(job, network);
   if (isInstalled && (await run('systemctl', ['is-active', 'metad-gateway'], { signal })).code === 0)
     return options.print('the gateway runs');
-  const [nodes, file] = [context.endpoints, fileIn(keys)];
-  // The file names no bridge, so that a wrong one can be corrected by the next run.
-  const plan = {
-    name: gatewayName(),
-    networks: [{ network }],
-    nodes,
-    ca: readUserText(keys.authorityFile),
-    file,
-  };
-  if (!isInstalled)
-    await withConnection(connectionTo(nodes, keys), options, (session) =>
-      addGateway({ ...plan, resumes: true }, session),
-    );
   const command = ['metad-gateway', 'setup', isInstalled ? INSTALLED : file, '--bridge', bridge] as const;
   options.print(
     await runOrFail(command, { signal, failure: 'the node runs, but the gateway is not set up' }),
   );
+}
+
+/**
+ * Gives the gateway's file the present nodes, and the cluster its key, which a restored one may lack. Only with `network`
+ * does it make a missing file. That names no bridge, so that a wrong one can be corrected by the next run.
+ */
+export async function registerOwnGateway(
+  { keys, context, options }: Omit<Job, 'installer' | 'choices'>,
+  network?: string,
+): Promise<void> {
+  const [nodes, file] = [context.endpoints, fileIn(keys)];
+  const networks = readGatewayFile(file)?.networks ?? (network && [{ network }]);
+  if (!networks) return;
+  if (existsSync(file))
+    keys.write(basename(file), withSettings(readUserText(file), { nodes: JSON.stringify(nodes) }));
+  const plan = { name: gatewayName(), networks, nodes, ca: keys.read('ca.crt'), file, resumes: true };
+  await withConnection(connectionTo(nodes, keys), options, (session) => addGateway(plan, session));
 }
 
 function fileIn({ path }: KeyDirectory): string {

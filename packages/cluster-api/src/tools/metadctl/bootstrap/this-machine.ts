@@ -48,7 +48,10 @@ export function refuseUsedMachine(): void {
 
 export async function expectOwnAddress(host: string): Promise<void> {
   if ((await findListenFault({ host, port: 0 })) !== null)
-    throw new CommandError(`this machine does not have the address ${host}`, EXIT.usage);
+    throw new CommandError(
+      `this machine does not have the address ${host}; if its node had that, run metadctl cluster move NEW_ADDRESS`,
+      EXIT.usage,
+    );
 }
 
 /** Throws a CommandError if the machine can't become this node. Changes nothing. `name` is that of the file, for messages. */

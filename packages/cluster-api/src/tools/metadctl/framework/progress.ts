@@ -3,7 +3,8 @@ import { setTimeout } from 'node:timers/promises';
 /** Shows on a terminal what a command waits for, in one line that the next text replaces. Scripts don't see it. */
 export function showProgress(text: string): void {
   // A line that wraps could not be replaced.
-  if (process.stderr.isTTY) process.stderr.write(`\r\u001b[K${text.slice(0, (process.stderr.columns || 200) - 1)}`);
+  if (process.stderr.isTTY)
+    process.stderr.write(`\r\u001b[K${text.slice(0, (process.stderr.columns || 200) - 1)}`);
 }
 
 export function hideProgress(): void {

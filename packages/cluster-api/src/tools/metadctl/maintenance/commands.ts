@@ -8,7 +8,7 @@ import { addAddress, nodeAddress, userName } from '../bootstrap/commands.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import { connectionFlagsOf, type ProgramOptions } from '../framework/manage-command.ts';
 import { daysOption } from '../setup/cert.ts';
-import { readRecord } from '../setup/cluster-record.ts';
+import { readRecord, refuseDuringRestore } from '../setup/cluster-record.ts';
 import type * as Code from './actions.ts';
 import type { ClusterFlags, KnownCluster } from './known-cluster.ts';
 
@@ -54,7 +54,7 @@ export function clusterCommand(options: ProgramOptions): Command {
       '--recipient <keys>',
       'Public keys of age, separated by commas. Default: that of a new pki/backup.key',
     )
-    .option('--every <time>', 'Period of the backups. Default: 1d', checkedBy(parsePeriod))
+    .option('--every <time>', 'Period of the backups. Default: 1d', checkedBy(parseTimerPeriod))
     .option('--keep <count>', 'How many backups stay. Default: all', checkedBy(parseKeep))
     .addHelpText('after', SCHEDULE_NOTES)
     .action((target, flags) => run(flags, (code, cluster) => code.scheduleBackups(target, flags, cluster)));
@@ -106,7 +106,11 @@ export function clusterCommand(options: ProgramOptions): Command {
 
   for (const command of group.commands)
     command
-      .option('--ssh <user>', 'root, or a user with sudo. Default: the last one given, or root', userName)
+      .option(
+        '--ssh <user>',
+        'root, or a user with sudo. Default: that of the last change, or root',
+        userName,
+      )
       .option(
         '--dir <path>',
         'Directory with the keys. Default: that of the context, or pki',
@@ -147,12 +151,29 @@ export function updatingKeys(member: Command, options: ProgramOptions): Command 
   });
 }
 
+/** The nodes don't know that a restore has further steps, so their health would seem final. */
+export function warningOfRestore(check: Command): Command {
+  return check.hook('preAction', (_, command) => {
+    const { token_file } = connectionFlagsOf(command);
+    try {
+      refuseDuringRestore(token_file ? readRecord(dirname(token_file)) : null);
+    } catch (error) {
+      process.stderr.write(`metadctl: warning: ${printable(reasonOf(error))}\n`);
+    }
+  });
+}
+
 /** The timer gets the text as it was typed. */
 function checkedBy(parse: (text: string) => unknown): (text: string) => string {
   return (text) => {
     parse(text);
     return text;
   };
+}
+
+function parseTimerPeriod(text: string): void {
+  if (parsePeriod(text) < 3_600_000)
+    throw new InvalidArgumentError('expected at least 1h, because the timer runs once an hour');
 }
 
 function addMachines(raw: string, earlier: readonly string[] = []): readonly string[] {

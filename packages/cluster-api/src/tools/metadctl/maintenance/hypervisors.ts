@@ -1,7 +1,7 @@
 import type { GatewayStatus } from '@metad/metad-api/client';
-import { reasonOf } from '../../../common/process/reason.ts';
 import { printable, shellWord } from '../../shared/text.ts';
 import { endpointOf } from '../bootstrap/node-settings.ts';
+import { registerOwnGateway } from '../bootstrap/own-gateway.ts';
 import { statusOf } from '../framework/command-error.ts';
 import { votersOf } from '../setup/cluster-record.ts';
 import type { KnownCluster } from './known-cluster.ts';
@@ -35,16 +35,19 @@ export function namesOf(gateways: readonly Gateway[]): string {
   );
 }
 
-/** Prints the command that leads a gateway to the voters, and runs it for the gateway of `setup --bridge`. */
-export async function tellHypervisors(introduction: string, cluster: KnownCluster): Promise<void> {
+/** Prints the command that leads a gateway to the voters, and sees to the gateway of `setup --bridge` itself. */
+export async function tellHypervisors(condition: string, cluster: KnownCluster): Promise<void> {
   const voters = votersOf(cluster.record);
   const endpoints = voters.map(endpointOf).join();
+  let others = '';
   for (const { address } of voters) {
     const machine = await cluster.machineAt(address);
-    if (!machine.isLocal) continue;
-    const use = `[ ! -e /etc/metad-gateway/gateway.yaml ] || metad-gateway use "${endpoints}"`;
-    const output = await machine.run([use]).catch(reasonOf);
-    if (output !== '') cluster.print(output);
+    if (!machine.isLocal || !(await machine.test('[ -e /etc/metad-gateway/gateway.yaml ]'))) continue;
+    const step = registerOwnGateway(cluster).then(() => machine.run([`metad-gateway use "${endpoints}"`]));
+    if (await cluster.attempt(step, 'the gateway of this machine serves no VM; see metad-gateway status'))
+      others = 'other ';
   }
-  cluster.print(`\n${introduction}\n  metad-gateway use ${shellWord(endpoints)}\n`);
+  cluster.print(
+    `\nOn each ${others}hypervisor${condition}, run now:\n  metad-gateway use ${shellWord(endpoints)}\n`,
+  );
 }

@@ -2,13 +2,14 @@ import { lookup } from 'node:dns/promises';
 import { existsSync, realpathSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterStatus } from '@metad/metad-api/client';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { isLoopback } from '../../../common/values/address.ts';
 import { type ClusterView, hasCaughtUp, isStuck, listNodes, spareVoters } from '../../shared/cluster-view.ts';
 import { printable } from '../../shared/text.ts';
 import { ClusterContext, directoryOfContext } from '../bootstrap/cluster-context.ts';
-import { findMember, refuseDuringRestore, updated } from '../bootstrap/cluster-plan.ts';
+import { findMember, updated } from '../bootstrap/cluster-plan.ts';
 import { withLock } from '../bootstrap/directory-lock.ts';
 import { askEach, connectionTo, isStatus } from '../bootstrap/form-cluster.ts';
 import { KeyDirectory } from '../bootstrap/key-directory.ts';
@@ -19,7 +20,12 @@ import { readCluster } from '../cluster/read-cluster.ts';
 import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
 import { type ManageSession, type ProgramOptions, withConnection } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
-import { type ClusterRecord, type RecordedNode, readRecord } from '../setup/cluster-record.ts';
+import {
+  type ClusterRecord,
+  type RecordedNode,
+  readRecord,
+  refuseDuringRestore,
+} from '../setup/cluster-record.ts';
 
 // The base of the `cluster` commands. Like `init`, each first checks all machines, and then takes steps that look at what
 // exists and do the rest. So a second run completes an interrupted one.
@@ -121,11 +127,18 @@ export class KnownCluster {
 
   /** Like {@link refresh}, but waits for a quorum. */
   async refreshWithQuorum(): Promise<ClusterView> {
-    if ((await this.refresh()) === undefined)
+    // A node may just have been restarted.
+    const deadline = performance.now() + 15_000;
+    while ((await this.refresh()) === undefined) {
+      await sleep(500, undefined, { signal: this.signal });
+      if (performance.now() < deadline) continue;
+      const cause = this.record.nodes.length > 0 ? await this.view() : 'none is known';
       throw new CommandError(
-        'no member of the cluster answers; to see why, run metadctl status',
+        `no member of the cluster answers: ${typeof cause === 'string' ? cause : 'see metadctl status'}\n` +
+          'If the machines have new addresses, run metadctl cluster move. If all data is lost, run metadctl cluster restore.',
         EXIT.unavailable,
       );
+    }
     const obstacle =
       'the cluster has no quorum. If its voters are lost for good, run metadctl cluster restore';
     return await this.waitFor(

@@ -119,14 +119,3 @@ export async function setUpLearner(wanted: RecordedLearner, cluster: KnownCluste
   await save(used);
   cluster.print(`${address}: learner ${used?.learners[0]} serves, and has all data`);
 }
-
-/** After a restore, or when all voters have moved at once, the learners have lost their cluster. */
-export async function reconnectLearners(cluster: KnownCluster): Promise<void> {
-  for (const learner of cluster.record.learners ?? []) {
-    const { address } = learner;
-    await cluster.attempt(
-      InstalledNode.expect(address, cluster).then(() => setUpLearner(learner, cluster)),
-      `the learner at ${address} may serve old data; stop it, or run metadctl cluster add-learner ${address}`,
-    );
-  }
-}

@@ -10,7 +10,7 @@ import { moveSchedule } from './backup-schedule.ts';
 import { listGateways, namesOf, tellHypervisors } from './hypervisors.ts';
 import { InstalledNode, planSetup, START } from './installed-node.ts';
 import type { KnownCluster } from './known-cluster.ts';
-import { reconnectLearners, recordOf, setUpLearner, tellToPrefer } from './learner.ts';
+import { recordOf, setUpLearner, tellToPrefer } from './learner.ts';
 
 /** Twice the longest time between two probes of a gateway. */
 const GATEWAYS_LEARN_MS = 10_000;
@@ -87,13 +87,15 @@ export async function move(addresses: readonly string[], cluster: KnownCluster):
       await sleep(GATEWAYS_LEARN_MS, undefined, { signal: cluster.signal });
     await moveTogether([node]);
   }
-  const who = canFollow ? 'a hypervisor that was off, or whose gateway has fixed_nodes' : 'each hypervisor';
-  if (moved.length > 0) await tellHypervisors(`On ${who}, run:`, cluster);
+  if (moved.length > 0) await tellHypervisors(canFollow ? ' that was off, or has fixed_nodes' : '', cluster);
   for (const learner of learners) {
     await setUpLearner(learner, cluster);
     tellToPrefer(learner.address, cluster);
   }
-  if (!canFollow) await reconnectLearners(cluster);
+  // Its restart must wait, because it may be the only node that the gateways reach.
+  for (const { address } of canFollow ? [] : (planned.learners ?? []))
+    if (!addresses.includes(address))
+      cluster.warn(`a learner serves old data until you then run metadctl cluster add-learner ${address}`);
   cluster.print('Give Prometheus, and other clients, the new addresses.');
 }
 

@@ -11,10 +11,10 @@ import { MemberChanges } from '../cluster/member-changes.ts';
 import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
 import { type ClusterRecord, type RecordedNode, votersOf } from '../setup/cluster-record.ts';
 import { backUpBesideKeys, findSchedule, installSchedule, type Schedule } from './backup-schedule.ts';
-import { tellHypervisors } from './hypervisors.ts';
+import { listGateways, namesOf, tellHypervisors } from './hypervisors.ts';
 import { InstalledNode, planSetup, START, STOP } from './installed-node.ts';
 import type { KnownCluster } from './known-cluster.ts';
-import { reconnectLearners } from './learner.ts';
+import { setUpLearner } from './learner.ts';
 import { type SourceFlags, withConfirmedBackup } from './restore-source.ts';
 
 // `cluster restore`. The first node gets the backup in a folder beside its data, while everything still runs. Then the
@@ -171,8 +171,10 @@ async function formRestoredCluster(installed: Installed, cluster: KnownCluster):
   const { old_nodes = [], emptied = [] } = restore.unfinished ?? {};
   const [first, ...others] = nodes as [RecordedNode, ...RecordedNode[]];
   const empty = await cluster.answering(nodes, (status) => status.cluster === null);
-  const isNew = ({ id, machine }: InstalledNode) => installed.get(machine.address) === null || empty.some((one) => one.id === id);
-  const setAside = (node: InstalledNode) => node.setDataAside(isNew(node) ? () => undefined : cluster.options.print);
+  const isNew = ({ id, machine }: InstalledNode) =>
+    installed.get(machine.address) === null || empty.some((one) => one.id === id);
+  const setAside = (node: InstalledNode) =>
+    node.setDataAside(isNew(node) ? () => undefined : cluster.options.print);
 
   const founder = await InstalledNode.expect(first.address, cluster);
   const { machine, dataDir } = founder;
@@ -189,7 +191,7 @@ async function formRestoredCluster(installed: Installed, cluster: KnownCluster):
     throw conflict(`node ${first.id} has lost the restored data; to begin anew, run this command again`);
   }
   cluster.print(`node ${first.id} serves the new cluster ${id}, from version ${restore.version}`);
-  await tellHypervisors('If the voters have new addresses, run this on each hypervisor now:', cluster);
+  await tellHypervisors(', unless a voter has kept its address', cluster);
 
   for (const { address } of others) {
     const node = await InstalledNode.expect(address, cluster);
@@ -225,11 +227,19 @@ async function finish(schedule: Schedule | null, cluster: KnownCluster): Promise
     const advice = `could not stop the old node ${old.id} at ${old.address}; make sure that it never starts again`;
     await cluster.attempt(InstalledNode.find(old.address, cluster).then(stop), advice);
   }
-  await reconnectLearners(cluster);
+  for (const learner of cluster.record.learners ?? [])
+    await cluster.attempt(
+      InstalledNode.expect(learner.address, cluster).then(() => setUpLearner(learner, cluster)),
+      `the learner at ${learner.address} may serve old data; stop it, or run metadctl cluster add-learner ${learner.address}`,
+    );
   const advice = 'scheduled backups do not work; run metadctl cluster schedule-backups';
   const isScheduled =
     schedule !== null && (await cluster.attempt(installSchedule(schedule, nodes, cluster), advice));
   if (!isScheduled) await backUpBesideKeys('after-restore', cluster);
+  const gateways = namesOf(await listGateways(cluster)) || 'none';
+  cluster.print(
+    `The backup has these gateways: ${gateways}. Any other, and any with a newer key, needs metadctl gateway add.`,
+  );
   await cluster.save({ restore });
   cluster.print(
     `restored ${printable(restore.source)}. Copy ${cluster.keys.shown()} to your other site again, and make new tokens for people and for Prometheus.`,

@@ -47,6 +47,7 @@ export async function upgrade(
   const runs = ({ members }: ClusterView, id: number) =>
     members.some((one) => one.id === id && one.status?.release === release);
   for (const one of found) {
+    cluster.print(`${one.holder.address}: checking the package`);
     const [version = '', installed] = (await one.node.machine.withPackage(bytes, CHECK)).split('\n');
     // A learner is not believed, so the first member says it.
     if (release === '' || !one.node.isLearner) release = printable(version);

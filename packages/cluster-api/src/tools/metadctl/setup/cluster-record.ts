@@ -5,7 +5,8 @@ import { writeDurably } from '../../../common/files/text-file.ts';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { isHostName } from '../../../common/values/address.ts';
-import { CommandError } from '../framework/command-error.ts';
+import { printable, shellWord } from '../../shared/text.ts';
+import { CommandError, conflict } from '../framework/command-error.ts';
 
 /** An IP address or a host name, without a port. */
 const ADDRESS = z.union([z.ipv6(), z.string().refine(isHostName)]);
@@ -86,6 +87,14 @@ export function isInvited(holder: Holder): holder is RecordedLearner {
 
 export function votersOf({ nodes }: ClusterRecord): RecordedNode[] {
   return nodes.filter(({ votes }) => votes !== false);
+}
+
+export function refuseDuringRestore(record: ClusterRecord | null): void {
+  if (record?.restore?.unfinished === undefined) return;
+  const source = shellWord(printable(record.restore.source || 'BACKUP'));
+  throw conflict(
+    `a restore is not finished; run metadctl cluster restore ${source}. If one of its machines has failed, name the voters that you want now`,
+  );
 }
 
 const NAME = 'cluster.json';
