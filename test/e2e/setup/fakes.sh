@@ -5,7 +5,11 @@ name=${0##*/}
 echo "$MACHINE $name $*" >> "$LAB/commands"
 
 is_active() { [ -e /etc/metad.pid ] && kill -0 "$(cat /etc/metad.pid)" 2> /dev/null; }
-end() { is_active || return 0; kill -"$1" "$(cat /etc/metad.pid)"; while is_active; do sleep 0.05; done; }
+# Like a job of systemd, it goes on when its caller is killed.
+end() {
+  is_active || return 0
+  setsid --wait sh -c 'kill -$0 $1; while kill -0 $1 2> /dev/null; do sleep 0.05; done' "$1" "$(cat /etc/metad.pid)"
+}
 
 case $name in
   on)

@@ -69,8 +69,8 @@ export async function upgrade(
     if (due.includes(one)) {
       if (!node.isLearner) await cluster.expectSpare(node.id);
       await node.machine.installPackage(bytes);
-      await node.machine.run([START]);
     }
+    await node.machine.run([START]);
     const obstacle = `node ${node.id} is not healthy with ${release}`;
     if (node.isLearner) await waitForPort(holder, 'data', cluster);
     else await cluster.waitFor((view) => (runs(view, node.id) && isHealthy(view, node.id) ? null : obstacle));
