@@ -123,6 +123,14 @@ export const CHAPTERS: readonly Chapter[] = [
       'metadctl member snapshot',
       'metadctl member shrink --endpoints 10.0.0.1:9611',
       'metadctl found',
+      // There are no machines here, so these show only refusals. The tests in test/e2e/setup run them.
+      'metadctl cluster upgrade',
+      'metadctl cluster renew --dir pki',
+      'metadctl cluster schedule-backups /srv/metad --every 5m',
+      'metadctl cluster add-learner root@node6.example',
+      'metadctl cluster replace three',
+      'metadctl cluster move node4.example node4.example',
+      'metadctl cluster restore shop.backup --checksum 9f86',
     ],
   },
   {
