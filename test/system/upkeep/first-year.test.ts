@@ -214,6 +214,9 @@ describe('the first year', WITH_SEAWEED, () => {
   test('A node survives', async () => {
     for (const address of LAST.slice(1)) await on(address, 'systemctl stop metad; rm -r /var/lib/metad');
     console.log(await operate(commandsOf(RECOVER, '### A node survives').replace('10.0.0.1', `${LAST[0]}`)));
+    // The only node that served has been restarted.
+    await untilSeen();
+    await on(HYPERVISOR, ': > /root/seen');
     await expectServed();
   });
 

@@ -164,7 +164,7 @@ async function begin(
   for (const step of steps) await step();
 }
 
-/** The first node serves before the others stop, so that gateways always find a node. */
+/** The first node serves before the others stop, so that gateways can use those meanwhile. */
 async function formRestoredCluster(installed: Installed, cluster: KnownCluster): Promise<void> {
   const { nodes, cluster: id } = cluster.record;
   const restore = cluster.record.restore as Restore;
