@@ -6,6 +6,7 @@ import {
   COMPARISON_LEVEL,
   CORRECTED_TIME_LEVEL,
   FIRST_FEATURE_LEVEL,
+  HOST_TEXTS_LEVEL,
   HOSTS_LEVEL,
   NEXT_GRANTS_LEVEL,
   RENEWAL_LEVEL,
@@ -25,6 +26,7 @@ export const WRITE_FORMATS = {
   [NEXT_GRANTS_LEVEL]: 5,
   [BACKUPS_LEVEL]: 7,
   [BACKUP_PLACES_LEVEL]: 8,
+  [HOST_TEXTS_LEVEL]: 9,
 } as const;
 
 /** A feature level that has a write format. */

@@ -92,6 +92,9 @@ export const GATEWAY_NOTES_LEVEL = 7;
 /** `setNetwork` keeps every setting that its value omits. */
 export const NETWORK_MERGE_LEVEL = 7;
 
+/** A host may have named texts: see `HostRecord.texts`. */
+export const HOST_TEXTS_LEVEL = 7;
+
 /**
  * The highest level that this release knows. Raise it for a new feature, unless no release has this level yet. A new
  * command also needs a row in command-table.ts. Tests replace this value.

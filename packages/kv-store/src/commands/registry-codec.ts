@@ -15,6 +15,7 @@ import type { Plain } from './message-pack.ts';
 import {
   type Grant,
   type HostIdentity,
+  type PutHost,
   REPORT_PARTS,
   type RegistryCommand,
   type ReportPart,
@@ -44,6 +45,8 @@ export function registryFields(command: RegistryCommand): Plain[] {
         session,
         identity,
       } = command;
+      // The list ends with the last of these that is given, so that older nodes can read all other commands.
+      const laterParts = [command.macs, command.texts?.flat()];
       const parts = [
         addresses,
         networks,
@@ -54,8 +57,7 @@ export function registryFields(command: RegistryCommand): Plain[] {
         tenant,
         session,
         identity && [String(identity.audiences.length), ...identity.audiences, ...identity.claims.flat()],
-        // The last part is missing unless it is given, so that older nodes can read all other commands.
-        ...(command.macs === undefined ? [] : [command.macs]),
+        ...laterParts.slice(0, laterParts.findLastIndex((part) => part !== undefined) + 1),
       ];
       return [
         code,
@@ -119,14 +121,12 @@ export function readRegistryFields(
         networks: readPart(next(), readNames),
         mapping: readPart(next(), readLeaves),
         rules: readPart(next(), readRulesOrNone),
-        files: readPart(next(), (files) =>
-          readPairs(files, (name, text) => [readName(name), readText(text)] as const),
-        ),
+        files: readPart(next(), readNamedTexts),
         instanceId: readPart(next(), readText),
         tenant: readPart(next(), readText),
         session: readPart(next(), readSession),
         identity: readPart(next(), readHostIdentity),
-        ...(hasMore() && { macs: readMacs(next()) }),
+        ...readLaterParts(next, hasMore),
       };
     case COMMANDS.deleteHost.code:
       return { type: 'deleteHost', name: readName(next()) };
@@ -185,6 +185,24 @@ function readPart<T>(value: unknown, read: (part: unknown) => T): T | undefined 
   return items.length === 0 ? undefined : read(items[0]);
 }
 
+/** Reads the parts of `putHost` that later feature levels have added. The command may end before each of them. */
+function readLaterParts(next: () => unknown, hasMore: () => boolean): Pick<PutHost, 'macs' | 'texts'> {
+  const readLater = <T>(read: (part: unknown) => T): T | undefined => {
+    if (!hasMore()) return undefined;
+    const part = readPart(next(), read);
+    // A node that does not know this part would refuse the command, so all nodes do.
+    if (part === undefined && !hasMore())
+      throw new CommandFormatError('the last part of a host is not given');
+    return part;
+  };
+  const [macs, texts] = [readLater(readMacs), readLater(readNamedTexts)];
+  return { ...(macs && { macs }), ...(texts && { texts }) };
+}
+
+function readNamedTexts(value: unknown): (readonly [name: string, text: string])[] {
+  return readPairs(value, (name, text) => [readName(name), readText(text)] as const);
+}
+
 /** Reads a name. Names become segments of paths, so `.`, `..`, slashes and the empty name are refused. */
 function readName(value: unknown): string {
   const name = readText(value);
@@ -199,9 +217,8 @@ function readNames(value: unknown): string[] {
 }
 
 function readMacs(value: unknown): string[] {
-  const macs = readPart(value, readNames);
-  if (!macs?.every(isMacClient))
-    throw new CommandFormatError('the last part of a host is a list of MAC addresses');
+  const macs = readNames(value);
+  if (!macs.every(isMacClient)) throw new CommandFormatError('expected a list of MAC addresses');
   return macs;
 }
 

@@ -96,6 +96,8 @@ export interface HostRecord {
   readonly next?: readonly NetworkGrant[] | undefined;
   /** Set if the host can get identity tokens. Then only a write that `isByAdmin` may change the host. */
   readonly identity?: HostIdentity | undefined;
+  /** Further members of the host, which the state does not interpret. Sorted by name. Absent if there is none. */
+  readonly texts?: Readonly<Record<string, string>> | undefined;
 }
 
 /** The owner of an address. */
@@ -136,6 +138,8 @@ export interface PutHost {
   readonly tenant?: string | undefined;
   readonly session?: SessionMode | null | undefined;
   readonly identity?: HostIdentity | null | undefined;
+  /** Sets these items of `HostRecord.texts`, and keeps the others. An empty text removes one. Needs `HOST_TEXTS_LEVEL`. */
+  readonly texts?: readonly (readonly [name: string, text: string])[] | undefined;
 }
 
 /**

@@ -1,6 +1,12 @@
 import type { Operations, Precondition, WriteCommand } from './command.ts';
 import { COMMANDS, WRITE_FORMATS, type WriteLevel } from './command-table.ts';
-import { FIRST_FEATURE_LEVEL, HOSTS_LEVEL, MACS_LEVEL, UNDO_LEVEL } from './feature-level.ts';
+import {
+  FIRST_FEATURE_LEVEL,
+  HOST_TEXTS_LEVEL,
+  HOSTS_LEVEL,
+  MACS_LEVEL,
+  UNDO_LEVEL,
+} from './feature-level.ts';
 import { isMacClient } from './mac-address.ts';
 import { CLIENT_MODE_SETTING, clientAt, hasLayers } from './registry.ts';
 
@@ -29,11 +35,16 @@ export function levelOfOperations(operations: Operations): WriteLevel {
 /** The feature level in whose format the write is encoded. */
 export function levelOfWrite(write: WriteCommand): WriteLevel {
   const level = levelOfOperations(write.operations);
+  if (level < HOST_TEXTS_LEVEL && write.operations.some(hasTexts)) return HOST_TEXTS_LEVEL;
   if (level < MACS_LEVEL && write.operations.some(namesMac)) return MACS_LEVEL;
   if (level >= HOSTS_LEVEL) return level;
   if (contentNeedsHostsLevel(write)) return HOSTS_LEVEL;
   // The first two formats differ only in `undoBytes`, which the first one lacks.
   return write.undoBytes === null ? FIRST_FEATURE_LEVEL : UNDO_LEVEL;
+}
+
+function hasTexts(operation: Operations[number]): boolean {
+  return operation.type === 'putHost' && operation.texts !== undefined;
 }
 
 /**

@@ -242,6 +242,7 @@ export class HostPlan {
       identity,
       next: next.length === 0 ? undefined : next,
       macNetworks: macNetworksOf(addresses, change.ownNetworks ?? ownNetworksOf(host)),
+      texts: textsAfter(host, change),
     });
     return null;
   }
@@ -353,6 +354,14 @@ export class HostPlan {
   #setting(name: string): string {
     return this.#settings.get(name) ?? this.#storedSettings.get(name);
   }
+}
+
+function textsAfter(host: HostRecord, { texts }: HostChange): HostRecord['texts'] {
+  if (texts === undefined) return host.texts;
+  const after = [...new Map([...Object.entries(host.texts ?? {}), ...texts])].filter(
+    ([, text]) => text !== '',
+  );
+  return after.length === 0 ? undefined : Object.fromEntries(after.sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 /** Returns `HostRecord.macNetworks` for a host with these addresses, which is in the networks `own` anyway. */

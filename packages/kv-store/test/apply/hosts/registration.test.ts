@@ -44,6 +44,7 @@ const putHost = fc.record({
   files: maybe(fc.subarray([['user-data', 'AA=='] as const])),
   instanceId: maybe(name),
   tenant: maybe(name),
+  texts: maybe(fc.array(fc.tuple(name, fc.constantFrom('', 'x')), { maxLength: 2 })),
   networks: maybe(fc.subarray(['default', 'red'])),
   identity: rarely(is(undefined), is({ audiences: ['vault'], claims: [] })),
   session: maybe(fc.constantFrom('required', null)),
