@@ -42,7 +42,7 @@ import type { Guard, GuardOptions } from './routing/guard.ts';
 import { OpenPermits } from './sessions/open-permits.ts';
 import { type ReadsWithoutToken, Sessions } from './sessions/sessions.ts';
 import { completeSettings, type MetadSettings } from './settings.ts';
-import { ClientProfiles } from './view/client-profiles.ts';
+import { Entitlements } from './view/entitlements.ts';
 import { CatchUp } from './wait/catch-up.ts';
 import { ChangeFeed } from './wait/change-feed.ts';
 import { type Clock, SYSTEM_CLOCK } from './wait/deadlines.ts';
@@ -149,11 +149,11 @@ export interface MetadDependencies extends DeliveryOptions {
 }
 
 /**
- * The caches of address owners and of budget accounts have this many entries for each cached profile (a client's
+ * The caches of address owners and of budget accounts have this many entries for each cached entitlement (a client's
  * compiled rules and mapping). Each read may need an owner, and each connection an account. These entries are far
- * smaller than a profile.
+ * smaller than an entitlement.
  */
-const RECORDS_PER_PROFILE = 8;
+const RECORDS_PER_ENTITLEMENT = 8;
 
 /** Maximum wait for the change feed to publish changes that are already applied. It normally does so at once. */
 const PUBLISH_TIMEOUT_MS = 500;
@@ -167,15 +167,15 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const settings = completeSettings(dependencies.settings);
   const observer = new Observer(dependencies);
   const feed = new ChangeFeed(replica, settings);
-  const profiles = followProfiles(feed, settings);
+  const entitlements = followEntitlements(feed, settings);
   const { catchUpTimeoutMs } = settings;
   const networks = new Networks(feed);
-  const maxRecords = RECORDS_PER_PROFILE * settings.maxCachedClients;
+  const maxRecords = RECORDS_PER_ENTITLEMENT * settings.maxCachedClients;
   const owners = createOwners(feed, maxRecords);
   const gateways = new Gateways(feed, () => clusterTimeOf(replica));
   const gatewayConnections = new GatewayConnections({ gateways, feed, clock });
   const callers = new Callers({ ...dependencies, settings, feed, networks, gateways });
-  const claimants = createBudgetAccounts({ feed, profiles, callers, maxRecords });
+  const claimants = createBudgetAccounts({ feed, entitlements, callers, maxRecords });
   const common = { feed, clock };
   const vmReports = new VmReports(clock);
   const heard = { ...common, replica, gateways, vmReports };
@@ -183,7 +183,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const deliveryTracker = new DeliveryTracker({
     ...dependencies,
     ...common,
-    profiles,
+    entitlements,
     callers,
     gatewayQueries,
   });
@@ -200,18 +200,18 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     catchUpTimeoutMs: PUBLISH_TIMEOUT_MS,
     present: () => feed.publishedVersion,
   });
-  const waiters = new Waiters({ feed, profiles, clock, random });
+  const waiters = new Waiters({ feed, entitlements, clock, random });
   const streams = new EventStreams({ feed, waiters, clock, random });
   const staleness = new Staleness(replica, clock, dependencies.staleAfterMs);
   const freshness = new Freshness({ replica, feed, catchUp, clock, staleness, networks });
   const gatewayWatch = new GatewayWatch({ ...dependencies, ...heard, freshness, queries: gatewayQueries });
   const waits = waitBudget(settings);
   const trees = new TreeAnswers({ state: replica.state, feed, clock });
-  const answers = new Answers({ feed, profiles, trees, settings });
+  const answers = new Answers({ feed, entitlements, trees, settings });
   const transfers = new Transfers({ maxReceivedBytes: settings.maxBodiesBytes });
   const sessions = new Sessions({ feed, callers, networks, owners, now: () => clusterTimeOf(replica) });
   const permits = new OpenPermits({ sessions, feed, clock });
-  const rechecked = new RecheckedAnswers({ answers, feed, profiles });
+  const rechecked = new RecheckedAnswers({ answers, feed, entitlements });
   const parts = {
     feed,
     answers: rechecked,
@@ -256,7 +256,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       feed,
       freshness,
       catchUp,
-      profiles,
+      entitlements,
       answers,
       trees,
       networks,
@@ -332,12 +332,12 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   };
 }
 
-function followProfiles(feed: ChangeFeed, settings: MetadSettings): ClientProfiles {
-  const profiles = new ClientProfiles(settings);
+function followEntitlements(feed: ChangeFeed, settings: MetadSettings): Entitlements {
+  const entitlements = new Entitlements(settings);
   feed.listenFirst((changes) => {
-    for (const change of changes) profiles.follow(change);
+    for (const change of changes) entitlements.follow(change);
   });
-  return profiles;
+  return entitlements;
 }
 
 function listenerOf(

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { BoundedCache } from '../src/bounded-cache.ts';
 import { createRequestIds } from '../src/http/observer.ts';
 import { Access } from '../src/view/access.ts';
-import { type ClientProfile, NO_PROFILE } from '../src/view/client-profiles.ts';
+import { type Entitlement, NO_ENTITLEMENT } from '../src/view/entitlements.ts';
 import { Deadlines, type Timed } from '../src/wait/deadlines.ts';
 import { type Indexed, WaiterIndex } from '../src/wait/waiter-index.ts';
 import { ManualClock } from './support/test-node.ts';
@@ -100,16 +100,16 @@ test('the waiter index finds waiters by visible path and by host, and removes th
     readonly name: string;
   }
   const index = new WaiterIndex<Named>();
-  const profile = (id: number, ...paths: string[]): ClientProfile => {
+  const entitlement = (id: number, ...paths: string[]): Entitlement => {
     const access = Access.ofRules(paths.map((path) => ({ path, mode: path === '/c/x' ? 0 : 1 })));
     return { id, access, mapping: null, hasRules: true };
   };
-  const some = profile(2, '/a/b', '/c', '/c/x');
+  const some = entitlement(2, '/a/b', '/c', '/c/x');
   const waiters: Named[] = [
-    { name: 'root', client: 'h1', path: '/', profile: profile(1, '/'), group: null },
-    { name: 'two', client: 'h1', path: '/', profile: some, group: null },
-    { name: 'alike', client: 'h2', path: '/', profile: { ...some, id: 3 }, group: null },
-    { name: 'nobody', client: null, path: '/', profile: NO_PROFILE, group: null },
+    { name: 'root', client: 'h1', path: '/', entitlement: entitlement(1, '/'), group: null },
+    { name: 'two', client: 'h1', path: '/', entitlement: some, group: null },
+    { name: 'alike', client: 'h2', path: '/', entitlement: { ...some, id: 3 }, group: null },
+    { name: 'nobody', client: null, path: '/', entitlement: NO_ENTITLEMENT, group: null },
   ];
   for (const waiter of waiters) index.add(waiter);
   const at = (path: string): string[] => {

@@ -6,7 +6,7 @@ import type { BudgetAccountOf } from '../http/api-request.ts';
 import type { BudgetAccount } from '../http/budget.ts';
 import { addressOf, inNetwork } from '../http/client-name.ts';
 import { subnetOf } from '../http/ip-address.ts';
-import { type ClientProfile, type ClientProfiles, profileAt } from '../view/client-profiles.ts';
+import { type Entitlement, type Entitlements, entitlementAt } from '../view/entitlements.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 
 /** Finds the budget account that a request or a connection of the metadata port is charged to. */
@@ -26,30 +26,30 @@ const UNIDENTIFIED: BudgetAccount = { name: '', rank: 'stranger' };
  */
 export function createBudgetAccounts(parts: {
   readonly feed: ChangeFeed;
-  readonly profiles: ClientProfiles;
+  readonly entitlements: Entitlements;
   readonly callers: Callers;
   readonly maxRecords: number;
 }): BudgetAccounts {
-  const { feed, profiles, callers } = parts;
+  const { feed, entitlements, callers } = parts;
 
   const atOf = (view: StateView) => ({
     view,
     version: view.version(),
     changesKnownTo: feed.publishedVersion,
   });
-  const profileIn = (view: StateView, client: string): ClientProfile =>
-    profileAt(profiles, client, atOf(view));
-  // Most guests open a connection for each read, and there may be more guests than cached profiles (compiled rules and
+  const entitlementIn = (view: StateView, client: string): Entitlement =>
+    entitlementAt(entitlements, client, atOf(view));
+  // Most guests open a connection for each read, and there may be more guests than cached entitlements (compiled rules and
   // mappings). So the result has a larger cache of its own.
   const hasOwnAccess = new RecordCache({
     feed,
     maxEntries: parts.maxRecords,
     changedBy: ['owner', 'mapping', 'rules'],
     load(view, client) {
-      const ofSelf = profiles.forSelf(view, client, atOf(view));
-      // The profile from `forSelf` may lack the boot files.
-      const profile = seesAnything(ofSelf) ? ofSelf : profileIn(view, client);
-      return seesAnything(profile) && profile.range === undefined;
+      const ofSelf = entitlements.forSelf(view, client, atOf(view));
+      // The entitlement from `forSelf` may lack the boot files.
+      const entitlement = seesAnything(ofSelf) ? ofSelf : entitlementIn(view, client);
+      return seesAnything(entitlement) && entitlement.range === undefined;
     },
   });
 
@@ -57,8 +57,8 @@ export function createBudgetAccounts(parts: {
     if (client === null) return UNIDENTIFIED;
     if (hasOwnAccess.get(client)) return { name: client, rank: 'client' };
     const at = { version: feed.version, changesKnownTo: feed.publishedVersion };
-    const profile = profiles.known(client, at) ?? feed.read((view) => profileIn(view, client));
-    const rank = seesAnything(profile) ? 'client' : 'stranger';
+    const entitlement = entitlements.known(client, at) ?? feed.read((view) => entitlementIn(view, client));
+    const rank = seesAnything(entitlement) ? 'client' : 'stranger';
     return { name: inNetwork(subnetOf(addressOf(client)), networkNameOf(client)), rank };
   };
   return {
@@ -70,6 +70,6 @@ export function createBudgetAccounts(parts: {
   };
 }
 
-function seesAnything({ access, boot }: ClientProfile): boolean {
+function seesAnything({ access, boot }: Entitlement): boolean {
   return access?.allowsAnything || boot !== undefined;
 }

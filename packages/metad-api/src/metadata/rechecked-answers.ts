@@ -2,7 +2,7 @@ import type { Answer } from '../http/answer.ts';
 import type { Requester } from '../http/api-request.ts';
 import { unavailable } from '../http/problem.ts';
 import type { Answers, Question } from '../read/answers.ts';
-import { type ClientProfile, type ClientProfiles, profileAt } from '../view/client-profiles.ts';
+import { type Entitlement, type Entitlements, entitlementAt } from '../view/entitlements.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { errorAnswer } from './reply.ts';
 
@@ -12,7 +12,7 @@ const UNSETTLED = unavailable('the rules or the mapping of this client keep chan
 interface RecheckParts {
   readonly answers: Answers;
   readonly feed: ChangeFeed;
-  readonly profiles: ClientProfiles;
+  readonly entitlements: Entitlements;
 }
 
 /**
@@ -31,9 +31,9 @@ export class RecheckedAnswers {
     const made = this.#parts.answers.answer(question, requester);
     const { client } = question;
     if (!(made instanceof Promise) || client === null) return made;
-    const profile = this.#profileOf(client);
+    const entitlement = this.#entitlementOf(client);
     return made.then((answer) => {
-      if (this.#isStillAllowed(answer, client, profile)) return answer;
+      if (this.#isStillAllowed(answer, client, entitlement)) return answer;
       if (readsLeft === 1) return errorAnswer(UNSETTLED, this.#parts.feed.version);
       return this.answer(question, requester, readsLeft - 1);
     });
@@ -44,18 +44,20 @@ export class RecheckedAnswers {
     this.#parts.answers.prepare(question);
   }
 
-  #isStillAllowed({ status, version }: Answer, client: string, before: ClientProfile): boolean {
+  #isStillAllowed({ status, version }: Answer, client: string, before: Entitlement): boolean {
     const { feed } = this.#parts;
     if (status !== 200 || version === null || version === feed.version) return true;
-    // Comparing the client's profiles (rules and mapping) before and after the read is not enough: a queued read may
-    // have begun under a third profile.
+    // Comparing the client's entitlements (rules and mapping) before and after the read is not enough: a queued read may
+    // have begun under a third entitlement.
     if (feed.covers(version) && feed.latest.concernsClient(client, before, version)) return false;
-    return this.#profileOf(client) === before;
+    return this.#entitlementOf(client) === before;
   }
 
-  #profileOf(client: string): ClientProfile {
-    const { feed, profiles } = this.#parts;
+  #entitlementOf(client: string): Entitlement {
+    const { feed, entitlements } = this.#parts;
     const changesKnownTo = feed.publishedVersion;
-    return feed.read((view, version) => profileAt(profiles, client, { view, version, changesKnownTo }));
+    return feed.read((view, version) =>
+      entitlementAt(entitlements, client, { view, version, changesKnownTo }),
+    );
   }
 }

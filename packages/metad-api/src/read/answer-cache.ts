@@ -3,7 +3,7 @@ import type { Version } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import type { Answer, Body } from '../http/answer.ts';
 import { RecentSeeds } from '../view/boot-files.ts';
-import { type ClientProfile, followsRanges } from '../view/client-profiles.ts';
+import { type Entitlement, followsRanges } from '../view/entitlements.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { isEmbedded, type RequestedResource } from './answer-keys.ts';
 import type { Bookmark } from './cache-notes.ts';
@@ -48,7 +48,7 @@ export class Fragment implements Entry, Content {
 const EVICTED = 0;
 
 /**
- * One client's answer to one question, as a list of shared fragments. Its own slots stand for the client's profile (its
+ * One client's answer to one question, as a list of shared fragments. Its own slots stand for the client's entitlement (its
  * rules and mapping), and the slots of the fragments for the data.
  */
 export class CachedAnswer implements Entry, Bookmark {
@@ -124,7 +124,7 @@ const OVERHEAD_BYTES = 200;
 /**
  * The cache of rendered answers of the metadata API. It has two kinds of entries: a `Fragment` is rendered text that
  * many clients share, and a `CachedAnswer` lists the fragments of one client's answer. A hit needs neither SQLite nor
- * the client's profile.
+ * the client's entitlement.
  *
  * A write never searches the cache. It only updates `ChangeStamps`, and each use of an entry checks the stamps. So
  * entries outlive the writes that don't concern them. `answer-cache.test.ts` compares cached with uncached responses
@@ -228,14 +228,14 @@ export class AnswerCache {
     return fragment;
   }
 
-  /** Stores the list of fragments that make a client's answer. The client had `profile` at `version`. */
+  /** Stores the list of fragments that make a client's answer. The client had `entitlement` at `version`. */
   setAnswer(
     resource: RequestedResource,
     fragments: CachedAnswer['fragments'],
-    { client, profile, version }: { client: string; profile: ClientProfile; version: Version },
+    { client, entitlement, version }: { client: string; entitlement: Entitlement; version: Version },
   ): void {
     const clientSlot = slotOf('client', client);
-    const slots = followsRanges(profile)
+    const slots = followsRanges(entitlement)
       ? [clientSlot, slotOf('network', networkNameOf(client))]
       : clientSlot;
     const bytes =

@@ -3,8 +3,8 @@ import type { Form } from '../http/negotiate.ts';
 import { formKeyOf } from '../render/render.ts';
 import { compareUtf8 } from '../sort.ts';
 import type { Access } from '../view/access.ts';
-import type { ClientProfile } from '../view/client-profiles.ts';
 import { bootAt } from '../view/cloud-init.ts';
+import type { Entitlement } from '../view/entitlements.ts';
 import { belowSelf, findMapped, type MappedKey, type MappedSource, SELF } from '../view/mapping.ts';
 import { onlySourceOf } from '../view/scope.ts';
 import type { CacheNotes, EnvelopeNotes } from './cache-notes.ts';
@@ -37,14 +37,16 @@ export function isEmbedded({ isEvent, reply }: RequestedResource): boolean {
  * paths and the rules below them. So thousands of clients that map one branch at `/self/cluster` share its answer,
  * whatever their other rules are.
  */
-export function answerKey(profile: ClientProfile, resource: RequestedResource): string {
+export function answerKey(entitlement: Entitlement, resource: RequestedResource): string {
   const { path, form } = resource;
-  const source = onlySourceOf(profile, path);
-  const content = source && profile.access && describe(source, profile.access);
+  const source = onlySourceOf(entitlement, path);
+  const content = source && entitlement.access && describe(source, entitlement.access);
   if (content) return JSON.stringify([formKeyOf(form), ...content]);
   return JSON.stringify([
-    profile.id,
-    isEmbedded(resource) && bootAt(profile, path) !== null ? `embedded ${formKeyOf(form)}` : formKeyOf(form),
+    entitlement.id,
+    isEmbedded(resource) && bootAt(entitlement, path) !== null
+      ? `embedded ${formKeyOf(form)}`
+      : formKeyOf(form),
     path,
   ]);
 }
@@ -67,7 +69,7 @@ export const MAX_TOP_LEVEL_FIELDS = 64;
  * whole.
  */
 export function topLevelFieldsOf(
-  { id, access, mapping }: ClientProfile,
+  { id, access, mapping }: Entitlement,
   { path, form }: RequestedResource,
 ): TopLevelField[] | null {
   const mapped = isAtOrBelow(path, SELF) ? findMapped(mapping, belowSelf(path)) : null;
@@ -79,7 +81,7 @@ export function topLevelFieldsOf(
   return names.map((name) => {
     const keys = byName.get(name) ?? [];
     const contents = keys.map(({ key, targets }) => [key, describe({ targets, below: ROOT }, access)]);
-    // With too many rules to describe, the key names the profile, so that only clients with this profile share it.
+    // With too many rules to describe, the key names the entitlement, so that only clients with this entitlement share it.
     const isUnshareable = contents.some(([, content]) => content === null);
     return { key: JSON.stringify([formKeyOf(form), isUnshareable ? [id, path, name] : contents]), keys };
   });

@@ -11,8 +11,8 @@ import { problemAnswer, renderDocument, renderFields } from '../render/render.ts
 import type { MetadSettings } from '../settings.ts';
 import type { Steps } from '../steps.ts';
 import { fileDocument, readBootFile } from '../view/boot-files.ts';
-import { type ClientProfile, type ClientProfiles, profileAt } from '../view/client-profiles.ts';
 import { bootAt } from '../view/cloud-init.ts';
+import { type Entitlement, type Entitlements, entitlementAt } from '../view/entitlements.ts';
 import { guestAccessOf } from '../view/guest-access.ts';
 import { LeafReader, METADATA_LIMITS, type ReadLimits } from '../view/leaf-reader.ts';
 import { SELF } from '../view/mapping.ts';
@@ -60,7 +60,7 @@ const SKIPPED_AFTER_LARGE = 100;
 export interface CacheUse {
   readonly bytes: number;
   readonly limitBytes: number;
-  /** The number of reads that needed neither the state nor a profile. */
+  /** The number of reads that needed neither the state nor an entitlement. */
   readonly hits: number;
   readonly misses: number;
 }
@@ -69,12 +69,12 @@ export interface CacheUse {
  * Answers reads of the metadata API with the newest state of this node, from a cache where possible.
  *
  * It first looks for the client's answer in the `AnswerCache`. There an answer is a list of fragments: pieces of
- * rendered text that many clients share. On a miss it takes the client's profile (its rules and mapping), and reads and
+ * rendered text that many clients share. On a miss it takes the client's entitlement (its rules and mapping), and reads and
  * renders only the fragments that are missing.
  */
 export class Answers {
   readonly #feed: ChangeFeed;
-  readonly #profiles: ClientProfiles;
+  readonly #entitlements: Entitlements;
   readonly #trees: TreeAnswers;
   readonly #assembler = new AnswerAssembler();
   #cache: AnswerCache;
@@ -85,13 +85,13 @@ export class Answers {
 
   constructor(parts: {
     readonly feed: ChangeFeed;
-    readonly profiles: ClientProfiles;
+    readonly entitlements: Entitlements;
     readonly trees: TreeAnswers;
     readonly settings: MetadSettings;
   }) {
     const { feed, settings } = parts;
     this.#feed = feed;
-    this.#profiles = parts.profiles;
+    this.#entitlements = parts.entitlements;
     this.#trees = parts.trees;
     const stamps = new ChangeStamps();
     const newCache = (): AnswerCache => new AnswerCache(feed, stamps, settings.maxAnswerCacheBytes);
@@ -147,15 +147,15 @@ export class Answers {
     const { client, path, form } = question;
     if (!mayShowIpv4(path) || !isIPv4(ipv4)) return null;
     return this.#feed.read((view, version) => {
-      const profile = profileAt(this.#profiles, client, {
+      const entitlement = entitlementAt(this.#entitlements, client, {
         view,
         version,
         changesKnownTo: this.#feed.publishedVersion,
       });
-      const boot = bootAt(profile, path);
+      const boot = bootAt(entitlement, path);
       if (boot?.ipv4 !== '') return null;
       this.#misses += 1;
-      noteAccess(question, profile);
+      noteAccess(question, entitlement);
       const bytes = readBootFile(view.registry(), boot, path, this.#cache.seeds, ipv4);
       return bytes === null
         ? problemAnswer(MISSING, form, version)
@@ -178,33 +178,33 @@ export class Answers {
   }
 
   /**
-   * Notes the access for the envelope of a cached answer. Returns false if the profile is not cached. Both must then be
+   * Notes the access for the envelope of a cached answer. Returns false if the entitlement is not cached. Both must then be
    * read in one transaction, because the state may already be newer than `version`.
    */
   #noteKnownAccess(question: Question, version: Version): boolean {
     const { client, path } = question;
     if (client === null) return false;
     const at = { version, changesKnownTo: this.#feed.publishedVersion };
-    const profile = isAtOrBelow(path, SELF)
-      ? this.#profiles.knownForSelf(client, at)
-      : this.#profiles.known(client, at);
-    if (profile !== null) noteAccess(question, profile);
-    return profile !== null;
+    const entitlement = isAtOrBelow(path, SELF)
+      ? this.#entitlements.knownForSelf(client, at)
+      : this.#entitlements.known(client, at);
+    if (entitlement !== null) noteAccess(question, entitlement);
+    return entitlement !== null;
   }
 
   #ask(question: Question, view: StateView, version: Version): TreeQuestion {
     const { client, path } = question;
     const at = { view, version, changesKnownTo: this.#feed.publishedVersion };
-    const profile =
+    const entitlement =
       client !== null && isAtOrBelow(path, SELF)
-        ? this.#profiles.forSelf(view, client, at)
-        : profileAt(this.#profiles, client, at);
+        ? this.#entitlements.forSelf(view, client, at)
+        : entitlementAt(this.#entitlements, client, at);
     // A read that restarts asks again, so the last note is the one of the answer's version.
-    noteAccess(question, profile);
+    noteAccess(question, entitlement);
     return new UncachedRead(question, {
       view,
       version,
-      profile,
+      entitlement,
       cache: this.#cache,
       assembler: this.#assembler,
     });
@@ -222,7 +222,7 @@ class UncachedRead implements TreeQuestion {
   readonly question: Question;
   readonly view: StateView;
   readonly version: Version;
-  readonly profile: ClientProfile;
+  readonly entitlement: Entitlement;
   /**
    * The cache when the read began. If the whole state is replaced meanwhile, the results go into a cache that nobody
    * reads.
@@ -234,23 +234,23 @@ class UncachedRead implements TreeQuestion {
 
   constructor(
     question: Question,
-    parts: Pick<UncachedRead, 'view' | 'version' | 'profile' | 'cache'> & { assembler: AnswerAssembler },
+    parts: Pick<UncachedRead, 'view' | 'version' | 'entitlement' | 'cache'> & { assembler: AnswerAssembler },
   ) {
     this.question = question;
     this.form = question.form;
     this.view = parts.view;
     this.version = parts.version;
-    this.profile = parts.profile;
+    this.entitlement = parts.entitlement;
     this.cache = parts.cache;
     this.#assembler = parts.assembler;
-    this.key = answerKey(this.profile, question);
+    this.key = answerKey(this.entitlement, question);
     const fragment = this.cache.fragment(this.key, this.version);
     if (fragment !== undefined) cacheAnswer(this, fragment);
     this.known = fragment && this.#assembler.whole(fragment, this.form, this.version);
   }
 
   *read(): Steps<TreeReadOutcome> {
-    const fields = topLevelFieldsOf(this.profile, this.question);
+    const fields = topLevelFieldsOf(this.entitlement, this.question);
     const contents = fields && (yield* readFields(this, fields));
     if (contents === null) return yield* readWhole(this);
     this.#joined = this.#assembler.joined(contents, this.form, this.version);
@@ -259,31 +259,31 @@ class UncachedRead implements TreeQuestion {
 
   keep(made: Answer): Answer {
     if (made === this.#joined) return made;
-    const { key, version, profile, question } = this;
+    const { key, version, entitlement, question } = this;
     const content = { ...made, body: shareable(made) };
     cacheAnswer(
       this,
-      this.cache.setFragment(key, content, version, scopeOf(profile, question.path).interests),
+      this.cache.setFragment(key, content, version, scopeOf(entitlement, question.path).interests),
     );
     return this.#assembler.whole(content, this.form, version);
   }
 }
 
-function noteAccess({ reply, path }: Question, profile: ClientProfile): void {
-  if (reply?.hasEnvelope) reply.access = guestAccessOf(profile, path);
+function noteAccess({ reply, path }: Question, entitlement: Entitlement): void {
+  if (reply?.hasEnvelope) reply.access = guestAccessOf(entitlement, path);
 }
 
 function cacheAnswer(
-  { question, profile, version, cache }: UncachedRead,
+  { question, entitlement, version, cache }: UncachedRead,
   fragments: CachedAnswer['fragments'],
 ): void {
   const { client } = question;
-  if (client !== null) cache.setAnswer(question, fragments, { client, profile, version });
+  if (client !== null) cache.setAnswer(question, fragments, { client, entitlement, version });
 }
 
 /** Returns the content of each field, and reads only the fields that are not cached. Null if a field is too large. */
 function* readFields(read: UncachedRead, fields: readonly TopLevelField[]): Steps<Content[] | null> {
-  const { question, view, version, profile, cache } = read;
+  const { question, view, version, entitlement, cache } = read;
   const fragments = new Array<Fragment>(fields.length);
   const contents: Content[] = [];
   let steps = 0;
@@ -300,12 +300,12 @@ function* readFields(read: UncachedRead, fields: readonly TopLevelField[]): Step
       continue;
     }
     const reader = new LeafReader(view, FIELD_LIMITS);
-    const tree = yield* readGroup(reader, profile, { keys, as: '' });
+    const tree = yield* readGroup(reader, entitlement, { keys, as: '' });
     if (reader.isOverLimit) return null;
     const content = yield* contentOf(renderFields(tree, question.form), question.form);
     const interests: string[] = [];
     for (const { targets } of keys)
-      for (const target of targets) interests.push(...(profile.access?.searchPaths(target) ?? []));
+      for (const target of targets) interests.push(...(entitlement.access?.searchPaths(target) ?? []));
     fragments[i] = cache.setFragment(key, content, version, interests);
     contents.push(content);
     // Each reader measures only its own field. Add up their fractions of steps, so that many small fields also yield.
@@ -328,9 +328,9 @@ function* contentOf(pieces: Iterable<string>, form: Form): Steps<Content> {
   return { ...made, body: shareable(made) };
 }
 
-function* readWhole({ question, view, version, profile, cache }: UncachedRead): Steps<TreeReadOutcome> {
+function* readWhole({ question, view, version, entitlement, cache }: UncachedRead): Steps<TreeReadOutcome> {
   const { path } = question;
-  const boot = bootAt(profile, path);
+  const boot = bootAt(entitlement, path);
   if (boot !== null) {
     const bytes = readBootFile(view.registry(), boot, path, cache.seeds);
     if (bytes === null) return refuse(MISSING);
@@ -338,7 +338,7 @@ function* readWhole({ question, view, version, profile, cache }: UncachedRead): 
     return { type: 'made', answer: bootFileAnswer(bytes, question, { version, headers }) };
   }
   const reader = new LeafReader(view, METADATA_LIMITS);
-  const found = yield* readMetadata(reader, profile, path);
+  const found = yield* readMetadata(reader, entitlement, path);
   if (reader.isOverLimit) return refuse(TOO_LARGE);
   return found.type === 'missing' ? refuse(MISSING) : found;
 }

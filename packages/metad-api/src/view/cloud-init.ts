@@ -2,7 +2,7 @@ import { EMPTY_MAP, isYamlMap, type Value } from '../boot/files/value.ts';
 import { findInSeed } from '../boot/views/find.ts';
 import { documentOf, MISSING, type ReadResult } from '../render/read-result.ts';
 import type { Boot } from './boot-files.ts';
-import type { ClientProfile } from './client-profiles.ts';
+import type { Entitlement } from './entitlements.ts';
 import { belowSelf, findMapped, SELF } from './mapping.ts';
 
 // Decides whether a request gets documents for cloud-init or ordinary data. A "source path" is a path that one of
@@ -24,12 +24,12 @@ export function isSourcePath(path: string): boolean {
 }
 
 /** Returns the client's boot files if the answer at `path` is made from them. They replace a seed in the data. */
-export function bootAt({ boot }: ClientProfile, path: string): Boot | null {
+export function bootAt({ boot }: Entitlement, path: string): Boot | null {
   return boot !== undefined && isSourcePath(path) ? boot : null;
 }
 
 /** Returns the path of the seed if the answer at `path` may be made from one. Otherwise returns `path`. */
-export function seedPath({ mapping, range }: ClientProfile, path: string): string {
+export function seedPath({ mapping, range }: Entitlement, path: string): string {
   // A guest that boots before its registration must not set itself up from the seed of a range.
   if (!isSourcePath(path) || range !== undefined) return path;
   return findMapped(mapping, belowSelf(SEED)).type === 'unmapped' ? path : SEED;

@@ -1,6 +1,6 @@
 import { isAtOrBelow } from '@metad/kv-store';
-import type { ClientProfile } from './client-profiles.ts';
 import { bootAt } from './cloud-init.ts';
+import type { Entitlement } from './entitlements.ts';
 import { SELF } from './mapping.ts';
 
 /**
@@ -12,31 +12,31 @@ import { SELF } from './mapping.ts';
  */
 export type GuestAccess = 'own' | 'range' | 'forbidden' | 'none';
 
-/** Results of `allowsSomeTarget`. A mapping may have thousands of keys, and a profile never changes. */
-const checkedProfiles = new WeakMap<ClientProfile, boolean>();
+/** Results of `allowsSomeTarget`. A mapping may have thousands of keys, and an entitlement never changes. */
+const checkedEntitlements = new WeakMap<Entitlement, boolean>();
 
 /**
  * Returns the access of a guest that asks for a canonical path. It reads no data, and does not ask whether the rules
  * allow this one path. So a forbidden path still looks like a missing one.
  */
-export function guestAccessOf(profile: ClientProfile, path: string): GuestAccess {
-  const { access, mapping, boot, range } = profile;
-  if (bootAt(profile, path) !== null) return 'own';
+export function guestAccessOf(entitlement: Entitlement, path: string): GuestAccess {
+  const { access, mapping, boot, range } = entitlement;
+  if (bootAt(entitlement, path) !== null) return 'own';
   if (access === null) return boot === undefined ? 'none' : 'forbidden';
   // A guest without a mapping has nothing at `/self`, but its rules may allow other paths.
   const isUsable =
-    mapping === null ? access.allowsAnything && !isAtOrBelow(path, SELF) : allowsSomeTarget(profile);
+    mapping === null ? access.allowsAnything && !isAtOrBelow(path, SELF) : allowsSomeTarget(entitlement);
   if (!isUsable) return 'forbidden';
   return range === undefined ? 'own' : 'range';
 }
 
-function allowsSomeTarget(profile: ClientProfile): boolean {
-  const { access, mapping, hasRules } = profile;
+function allowsSomeTarget(entitlement: Entitlement): boolean {
+  const { access, mapping, hasRules } = entitlement;
   if (access === null || mapping === null) return false;
   if (!hasRules) return true;
   const allows =
-    checkedProfiles.get(profile) ??
+    checkedEntitlements.get(entitlement) ??
     mapping.some(({ targets }) => targets.some((target) => access.searchPaths(target).length > 0));
-  checkedProfiles.set(profile, allows);
+  checkedEntitlements.set(entitlement, allows);
   return allows;
 }

@@ -3,8 +3,8 @@ import { MISSING, type ReadResult, resultOfLeaves, type Tree } from '../render/r
 import { compareUtf8 } from '../sort.ts';
 import { finishWithin, MAX_STEPS_AT_ONCE, type Steps } from '../steps.ts';
 import type { Access } from './access.ts';
-import type { ClientProfile } from './client-profiles.ts';
 import { findSourceFile, INSTANCE_ID, seedPath } from './cloud-init.ts';
+import type { Entitlement } from './entitlements.ts';
 import { Layers } from './layers.ts';
 import type { LeafReader } from './leaf-reader.ts';
 import { belowSelf, findMapped, type MappedKey, type MappedSource, SELF } from './mapping.ts';
@@ -18,12 +18,12 @@ import { concatenated, type DataSource, readableLeaves } from './readable-leaves
  *
  * `scope.ts` decides for long polls and streams which changes alter this result. The two files must agree.
  */
-export function readMetadata(reader: LeafReader, profile: ClientProfile, path: string): Steps<ReadResult> {
-  if (path === ROOT) return readRoot(reader, profile);
-  const seed = seedPath(profile, path);
-  if (seed !== path) return readSourceFile(reader, profile, { seed, path });
-  if (!isAtOrBelow(path, SELF)) return readData(reader, profile.access, { path, as: '' });
-  return readSelf(reader, profile, { below: belowSelf(path), as: '' });
+export function readMetadata(reader: LeafReader, entitlement: Entitlement, path: string): Steps<ReadResult> {
+  if (path === ROOT) return readRoot(reader, entitlement);
+  const seed = seedPath(entitlement, path);
+  if (seed !== path) return readSourceFile(reader, entitlement, { seed, path });
+  if (!isAtOrBelow(path, SELF)) return readData(reader, entitlement.access, { path, as: '' });
+  return readSelf(reader, entitlement, { below: belowSelf(path), as: '' });
 }
 
 /**
@@ -32,34 +32,38 @@ export function readMetadata(reader: LeafReader, profile: ClientProfile, path: s
  */
 function* readSourceFile(
   reader: LeafReader,
-  profile: ClientProfile,
+  entitlement: Entitlement,
   { seed, path }: { readonly seed: string; readonly path: string },
 ): Steps<ReadResult> {
   // Read the instance id alone first, because a branch that is not a seed may be too large to read.
-  const id = yield* readSelf(reader, profile, { below: belowSelf(INSTANCE_ID), as: '' });
-  if (id.type === 'missing') return yield* readData(reader, profile.access, { path, as: '' });
-  return findSourceFile(yield* readSelf(reader, profile, { below: belowSelf(seed), as: '' }), path);
+  const id = yield* readSelf(reader, entitlement, { below: belowSelf(INSTANCE_ID), as: '' });
+  if (id.type === 'missing') return yield* readData(reader, entitlement.access, { path, as: '' });
+  return findSourceFile(yield* readSelf(reader, entitlement, { below: belowSelf(seed), as: '' }), path);
 }
 
 /** Like `readMetadata`, within this turn of the event loop. Returns null when the result is too large for that. */
 export function readMetadataAtOnce(
   reader: LeafReader,
-  profile: ClientProfile,
+  entitlement: Entitlement,
   path: string,
 ): ReadResult | null {
-  const found = finishWithin(readMetadata(reader, profile, path), MAX_STEPS_AT_ONCE);
+  const found = finishWithin(readMetadata(reader, entitlement, path), MAX_STEPS_AT_ONCE);
   return reader.isOverLimit ? null : found;
 }
 
 /** Reads `/`: the readable data, and the mapping at `/self`. For a client with rules or a mapping it is never missing. */
-function* readRoot(reader: LeafReader, profile: ClientProfile): Steps<ReadResult> {
-  if (profile.access === null) return MISSING;
-  const self = yield* readSelf(reader, profile, { below: ROOT, as: SELF });
+function* readRoot(reader: LeafReader, entitlement: Entitlement): Steps<ReadResult> {
+  if (entitlement.access === null) return MISSING;
+  const self = yield* readSelf(reader, entitlement, { below: ROOT, as: SELF });
   const source = { path: ROOT, as: '' };
   if (self.type !== 'tree') {
-    return { type: 'tree', leaves: yield* readableLeaves(reader, profile.access, source), emptyTrees: [] };
+    return {
+      type: 'tree',
+      leaves: yield* readableLeaves(reader, entitlement.access, source),
+      emptyTrees: [],
+    };
   }
-  const data = yield* readableLeaves(reader, profile.access, { ...source, except: SELF });
+  const data = yield* readableLeaves(reader, entitlement.access, { ...source, except: SELF });
   const isEmpty = self.leaves.length + self.emptyTrees.length === 0;
   return {
     type: 'tree',
@@ -85,17 +89,17 @@ function inserted(leaves: readonly Leaf[], others: readonly Leaf[]): readonly Le
 /** Reads what a client sees at `/self` + `below`. The paths in the result start with `as`. */
 function* readSelf(
   reader: LeafReader,
-  profile: ClientProfile,
+  entitlement: Entitlement,
   { below, as }: { readonly below: string; readonly as: string },
 ): Steps<ReadResult> {
-  const mapped = findMapped(profile.mapping, below);
+  const mapped = findMapped(entitlement.mapping, below);
   switch (mapped.type) {
     case 'unmapped':
       return MISSING;
     case 'key':
-      return resultOfLeaves(yield* readMapped(reader, profile.access, mapped, as), as);
+      return resultOfLeaves(yield* readMapped(reader, entitlement.access, mapped, as), as);
     case 'group':
-      return yield* readGroup(reader, profile, { keys: mapped.keys, as });
+      return yield* readGroup(reader, entitlement, { keys: mapped.keys, as });
   }
 }
 
@@ -105,7 +109,7 @@ function* readSelf(
  */
 export function* readGroup(
   reader: LeafReader,
-  { access }: ClientProfile,
+  { access }: Entitlement,
   { keys, as }: { readonly keys: readonly MappedKey[]; readonly as: string },
 ): Steps<Tree> {
   const parts: (readonly Leaf[])[] = [];

@@ -1,7 +1,7 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store';
 import type { Access } from './access.ts';
-import { type ClientProfile, followsRanges } from './client-profiles.ts';
 import { bootAt, isSourcePath, seedPath } from './cloud-init.ts';
+import { type Entitlement, followsRanges } from './entitlements.ts';
 import { belowSelf, findMapped, type MappedSource, SELF } from './mapping.ts';
 
 /**
@@ -24,13 +24,13 @@ export interface QueryScope {
 const NOTHING: QueryScope = { interests: [], layered: [], shows: () => false, merges: () => false };
 
 /**
- * Returns the scope of a client's request. `profile` has its rules and its mapping, and `path` is the canonical path
+ * Returns the scope of a client's request. `entitlement` has its rules and its mapping, and `path` is the canonical path
  * that it requests.
  */
-export function scopeOf(profile: ClientProfile, path: string): QueryScope {
-  const { access } = profile;
-  if (access === null || bootAt(profile, path) !== null) return NOTHING;
-  return new DataScope(access, profile, path);
+export function scopeOf(entitlement: Entitlement, path: string): QueryScope {
+  const { access } = entitlement;
+  if (access === null || bootAt(entitlement, path) !== null) return NOTHING;
+  return new DataScope(access, entitlement, path);
 }
 
 /** A class, because most waiting clients have a scope of their own, and closures would double its size. */
@@ -41,10 +41,10 @@ class DataScope implements QueryScope {
   /** With a mapping, the root shows the resolved mapping at `/self` instead of data with that name. */
   readonly #isMappedRoot: boolean;
 
-  constructor(access: Access, profile: ClientProfile, path: string) {
+  constructor(access: Access, entitlement: Entitlement, path: string) {
     this.#access = access;
-    this.#isMappedRoot = path === ROOT && profile.mapping !== null;
-    this.#sources = sourcesOf(profile, this.#isMappedRoot ? SELF : path);
+    this.#isMappedRoot = path === ROOT && entitlement.mapping !== null;
+    this.#sources = sourcesOf(entitlement, this.#isMappedRoot ? SELF : path);
     // Watch the whole layers: a leaf beside the requested path can turn a branch above that path into a list.
     const readPaths = this.#isMappedRoot ? [ROOT] : this.#sources.flatMap(({ targets }) => targets);
     this.interests = [...new Set(readPaths.flatMap((source) => access.searchPaths(source)))];
@@ -77,27 +77,28 @@ function isIn(leaf: string, { targets }: MappedSource): boolean {
 }
 
 /**
- * Returns a key that is equal only for equal scopes at one path, so that clients with different profiles can share a
+ * Returns a key that is equal only for equal scopes at one path, so that clients with different entitlements can share a
  * scope. The key is the least that decides the scope: a data path that the client sees completely, else its rules, or
- * its whole profile if the mapping matters too.
+ * its whole entitlement if the mapping matters too.
  */
-export function scopeKey(profile: ClientProfile, path: string): object | string {
-  const shared = sharedPath(profile, path);
+export function scopeKey(entitlement: Entitlement, path: string): object | string {
+  const shared = sharedPath(entitlement, path);
   if (shared !== null) return shared;
-  if (bootAt(profile, path) !== null) return NOTHING;
-  const isMapped = isAtOrBelow(seedPath(profile, path), SELF) || (path === ROOT && profile.mapping !== null);
-  return isMapped ? profile : (profile.access ?? NOTHING);
+  if (bootAt(entitlement, path) !== null) return NOTHING;
+  const isMapped =
+    isAtOrBelow(seedPath(entitlement, path), SELF) || (path === ROOT && entitlement.mapping !== null);
+  return isMapped ? entitlement : (entitlement.access ?? NOTHING);
 }
 
 /** The parts of the data tree from which the answer is made. */
-export function sourcesOf(profile: ClientProfile, path: string): readonly MappedSource[] {
+export function sourcesOf(entitlement: Entitlement, path: string): readonly MappedSource[] {
   const directSource = { targets: [path], below: ROOT };
-  const seed = seedPath(profile, path);
+  const seed = seedPath(entitlement, path);
   // A path of cloud-init shows either ordinary data or a file made from `/self/cloud-init` (the seed). Any write can
   // create or remove the seed, so both are sources.
-  if (seed !== path) return [directSource, ...sourcesOf(profile, seed)];
+  if (seed !== path) return [directSource, ...sourcesOf(entitlement, seed)];
   if (!isAtOrBelow(path, SELF)) return [directSource];
-  const mapped = findMapped(profile.mapping, belowSelf(path));
+  const mapped = findMapped(entitlement.mapping, belowSelf(path));
   switch (mapped.type) {
     case 'key':
       return [mapped];
@@ -111,39 +112,40 @@ export function sourcesOf(profile: ClientProfile, path: string): readonly Mapped
 /** Whether a change of this type, to the client or to its network, can change what the client sees at `path`. */
 export function dependsOn(
   change: 'rules' | 'mapping' | 'owner' | 'network',
-  profile: ClientProfile,
+  entitlement: Entitlement,
   path: string,
 ): boolean {
-  if (change === 'rules' || followsRanges(profile)) return true;
+  if (change === 'rules' || followsRanges(entitlement)) return true;
   if (change === 'network') return false;
   if (isSourcePath(path)) return true;
   // A client without rules may read the targets of its mapping, so its mapping matters at every path.
-  return change === 'mapping' && (!profile.hasRules || path === ROOT || isAtOrBelow(path, SELF));
+  return change === 'mapping' && (!entitlement.hasRules || path === ROOT || isAtOrBelow(path, SELF));
 }
 
 /** The part of the mapping that a path at or below `/self` refers to, as text. Empty for all other paths. */
-export function mappingPart(profile: ClientProfile, requested: string): string {
-  const path = seedPath(profile, requested);
+export function mappingPart(entitlement: Entitlement, requested: string): string {
+  const path = seedPath(entitlement, requested);
   if (!isAtOrBelow(path, SELF)) return '';
-  return JSON.stringify(findMapped(profile.mapping, belowSelf(path)));
+  return JSON.stringify(findMapped(entitlement.mapping, belowSelf(path)));
 }
 
 /**
  * Returns the single source of an answer that shows it unchanged. Null if the answer combines several mapping keys, is
  * not mapped, or is a file for cloud-init.
  */
-export function onlySourceOf(profile: ClientProfile, path: string): MappedSource | null {
+export function onlySourceOf(entitlement: Entitlement, path: string): MappedSource | null {
   // The root also shows `/self`.
-  if (path === ROOT || seedPath(profile, path) !== path || bootAt(profile, path) !== null) return null;
+  if (path === ROOT || seedPath(entitlement, path) !== path || bootAt(entitlement, path) !== null)
+    return null;
   if (!isAtOrBelow(path, SELF)) return { targets: [path], below: ROOT };
-  const mapped = findMapped(profile.mapping, belowSelf(path));
+  const mapped = findMapped(entitlement.mapping, belowSelf(path));
   return mapped.type === 'key' ? mapped : null;
 }
 
 /** The data path that the client sees completely when it requests `path`. Null if the answer merges or hides something. */
-function sharedPath(profile: ClientProfile, path: string): string | null {
-  const [target, layer] = onlySourceOf(profile, path)?.targets ?? [];
-  return target !== undefined && layer === undefined && profile.access?.allowsAllBelow(target)
+function sharedPath(entitlement: Entitlement, path: string): string | null {
+  const [target, layer] = onlySourceOf(entitlement, path)?.targets ?? [];
+  return target !== undefined && layer === undefined && entitlement.access?.allowsAllBelow(target)
     ? target
     : null;
 }

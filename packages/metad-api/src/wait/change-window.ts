@@ -1,6 +1,6 @@
 import { type Change, parentOf, type Version } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
-import { type ClientProfile, followsRanges } from '../view/client-profiles.ts';
+import { type Entitlement, followsRanges } from '../view/entitlements.ts';
 
 export interface WindowLimits {
   readonly maxWindowChanges: number;
@@ -174,9 +174,9 @@ export class LatestChanges {
    * Like `concernsAddress`, and includes the address ranges of the client's network if its rules and mapping may come from
    * one.
    */
-  concernsClient(client: string, profile: ClientProfile, since: Version): boolean {
+  concernsClient(client: string, entitlement: Entitlement, since: Version): boolean {
     if (this.concernsAddress(client, since)) return true;
-    return followsRanges(profile) && (this.#ofNetwork.get(networkNameOf(client)) ?? 0) > since;
+    return followsRanges(entitlement) && (this.#ofNetwork.get(networkNameOf(client)) ?? 0) > since;
   }
 
   /**

@@ -1,7 +1,7 @@
 import { parentOf } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { type CompactSet, Groups, itemsOf, withItem, withoutItem } from '../compact-set.ts';
-import { type ClientProfile, followsRanges } from '../view/client-profiles.ts';
+import { type Entitlement, followsRanges } from '../view/entitlements.ts';
 import { type QueryScope, scopeKey, scopeOf } from '../view/scope.ts';
 
 /** The fields of a waiter (a long poll or a stream that waits for a change) that the index needs. */
@@ -9,7 +9,7 @@ export interface Indexed<W extends object> {
   /** The client, `ADDRESS` or `ADDRESS@NETWORK`. Null for a client that can't be identified. */
   readonly client: string | null;
   readonly path: string;
-  readonly profile: ClientProfile;
+  readonly entitlement: Entitlement;
   /** Set by the index; null while the waiter is not in the index. */
   group: WaiterGroup<W> | null;
 }
@@ -37,14 +37,14 @@ export class WaiterIndex<W extends Indexed<W>> {
   readonly #byNetwork = new Groups<string, W>();
 
   add(waiter: W): void {
-    const { client, path, profile } = waiter;
-    const key = scopeKey(profile, path);
+    const { client, path, entitlement } = waiter;
+    const key = scopeKey(entitlement, path);
     const group = this.#groups.get(path)?.get(key) ?? this.#createGroup(key, waiter);
     group.waiters = withItem(group.waiters, waiter);
     waiter.group = group;
     if (client === null) return;
     this.#byClient.add(client, waiter);
-    if (followsRanges(profile)) this.#byNetwork.add(networkNameOf(client), waiter);
+    if (followsRanges(entitlement)) this.#byNetwork.add(networkNameOf(client), waiter);
   }
 
   delete(waiter: W): void {
@@ -55,7 +55,7 @@ export class WaiterIndex<W extends Indexed<W>> {
     if (group.waiters === null) this.#deleteGroup(group);
     if (client === null) return;
     this.#byClient.delete(client, waiter);
-    if (followsRanges(waiter.profile)) this.#byNetwork.delete(networkNameOf(client), waiter);
+    if (followsRanges(waiter.entitlement)) this.#byNetwork.delete(networkNameOf(client), waiter);
   }
 
   /**
@@ -90,8 +90,8 @@ export class WaiterIndex<W extends Indexed<W>> {
     return [...this.#byNetwork.get(network)];
   }
 
-  #createGroup(key: object | string, { profile, path }: W): WaiterGroup<W> {
-    const group: WaiterGroup<W> = { path, key, scope: scopeOf(profile, path), waiters: null };
+  #createGroup(key: object | string, { entitlement, path }: W): WaiterGroup<W> {
+    const group: WaiterGroup<W> = { path, key, scope: scopeOf(entitlement, path), waiters: null };
     const atPath = this.#groups.get(path);
     if (atPath === undefined) this.#groups.set(path, new Map([[key, group]]));
     else atPath.set(key, group);

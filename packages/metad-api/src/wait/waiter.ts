@@ -1,6 +1,6 @@
 import type { Version } from '@metad/kv-store';
 import type { Caller } from '../hosts/callers.ts';
-import type { ClientProfile } from '../view/client-profiles.ts';
+import type { Entitlement } from '../view/entitlements.ts';
 import type { Timed } from './deadlines.ts';
 import type { Indexed, WaiterGroup } from './waiter-index.ts';
 
@@ -48,34 +48,34 @@ export class Waiter implements Indexed<Waiter>, Timed {
   /** The client has seen every change up to this version. */
   readonly since: Version;
   /**
-   * The client's profile (its rules and mapping) was first read at this version, so it already includes their changes
-   * between `since` and this version. There is no older profile to compare it with.
+   * The client's entitlement (its rules and mapping) was first read at this version, so it already includes their changes
+   * between `since` and this version. There is no older entitlement to compare it with.
    */
-  readonly profileFirstReadAt: Version;
+  readonly entitlementFirstReadAt: Version;
   /** When the wait times out, in milliseconds of the clock. */
   readonly expiresAt: number;
   /**
    * - `waiting`: in the index, and notified of changes.
-   * - `undecided`: the client's profile or one of its layers changed, and its old and new views are yet to be compared.
+   * - `undecided`: the client's entitlement or one of its layers changed, and its old and new views are yet to be compared.
    * - `delayed`: something changed, and the answer follows after a random delay.
    */
   state: 'waiting' | 'undecided' | 'delayed' | 'ended' = 'waiting';
   /** Must not change while the waiter is in the index. */
-  profile: ClientProfile;
+  entitlement: Entitlement;
   group: WaiterGroup<Waiter> | null = null;
   deadlineSlot: number | null = null;
 
   constructor(
     query: WaitQuery,
     listener: WaitListener<WaitQuery>,
-    options: Pick<Waiter, 'jitterMs' | 'since' | 'profile' | 'profileFirstReadAt' | 'expiresAt'>,
+    options: Pick<Waiter, 'jitterMs' | 'since' | 'entitlement' | 'entitlementFirstReadAt' | 'expiresAt'>,
   ) {
     this.#query = query;
     this.#listener = listener;
     this.jitterMs = options.jitterMs;
     this.since = options.since;
-    this.profile = options.profile;
-    this.profileFirstReadAt = options.profileFirstReadAt;
+    this.entitlement = options.entitlement;
+    this.entitlementFirstReadAt = options.entitlementFirstReadAt;
     this.expiresAt = options.expiresAt;
   }
 

@@ -1,33 +1,33 @@
 import { type Change, type StateView, type Version, version } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { QUERY_COST } from '../steps.ts';
-import { type ClientProfile, type ClientProfiles, NO_PROFILE, profileAt } from '../view/client-profiles.ts';
+import { type Entitlement, type Entitlements, entitlementAt, NO_ENTITLEMENT } from '../view/entitlements.ts';
 import { guestAccessOf } from '../view/guest-access.ts';
 import { dependsOn } from '../view/scope.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import type { NamedChange } from './change-window.ts';
 import { type Clock, Deadlines } from './deadlines.ts';
+import { type ComparisonResult, EntitlementComparison, publishedChanges } from './entitlement-comparison.ts';
 import { mayFollowHandover } from './handover.ts';
-import { type ComparisonResult, ProfileComparison, publishedChanges } from './profile-comparison.ts';
 import { type WaitEnd, Waiter, type WaitListener, type WaitOptions, type WaitQuery } from './waiter.ts';
 import { WaiterIndex } from './waiter-index.ts';
 
 /** The result of checking a client's view when its wait begins. */
 interface InitialCheck {
-  readonly profile: ClientProfile;
-  /** The version at which the profile was read. */
+  readonly entitlement: Entitlement;
+  /** The version at which the entitlement was read. */
   readonly version: Version;
   readonly since: Version;
   /** Whether something that the client sees may have changed after `since`. */
   readonly result: ComparisonResult;
 }
 
-interface QueryWithProfile extends WaitQuery {
-  readonly profile: ClientProfile;
+interface QueryWithEntitlement extends WaitQuery {
+  readonly entitlement: Entitlement;
 }
 
 /** A query within one read transaction. */
-interface QueryInView extends QueryWithProfile {
+interface QueryInView extends QueryWithEntitlement {
   readonly view: StateView;
   readonly version: Version;
   readonly since: Version;
@@ -46,26 +46,26 @@ const MAX_NOTIFIED_PER_TURN = 64;
 
 /**
  * Holds long polls and streams until their answer may have changed. A "wait" is one long poll, or the time between two
- * events of a stream. A client's "profile" is its rules, its mapping and its boot files.
+ * events of a stream. A client's "entitlement" is its rules, its mapping and its boot files.
  *
  * No change is missed: in one synchronous turn, `hold` compares a request with all published changes and registers it
  * for the later ones. Never put an `await` between the two.
  *
  * A change of data finds its waiters by path, and ends a wait only if the client sees the changed leaf. A change of
  * rules, of a mapping or in a layer (one of several merged targets of a mapping key) makes its waiters `undecided`,
- * until a `ProfileComparison` tells whether they see a difference.
+ * until an `EntitlementComparison` tells whether they see a difference.
  *
  * When it is unknown what changed, the wait ends. An unnecessary answer is harmless; a missing one is not.
  * `waiters.model.test.ts` checks both directions with random commands, against `naive-view.ts`.
  */
 export class Waiters {
   readonly #feed: ChangeFeed;
-  readonly #profiles: ClientProfiles;
+  readonly #entitlements: Entitlements;
   readonly #clock: Clock;
   readonly #random: () => number;
   /** The waiters in state `waiting`. */
   readonly #index = new WaiterIndex<Waiter>();
-  /** The waiters in state `undecided`, with the last version before their profile or a layer changed. */
+  /** The waiters in state `undecided`, with the last version before their entitlement or a layer changed. */
   readonly #undecided = new Map<Waiter, Version>();
   #isDeciding = false;
   /** The time of the last comparison, or the time at which a comparison became due. */
@@ -80,13 +80,13 @@ export class Waiters {
 
   constructor(options: {
     readonly feed: ChangeFeed;
-    readonly profiles: ClientProfiles;
+    readonly entitlements: Entitlements;
     readonly clock: Clock;
     /** Returns a number from 0 (included) to 1 (excluded). */
     readonly random: () => number;
   }) {
     this.#feed = options.feed;
-    this.#profiles = options.profiles;
+    this.#entitlements = options.entitlements;
     this.#clock = options.clock;
     this.#random = options.random;
     this.#deadlines = new Deadlines(options.clock, (waiter) => {
@@ -106,10 +106,16 @@ export class Waiters {
       listener.onWaitEnd(query, check === null ? 'stopped' : 'changed');
       return null;
     }
-    const { profile, since, version: profileFirstReadAt } = check;
+    const { entitlement, since, version: entitlementFirstReadAt } = check;
     const { timeoutMs, jitterMs } = options;
     const expiresAt = this.#clock.now() + timeoutMs;
-    const waiter = new Waiter(query, listener, { profile, since, profileFirstReadAt, expiresAt, jitterMs });
+    const waiter = new Waiter(query, listener, {
+      entitlement,
+      since,
+      entitlementFirstReadAt,
+      expiresAt,
+      jitterMs,
+    });
     this.#index.add(waiter);
     if (timeoutMs < Number.POSITIVE_INFINITY) this.#deadlines.add(waiter, timeoutMs);
     if (check.result === 'undecided') {
@@ -147,8 +153,9 @@ export class Waiters {
   #checkAtNewest({ client }: WaitQuery, since: Version | null): InitialCheck | null {
     const { version, publishedVersion: changesKnownTo } = this.#feed;
     if (version !== changesKnownTo || (since !== null && since !== version)) return null;
-    const profile = client === null ? NO_PROFILE : this.#profiles.known(client, { version, changesKnownTo });
-    return profile && { profile, version, since: version, result: 'same' };
+    const entitlement =
+      client === null ? NO_ENTITLEMENT : this.#entitlements.known(client, { version, changesKnownTo });
+    return entitlement && { entitlement, version, since: version, result: 'same' };
   }
 
   #checkInView(
@@ -158,21 +165,21 @@ export class Waiters {
   ): InitialCheck {
     const { version } = at;
     const changesKnownTo = this.#feed.publishedVersion;
-    const profile = profileAt(this.#profiles, client, { ...at, changesKnownTo });
+    const entitlement = entitlementAt(this.#entitlements, client, { ...at, changesKnownTo });
     const result = this.#feed.covers(since)
-      ? this.#compareSince({ ...at, since, client, path, namedBy, hasEnvelope, profile })
+      ? this.#compareSince({ ...at, since, client, path, namedBy, hasEnvelope, entitlement })
       : 'changed';
-    return { profile, version, since, result };
+    return { entitlement, version, since, result };
   }
 
   /** Whether a change published after `since` concerns the client. */
   #compareSince(query: QueryInView): ComparisonResult {
-    const { since, path, profile, view, version } = query;
+    const { since, path, entitlement, view, version } = query;
     if (mayFollowHandover(query, since, { view, feed: this.#feed })) return 'changed';
-    const before = this.#mayHaveNewProfile(query, since) ? this.#profileBefore(query) : profile;
-    if (before === null || hasOtherAccess(query, { before, after: profile })) return 'changed';
-    const comparison = new ProfileComparison(view, publishedChanges(this.#feed, version));
-    const result = comparison.compare({ path, since, before, after: profile });
+    const before = this.#mayHaveNewEntitlement(query, since) ? this.#entitlementBefore(query) : entitlement;
+    if (before === null || hasOtherAccess(query, { before, after: entitlement })) return 'changed';
+    const comparison = new EntitlementComparison(view, publishedChanges(this.#feed, version));
+    const result = comparison.compare({ path, since, before, after: entitlement });
     // An unpublished change may have given the sender another client name. That change need not list the new name, so
     // `#onChanges` would not find the waiter. An undecided waiter is checked again after the change is published.
     const mayBeRenamed =
@@ -180,10 +187,10 @@ export class Waiters {
     return result === 'same' && mayBeRenamed ? 'undecided' : result;
   }
 
-  /** Whether a change published after `since` may have given the client another profile, as far as its path is concerned. */
-  #mayHaveNewProfile(query: QueryWithProfile, since: Version): boolean {
-    const { client, profile } = query;
-    if (client === null || !this.#feed.latest.concernsClient(client, profile, since)) return false;
+  /** Whether a change published after `since` may have given the client another entitlement, as far as its path is concerned. */
+  #mayHaveNewEntitlement(query: QueryWithEntitlement, since: Version): boolean {
+    const { client, entitlement } = query;
+    if (client === null || !this.#feed.latest.concernsClient(client, entitlement, since)) return false;
     return this.#feed.someChangeAfter(
       since,
       (change) =>
@@ -193,11 +200,11 @@ export class Waiters {
     );
   }
 
-  /** The client's profile at `since`; null when it is unknown or can't be compared with the present one. */
-  #profileBefore({ since, client, version }: QueryInView): ClientProfile | null {
-    // The view may show data whose changes are not published yet. The old profile would be compared with the wrong data.
+  /** The client's entitlement at `since`; null when it is unknown or can't be compared with the present one. */
+  #entitlementBefore({ since, client, version }: QueryInView): Entitlement | null {
+    // The view may show data whose changes are not published yet. The old entitlement would be compared with the wrong data.
     if (client === null || version > this.#feed.publishedVersion) return null;
-    return this.#profiles.earlier(client, since);
+    return this.#entitlements.earlier(client, since);
   }
 
   #onChanges(changes: readonly Change[]): void {
@@ -234,11 +241,11 @@ export class Waiters {
     for (const waiter of waiters) {
       if (change.version <= waiter.since) continue;
       const matters = mayAlterAnswer(change.type, waiter);
-      if (change.version > waiter.profileFirstReadAt) {
+      if (change.version > waiter.entitlementFirstReadAt) {
         if (matters) this.#markUndecided(waiter, version(change.version - 1));
         continue;
       }
-      // The change was applied before the request began. There is no older profile to compare with, and the change may
+      // The change was applied before the request began. There is no older entitlement to compare with, and the change may
       // be the handover (a new owner of the address) that ended the client's previous request.
       if (matters || change.type === 'owner') this.#endAsChanged(waiter);
     }
@@ -257,7 +264,7 @@ export class Waiters {
   }
 
   /**
-   * Compares what undecided clients saw under their old profiles with what they see now. It takes about one step in each
+   * Compares what undecided clients saw under their old entitlements with what they see now. It takes about one step in each
    * turn, because one write may change the rules of all clients. No change is missed meanwhile: the comparison looks up
    * all changes since the one that made the waiter undecided, including other changes of that version.
    */
@@ -266,24 +273,28 @@ export class Waiters {
     // After `stop`, the state may be closed.
     if (this.#undecided.size === 0) return;
     this.#feed.read((view, version) => {
-      // A change that is not published yet can't be told from a difference between the profiles.
+      // A change that is not published yet can't be told from a difference between the entitlements.
       if (version > this.#feed.publishedVersion) return this.#giveUpIfLate();
-      const comparison = new ProfileComparison(view, publishedChanges(this.#feed, version));
+      const comparison = new EntitlementComparison(view, publishedChanges(this.#feed, version));
       this.#decidedAt = this.#clock.now();
       for (const [waiter, since] of this.#undecided) {
-        const profile = profileAt(this.#profiles, waiter.client, { view, version, changesKnownTo: version });
-        const { path, profile: before } = waiter;
-        const views = { path, since, before, after: profile };
-        // The waiter's old profile may have been read after `since`, and so include a change that the client has not
-        // seen. Comparing with that profile would miss the change.
-        const isProfileTooNew =
-          since < waiter.profileFirstReadAt &&
-          (this.#mayHaveNewProfile(waiter, since) ||
+        const entitlement = entitlementAt(this.#entitlements, waiter.client, {
+          view,
+          version,
+          changesKnownTo: version,
+        });
+        const { path, entitlement: before } = waiter;
+        const views = { path, since, before, after: entitlement };
+        // The waiter's old entitlement may have been read after `since`, and so include a change that the client has not
+        // seen. Comparing with that entitlement would miss the change.
+        const isEntitlementTooNew =
+          since < waiter.entitlementFirstReadAt &&
+          (this.#mayHaveNewEntitlement(waiter, since) ||
             mayFollowHandover(waiter, since, { view, feed: this.#feed }));
-        const isUnknown = !this.#feed.covers(since) || isProfileTooNew;
+        const isUnknown = !this.#feed.covers(since) || isEntitlementTooNew;
         if (isUnknown || hasOtherAccess(waiter, views) || comparison.compare(views) !== 'same')
           this.#endAsChanged(waiter);
-        else this.#keepWaiting(waiter, profile);
+        else this.#keepWaiting(waiter, entitlement);
         comparison.count(LEAVES_PER_COMPARISON);
         if (comparison.isStepFull) break;
       }
@@ -297,10 +308,10 @@ export class Waiters {
     for (const waiter of this.#undecided.keys()) this.#endAsChanged(waiter);
   }
 
-  #keepWaiting(waiter: Waiter, profile: ClientProfile): void {
+  #keepWaiting(waiter: Waiter, entitlement: Entitlement): void {
     this.#undecided.delete(waiter);
     waiter.state = 'waiting';
-    waiter.profile = profile;
+    waiter.entitlement = entitlement;
     this.#index.add(waiter);
   }
 
@@ -354,16 +365,16 @@ export class Waiters {
 /** Whether a change of this type, to the client or to its network, can alter the answer. */
 function mayAlterAnswer(
   change: Exclude<NamedChange['type'], 'data'>,
-  { profile, path, hasEnvelope }: QueryWithProfile,
+  { entitlement, path, hasEnvelope }: QueryWithEntitlement,
 ): boolean {
   // The access in an envelope depends on the mapping at every path.
-  return (hasEnvelope === true && change === 'mapping') || dependsOn(change, profile, path);
+  return (hasEnvelope === true && change === 'mapping') || dependsOn(change, entitlement, path);
 }
 
-/** Whether the answer has an envelope, and the two profiles give it different access. */
+/** Whether the answer has an envelope, and the two entitlements give it different access. */
 function hasOtherAccess(
   { path, hasEnvelope }: WaitQuery,
-  { before, after }: { readonly before: ClientProfile; readonly after: ClientProfile },
+  { before, after }: { readonly before: Entitlement; readonly after: Entitlement },
 ): boolean {
   return hasEnvelope === true && guestAccessOf(before, path) !== guestAccessOf(after, path);
 }

@@ -85,7 +85,7 @@ describe('the view of a client', () => {
     expect(await node.json('/apps/shop/port')).toBe('80');
   });
 
-  test('clients share answers only if their profiles are equal', async () => {
+  test('clients share answers only if their entitlements are equal', async () => {
     const node = await nodeWithData();
     await node.write('POST', '/v1/rule', {
       '10.1.0.1': [{ path: '/nodes/1', mode: 1 }],

@@ -9,8 +9,8 @@ import { cachedAnswerKey, fragmentHash } from '../../src/read/answer-cache.ts';
 import { answerKey } from '../../src/read/answer-keys.ts';
 import { renderProblem } from '../../src/render/render.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../src/settings.ts';
-import { ClientProfiles, compileProfile } from '../../src/view/client-profiles.ts';
 import { bootAt } from '../../src/view/cloud-init.ts';
+import { compileEntitlement, Entitlements } from '../../src/view/entitlements.ts';
 import { InProcessReplica } from '../support/in-process-replica.ts';
 import { naiveView } from '../support/naive-view.ts';
 import { withNetworks } from '../support/network-clients.ts';
@@ -68,9 +68,9 @@ const FIELDS: World = {
 function uncached(replica: InProcessReplica, host: string, path: string, form: Form) {
   return replica.state.read((view) => {
     const at = { version: view.version(), changesKnownTo: view.version() };
-    const profile = new ClientProfiles({ maxCachedClients: 2 }).load(view, host, at);
-    if (bootAt(profile, path) !== null) return [200, at.version, naiveView(view, host).at(path)];
-    const found = readWhole(view, profile, path);
+    const entitlement = new Entitlements({ maxCachedClients: 2 }).load(view, host, at);
+    if (bootAt(entitlement, path) !== null) return [200, at.version, naiveView(view, host).at(path)];
+    const found = readWhole(view, entitlement, path);
     return found.type === 'missing'
       ? [404, at.version, renderProblem({ reason: 'notFound', message: 'Not found' }, form)]
       : [200, at.version, renderWhole(found, form)];
@@ -83,7 +83,7 @@ test.for([...WORLDS, FIELDS])('$name: a cached response equals a new read of its
     publication: fc.constantFrom('now', 'now', 'late', 'reset'),
     // Some clients miss several writes.
     clients: fc.shuffledSubarray([...world.clients], { minLength: 1 }),
-    // Any other path makes a node keep the client's profile.
+    // Any other path makes a node keep the client's entitlement.
     isOnlySelf: fc.boolean(),
   });
   const counts = { hit: 0, miss: 0 };
@@ -169,7 +169,7 @@ test('a write costs readers only the branch that it changed', async () => {
   await node.write('PUT', '/v1/data/nodes/2/name', 'db');
   await readAll();
   expect(takeReads()).toEqual(['/nodes/2']);
-  const load = vi.spyOn(ClientProfiles.prototype, 'known');
+  const load = vi.spyOn(Entitlements.prototype, 'known');
   await node.write('PUT', '/v1/data/shop/release', '2');
   expect((await readAll())[1]).toEqual({ node: { name: 'db' }, shop: { release: '2' } });
   expect(takeReads()).toEqual(['/shop']);
@@ -196,16 +196,16 @@ test('a full cache keeps the shared branch and the hosts that ask often', async 
   expect(node.apps.cache().bytes).toBeLessThanOrEqual(10_000);
 });
 
-test('reads of /self fill only an eighth of the cache of profiles', async () => {
+test('reads of /self fill only an eighth of the cache of entitlements', async () => {
   const { readAll } = await fleet(10, { maxCachedClients: 32 });
-  const load = vi.spyOn(ClientProfiles.prototype, 'load');
+  const load = vi.spyOn(Entitlements.prototype, 'load');
   expect((await readAll())[9]).toEqual({ node: { name: 'web-10' }, shop: { release: '1' } });
   expect(load).toHaveBeenCalledTimes(4);
   load.mockRestore();
 });
 
 test.for(['now', 'late', 'reset'])(
-  'a profile that is not kept ends with its rules, published: %s',
+  'an entitlement that is not kept ends with its rules, published: %s',
   async (publication) => {
     const { node, readAll } = await fleet(3, { maxCachedClients: 2 });
     await readAll();
@@ -239,12 +239,12 @@ test('two clients whose cached answers have the same key get their own responses
 
 test('two values whose keys have the same hash are both cached, and not confused', async () => {
   const rules = [{ path: '/', mode: 1 }] as const;
-  const profile = compileProfile(1, rules, null);
+  const entitlement = compileEntitlement(1, rules, null);
   const byHash = new Map<number, string>();
   const pair: string[] = [];
   for (let n = 0; pair.length === 0; n += 1) {
     const path = `/${Math.imul(n, 0x9e37_79b1).toString(36)}`;
-    const hash = fragmentHash(answerKey(profile, { path, form: { format: 'json', pretty: false } }));
+    const hash = fragmentHash(answerKey(entitlement, { path, form: { format: 'json', pretty: false } }));
     const other = byHash.get(hash);
     if (other === undefined) byHash.set(hash, path);
     else pair.push(other, path);
@@ -268,11 +268,11 @@ test('a replaced state empties the cache, even at the same version', async () =>
   expect(takeReads()).toEqual(['/nodes/1', '/shop']);
 });
 
-test("a host's new connections need no profile, until it loses its access", async () => {
+test("a host's new connections need no entitlement, until it loses its access", async () => {
   const { node, clients } = await fleet(8, { maxCachedClients: 2 });
   const ranks = () => clients.map((client) => node.apps.claimants.ofConnection(client).rank);
   expect(new Set(ranks())).toEqual(new Set(['client']));
-  const load = vi.spyOn(ClientProfiles.prototype, 'load');
+  const load = vi.spyOn(Entitlements.prototype, 'load');
   ranks();
   expect(load).not.toHaveBeenCalled();
   load.mockRestore();

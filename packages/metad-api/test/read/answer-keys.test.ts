@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { answerKey } from '../../src/read/answer-keys.ts';
 import { Access } from '../../src/view/access.ts';
-import type { ClientProfile } from '../../src/view/client-profiles.ts';
+import type { Entitlement } from '../../src/view/entitlements.ts';
 import { readMapping } from '../../src/view/mapping.ts';
 import { InProcessReplica } from '../support/in-process-replica.ts';
 import { readWhole, renderWhole } from '../support/whole-reads.ts';
@@ -34,14 +34,14 @@ const asked = fc.oneof(
   fc.constantFrom('/', '/self', '/self/k', '/self/l', '/self/k/a', '/self/g', '/self/g/x', '/self/none'),
 );
 
-let profiles = 0;
+let entitlements = 0;
 
-function profileOf(rules: readonly AccessRule[] | null, mapped: readonly Leaf[]): ClientProfile {
-  profiles += 1;
+function entitlementOf(rules: readonly AccessRule[] | null, mapped: readonly Leaf[]): Entitlement {
+  entitlements += 1;
   const read = readMapping('/ip', mapped);
   const targets = read?.flatMap((key) => key.targets) ?? null;
   const access = rules ? Access.ofRules(rules) : targets && Access.ofTargets(targets);
-  return { id: profiles, access, mapping: read, hasRules: rules !== null };
+  return { id: entitlements, access, mapping: read, hasRules: rules !== null };
 }
 
 test('reads with equal keys have equal answers, whichever client sends them', () => {
@@ -60,11 +60,11 @@ test('reads with equal keys have equal answers, whichever client sends them', ()
         const answers = new Map<string, string>();
         replica.state.read((view) => {
           for (const [rules, mapped] of everybody) {
-            const profile = profileOf(rules, mapped);
+            const entitlement = entitlementOf(rules, mapped);
             for (const at of paths) {
-              const found = readWhole(view, profile, at);
+              const found = readWhole(view, entitlement, at);
               const answer = found.type === 'missing' ? 'missing' : renderWhole(found, FORM);
-              const key = answerKey(profile, { path: at, form: FORM });
+              const key = answerKey(entitlement, { path: at, form: FORM });
               const known = answers.get(key);
               if (known !== undefined) shared += 1;
               expect(known ?? answer).toBe(answer);
@@ -82,8 +82,8 @@ test('reads with equal keys have equal answers, whichever client sends them', ()
 
 test('clients with different rules share the answer for a path that all of them see completely', () => {
   const question = { path: '/self/k', form: FORM };
-  const open = (own: string): ClientProfile =>
-    profileOf(
+  const open = (own: string): Entitlement =>
+    entitlementOf(
       [
         { path: '/a', mode: 1 },
         { path: own, mode: 1 },
@@ -91,7 +91,7 @@ test('clients with different rules share the answer for a path that all of them 
       [['/ip/k', '/a']],
     );
   expect(answerKey(open('/nodes/1'), question)).toBe(answerKey(open('/nodes/2'), question));
-  const closed = profileOf(
+  const closed = entitlementOf(
     [
       { path: '/a', mode: 1 },
       { path: '/a/b', mode: 0 },

@@ -2,7 +2,7 @@ import { gzipSync } from 'node:zlib';
 import { writeOf } from '@metad/kv-store';
 import type { PutHost } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
-import { ClientProfiles } from '../../src/view/client-profiles.ts';
+import { Entitlements } from '../../src/view/entitlements.ts';
 import { ManagePort } from '../support/manage-port.ts';
 import { TestStream } from '../support/test-stream.ts';
 
@@ -55,7 +55,7 @@ test.for([
   },
 );
 
-test('hosts share no boot answers, and those without files share a profile', async () => {
+test('hosts share no boot answers, and those without files share an entitlement', async () => {
   const port = ManagePort.open();
   const path = '/latest/meta-data/local-hostname';
   await port.must(`PUT /v1/data${path}`, 'data');
@@ -68,10 +68,10 @@ test('hosts share no boot answers, and those without files share a profile', asy
     'web-3',
     'own',
   ]);
-  const profiles = new ClientProfiles({ maxCachedClients: 10 });
+  const entitlements = new Entitlements({ maxCachedClients: 10 });
   port.node.replica.state.read((view) => {
     const at = { version: view.version(), changesKnownTo: view.version() };
-    expect(profiles.load(view, '10.1.0.0', at)).toBe(profiles.load(view, '10.1.0.1', at));
+    expect(entitlements.load(view, '10.1.0.0', at)).toBe(entitlements.load(view, '10.1.0.1', at));
   });
 });
 

@@ -134,10 +134,10 @@ test('no leaf after a skipped branch is lost, wherever a page ends', () => {
 
 test('readMetadataAtOnce returns null for a result that is too large for one turn', () => {
   const replica = replicaWith(5000, 'x');
-  const profile = { id: 1, access: Access.ofTargets(['/']), mapping: null, hasRules: false };
+  const entitlement = { id: 1, access: Access.ofTargets(['/']), mapping: null, hasRules: false };
   replica.state.read((view) => {
-    expect(readMetadataAtOnce(new LeafReader(view, UNLIMITED), profile, '/')).toBeNull();
-    expect(readMetadataAtOnce(new LeafReader(view, UNLIMITED), profile, '/none')).toEqual({
+    expect(readMetadataAtOnce(new LeafReader(view, UNLIMITED), entitlement, '/')).toBeNull();
+    expect(readMetadataAtOnce(new LeafReader(view, UNLIMITED), entitlement, '/none')).toEqual({
       type: 'missing',
     });
   });

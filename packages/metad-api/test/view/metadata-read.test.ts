@@ -2,7 +2,7 @@ import type { AccessRule, Command, Leaf } from '@metad/kv-store';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { Access } from '../../src/view/access.ts';
-import type { ClientProfile } from '../../src/view/client-profiles.ts';
+import type { Entitlement } from '../../src/view/entitlements.ts';
 import { InProcessReplica } from '../support/in-process-replica.ts';
 import { readWhole } from '../support/whole-reads.ts';
 
@@ -35,10 +35,10 @@ test('a read returns exactly the readable leaves, in order', () => {
         };
         replica.applyAll([command]);
         const access = Access.ofRules(list);
-        const profile: ClientProfile = { id: 1, access, mapping: null, hasRules: true };
+        const entitlement: Entitlement = { id: 1, access, mapping: null, hasRules: true };
         replica.state.read((view) => {
           const expected = view.leaves('data', asked).filter(([leaf]) => access.allows(leaf));
-          const found = readWhole(view, profile, asked);
+          const found = readWhole(view, entitlement, asked);
           const [first] = expected;
           if (first?.[0] === asked) expect(found).toEqual({ type: 'leaf', value: first[1] });
           else if (first === undefined && asked !== '/') expect(found).toEqual({ type: 'missing' });

@@ -108,7 +108,7 @@ class Run {
   readonly #streams = new Map<Asked, TestStream>();
   /** Waits from before this version may end although no read shows a difference. */
   #excusedBefore = 0;
-  /** The last version that changed the profile of a client, or the ranges of a network. */
+  /** The last version that changed the entitlement of a client, or the ranges of a network. */
   readonly #ownChanges = new Map<string, number>();
   #isHeldBack = false;
   #wasHeldBack = false;

@@ -12,7 +12,7 @@ const MAX_DEFAULT_BYTES = 160 * MIB;
 const DEFAULT_PART = 1 / 4;
 
 /**
- * Estimated size of one cached client: its owner, and its profile (its mapping and access rules, compiled) with a few
+ * Estimated size of one cached client: its owner, and its entitlement (its mapping and access rules, compiled) with a few
  * rules.
  */
 const CLIENT_BYTES = 2048;
@@ -29,7 +29,7 @@ export function defaultCacheBytes(): number {
 export interface CacheSizes {
   /** The cache of rendered answers of the metadata port. */
   readonly answerBytes: number;
-  /** Maximum number of clients whose profiles are cached. */
+  /** Maximum number of clients whose entitlements are cached. */
   readonly clients: number;
   /**
    * SQLite's page cache for the connection that writes the state. The kernel caches the file too, so a miss costs only

@@ -2,7 +2,7 @@ import { unreachable } from '@metad/raft-core';
 import type { Callers } from '../../hosts/callers.ts';
 import type { Replica } from '../../replica.ts';
 import { stepwise } from '../../steps.ts';
-import type { ClientProfiles } from '../../view/client-profiles.ts';
+import type { Entitlements } from '../../view/entitlements.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { GuestStatusTracker } from '../request-log/guest-status.ts';
@@ -28,7 +28,7 @@ export interface DeliveryOptions {
 interface DeliveryParts extends DeliveryOptions {
   readonly replica: Replica;
   readonly feed: ChangeFeed;
-  readonly profiles: ClientProfiles;
+  readonly entitlements: Entitlements;
   readonly callers: Callers;
   readonly clock: Clock;
   readonly gatewayQueries: { answer(query: GatewayQuery): string };
@@ -64,7 +64,12 @@ export class DeliveryTracker {
     this.#feed = feed;
     this.#clock = clock;
     this.#gatewayQueries = parts.gatewayQueries;
-    this.#log = new RequestLog({ feed, profiles: parts.profiles, clock, limits: parts.requestLimits });
+    this.#log = new RequestLog({
+      feed,
+      entitlements: parts.entitlements,
+      clock,
+      limits: parts.requestLimits,
+    });
     this.#statuses = new GuestStatusTracker({ ...parts, log: this.#log });
     this.recorder = new Recorder({ ...parts, log: this.#log, statuses: this.#statuses, onAccess });
     this.#members = replica.status().members ?? [];

@@ -5,8 +5,8 @@ import type { AccessEffect, ValueList } from '../../client/dry-runs.ts';
 import type { Steps } from '../../steps.ts';
 import { Access } from '../../view/access.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
-import { profileOfGrant } from '../readers/candidates.ts';
-import { PROFILE_LOAD_COST, type Scan } from '../scan/scans.ts';
+import { entitlementOfGrant } from '../readers/candidates.ts';
+import { ENTITLEMENT_LOAD_COST, type Scan } from '../scan/scans.ts';
 import type { BeforeAndAfter } from './access-state.ts';
 import { grantsDiffer } from './reached-clients.ts';
 
@@ -52,7 +52,7 @@ export function* findEffects(scan: Scan, states: BeforeAndAfter, { access }: Pre
         if ([gains, losses].some(({ count, exact }) => count > 0 || !exact))
           effects.push({ ...who, gains, losses });
       }
-      if (scan.meter.shouldYieldAfter(PROFILE_LOAD_COST)) yield;
+      if (scan.meter.shouldYieldAfter(ENTITLEMENT_LOAD_COST)) yield;
     }
   }
   return { effects, effectsTruncated: false };
@@ -98,7 +98,7 @@ function comparisonsOfHost({ name, before, after }: Extract<AccessChange, { type
 }
 
 function accessOf(grant: Grant): Access {
-  return profileOfGrant(grant).access ?? NO_ACCESS;
+  return entitlementOfGrant(grant).access ?? NO_ACCESS;
 }
 
 /** Lists the values that `one` allows and `other` does not. */

@@ -88,8 +88,8 @@ export class ReachedClients {
         '',
         (client, isCandidate) => !isCandidate || this.#addReader(client),
       );
-    yield* candidates.eachHostLackingAddress('', (host, profiles) => {
-      if (profiles.length > 0) this.hosts.add(host);
+    yield* candidates.eachHostLackingAddress('', (host, entitlements) => {
+      if (entitlements.length > 0) this.hosts.add(host);
       return true;
     });
     yield* candidates.eachRange('', (range) => {

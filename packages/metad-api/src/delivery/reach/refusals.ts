@@ -5,7 +5,7 @@ import { isSourcePath } from '../../view/cloud-init.ts';
 import { belowSelf, findMapped, SELF } from '../../view/mapping.ts';
 import { sourcesOf } from '../../view/scope.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
-import { profileOfGrant } from '../readers/candidates.ts';
+import { entitlementOfGrant } from '../readers/candidates.ts';
 import { NEUTRON } from '../request-log/client-record.ts';
 import { findDenial } from '../request-log/reasons.ts';
 import type { Guest } from '../scan/admission.ts';
@@ -130,12 +130,12 @@ function explainHiddenPath(
 ): string | null {
   if (isSourcePath(path) && state.hasBootFiles(host)) return null;
   const { grant, ...origin } = state.grantSourceOf(client) ?? { grant: NO_GRANT };
-  const profile = profileOfGrant(grant, origin);
-  const { access, mapping } = profile;
+  const entitlement = entitlementOfGrant(grant, origin);
+  const { access, mapping } = entitlement;
   if (access === null) return 'the host has neither a mapping nor rules';
   // The request log will classify the real request in the same way. A guest that claims versions is taken for an agent,
   // which reads with an envelope.
-  const denial = findDenial(profile, path, claims !== null);
+  const denial = findDenial(entitlement, path, claims !== null);
   if (denial === null || denial === 'seed') return null;
   if (denial === 'boot') return 'the host has no boot files';
   // The root and the groups of mapping keys below `/self` are answered even if they are empty.
@@ -144,8 +144,8 @@ function explainHiddenPath(
   if ((isAlwaysAnswered || claims !== null) && denial !== 'path')
     return mapping === null ? 'no rule allows the path' : 'the rules allow nothing of the mapping';
   if (isAlwaysAnswered) return null;
-  if (sourcesOf(profile, path).length === 0) return 'the mapping has no such key';
-  return profile.hasRules ? 'no rule allows the path' : 'no target of the mapping contains the path';
+  if (sourcesOf(entitlement, path).length === 0) return 'the mapping has no such key';
+  return entitlement.hasRules ? 'no rule allows the path' : 'no target of the mapping contains the path';
 }
 
 /**

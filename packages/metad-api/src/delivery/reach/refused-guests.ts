@@ -3,7 +3,7 @@ import { quote } from '../../render/quote.ts';
 import { QUERY_COST, type Steps } from '../../steps.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { MAX_CLIENTS_PER_QUERY } from '../peer-queries/peer-query.ts';
-import { awaited, PROFILE_LOAD_COST, type Scan, type Work } from '../scan/scans.ts';
+import { awaited, ENTITLEMENT_LOAD_COST, type Scan, type Work } from '../scan/scans.ts';
 import type { BeforeAndAfter } from './access-state.ts';
 import type { ReachedClients } from './reached-clients.ts';
 import { findNewRefusal, mayRefuseByTokenOrProxy, mayRefuseClient, mayRefuseRange } from './refusals.ts';
@@ -57,7 +57,7 @@ export class RefusedGuests {
     const ranges = new Set<string>();
     for (const range of reached.ranges) {
       if (mayRefuseRange(this.#states, range)) ranges.add(range);
-      if (this.#scan.meter.shouldYieldAfter(4 * PROFILE_LOAD_COST)) yield;
+      if (this.#scan.meter.shouldYieldAfter(4 * ENTITLEMENT_LOAD_COST)) yield;
     }
     if (ranges.size > 0) yield* this.#checkRanges(ranges);
     if (clients.length + ranges.size > 0) this.#noteLosses(ranges);
@@ -91,7 +91,7 @@ export class RefusedGuests {
     const atRisk: string[] = [];
     for (const client of clients) {
       if (mayRefuseClient(this.#states, client)) atRisk.push(client);
-      if (meter.shouldYieldAfter(PROFILE_LOAD_COST)) yield;
+      if (meter.shouldYieldAfter(ENTITLEMENT_LOAD_COST)) yield;
     }
     return atRisk;
   }
@@ -110,7 +110,7 @@ export class RefusedGuests {
         [before, after].some((state) => ranges.has(state.grantSourceOf(client)?.range ?? ''))
       )
         yield* this.#checkClient(client, known);
-      if (this.#scan.meter.shouldYieldAfter(4 * PROFILE_LOAD_COST)) yield;
+      if (this.#scan.meter.shouldYieldAfter(4 * ENTITLEMENT_LOAD_COST)) yield;
     }
   }
 
@@ -123,7 +123,7 @@ export class RefusedGuests {
     const guest = host ?? client;
     if (this.#guests.has(guest)) return;
     for (const request of this.#latestAdmitted(known, boundAt)) {
-      if (meter.shouldYieldAfter(4 * PROFILE_LOAD_COST)) yield;
+      if (meter.shouldYieldAfter(4 * ENTITLEMENT_LOAD_COST)) yield;
       const reason = findNewRefusal(this.#states, request);
       if (reason !== null) return this.#add(guest, reason, request);
       if (request.tokenAndProxy === null && mayRefuseByTokenOrProxy(this.#states, { client, host }))

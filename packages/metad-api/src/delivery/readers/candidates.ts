@@ -4,7 +4,7 @@ import { ALLOW } from '@metad/kv-store/internal/host-model';
 import { BoundedCache } from '../../bounded-cache.ts';
 import { QUERY_COST, type Steps } from '../../steps.ts';
 import { Access } from '../../view/access.ts';
-import { type ClientProfile, compileProfile } from '../../view/client-profiles.ts';
+import { compileEntitlement, type Entitlement } from '../../view/entitlements.ts';
 import { readMapping } from '../../view/mapping.ts';
 import type { Scan } from '../scan/scans.ts';
 
@@ -89,24 +89,24 @@ export class Candidates {
   }
 
   /**
-   * Calls `visit` for each host that has no address in some network. `profiles` are the compiled mappings and rules
+   * Calls `visit` for each host that has no address in some network. `entitlements` are the compiled mappings and rules
    * that the host's next addresses would get, but only the candidates among them.
    */
   *eachHostLackingAddress(
     after: string,
-    visit: (host: string, profiles: readonly ClientProfile[]) => BooleanOrSteps,
+    visit: (host: string, entitlements: readonly Entitlement[]) => BooleanOrSteps,
   ): Steps<void> {
     const { view, meter } = this.#scan;
     for (let last: string | null = after; last !== null; ) {
       const page = view.grants().unbound({ after: last, limit: PAGE_HOSTS });
       for (const name of page.names) {
-        const profiles: ClientProfile[] = [];
+        const entitlements: Entitlement[] = [];
         for (const grant of grantsOfNextAddresses(view.registry().host(name))) {
-          const profile = profileOfGrant(grant);
-          if (profile.access && (yield* resolveBoolean(this.#selection.mayBeAllowed(profile.access))))
-            profiles.push(profile);
+          const entitlement = entitlementOfGrant(grant);
+          if (entitlement.access && (yield* resolveBoolean(this.#selection.mayBeAllowed(entitlement.access))))
+            entitlements.push(entitlement);
         }
-        if (!(yield* resolveBoolean(visit(name, profiles)))) return;
+        if (!(yield* resolveBoolean(visit(name, entitlements)))) return;
         if (meter.shouldYieldAfter(8 * QUERY_COST)) yield;
       }
       last = page.last;
@@ -115,16 +115,19 @@ export class Candidates {
   }
 
   /** Calls `visit` for each range that is a candidate. */
-  *eachRange(after: string, visit: (range: string, profile: ClientProfile) => BooleanOrSteps): Steps<void> {
+  *eachRange(after: string, visit: (range: string, entitlement: Entitlement) => BooleanOrSteps): Steps<void> {
     const { view, meter } = this.#scan;
     for (let last: string | undefined = after; last !== undefined; ) {
       const page = view.registry().names('range', { after: last, limit: PAGE_CLIENTS });
       for (const range of page) {
-        const profile = profileOfGrant(view.registry().range(range) ?? null, { range });
+        const entitlement = entitlementOfGrant(view.registry().range(range) ?? null, { range });
         if (meter.shouldYieldAfter(4 * QUERY_COST)) yield;
-        if (profile.access === null || !(yield* resolveBoolean(this.#selection.mayBeAllowed(profile.access))))
+        if (
+          entitlement.access === null ||
+          !(yield* resolveBoolean(this.#selection.mayBeAllowed(entitlement.access)))
+        )
           continue;
-        if (!(yield* resolveBoolean(visit(range, profile)))) return;
+        if (!(yield* resolveBoolean(visit(range, entitlement)))) return;
       }
       last = page[PAGE_CLIENTS - 1];
     }
@@ -180,13 +183,13 @@ export function overlaps(one: string, other: string): boolean {
 }
 
 /**
- * Compiles a profile from a grant (a mapping with its rules), such as that of a range, or the one that a client had
- * earlier. All such profiles have the id -1, so the id does not tell them apart.
+ * Compiles an entitlement from a grant (a mapping with its rules), such as that of a range, or the one that a client had
+ * earlier. All such entitlements have the id -1, so the id does not tell them apart.
  */
-export function profileOfGrant(
+export function entitlementOfGrant(
   grant: Grant | null,
-  more: Pick<ClientProfile, 'range' | 'boot'> = {},
-): ClientProfile {
+  more: Pick<Entitlement, 'range' | 'boot'> = {},
+): Entitlement {
   const { mapping: leaves = [], rules = null } = grant ?? {};
   const groups = new Set<string>();
   for (const [key] of leaves) for (let up = parentOf(key); up !== null; up = parentOf(up)) groups.add(up);
@@ -195,5 +198,5 @@ export function profileOfGrant(
     '',
     leaves.filter(([key]) => !groups.has(key)),
   );
-  return { ...compileProfile(-1, rules, mapping), ...more };
+  return { ...compileEntitlement(-1, rules, mapping), ...more };
 }

@@ -3,17 +3,17 @@ import type { RegistryView } from '@metad/kv-store/internal';
 import type { Reader } from '../../client/delivery.ts';
 import { MAX_STEP_LEAVES, QUERY_COST, type Steps } from '../../steps.ts';
 import { bootOf, bootPathOf } from '../../view/boot-files.ts';
-import { type ClientProfile, NO_PROFILE } from '../../view/client-profiles.ts';
+import { type Entitlement, NO_ENTITLEMENT } from '../../view/entitlements.ts';
 import { Layers } from '../../view/layers.ts';
 import { LeafReader, METADATA_LIMITS } from '../../view/leaf-reader.ts';
 import { type MappedKey, relativeTo, SELF } from '../../view/mapping.ts';
 import { readableLeaves } from '../../view/readable-leaves.ts';
-import { PROFILE_LOAD_COST, type Scan } from '../scan/scans.ts';
+import { ENTITLEMENT_LOAD_COST, type Scan } from '../scan/scans.ts';
 import { Candidates, overlaps, selectionAt } from './candidates.ts';
 
 // A reader of a path is an address, a host or a range that can see a value at or below that path. `/v1/readers` lists
 // them. `Candidates` first rules out most clients by the texts of their rules. For the others, this file searches the
-// data with the client's real profile: its mapping, rules and boot files. `readers.model.test.ts` compares the result
+// data with the client's real entitlement: its mapping, rules and boot files. `readers.model.test.ts` compares the result
 // with real reads.
 
 /**
@@ -58,10 +58,10 @@ export function* findReaders(
   const mayHaveFiles = fileFilter(scan, path);
   const readers: Reader[] = [];
   let last: ReaderCursor | null = null;
-  /** Adds a reader if one of its profiles sees the path. Returns true to go on, and false once the page is full. */
-  function* add(at: ReaderCursor, profiles: readonly ClientProfile[]): Steps<boolean> {
+  /** Adds a reader if one of its entitlements sees the path. Returns true to go on, and false once the page is full. */
+  function* add(at: ReaderCursor, entitlements: readonly Entitlement[]): Steps<boolean> {
     let visibility: Visibility | null = null;
-    for (const profile of profiles) visibility ??= yield* findVisibility(scan, profile, path);
+    for (const entitlement of entitlements) visibility ??= yield* findVisibility(scan, entitlement, path);
     if (visibility !== null && readers.push({ ...identifyReader(at, registry), ...visibility }) === limit)
       last = at;
     return last === null;
@@ -69,14 +69,14 @@ export function* findReaders(
   for (const kind of READER_KINDS.slice(after === null ? 0 : READER_KINDS.indexOf(after.kind))) {
     const from = kind === after?.kind ? after.name : '';
     if (kind === 'range')
-      yield* candidates.eachRange(from, (name, profile) => add({ kind, name }, [profile]));
+      yield* candidates.eachRange(from, (name, entitlement) => add({ kind, name }, [entitlement]));
     else if (kind === 'unbound')
-      yield* candidates.eachHostLackingAddress(from, (name, profiles) =>
-        add({ kind, name }, withFiles(profiles, { registry, name, path })),
+      yield* candidates.eachHostLackingAddress(from, (name, entitlements) =>
+        add({ kind, name }, withFiles(entitlements, { registry, name, path })),
       );
     else
       yield* candidates.eachClient(kind, from, (name, isCandidate) =>
-        isCandidate || mayHaveFiles(name) ? add({ kind, name }, [scan.profileOf(name)]) : true,
+        isCandidate || mayHaveFiles(name) ? add({ kind, name }, [scan.entitlementOf(name)]) : true,
       );
     if (last !== null) break;
   }
@@ -94,12 +94,14 @@ function identifyReader(
 
 /** Adds the boot files of a host without any address, if they may be at or below the path. */
 function withFiles(
-  profiles: readonly ClientProfile[],
+  entitlements: readonly Entitlement[],
   { registry, name, path }: { readonly registry: RegistryView; readonly name: string; readonly path: string },
-): readonly ClientProfile[] {
+): readonly Entitlement[] {
   const mayShow = overlaps(path, bootPathOf(name)) && registry.host(name)?.addresses.length === 0;
   const boot = mayShow ? bootOf(registry, name, '') : null;
-  return boot === null ? profiles : [...profiles, NO_PROFILE].map((profile) => ({ ...profile, boot }));
+  return boot === null
+    ? entitlements
+    : [...entitlements, NO_ENTITLEMENT].map((entitlement) => ({ ...entitlement, boot }));
 }
 
 /** Returns a test for whether a client may have boot files at or below a path. No rule applies to boot files. */
@@ -114,17 +116,17 @@ function fileFilter({ view }: Scan, path: string): (client: string) => boolean {
 type Visibility = Omit<Reader, 'host' | 'address' | 'range'>;
 
 /** Returns how a client sees the path: by which value, keys, rule and boot files. Null if it sees nothing there. */
-function* findVisibility(scan: Scan, profile: ClientProfile, path: string): Steps<Visibility | null> {
-  const { access, mapping, boot, hasRules } = profile;
-  if (scan.meter.shouldYieldAfter(PROFILE_LOAD_COST)) yield;
+function* findVisibility(scan: Scan, entitlement: Entitlement, path: string): Steps<Visibility | null> {
+  const { access, mapping, boot, hasRules } = entitlement;
+  if (scan.meter.shouldYieldAfter(ENTITLEMENT_LOAD_COST)) yield;
   const files = (boot?.files ?? []).map(({ name }) => name);
   const bootFiles = files.filter((name) => isAtOrBelow(`${bootPathOf(boot?.host ?? '')}/${name}`, path));
   // Data can also be read by their own paths. Only the data at `/self` can't, if the client has a mapping that takes
   // that path.
-  let value = yield* firstLeaf(scan, profile, { path, ...(mapping !== null && { except: SELF }) });
+  let value = yield* firstLeaf(scan, entitlement, { path, ...(mapping !== null && { except: SELF }) });
   const keys: string[] = [];
   for (const key of mapping ?? []) {
-    const shown = keys.length < MAX_KEYS ? yield* firstShownBy(scan, profile, key, path) : null;
+    const shown = keys.length < MAX_KEYS ? yield* firstShownBy(scan, entitlement, key, path) : null;
     if (shown !== null) keys.push(key.key);
     value ??= shown;
   }
@@ -136,7 +138,7 @@ function* findVisibility(scan: Scan, profile: ClientProfile, path: string): Step
 /** Returns the path of the first value at or below `source.path` that the client may read, or null. */
 function* firstLeaf(
   { view, meter }: Scan,
-  { access }: ClientProfile,
+  { access }: Entitlement,
   source: { readonly path: string; readonly except?: string },
 ): Steps<string | null> {
   let found: string | null = null;
@@ -153,7 +155,7 @@ function* firstLeaf(
 /** Returns the path of a value at or below `path` that the client sees under this key of its mapping, or null. */
 function* firstShownBy(
   scan: Scan,
-  profile: ClientProfile,
+  entitlement: Entitlement,
   { targets }: MappedKey,
   path: string,
 ): Steps<string | null> {
@@ -162,18 +164,18 @@ function* firstShownBy(
     const branch = isAtOrBelow(path, target) ? path : target;
     // Nothing can shadow the last layer.
     if (layer === targets.length - 1) {
-      const leaf = yield* firstLeaf(scan, profile, { path: branch });
+      const leaf = yield* firstLeaf(scan, entitlement, { path: branch });
       if (leaf !== null) return leaf;
       continue;
     }
     const reader = new LeafReader(scan.view, LAYER_LIMITS);
-    const leaves = yield* readableLeaves(reader, profile.access, {
+    const leaves = yield* readableLeaves(reader, entitlement.access, {
       path: branch,
       as: branch === ROOT ? '' : branch,
     });
-    const layers = new Layers(new LeafReader(scan.view, METADATA_LIMITS), profile.access, targets);
+    const layers = new Layers(new LeafReader(scan.view, METADATA_LIMITS), entitlement.access, targets);
     for (const [leaf] of leaves) {
-      if (scan.meter.shouldYieldAfter(2 * PROFILE_LOAD_COST)) yield;
+      if (scan.meter.shouldYieldAfter(2 * ENTITLEMENT_LOAD_COST)) yield;
       if (reader.isOverLimit || !(yield* layers.shadows({ layer, path: relativeTo(leaf, target) })))
         return leaf;
     }

@@ -13,7 +13,7 @@ export const REQUEST_KINDS = ['read', 'wait', 'stream'] as const;
 export type RequestKind = (typeof REQUEST_KINDS)[number];
 
 /**
- * What a client's profile keeps it from reading at a path. Null: nothing, so a 404 means that the data are missing.
+ * What a client's entitlement keeps it from reading at a path. Null: nothing, so a 404 means that the data are missing.
  * - `everything`: all paths.
  * - `mapping`: all of its mapping.
  * - `path`: the requested path.
@@ -116,7 +116,7 @@ export class PathEntry implements TokenAndProxy {
   reason: string | null = null;
   /**
    * The `ClientRecord.revision` at which the reason for a 404 was found; 0 for any other reason. The reason depends
-   * only on the client's profile (its mapping, rules and boot files), so it is computed once for each revision.
+   * only on the client's entitlement (its mapping, rules and boot files), so it is computed once for each revision.
    */
   reasonRevision = 0;
   /** The result of `findDenial`, with the `ClientRecord.revision` and the form of request for which it is valid. */
@@ -213,7 +213,7 @@ export class ClientRecord implements GuestStatus {
    * computed again. A change of this client sets it to -1, which matches no epoch.
    */
   epoch: number;
-  /** Counts how often `category` was computed, so it grows after each change of the client's profile. */
+  /** Counts how often `category` was computed, so it grows after each change of the client's entitlement. */
   revision = 1;
   /** The last `revision` at which the client's rules were found to allow something of its mapping. */
   mappedRevision = 0;

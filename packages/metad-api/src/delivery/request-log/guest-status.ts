@@ -4,8 +4,8 @@ import type { Caller } from '../../hosts/callers.ts';
 import type { ApiRequest } from '../../http/api-request.ts';
 import { STATUS_OF } from '../../http/problem.ts';
 import { hasToken } from '../../sessions/sessions.ts';
-import { type ClientProfiles, profileAt } from '../../view/client-profiles.ts';
 import { isSourcePath } from '../../view/cloud-init.ts';
+import { type Entitlements, entitlementAt } from '../../view/entitlements.ts';
 import { SELF } from '../../view/mapping.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { ClientRecord, Denial, PathEntry } from './client-record.ts';
@@ -60,7 +60,7 @@ export class GuestStatusTracker {
   readonly gateways = new KnownGateways();
   readonly #log: RequestLog;
   readonly #feed: ChangeFeed;
-  readonly #profiles: ClientProfiles;
+  readonly #entitlements: Entitlements;
   readonly #proxies: KnownProxies;
   /** By address, the oldest first. */
   readonly #unregistered = new Map<string, Unregistered>();
@@ -71,11 +71,11 @@ export class GuestStatusTracker {
   constructor(parts: {
     readonly log: RequestLog;
     readonly feed: ChangeFeed;
-    readonly profiles: ClientProfiles;
+    readonly entitlements: Entitlements;
   }) {
     this.#log = parts.log;
     this.#feed = parts.feed;
-    this.#profiles = parts.profiles;
+    this.#entitlements = parts.entitlements;
     this.#proxies = new KnownProxies(parts.feed);
     parts.log.onUnregistered = (record) => this.#keepUnregistered(record);
   }
@@ -195,12 +195,12 @@ export class GuestStatusTracker {
   }
 
   #findDenial({ client }: ClientRecord, { path }: PathEntry, hasEnvelope: boolean): Denial {
-    const [feed, profiles] = [this.#feed, this.#profiles];
+    const [feed, entitlements] = [this.#feed, this.#entitlements];
     const at = { version: feed.version, changesKnownTo: feed.publishedVersion };
-    // The read has usually left its profile in one of these caches.
-    const known = isSourcePath(path) ? profiles.known(client, at) : profiles.knownForSelf(client, at);
+    // The read has usually left its entitlement in one of these caches.
+    const known = isSourcePath(path) ? entitlements.known(client, at) : entitlements.knownForSelf(client, at);
     return findDenial(
-      known ?? feed.read((view, version) => profileAt(profiles, client, { ...at, view, version })),
+      known ?? feed.read((view, version) => entitlementAt(entitlements, client, { ...at, view, version })),
       path,
       hasEnvelope,
     );

@@ -4,8 +4,8 @@ import type { Answer } from '../../http/answer.ts';
 import type { Sender } from '../../http/api-request.ts';
 import { STATUS_OF } from '../../http/problem.ts';
 import { hasToken } from '../../sessions/sessions.ts';
-import type { ClientProfile } from '../../view/client-profiles.ts';
 import { bootAt, isSourcePath, seedPath } from '../../view/cloud-init.ts';
+import type { Entitlement } from '../../view/entitlements.ts';
 import { guestAccessOf } from '../../view/guest-access.ts';
 import { SELF } from '../../view/mapping.ts';
 import { sourcesOf } from '../../view/scope.ts';
@@ -45,30 +45,30 @@ export function explainUnknownClient(request: Sender, { via }: Caller): string {
 }
 
 /**
- * Returns the reason for a 404 to a known client. It reads only the profile (the client's mapping, rules and boot
+ * Returns the reason for a 404 to a known client. It reads only the entitlement (the client's mapping, rules and boot
  * files), so its duration reveals nothing about the data.
  */
-export function explainMissing(profile: ClientProfile, path: string): string {
-  if (bootAt(profile, path) !== null) return 'the boot files of the host have nothing at this path';
-  return explainMissingBoot(profile, path) ?? explainMissingData(profile, path);
+export function explainMissing(entitlement: Entitlement, path: string): string {
+  if (bootAt(entitlement, path) !== null) return 'the boot files of the host have nothing at this path';
+  return explainMissingBoot(entitlement, path) ?? explainMissingData(entitlement, path);
 }
 
 /** Returns the reason for a 404 to a known client, if that is its lack of boot files. Otherwise null. */
-export function explainMissingBoot(profile: ClientProfile, path: string): string | null {
-  const denial = findDenial(profile, path);
+export function explainMissingBoot(entitlement: Entitlement, path: string): string | null {
+  const denial = findDenial(entitlement, path);
   if (denial !== 'boot' && denial !== 'seed') return null;
-  if (profile.range !== undefined) return RANGE_WITHOUT_BOOT;
-  const hasSeed = seedPath(profile, path) !== path;
-  return hasSeed ? `${NO_BOOT_FILES}, and ${explainMissingData(profile, path)}` : NO_BOOT_FILES;
+  if (entitlement.range !== undefined) return RANGE_WITHOUT_BOOT;
+  const hasSeed = seedPath(entitlement, path) !== path;
+  return hasSeed ? `${NO_BOOT_FILES}, and ${explainMissingData(entitlement, path)}` : NO_BOOT_FILES;
 }
 
-function explainMissingData(profile: ClientProfile, path: string): string {
-  const { access, hasRules } = profile;
+function explainMissingData(entitlement: Entitlement, path: string): string {
+  const { access, hasRules } = entitlement;
   if (access === null) return 'the host has neither a mapping nor rules';
   // A host without boot files may get its cloud-init documents from a branch of the data, its *seed*. For any other
   // request, `seed` is the path itself.
-  const seed = seedPath(profile, path);
-  const sources = sourcesOf(profile, seed).flatMap(({ targets, below }) =>
+  const seed = seedPath(entitlement, path);
+  const sources = sourcesOf(entitlement, seed).flatMap(({ targets, below }) =>
     targets.map((target) => joinPath(target, below)),
   );
   const readableSources = sources.filter((source) => access.searchPaths(source).length > 0);
@@ -93,22 +93,22 @@ function explainMissingData(profile: ClientProfile, path: string): string {
 }
 
 /**
- * Returns what its profile keeps a client from reading at a path. A client whose rules allow nothing of its mapping can
+ * Returns what its entitlement keeps a client from reading at a path. A client whose rules allow nothing of its mapping can
  * still read other paths. But an envelope tells it at every path that it has no access, and then it uses no answer.
  */
-export function findDenial(profile: ClientProfile, path: string, hasEnvelope = false): Denial {
-  const { access } = profile;
-  if (bootAt(profile, path) !== null) return null;
+export function findDenial(entitlement: Entitlement, path: string, hasEnvelope = false): Denial {
+  const { access } = entitlement;
+  if (bootAt(entitlement, path) !== null) return null;
   const isReadable =
     access !== null &&
-    sourcesOf(profile, path).some(({ targets, below }) =>
+    sourcesOf(entitlement, path).some(({ targets, below }) =>
       targets.some((target) => access.searchPaths(joinPath(target, below)).length > 0),
     );
   if (isSourcePath(path) && !isReadable) return 'boot';
   if (isBootFile(path)) return 'seed';
   if (!access?.allowsAnything) return 'everything';
   const needsMapping = hasEnvelope || path === ROOT || isAtOrBelow(path, SELF);
-  if (needsMapping && guestAccessOf(profile, path) === 'forbidden') return 'mapping';
+  if (needsMapping && guestAccessOf(entitlement, path) === 'forbidden') return 'mapping';
   return isReadable ? null : 'path';
 }
 

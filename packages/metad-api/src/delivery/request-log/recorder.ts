@@ -8,7 +8,7 @@ import { STATUS_OF } from '../../http/problem.ts';
 import { splitTarget } from '../../http/target.ts';
 import type { CacheNotes } from '../../read/cache-notes.ts';
 import { hasToken } from '../../sessions/sessions.ts';
-import { type ClientProfiles, profileAt } from '../../view/client-profiles.ts';
+import { type Entitlements, entitlementAt } from '../../view/entitlements.ts';
 import { FAVICON } from '../../view/mapping.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import { noteClaim } from './claims.ts';
@@ -76,7 +76,7 @@ interface RecorderParts {
   readonly log: RequestLog;
   readonly statuses: GuestStatusTracker;
   readonly feed: ChangeFeed;
-  readonly profiles: ClientProfiles;
+  readonly entitlements: Entitlements;
   readonly callers: Callers;
   readonly onAccess: ((entry: AccessEntry) => void) | undefined;
 }
@@ -252,18 +252,18 @@ export class Recorder {
   }
 
   /**
-   * Returns the reason for an error. The reason for a 404 is reused until the client's profile (its mapping, rules and
+   * Returns the reason for an error. The reason for a 404 is reused until the client's entitlement (its mapping, rules and
    * boot files) changes.
    */
   #explain(tracked: TrackedRequest, error: ErrorResponse): string {
     const { answer, isWithdrawn, record, entry } = error;
-    const dependsOnlyOnProfile =
+    const dependsOnlyOnEntitlement =
       answer.status === STATUS_OF.notFound &&
       !isWithdrawn &&
       record !== null &&
       record.category.type !== 'nobody';
-    const isReasonCached = dependsOnlyOnProfile && entry?.reasonRevision === record.revision;
-    if (entry !== null) entry.reasonRevision = dependsOnlyOnProfile ? record.revision : 0;
+    const isReasonCached = dependsOnlyOnEntitlement && entry?.reasonRevision === record.revision;
+    if (entry !== null) entry.reasonRevision = dependsOnlyOnEntitlement ? record.revision : 0;
     return (
       (isReasonCached ? entry.reason : null) ?? this.#log.intern(shortened(this.#findReason(tracked, error)))
     );
@@ -281,13 +281,13 @@ export class Recorder {
     if (path === null || (request.method !== 'GET' && request.method !== 'HEAD'))
       return 'there is no such service for this client';
     if (record?.category.type === 'nobody') return explainUnknownClient(request, caller);
-    const { feed, profiles } = this.#parts;
+    const { feed, entitlements } = this.#parts;
     const changesKnownTo = feed.publishedVersion;
-    const profile = feed.read((view, version) =>
-      profileAt(profiles, client, { view, version, changesKnownTo }),
+    const entitlement = feed.read((view, version) =>
+      entitlementAt(entitlements, client, { view, version, changesKnownTo }),
     );
-    const isUnknownClient = record === null && profile.access === null && profile.boot === undefined;
-    return isUnknownClient ? explainUnknownClient(request, caller) : explainMissing(profile, path);
+    const isUnknownClient = record === null && entitlement.access === null && entitlement.boot === undefined;
+    return isUnknownClient ? explainUnknownClient(request, caller) : explainMissing(entitlement, path);
   }
 
   #logAccess(

@@ -1,6 +1,6 @@
 import type { Change, StateView, Version } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
-import { type ClientProfiles, followsRanges } from '../../view/client-profiles.ts';
+import { type Entitlements, followsRanges } from '../../view/entitlements.ts';
 import { findRange } from '../../view/ranges.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
@@ -55,7 +55,7 @@ export class RequestLog {
   /** The reads that hosts made from addresses that they have since lost. */
   readonly former: FormerRecords;
   readonly #feed: ChangeFeed;
-  readonly #profiles: ClientProfiles;
+  readonly #entitlements: Entitlements;
   readonly #clock: Clock;
   readonly #limits: RequestLimits;
   readonly #quota: Quota;
@@ -76,12 +76,12 @@ export class RequestLog {
 
   constructor(parts: {
     readonly feed: ChangeFeed;
-    readonly profiles: ClientProfiles;
+    readonly entitlements: Entitlements;
     readonly clock: Clock;
     readonly limits?: RequestLimits | undefined;
   }) {
     this.#feed = parts.feed;
-    this.#profiles = parts.profiles;
+    this.#entitlements = parts.entitlements;
     this.#clock = parts.clock;
     this.#limits = parts.limits ?? REQUEST_LIMITS;
     this.#quota = new Quota(this.#limits);
@@ -249,8 +249,8 @@ export class RequestLog {
   #categoryOf(client: string): ClientCategory {
     if (client.startsWith(UNIDENTIFIED)) return { type: 'nobody', group: this.intern(networkNameOf(client)) };
     const { version, publishedVersion: changesKnownTo } = this.#feed;
-    const profile = this.#profiles.knownForSelf(client, { version, changesKnownTo });
-    if (profile !== null && !followsRanges(profile)) return REGISTERED;
+    const entitlement = this.#entitlements.knownForSelf(client, { version, changesKnownTo });
+    if (entitlement !== null && !followsRanges(entitlement)) return REGISTERED;
     return this.#feed.read((view) => {
       if (isRegistered(view, client)) return REGISTERED;
       const range = findRange(view.registry(), client)?.name;

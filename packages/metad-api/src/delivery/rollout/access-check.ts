@@ -1,10 +1,10 @@
 import type { Steps } from '../../steps.ts';
-import type { ClientProfile } from '../../view/client-profiles.ts';
 import { bootAt } from '../../view/cloud-init.ts';
+import type { Entitlement } from '../../view/entitlements.ts';
 import { type GuestAccess, guestAccessOf } from '../../view/guest-access.ts';
 import { latestClaimsOf } from '../peer-queries/claimed-paths.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
-import { PROFILE_LOAD_COST } from '../scan/scans.ts';
+import { ENTITLEMENT_LOAD_COST } from '../scan/scans.ts';
 import { type AppliedResult, strongestOf } from './applied-check.ts';
 import { type Machine, successorOf } from './machine.ts';
 import type { Past } from './past.ts';
@@ -31,11 +31,11 @@ export class AccessCheck {
   }
 
   *evaluate(): Steps<AppliedResult> {
-    const { profiles, scan } = this.#past;
+    const { entitlements, scan } = this.#past;
     const results: AppliedResult[] = [];
     for (const read of this.#reads) {
-      if (profiles.hasConstantProfile(this.#machine, this.#clientOf(read))) continue;
-      if (scan.meter.shouldYieldAfter(4 * PROFILE_LOAD_COST)) yield;
+      if (entitlements.hasConstantEntitlement(this.#machine, this.#clientOf(read))) continue;
+      if (scan.meter.shouldYieldAfter(4 * ENTITLEMENT_LOAD_COST)) yield;
       results.push(this.#evaluateRead(read));
     }
     return strongestOf(results);
@@ -60,7 +60,7 @@ export class AccessCheck {
     // `checkRelease` handles a version that has taken the address.
     if (!this.#hasAddress(read, version)) return NONE;
     // A guest reads its boot files once, and has nothing to keep up to date.
-    if ([version - 1, version].some((one) => bootAt(this.#profileAt(read, one), read.path) !== null))
+    if ([version - 1, version].some((one) => bootAt(this.#entitlementAt(read, one), read.path) !== null))
       return NONE;
     const before = this.#accessAt(read, version - 1);
     if (before === this.#accessAt(read, version)) return NONE;
@@ -92,24 +92,24 @@ export class AccessCheck {
       return access === 'own' ? null : `it has lost the address ${this.#clientOf(read)}`;
     if (access === 'none') return 'it has neither a mapping nor rules';
     if (access !== 'forbidden') return null;
-    const { mapping } = this.#profileAt(read, version);
+    const { mapping } = this.#entitlementAt(read, version);
     return mapping === null ? 'it has no mapping' : 'its rules allow nothing of its mapping';
   }
 
   #accessAt(read: SeenRequest, version: number): GuestAccess {
-    return guestAccessOf(this.#profileAt(read, version), read.path);
+    return guestAccessOf(this.#entitlementAt(read, version), read.path);
   }
 
-  /** Returns the profile with which an address was served at a version, whether or not the machine had it then. */
-  #profileAt(read: SeenRequest, version: number): ClientProfile {
+  /** Returns the entitlement with which an address was served at a version, whether or not the machine had it then. */
+  #entitlementAt(read: SeenRequest, version: number): Entitlement {
     const client = this.#clientOf(read);
     const address = { name: null, host: null, clients: new Map([[client, undefined]]) };
     const owner = this.#hasAddress(read, version) ? this.#machine : address;
-    return this.#past.profiles.profileAt(owner, client, at(version));
+    return this.#past.entitlements.entitlementAt(owner, client, at(version));
   }
 
   #hasAddress(read: SeenRequest, version: number): boolean {
-    return this.#past.profiles.hasAddress(this.#machine, this.#clientOf(read), version);
+    return this.#past.entitlements.hasAddress(this.#machine, this.#clientOf(read), version);
   }
 
   #clientOf({ client }: SeenRequest): string {

@@ -140,10 +140,10 @@ export class AdmissionCheck {
   }
 
   #admissionAt(version: number): Admission {
-    const { profiles } = this.#past;
+    const { entitlements } = this.#past;
     return new Admission({
       policy: this.#policy,
-      record: (kind, name) => profiles.recordAt(kind, name, at(version)),
+      record: (kind, name) => entitlements.recordAt(kind, name, at(version)),
     });
   }
 }

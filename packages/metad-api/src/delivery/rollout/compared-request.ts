@@ -1,24 +1,24 @@
 import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
 import { answerKey } from '../../read/answer-keys.ts';
-import type { ClientProfile } from '../../view/client-profiles.ts';
+import type { Entitlement } from '../../view/entitlements.ts';
 import { belowSelf, findMapped, type MappedKey, SELF } from '../../view/mapping.ts';
 import { isDocument } from './past.ts';
 
 /**
- * A request whose answers before and after a version are compared. The client had the profile (mapping, rules and boot
- * files) `before`, and has the profile `after`. They are the same object if the profile has not changed.
+ * A request whose answers before and after a version are compared. The client had the entitlement (mapping, rules and boot
+ * files) `before`, and has the entitlement `after`. They are the same object if the entitlement has not changed.
  */
 export interface ComparedRequest {
   readonly path: string;
-  readonly before: ClientProfile;
-  readonly after: ClientProfile;
+  readonly before: Entitlement;
+  readonly after: Entitlement;
 }
 
 const FORM = { format: 'text', pretty: false } as const;
 
-/** Returns the cache keys of the answer under both profiles. Equal keys mean equal answers for equal data. */
+/** Returns the cache keys of the answer under both entitlements. Equal keys mean equal answers for equal data. */
 export function keysOf({ path, before, after }: ComparedRequest): string[] {
-  return [before, after].map((profile) => answerKey(profile, { path, form: FORM }));
+  return [before, after].map((entitlement) => answerKey(entitlement, { path, form: FORM }));
 }
 
 /**
@@ -26,7 +26,7 @@ export function keysOf({ path, before, after }: ComparedRequest): string[] {
  * `role`, the parts of `/self` are `/self/node` and `/self/role`. Each part can be compared by itself, and may have
  * been sent by itself.
  *
- * A part on which both profiles agree gets one profile as `before` and `after`. If the profile is unchanged, the root
+ * A part on which both entitlements agree gets one entitlement as `before` and `after`. If the entitlement is unchanged, the root
  * as a part stands for everything but `/self`.
  */
 export function split(request: ComparedRequest): ComparedRequest[] {
@@ -54,8 +54,8 @@ export function split(request: ComparedRequest): ComparedRequest[] {
 }
 
 function partAt(path: string, { before, after }: ComparedRequest): ComparedRequest {
-  const profilesAgree = before === after || new Set(keysOf({ path, before, after })).size === 1;
-  return { path, before: profilesAgree ? after : before, after };
+  const entitlementsAgree = before === after || new Set(keysOf({ path, before, after })).size === 1;
+  return { path, before: entitlementsAgree ? after : before, after };
 }
 
 /**

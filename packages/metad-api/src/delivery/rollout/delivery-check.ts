@@ -1,12 +1,12 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store';
 import type { Steps } from '../../steps.ts';
-import { type ClientProfile, NO_PROFILE } from '../../view/client-profiles.ts';
+import { type Entitlement, NO_ENTITLEMENT } from '../../view/entitlements.ts';
 import { SELF } from '../../view/mapping.ts';
 import { scopeOf } from '../../view/scope.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { overlaps } from '../readers/candidates.ts';
 import { MAX_EARLIER_VERSIONS } from '../request-log/client-record.ts';
-import { PROFILE_LOAD_COST } from '../scan/scans.ts';
+import { ENTITLEMENT_LOAD_COST } from '../scan/scans.ts';
 import type { ComparedRequest } from './compared-request.ts';
 import { clientsOf, type Machine, successorOf } from './machine.ts';
 import { isDocument, type Past, type PastRequest } from './past.ts';
@@ -76,7 +76,7 @@ const BOOT_PATHS = [
  * - A response for `/roles/web/release` at version 45 counts too, if the value was still 2.
  * - A response with a later value, such as 3, does not count. The machine is then superseded.
  *
- * The version may also change a *profile*: the mapping, rules and boot files of an address.
+ * The version may also change an *entitlement*: the mapping, rules and boot files of an address.
  */
 export class DeliveryCheck {
   readonly #change: VersionChange;
@@ -84,8 +84,8 @@ export class DeliveryCheck {
   readonly #machine: Machine;
   /** Newest first. */
   readonly #reads: readonly SeenRequest[];
-  /** The profiles of the addresses whose profile is the same throughout the timeline. */
-  readonly #constantProfiles = new Map<string, ClientProfile>();
+  /** The entitlements of the addresses whose entitlement is the same throughout the timeline. */
+  readonly #constantEntitlements = new Map<string, Entitlement>();
   #responses: readonly SentResponse[] | null = null;
   /** A read that was sent a difference. */
   #proof: SeenRequest | null = null;
@@ -130,7 +130,7 @@ export class DeliveryCheck {
   }
 
   /**
-   * Proves `hasAllChanges` for most hosts at a fraction of its cost. It applies if there is only one case, the profile is
+   * Proves `hasAllChanges` for most hosts at a fraction of its cost. It applies if there is only one case, the entitlement is
    * unchanged, and no mapping key merges several paths (has *layers*). Then the differences in any answer are just the
    * changed leaves. False means only that this proof fails.
    */
@@ -146,10 +146,10 @@ export class DeliveryCheck {
       !transition.isUntouchedSince(request)
     )
       return false;
-    if (this.#past.scan.meter.shouldYieldAfter(PROFILE_LOAD_COST)) yield;
+    if (this.#past.scan.meter.shouldYieldAfter(ENTITLEMENT_LOAD_COST)) yield;
     const scopes = this.#allResponses()
-      .filter(({ profile, path }) => profile === request.after && !isDocument(profile, path))
-      .map(({ profile, path }) => scopeOf(profile, path));
+      .filter(({ entitlement, path }) => entitlement === request.after && !isDocument(entitlement, path))
+      .map(({ entitlement, path }) => scopeOf(entitlement, path));
     return !(yield* transition.leaves.some(access, ROOT, (leaf) => !scopes.some((one) => one.shows(leaf))));
   }
 
@@ -171,15 +171,15 @@ export class DeliveryCheck {
 
   /** Finds a difference in the answer for `path` that none of the responses shows. Returns null if all were sent. */
   *#findMiss(client: string, path: string, responses: readonly SentResponse[]): Steps<MissedChange | null> {
-    if (this.#past.scan.meter.shouldYieldAfter(PROFILE_LOAD_COST)) yield;
+    if (this.#past.scan.meter.shouldYieldAfter(ENTITLEMENT_LOAD_COST)) yield;
     for (const wholeCase of this.#casesOf(client, path)) {
       const { request, transition } = wholeCase;
       // Most versions change only data, and most hosts repeat their request. Then one response covers the whole
       // request, and it need not be split into parts.
-      const hasSameProfile = request.before === request.after;
-      if (hasSameProfile && !(yield* transition.wouldEndLongPoll(request))) continue;
+      const hasSameEntitlement = request.before === request.after;
+      if (hasSameEntitlement && !(yield* transition.wouldEndLongPoll(request))) continue;
       const isSent =
-        hasSameProfile &&
+        hasSameEntitlement &&
         this.#findIntactResponse(wholeCase, responsesCovering(request, responses)) !== undefined;
       for (const part of isSent ? [request] : yield* transition.partsOf(request)) {
         const miss = yield* this.#findMissIn({ client, request: part, transition }, responses);
@@ -205,7 +205,7 @@ export class DeliveryCheck {
     if (
       countsAsChanged &&
       responses.length === 0 &&
-      this.#constantProfiles.has(client) &&
+      this.#constantEntitlements.has(client) &&
       transition.isUntouchedSince(request)
     )
       return { ...part, difference: null };
@@ -264,14 +264,17 @@ export class DeliveryCheck {
     )
       return unknown("it was sent a later version, which can't be compared with this one");
     if (difference?.type !== 'value') return { type: 'behind', read };
-    // Later data or a later profile may have replaced the change. First vary only the data, and keep the request's
-    // profile. That order matters for a host that was created after the version: it had no profile at the versions
+    // Later data or a later entitlement may have replaced the change. First vary only the data, and keep the request's
+    // entitlement. That order matters for a host that was created after the version: it had no entitlement at the versions
     // before its creation, so the second search could blame one of those versions.
-    for (const profileAt of [() => request.after, (moment: Moment) => this.#profileAt(client, moment)]) {
+    for (const entitlementAt of [
+      () => request.after,
+      (moment: Moment) => this.#entitlementAt(client, moment),
+    ]) {
       const showsAt = (version: number): Steps<boolean> =>
         showsDifference(
           this.#past,
-          { path: request.path, profile: profileAt(at(version)), moment: at(version) },
+          { path: request.path, entitlement: entitlementAt(at(version)), moment: at(version) },
           difference,
           miss,
         );
@@ -287,50 +290,52 @@ export class DeliveryCheck {
 
   /**
    * Returns the cases to check for a request: the version as it was written, and also its effect on the present state
-   * if the profile or the data have changed since.
+   * if the entitlement or the data have changed since.
    */
   #casesOf(client: string, path: string): RequestCase[] {
     const { asWritten, asOfNow, moments } = this.#change;
-    const { profiles, timeline } = this.#past;
-    const after = this.#profileAt(client, asWritten.after);
+    const { entitlements, timeline } = this.#past;
+    const after = this.#entitlementAt(client, asWritten.after);
     const isNewAddress =
-      !profiles.hasAddress(this.#machine, client, timeline.version - 1) &&
-      profiles.hasAddress(this.#machine, client, timeline.version);
-    const before = this.#profileAt(client, moments.before);
+      !entitlements.hasAddress(this.#machine, client, timeline.version - 1) &&
+      entitlements.hasAddress(this.#machine, client, timeline.version);
+    const before = this.#entitlementAt(client, moments.before);
     // Before the version gave it this address, the machine may have asked from it as an unknown client, or as the guest
     // of a range.
-    const profilesBefore = isNewAddress
-      ? new Set([NO_PROFILE, profiles.ofRange(client, moments.before), before])
+    const entitlementsBefore = isNewAddress
+      ? new Set([NO_ENTITLEMENT, entitlements.ofRange(client, moments.before), before])
       : [before];
-    const cases = [...profilesBefore].map((one) => ({
+    const cases = [...entitlementsBefore].map((one) => ({
       client,
       transition: asWritten,
       request: { path, before: one, after },
     }));
     if (timeline.hasUnknownChanges) return cases;
-    const present = this.#profileAt(client, moments.present);
+    const present = this.#entitlementAt(client, moments.present);
     const seesLaterChanges = (): boolean =>
-      [present, before].some((profile) =>
-        scopeOf(profile, path).interests.some((branch) => this.#past.data.changedLater.mayBeIn(branch)),
+      [present, before].some((entitlement) =>
+        scopeOf(entitlement, path).interests.some((branch) => this.#past.data.changedLater.mayBeIn(branch)),
       );
     if (present !== after || (!this.#past.data.changedLater.isEmpty && seesLaterChanges())) {
-      const request = { path, before: this.#profileAt(client, moments.reverted), after: present };
+      const request = { path, before: this.#entitlementAt(client, moments.reverted), after: present };
       for (const transition of asOfNow) cases.push({ client, transition, request });
     }
     return cases;
   }
 
-  #profileAt(client: string, moment: Moment): ClientProfile {
-    const { profiles } = this.#past;
-    const profile = this.#constantProfiles.get(client) ?? profiles.profileAt(this.#machine, client, moment);
-    if (profiles.hasConstantProfile(this.#machine, client)) this.#constantProfiles.set(client, profile);
-    return profile;
+  #entitlementAt(client: string, moment: Moment): Entitlement {
+    const { entitlements } = this.#past;
+    const entitlement =
+      this.#constantEntitlements.get(client) ?? entitlements.entitlementAt(this.#machine, client, moment);
+    if (entitlements.hasConstantEntitlement(this.#machine, client))
+      this.#constantEntitlements.set(client, entitlement);
+    return entitlement;
   }
 
   /** Returns the responses that the machine was sent at the version or later, those of the newest read first. */
   #allResponses(): readonly SentResponse[] {
     if (this.#responses !== null) return this.#responses;
-    const { timeline, profiles, scan } = this.#past;
+    const { timeline, entitlements, scan } = this.#past;
     // A response after this version proves nothing: it is newer than the scan, or follows a version whose changes are
     // not known.
     const last = Math.min(scan.version, timeline.laterUnknownVersion - 1);
@@ -343,9 +348,9 @@ export class DeliveryCheck {
       const ends = [timeline.version, last].map((end) => Math.max(sameSince, Math.min(sentVersion, end)));
       for (const version of new Set(ends.concat(earlierVersions ?? []))) {
         if (version < Math.max(timeline.version, read.since) || version > last) continue;
-        if (!profiles.hasAddress(this.#machine, client, version)) continue;
+        if (!entitlements.hasAddress(this.#machine, client, version)) continue;
         const moment = at(version);
-        responses.push({ read, version, path, moment, profile: this.#profileAt(client, moment) });
+        responses.push({ read, version, path, moment, entitlement: this.#entitlementAt(client, moment) });
       }
     }
     this.#responses = responses;
@@ -368,7 +373,7 @@ export class DeliveryCheck {
   }
 }
 
-/** Returns the responses that include the whole answer to a request, under the same profile. */
+/** Returns the responses that include the whole answer to a request, under the same entitlement. */
 function responsesCovering(
   { path, after }: ComparedRequest,
   responses: readonly SentResponse[],
@@ -376,7 +381,7 @@ function responsesCovering(
   const covers = (response: SentResponse): boolean =>
     response.path === path ||
     (isAtOrBelow(path, response.path) && !isDocument(after, path) && !isDocument(after, response.path));
-  return responses.filter((response) => response.profile === after && covers(response));
+  return responses.filter((response) => response.entitlement === after && covers(response));
 }
 
 /**

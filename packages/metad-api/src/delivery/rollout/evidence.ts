@@ -207,8 +207,8 @@ export class Evidence {
    * matter, because data never show in the documents that are made from boot files.
    */
   #hasSameBoot({ name }: Machine): boolean {
-    const { scan, timeline, profiles } = this.#past;
-    if (name === null || timeline.hasUnknownChanges || profiles.hosts.get(name)) return false;
+    const { scan, timeline, entitlements } = this.#past;
+    if (name === null || timeline.hasUnknownChanges || entitlements.hosts.get(name)) return false;
     return scan.view.registry().files(name).length > 0;
   }
 }

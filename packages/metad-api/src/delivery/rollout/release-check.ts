@@ -6,7 +6,7 @@ import { guestAccessOf } from '../../view/guest-access.ts';
 import { latestClaimsOf, owesClaim } from '../peer-queries/claimed-paths.ts';
 import type { SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { machineOf } from '../request-log/former-records.ts';
-import { PROFILE_LOAD_COST } from '../scan/scans.ts';
+import { ENTITLEMENT_LOAD_COST } from '../scan/scans.ts';
 import type { AppliedResult } from './applied-check.ts';
 import type { Past } from './past.ts';
 import { at, findEnd } from './timeline.ts';
@@ -30,17 +30,17 @@ export interface Release {
 
 /** Finds the releases of the version. */
 export function* findReleases(past: Past): Steps<Release[]> {
-  const { timeline, profiles, scan } = past;
+  const { timeline, entitlements, scan } = past;
   const releases: Release[] = [];
   for (const [name, changes] of timeline.rows('host')) {
     if (scan.meter.shouldYieldAfter(2 * QUERY_COST)) yield;
     if (!timeline.isChangedByVersion(changes)) continue;
-    const [host, after] = [-1, 0].map((step) => profiles.hostAt(name, at(timeline.version + step)));
+    const [host, after] = [-1, 0].map((step) => entitlements.hostAt(name, at(timeline.version + step)));
     const isRemoved = after?.id !== host?.id;
     if (!host?.isRegistered || (!isRemoved && after?.addresses.length !== 0)) continue;
     const addresses = host.addresses.filter((client) => lacksGrant(past, client, timeline.version));
     if (addresses.length > 0) releases.push({ name, host, addresses, isRemoved });
-    if (scan.meter.shouldYieldAfter(host.addresses.length * PROFILE_LOAD_COST)) yield;
+    if (scan.meter.shouldYieldAfter(host.addresses.length * ENTITLEMENT_LOAD_COST)) yield;
   }
   return releases;
 }
@@ -95,8 +95,8 @@ function mayAskAgain({ path, open, time, queriedAt }: SeenRequest, reads: readon
 }
 
 /** Whether an address had no host, mapping or rules at a version. A range may have served it. */
-function lacksGrant({ profiles }: Past, client: string, version: number): boolean {
+function lacksGrant({ entitlements }: Past, client: string, version: number): boolean {
   const address = { name: null, host: null, clients: new Map([[client, undefined]]) };
-  const access = guestAccessOf(profiles.profileAt(address, client, at(version)), ROOT);
+  const access = guestAccessOf(entitlements.entitlementAt(address, client, at(version)), ROOT);
   return access === 'none' || access === 'range';
 }

@@ -10,7 +10,7 @@ import { ChangedLeaves } from '../readers/changed-leaves.ts';
 import { UNIDENTIFIED } from '../request-log/client-record.ts';
 import { machineOf } from '../request-log/former-records.ts';
 import { isRegistered, KEPT_MS } from '../request-log/request-log.ts';
-import { awaited, PROFILE_LOAD_COST, type Scan, type Work } from '../scan/scans.ts';
+import { awaited, ENTITLEMENT_LOAD_COST, type Scan, type Work } from '../scan/scans.ts';
 import { AccessCheck } from './access-check.ts';
 import { AdmissionCheck } from './admission-check.ts';
 import { AppliedCheck, strongestOf } from './applied-check.ts';
@@ -137,7 +137,7 @@ export class Rollout {
     );
     const gap = evidence.findLossWithin(FAIL_OVER_MS);
     for (const release of releases) {
-      if (this.#scan.meter.shouldYieldAfter(4 * PROFILE_LOAD_COST)) yield;
+      if (this.#scan.meter.shouldYieldAfter(4 * ENTITLEMENT_LOAD_COST)) yield;
       const result = checkRelease(past, release, seen);
       const who = { host: release.name, address: null, range: null };
       if (result.type === 'lockedOut') this.#tally.addFailed(who, result.read, { lockout: result.cause });
@@ -175,7 +175,7 @@ export class Rollout {
    */
   *#findSubjects(candidates: Candidates): Steps<Map<string, Subject>> {
     const { view, meter } = this.#scan;
-    const { profiles, timeline } = this.#change.past;
+    const { entitlements, timeline } = this.#change.past;
     // By host name or by address. The keys can't collide, because no name of a host is an address.
     const subjects = new Map<string, Subject>();
     const addHost = (name: string): Subject => {
@@ -195,7 +195,7 @@ export class Rollout {
     );
     // First the addresses whose mapping or rules the version or a later one has changed. Their present rules don't tell
     // what they could read at the version.
-    for (const [client, isChangedByVersion] of profiles.clients) {
+    for (const [client, isChangedByVersion] of entitlements.clients) {
       // An address that has lost its own mapping and rules is still served if a range contains it.
       const isServed = (): boolean =>
         isRegistered(view, client) || findRange(view.registry(), client) !== null;
@@ -205,8 +205,8 @@ export class Rollout {
     }
     // Then the hosts whose record or boot files have changed. Such a host may have released an address through which
     // the version concerned it. The present addresses would not lead to that host, so it is added by its name.
-    const mayConcernFormerAddress = this.#mayChangeData || [...profiles.clients.values()].includes(true);
-    for (const [name, isChangedByVersion] of profiles.hosts) {
+    const mayConcernFormerAddress = this.#mayChangeData || [...entitlements.clients.values()].includes(true);
+    for (const [name, isChangedByVersion] of entitlements.hosts) {
       if ((isChangedByVersion || mayConcernFormerAddress) && view.registry().row('host', name) !== undefined)
         addHost(name);
       if (meter.shouldYieldAfter(QUERY_COST)) yield;
@@ -221,8 +221,12 @@ export class Rollout {
       !(isCandidate || timeline.hasUnknownChanges || admissionCheck.mayConcern(client)) || addClient(client);
     // The addresses of hosts, and those without a host.
     for (const kind of ['address', 'unnamed'] as const) yield* candidates.eachClient(kind, '', visit);
-    yield* candidates.eachHostLackingAddress('', (name, candidateProfiles) => {
-      if (candidateProfiles.length > 0 || timeline.hasUnknownChanges || admissionCheck.changesSharedSettings)
+    yield* candidates.eachHostLackingAddress('', (name, candidateEntitlements) => {
+      if (
+        candidateEntitlements.length > 0 ||
+        timeline.hasUnknownChanges ||
+        admissionCheck.changesSharedSettings
+      )
         addHost(name);
       return true;
     });
@@ -249,7 +253,7 @@ export class Rollout {
     checked: ReadonlyMap<string, Subject>,
   ): Work<void> {
     const { view, meter } = this.#scan;
-    const { timeline, profiles } = this.#change.past;
+    const { timeline, entitlements } = this.#change.past;
     const ranges = new Set<string>();
     for (const [range, changes] of timeline.rows('range'))
       if (this.#mayChangeData || timeline.isChangedByVersion(changes)) ranges.add(range);
@@ -274,9 +278,9 @@ export class Rollout {
       const { present, before } = this.#change.moments;
       // The address counts if it is in a range now, or was in one just before or just after the version.
       const range = [present, before, this.#change.asWritten.after]
-        .map((moment) => profiles.profileAt(machine, client, moment).range)
+        .map((moment) => entitlements.entitlementAt(machine, client, moment).range)
         .find((name) => name !== undefined);
-      if (meter.shouldYieldAfter(4 * PROFILE_LOAD_COST)) yield;
+      if (meter.shouldYieldAfter(4 * ENTITLEMENT_LOAD_COST)) yield;
       if (range !== undefined) yield* this.#classify(machine, { evidence, seen, range });
     }
     const { pauseMs } = this.#options;

@@ -41,7 +41,7 @@ export function* showsDifference(
   if (isDocument(request.after, request.path) && path !== response.path) {
     const isSameUserData =
       [path, response.path].every((one) => USER_DATA.test(one)) &&
-      isDocument(response.profile, response.path);
+      isDocument(response.entitlement, response.path);
     return isSameUserData && (yield* past.readAsText(response)) === value;
   }
   const shown = yield* past.valueIn(response, path);
@@ -49,7 +49,7 @@ export function* showsDifference(
   if (value !== null && leaf !== null && transition.leaves.has(leaf)) return false;
   // The response has another value here, but the version has only made this value visible. So a later version may
   // change it, as long as the response still has all that the version did write.
-  const [boot, laterBoot] = [bootAt(request.after, path), bootAt(response.profile, path)];
+  const [boot, laterBoot] = [bootAt(request.after, path), bootAt(response.entitlement, path)];
   if (boot !== null && laterBoot !== null) return keepsBoot(request.before.boot, boot, laterBoot);
   if ((yield* past.valueIn({ ...response, moment: transition.after }, path)) !== value) return false;
   const { access } = request.after;
@@ -75,7 +75,7 @@ function* showsByLeaf(
   const isWrittenByVersion = transition.leaves.has(leaf);
   if (value !== null && (isWrittenByVersion || !showsNow)) return showsNow;
   const showedBefore = yield* past.showsLeaf(
-    { path: response.path, profile: request.before, moment: transition.before },
+    { path: response.path, entitlement: request.before, moment: transition.before },
     leaf,
   );
   return value === null ? showedBefore && (isWrittenByVersion || !showsNow) : !showedBefore;

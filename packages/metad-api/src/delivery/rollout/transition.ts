@@ -4,9 +4,9 @@ import { isSameResult, type ReadResult } from '../../render/read-result.ts';
 import { QUERY_COST, type Steps } from '../../steps.ts';
 import { type MappedSource, relativeTo, SELF } from '../../view/mapping.ts';
 import { onlySourceOf, scopeOf, sourcesOf } from '../../view/scope.ts';
-import { type DataChanges, ProfileComparison } from '../../wait/profile-comparison.ts';
+import { type DataChanges, EntitlementComparison } from '../../wait/entitlement-comparison.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';
-import { PROFILE_LOAD_COST } from '../scan/scans.ts';
+import { ENTITLEMENT_LOAD_COST } from '../scan/scans.ts';
 import { type ComparedRequest, keysOf, split } from './compared-request.ts';
 import { isDocument, type Past, type PastRequest } from './past.ts';
 import type { Moment } from './timeline.ts';
@@ -39,8 +39,8 @@ const MAX_KNOWN_DIFFERENCES = 50_000;
  *
  *     { type: 'value', path: '/self/role/release', value: '2', leaf: '/roles/web/release' }
  *
- * `ProfileComparison`, the code that ends long polls, decides whether the step concerns a request at all. So there is
- * no second model of what a request shows. A *profile* is a client's mapping, rules and boot files. The *layers* of a
+ * `EntitlementComparison`, the code that ends long polls, decides whether the step concerns a request at all. So there is
+ * no second model of what a request shows. An *entitlement* is a client's mapping, rules and boot files. The *layers* of a
  * mapping key are several paths of the data that it merges.
  */
 export class Transition implements DataChanges {
@@ -57,7 +57,7 @@ export class Transition implements DataChanges {
   readonly #appeared: ReadonlySet<string>;
   /** Caches the results of `#compare`. */
   readonly #differenceCache = new BoundedCache<readonly Difference[]>({ maxWeight: MAX_KNOWN_DIFFERENCES });
-  #comparison: ProfileComparison;
+  #comparison: EntitlementComparison;
 
   private constructor(
     past: Past,
@@ -87,7 +87,7 @@ export class Transition implements DataChanges {
     return new Transition(past, { before, after, leaves, overwritten, appeared });
   }
 
-  /** For `DataChanges`: `ProfileComparison` gets the changed leaves from here. */
+  /** For `DataChanges`: `EntitlementComparison` gets the changed leaves from here. */
   someLeaf(
     interests: readonly string[],
     _since: number,
@@ -130,7 +130,7 @@ export class Transition implements DataChanges {
     const { path, before, after } = part;
     const { data, timeline, scan } = this.#past;
     if (timeline.hasUnknownChanges) return yield* visit({ type: 'unknown', path });
-    // `target` is set if the profile is unchanged and the answer comes from one branch of the data or one mapping key.
+    // `target` is set if the entitlement is unchanged and the answer comes from one branch of the data or one mapping key.
     // `secondLayer` is set if that key has layers. Without a target, or with layers, the old and the new answer are
     // read.
     const source = before === after ? onlySourceOf(after, path) : null;
@@ -173,7 +173,7 @@ export class Transition implements DataChanges {
     for (const moment of [this.before, this.after, sentAt]) {
       const found = yield* this.#past.layersAt(moment, part.after, targets).overlaysTo(below);
       overlays.add(found.map(({ first }) => first).join());
-      if (scan.meter.shouldYieldAfter(PROFILE_LOAD_COST)) yield;
+      if (scan.meter.shouldYieldAfter(ENTITLEMENT_LOAD_COST)) yield;
     }
     if (overlays.size > 1) return null;
     const names = new Set<string>();
@@ -188,7 +188,7 @@ export class Transition implements DataChanges {
 
   /**
    * Whether no later version has touched the data that this version has changed in the answer. It does not look at
-   * profiles.
+   * entitlements.
    */
   isUntouchedSince({ path, after }: ComparedRequest): boolean {
     const { data, timeline } = this.#past;
@@ -201,8 +201,8 @@ export class Transition implements DataChanges {
     );
   }
 
-  #newComparison(): ProfileComparison {
-    return new ProfileComparison(this.#past.data.pagesAt(this.after), this);
+  #newComparison(): EntitlementComparison {
+    return new EntitlementComparison(this.#past.data.pagesAt(this.after), this);
   }
 
   /** Reads the old and the new answer, and returns their differences. Clients with equal answers share the result. */
@@ -216,8 +216,8 @@ export class Transition implements DataChanges {
   *#findDifferences({ path, before, after }: ComparedRequest): Steps<readonly Difference[]> {
     const past = this.#past;
     const pastRequests = [
-      { path, profile: before, moment: this.before },
-      { path, profile: after, moment: this.after },
+      { path, entitlement: before, moment: this.before },
+      { path, entitlement: after, moment: this.after },
     ] as const;
     if (isDocument(before, path) || isDocument(after, path)) {
       const [oldText, value] = [
@@ -248,10 +248,10 @@ export class Transition implements DataChanges {
   /**
    * Returns the path in the data from which a request gets this value, in the last layer that has it. Null if none has.
    */
-  #findLeaf({ path, profile, moment }: PastRequest, value: string | undefined): string | null {
-    const [{ targets = [], below = ROOT } = {}] = sourcesOf(profile, path);
+  #findLeaf({ path, entitlement, moment }: PastRequest, value: string | undefined): string | null {
+    const [{ targets = [], below = ROOT } = {}] = sourcesOf(entitlement, path);
     const has = (leaf: string): boolean =>
-      profile.access?.allows(leaf) === true && this.#past.data.valueAt(leaf, moment) === value;
+      entitlement.access?.allows(leaf) === true && this.#past.data.valueAt(leaf, moment) === value;
     return targets.map((target) => joinPath(target, below)).findLast(has) ?? null;
   }
 }

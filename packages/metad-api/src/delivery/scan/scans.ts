@@ -2,7 +2,7 @@ import type { StateSource, StateView, Version } from '@metad/kv-store';
 import type { Requester } from '../../http/api-request.ts';
 import { type Checked, CLIENT_GONE, refuse, unavailable } from '../../http/problem.ts';
 import { nextTurn, StepMeter } from '../../steps.ts';
-import { type ClientProfile, ClientProfiles } from '../../view/client-profiles.ts';
+import { type Entitlement, Entitlements } from '../../view/entitlements.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 
 // A scan goes through many or all clients for one request of an operator: to find who can read a path, whom a write
@@ -21,29 +21,29 @@ export function* awaited<T>(promise: Promise<T>): Work<T> {
 }
 
 /**
- * The size of a scan's cache of profiles. A profile is a client's compiled mapping and rules, with its boot files. This
- * size is enough for hosts with equal mappings and rules to share one profile.
+ * The size of a scan's cache of entitlements. An entitlement is a client's compiled mapping and rules, with its boot files. This
+ * size is enough for hosts with equal mappings and rules to share one entitlement.
  */
-const MAX_PROFILES = 256;
-/** The work of loading a profile, in the unit of `StepMeter`. */
-export const PROFILE_LOAD_COST = 32;
+const MAX_ENTITLEMENTS = 256;
+/** The work of loading an entitlement, in the unit of `StepMeter`. */
+export const ENTITLEMENT_LOAD_COST = 32;
 
-/** The context of one scan: its read transaction, the meter of its work, and its cache of profiles. */
+/** The context of one scan: its read transaction, the meter of its work, and its cache of entitlements. */
 export class Scan {
   readonly view: StateView;
   readonly version: Version;
   readonly meter = new StepMeter();
-  /** Not the node's cache, from which a scan would evict the profiles of guests. */
-  readonly #profiles = new ClientProfiles({ maxCachedClients: MAX_PROFILES });
+  /** Not the node's cache, from which a scan would evict the entitlements of guests. */
+  readonly #entitlements = new Entitlements({ maxCachedClients: MAX_ENTITLEMENTS });
 
   constructor(view: StateView) {
     this.view = view;
     this.version = view.version();
   }
 
-  profileOf(client: string): ClientProfile {
+  entitlementOf(client: string): Entitlement {
     const { view, version } = this;
-    return this.#profiles.load(view, client, { version, changesKnownTo: version });
+    return this.#entitlements.load(view, client, { version, changesKnownTo: version });
   }
 }
 

@@ -25,7 +25,7 @@ import { CONSISTENCY, queryOf, wholeNumber } from '../../routing/schemas.ts';
 import type { Sessions } from '../../sessions/sessions.ts';
 import type { MetadSettings } from '../../settings.ts';
 import type { Steps } from '../../steps.ts';
-import type { ClientProfiles } from '../../view/client-profiles.ts';
+import type { Entitlements } from '../../view/entitlements.ts';
 import type { CatchUp } from '../../wait/catch-up.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
@@ -43,7 +43,7 @@ export interface ManageParts {
   readonly freshness: Freshness;
   readonly catchUp: CatchUp;
   /** The compiled mapping and rules of each client of the metadata port. */
-  readonly profiles: ClientProfiles;
+  readonly entitlements: Entitlements;
   /** Answers reads like the metadata API does. */
   readonly answers: Answers;
   /** Answers all other reads of the state. */

@@ -1,13 +1,13 @@
 import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store';
 import type { Steps } from '../../steps.ts';
 import type { MatchedRule } from '../../view/access.ts';
-import type { ClientProfile } from '../../view/client-profiles.ts';
 import { bootAt } from '../../view/cloud-init.ts';
+import type { Entitlement } from '../../view/entitlements.ts';
 import { Layers } from '../../view/layers.ts';
 import type { LeafReader } from '../../view/leaf-reader.ts';
 import { belowSelf, FAVICON, type MappedKey, relativeTo, SELF } from '../../view/mapping.ts';
 
-// The core of `/v1/explain`. A client's profile is its compiled mapping and rules. A key of the mapping leads from
+// The core of `/v1/explain`. A client's entitlement is its compiled mapping and rules. A key of the mapping leads from
 // `/self/KEY` to one or more paths of the data, its targets. Several targets are merged as layers, and later ones win.
 
 /** Explains the content that a client sees at a path of the metadata API. */
@@ -57,19 +57,19 @@ type BranchPaths = Omit<Branch, 'leaves'>;
  */
 export function* explain(
   { reader, searcher }: { readonly reader: LeafReader; readonly searcher: LeafReader },
-  profile: ClientProfile,
+  entitlement: Entitlement,
   at: { readonly path: string; readonly maxBranches: number },
 ): Steps<Explanation> {
   const branches: Branch[] = [];
-  for (const branch of branchesAt(profile, at.path)) {
+  for (const branch of branchesAt(entitlement, at.path)) {
     if (reader.isOverLimit || branches.length >= at.maxBranches) return { branches, truncated: true };
     const leaves = yield* reader.read({ tree: 'data', path: branch.data, as: null, takes: null });
-    const byRules = leaves.map(([data]) => visibilityOf(data, branch, profile));
+    const byRules = leaves.map(([data]) => visibilityOf(data, branch, entitlement));
     const { mapped } = branch;
     const isLastLayer = mapped === null || mapped.layer === mapped.targets.length - 1;
     const checked = isLastLayer
       ? byRules
-      : yield* withShadows(byRules, mapped, new Layers(searcher, profile.access, mapped.targets));
+      : yield* withShadows(byRules, mapped, new Layers(searcher, entitlement.access, mapped.targets));
     branches.push({ ...branch, leaves: checked });
   }
   return { branches, truncated: reader.isOverLimit };
@@ -92,14 +92,14 @@ function* withShadows(
 }
 
 /** The branches of the data tree that a path shows, in the order of a normal read. */
-function branchesAt(profile: ClientProfile, path: string): BranchPaths[] {
-  if (path === FAVICON || bootAt(profile, path) !== null) return [];
-  if (isAtOrBelow(path, SELF)) return mappedBranches(profile, path);
+function branchesAt(entitlement: Entitlement, path: string): BranchPaths[] {
+  if (path === FAVICON || bootAt(entitlement, path) !== null) return [];
+  if (isAtOrBelow(path, SELF)) return mappedBranches(entitlement, path);
   const branch = { path, data: path, mapped: null };
-  return path === ROOT ? [branch, ...mappedBranches(profile, SELF)] : [branch];
+  return path === ROOT ? [branch, ...mappedBranches(entitlement, SELF)] : [branch];
 }
 
-function mappedBranches({ mapping }: ClientProfile, path: string): BranchPaths[] {
+function mappedBranches({ mapping }: Entitlement, path: string): BranchPaths[] {
   const below = belowSelf(path);
   return (mapping ?? []).flatMap(({ key, targets }) => {
     if (!isAtOrBelow(below, key) && !isAtOrBelow(key, below)) return [];
@@ -112,7 +112,7 @@ function mappedBranches({ mapping }: ClientProfile, path: string): BranchPaths[]
   });
 }
 
-function visibilityOf(data: string, branch: BranchPaths, { access, mapping }: ClientProfile): LeafVisibility {
+function visibilityOf(data: string, branch: BranchPaths, { access, mapping }: Entitlement): LeafVisibility {
   const ruling = access?.decidingRule(data) ?? null;
   const isBehindSelf = branch.path === ROOT && mapping !== null && isAtOrBelow(data, SELF);
   const path = joinPath(branch.path, relativeTo(data, branch.data));

@@ -17,8 +17,8 @@ import { respond } from '../../routing/respond.ts';
 import { needs, queryOf, REST, response, type ShapeOf } from '../../routing/schemas.ts';
 import type { Steps } from '../../steps.ts';
 import { fileDocument, readBootFile } from '../../view/boot-files.ts';
-import { type ClientProfile, profileAt } from '../../view/client-profiles.ts';
 import { bootAt } from '../../view/cloud-init.ts';
+import { type Entitlement, entitlementAt } from '../../view/entitlements.ts';
 import { LeafReader, METADATA_LIMITS } from '../../view/leaf-reader.ts';
 import { FAVICON } from '../../view/mapping.ts';
 import { readMetadata } from '../../view/metadata-read.ts';
@@ -137,7 +137,7 @@ function explainRoute(app: PortApp, parts: ManageParts): void {
       c,
       trees,
       `explain ${client} ${limit} ${JSON.stringify(refusals)} ${path}`,
-      (view) => report(view, clientProfile(client, view, parts), { client, path, limit, refusals }),
+      (view) => report(view, clientEntitlement(client, view, parts), { client, path, limit, refusals }),
     );
   });
 }
@@ -176,9 +176,13 @@ function clientOf({ ip }: z.output<typeof CLIENT_QUERY>): string {
   return client;
 }
 
-/** The client's profile (its compiled mapping and rules) at the version of the view. */
-function clientProfile(client: string, view: StateView, { profiles, feed }: ManageParts): ClientProfile {
-  return profileAt(profiles, client, {
+/** The client's entitlement (its compiled mapping and rules) at the version of the view. */
+function clientEntitlement(
+  client: string,
+  view: StateView,
+  { entitlements, feed }: ManageParts,
+): Entitlement {
+  return entitlementAt(entitlements, client, {
     view,
     version: view.version(),
     changesKnownTo: feed.publishedVersion,
@@ -188,18 +192,18 @@ function clientProfile(client: string, view: StateView, { profiles, feed }: Mana
 /** Builds the response of `/v1/explain`. */
 function* report(
   view: StateView,
-  profile: ClientProfile,
+  entitlement: Entitlement,
   { client, path, limit, refusals }: ExplainRequest,
 ): Steps<Checked<Document>> {
   const listed = new LeafReader(view, { maxLeaves: limit, maxBytes: MAX_LISTED_BYTES });
   const readers = { reader: listed, searcher: new LeafReader(view, METADATA_LIMITS) };
-  const { branches, truncated } = yield* explain(readers, profile, { path, maxBranches: limit });
-  const answer = yield* preview(view, profile, { path, limit });
-  const { range = null } = profile;
+  const { branches, truncated } = yield* explain(readers, entitlement, { path, maxBranches: limit });
+  const answer = yield* preview(view, entitlement, { path, limit });
+  const { range = null } = entitlement;
   const rules = range === null ? view.rules(client) : view.registry().range(range)?.rules;
-  const boot = bootAt(profile, path);
+  const boot = bootAt(entitlement, path);
   const host = view.registry().binding(client)?.host ?? null;
-  const isKnown = host !== null || profile.access !== null;
+  const isKnown = host !== null || entitlement.access !== null;
   const isMissing = isKnown && answer instanceof Map && answer.get('status') === STATUS_OF.notFound;
   const document = record({
     version: view.version(),
@@ -210,10 +214,10 @@ function* report(
     ...(boot && { bootFiles: boot.files.map(({ name }) => name) }),
     path,
     rules: rules?.length ?? null,
-    mapping: profile.mapping?.length ?? null,
-    branches: branches.map((branch) => branchDocument(branch, profile)),
+    mapping: entitlement.mapping?.length ?? null,
+    branches: branches.map((branch) => branchDocument(branch, entitlement)),
     truncated,
-    refusals: [...refusals, ...(isMissing ? bootRefusal(profile, path) : [])].map((refusal) =>
+    refusals: [...refusals, ...(isMissing ? bootRefusal(entitlement, path) : [])].map((refusal) =>
       record({ ...refusal }),
     ),
     answer,
@@ -222,8 +226,8 @@ function* report(
 }
 
 /** Says why a known client gets 404, if that is its lack of boot files. The request log has the same words. */
-function bootRefusal(profile: ClientProfile, path: string): Refusal[] {
-  const reason = explainMissingBoot(profile, path);
+function bootRefusal(entitlement: Entitlement, path: string): Refusal[] {
+  const reason = explainMissingBoot(entitlement, path);
   if (reason === null) return [];
   return [
     { cause: 'noBootFiles', status: STATUS_OF.notFound, certain: false, reason: `at this path: ${reason}` },
@@ -232,54 +236,54 @@ function bootRefusal(profile: ClientProfile, path: string): Refusal[] {
 
 function* preview(
   view: StateView,
-  profile: ClientProfile,
+  entitlement: Entitlement,
   { path, limit }: Pick<ExplainRequest, 'path' | 'limit'>,
 ): Steps<Document> {
   if (path === FAVICON) return previewDocument({ type: 'missing' }, limit);
-  const boot = bootAt(profile, path);
+  const boot = bootAt(entitlement, path);
   if (boot !== null) {
     const bytes = readBootFile(view.registry(), boot, path);
     return record({ status: bytes ? 200 : 404, document: bytes && fileDocument(bytes), truncated: false });
   }
   const reader = new LeafReader(view, METADATA_LIMITS);
-  const found = yield* readMetadata(reader, profile, path);
+  const found = yield* readMetadata(reader, entitlement, path);
   return reader.isOverLimit ? TOO_LARGE : previewDocument(found, limit);
 }
 
-function branchDocument({ path, data, mapped, leaves }: Branch, profile: ClientProfile): Document {
+function branchDocument({ path, data, mapped, leaves }: Branch, entitlement: Entitlement): Document {
   const mapping = mapped === null ? {} : { key: mapped.key, target: mapped.target };
   return record({
     path,
     data,
     ...mapping,
     ...(mapped !== null && mapped.targets.length > 1 ? { layer: mapped.layer } : {}),
-    leaves: leaves.map((leaf) => leafDocument(leaf, profile)),
+    leaves: leaves.map((leaf) => leafDocument(leaf, entitlement)),
   });
 }
 
-function leafDocument(leaf: LeafVisibility, profile: ClientProfile): Document {
+function leafDocument(leaf: LeafVisibility, entitlement: Entitlement): Document {
   const { path, data, visible } = leaf;
-  return record({ path, data, visible, ...reason(leaf, profile) });
+  return record({ path, data, visible, ...reason(leaf, entitlement) });
 }
 
 function reason(
   { ruling, isBehindSelf, shadowedBy }: LeafVisibility,
-  profile: ClientProfile,
+  entitlement: Entitlement,
 ): Record<string, Document> {
   if (shadowedBy !== undefined) return { shadowedBy, reason: 'a later layer shadows it' };
   if (isBehindSelf) return { reason: "this client's mapping replaces /self" };
   if (ruling === null) {
-    const { access, hasRules } = profile;
+    const { access, hasRules } = entitlement;
     if (access === null) return { reason: 'this client has neither rules nor a mapping' };
     return { reason: hasRules ? 'no rule allows it' : 'no target of the mapping contains it' };
   }
   const { path, allows, index } = ruling;
-  if (profile.hasRules) return { rule: record({ path, mode: allows ? 1 : 0, index }) };
-  return { target: record({ key: keyOfTarget(profile, index), path }) };
+  if (entitlement.hasRules) return { rule: record({ path, mode: allows ? 1 : 0, index }) };
+  return { target: record({ key: keyOfTarget(entitlement, index), path }) };
 }
 
 /** Returns the mapping key that has a target. `index` counts through the targets of all keys. */
-function keyOfTarget({ mapping }: ClientProfile, index: number): string {
+function keyOfTarget({ mapping }: Entitlement, index: number): string {
   let count = 0;
   for (const { key, targets } of mapping ?? []) {
     count += targets.length;

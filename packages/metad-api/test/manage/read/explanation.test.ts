@@ -5,7 +5,7 @@ import { isLong } from '../../../../../test/effort.ts';
 import { explain } from '../../../src/manage/read/explanation.ts';
 import { finish } from '../../../src/steps.ts';
 import { Access } from '../../../src/view/access.ts';
-import type { ClientProfile } from '../../../src/view/client-profiles.ts';
+import type { Entitlement } from '../../../src/view/entitlements.ts';
 import { LeafReader } from '../../../src/view/leaf-reader.ts';
 import { readMapping } from '../../../src/view/mapping.ts';
 import { InProcessReplica } from '../../support/in-process-replica.ts';
@@ -40,8 +40,8 @@ const asked = fc.oneof(
   fc.constantFrom('/', '/self', '/self/k', '/self/k/a', '/self/g', '/self/g/x', '/self/none'),
 );
 
-/** Builds the profile of a client from its stored rules and mapping. */
-function profileOf(rules: readonly AccessRule[] | null, mapped: readonly Leaf[]): ClientProfile {
+/** Builds the entitlement of a client from its stored rules and mapping. */
+function entitlementOf(rules: readonly AccessRule[] | null, mapped: readonly Leaf[]): Entitlement {
   const mapping = readMapping('/10.1.0.1', mapped);
   const targets = mapping?.flatMap((key) => key.targets) ?? null;
   const access = rules ? Access.ofRules(rules) : targets && Access.ofTargets(targets);
@@ -58,12 +58,12 @@ test('the leaves explained as visible are exactly those of a read', () => {
       const command: Command = { type: 'replace', tree: 'data', path: '/', leaves: everything };
       replica.applyAll([command]);
       replica.state.read((view) => {
-        const profile = profileOf(rules, mapped);
+        const entitlement = entitlementOf(rules, mapped);
         const reader = new LeafReader(view, UNLIMITED);
-        const explaining = explain({ reader, searcher: reader }, profile, { path: at, maxBranches: 100 });
+        const explaining = explain({ reader, searcher: reader }, entitlement, { path: at, maxBranches: 100 });
         const { branches, truncated } = finish(explaining);
         expect(truncated).toBe(false);
-        const found = readWhole(view, profile, at);
+        const found = readWhole(view, entitlement, at);
         const shown = new Map<string, string>();
         if (found.type === 'leaf') shown.set(at, found.value);
         if (found.type === 'tree')

@@ -6,7 +6,7 @@ import { Held, JSON_TYPE, NOT_FOUND, settle, TestNode } from '../support/test-no
 const HOSTS = Array.from({ length: 100 }, (_, i) => `10.2.0.${i + 1}`);
 const LEAVES = Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`k${i}`, `${i}`]));
 
-/** Allows `/nodes`. A rule of its own gives each host a different profile. */
+/** Allows `/nodes`. A rule of its own gives each host a different entitlement. */
 function rulesOf(...more: readonly { path: string; mode: number }[]) {
   return Object.fromEntries(
     HOSTS.map((host) => [host, [{ path: '/nodes', mode: 1 }, { path: `/own/${host}`, mode: 1 }, ...more]]),
@@ -31,8 +31,8 @@ async function holdAll(node: TestNode, path = '/nodes?wait=true&timeout=600'): P
 const countAnswered = async (held: readonly Held[]): Promise<number> =>
   (await Promise.all(held.map((one) => one.isAnswered()))).filter(Boolean).length;
 
-/** Counts the profiles read in each turn, until all are compared. */
-async function profilesByTurn(write: () => Promise<unknown>): Promise<readonly number[]> {
+/** Counts the entitlements read in each turn, until all are compared. */
+async function entitlementsByTurn(write: () => Promise<unknown>): Promise<readonly number[]> {
   const rules = vi.spyOn(StateView.prototype, 'rules');
   onTestFinished(() => rules.mockRestore());
   // Its response may come some turns after its changes.
@@ -52,10 +52,10 @@ describe('a write that changes the rules of all waiting clients', () => {
   test('is compared for a few hosts in each turn; unchanged views end no wait', async () => {
     const node = await openNode();
     const held = await holdAll(node);
-    const turns = await profilesByTurn(() =>
+    const turns = await entitlementsByTurn(() =>
       node.write('PUT', '/v1/rule', rulesOf({ path: '/none', mode: 0 })),
     );
-    // Reading 200 leaves under both profiles takes most of a step.
+    // Reading 200 leaves under both entitlements takes most of a step.
     expect(Math.max(...turns)).toBeLessThanOrEqual(2);
     expect(turns.reduce((sum, count) => sum + count, 0)).toBe(HOSTS.length);
     expect(await countAnswered(held)).toBe(0);
@@ -73,7 +73,7 @@ describe('a write that changes the rules of all waiting clients', () => {
     const pages = vi.spyOn(StateView.prototype, 'leavesPage');
     onTestFinished(() => pages.mockRestore());
     const list = [{ path: '/nodes', mode: 1 }, { path: '/none' }];
-    const turns = await profilesByTurn(() => node.write('PUT', '/v1/rule', rules(list)));
+    const turns = await entitlementsByTurn(() => node.write('PUT', '/v1/rule', rules(list)));
     expect(Math.max(...turns)).toBeLessThan(HOSTS.length / 2);
     const data = pages.mock.calls.filter(([tree]) => tree === 'data');
     // In each turn, the two reads of 200 leaves take a few pages.

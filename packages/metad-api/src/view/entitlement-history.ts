@@ -1,9 +1,9 @@
 import type { Version } from '@metad/kv-store';
 import { BoundedCache } from '../bounded-cache.ts';
 
-/** A range of versions, both ends included, in which a client had this profile. */
-interface Period<Profile> {
-  readonly profile: Profile;
+/** A range of versions, both ends included, in which a client had this entitlement. */
+interface Period<Entitlement> {
+  readonly entitlement: Entitlement;
   readonly from: Version;
   readonly until: Version;
 }
@@ -11,25 +11,25 @@ interface Period<Profile> {
 const MAX_PERIODS_PER_CLIENT = 8;
 
 /**
- * The recent profiles (rules, mapping and boot files) of each client that are no longer valid. With them, a client that
+ * The recent entitlements (rules, mapping and boot files) of each client that are no longer valid. With them, a client that
  * comes back with an old version is not told of a rule change that makes no difference to it.
  */
-export class ProfileHistory<Profile> {
-  readonly #byClient: BoundedCache<readonly Period<Profile>[]>;
+export class EntitlementHistory<Entitlement> {
+  readonly #byClient: BoundedCache<readonly Period<Entitlement>[]>;
 
   constructor(options: { readonly maxCachedClients: number }) {
     this.#byClient = new BoundedCache({ maxWeight: options.maxCachedClients });
   }
 
   /** Periods of one client must be added in the order of their versions. */
-  add(client: string, period: Period<Profile>): void {
+  add(client: string, period: Period<Entitlement>): void {
     const earlier = this.#byClient.get(client) ?? [];
     this.#byClient.set(client, [...earlier, period].slice(-MAX_PERIODS_PER_CLIENT));
   }
 
-  at(client: string, version: Version): Profile | null {
+  at(client: string, version: Version): Entitlement | null {
     const periods = this.#byClient.get(client) ?? [];
-    return periods.find(({ from, until }) => from <= version && version <= until)?.profile ?? null;
+    return periods.find(({ from, until }) => from <= version && version <= until)?.entitlement ?? null;
   }
 
   clear(): void {

@@ -3,16 +3,16 @@ import { type Grant, networkNameOf } from '@metad/kv-store/internal';
 import { BoundedCache } from '../bounded-cache.ts';
 import { Access } from './access.ts';
 import { type Boot, bootOf } from './boot-files.ts';
+import { EntitlementHistory } from './entitlement-history.ts';
 import { type Mapping, readMapping } from './mapping.ts';
-import { ProfileHistory } from './profile-history.ts';
 import { findRange, type StoredRange } from './ranges.ts';
 
 /**
  * Everything that decides what a client (an address in a network) sees: its access rules, its mapping and its host's
- * boot files. Immutable. Clients with equal rules and mapping and no boot files share one profile.
+ * boot files. Immutable. Clients with equal rules and mapping and no boot files share one entitlement.
  */
-export interface ClientProfile {
-  /** Identifies the profile in cache keys. No two profiles have the same id. */
+export interface Entitlement {
+  /** Identifies the entitlement in cache keys. No two entitlements have the same id. */
   readonly id: number;
   /** Null for a client without rules and mapping, which sees no data. */
   readonly access: Access | null;
@@ -26,22 +26,22 @@ export interface ClientProfile {
 }
 
 /** Whether the client has neither rules nor a mapping of its own, so that a range may apply. */
-export function followsRanges({ access, range }: ClientProfile): boolean {
+export function followsRanges({ access, range }: Entitlement): boolean {
   return access === null || range !== undefined;
 }
 
-/** The profile of a client that can't be identified, or that has no rules and no mapping. */
-export const NO_PROFILE: ClientProfile = { id: 0, access: null, mapping: null, hasRules: false };
+/** The entitlement of a client that can't be identified, or that has no rules and no mapping. */
+export const NO_ENTITLEMENT: Entitlement = { id: 0, access: null, mapping: null, hasRules: false };
 
-interface CachedProfile {
-  readonly profile: ClientProfile;
+interface CachedEntitlement {
+  readonly entitlement: Entitlement;
   readonly readAt: Version;
-  /** The period of its network in which the profile was read. Null for a client to which no range can apply. */
+  /** The period of its network in which the entitlement was read. Null for a client to which no range can apply. */
   readonly ranges: RangePeriod | null;
 }
 
 /**
- * The versions between two changes of a network or its ranges. Ending the period invalidates, in one step, the profiles
+ * The versions between two changes of a network or its ranges. Ending the period invalidates, in one step, the entitlements
  * of all clients that depend on the network's ranges.
  */
 interface RangePeriod {
@@ -49,18 +49,18 @@ interface RangePeriod {
   until: number;
 }
 
-/** The version of the state for which a profile is needed, and the newest version up to which all changes are known. */
+/** The version of the state for which an entitlement is needed, and the newest version up to which all changes are known. */
 interface VersionBounds {
   readonly version: Version;
   readonly changesKnownTo: Version;
 }
 
-/** A profile with this many rules and mapping keys weighs as much as one client in the cache. */
+/** An entitlement with this many rules and mapping keys weighs as much as one client in the cache. */
 const SIZE_PER_CLIENT = 6;
-/** Heavier profiles are always cached, because they cost too much to compile for one read. */
+/** Heavier entitlements are always cached, because they cost too much to compile for one read. */
 const MAX_UNSHARED_WEIGHT = 4;
 /**
- * The number of short-lived profiles. It is enough to keep a profile from a new connection to its first read, or
+ * The number of short-lived entitlements. It is enough to keep an entitlement from a new connection to its first read, or
  * between two reads in a row.
  */
 const MAX_SHORT_LIVED = 256;
@@ -76,51 +76,51 @@ const FULL_FRACTION = 0.95;
 const MAX_NETWORKS = 100_000;
 
 /**
- * Reads, compiles and caches the profiles of clients. A profile comes from the client's own mapping and rules. A client
+ * Reads, compiles and caches the entitlements of clients. An entitlement comes from the client's own mapping and rules. A client
  * without these and without a host gets those of the longest range that contains its address.
  *
- * A cached profile is valid for the version at which it was read, and for later versions up to `changesKnownTo`. This
+ * A cached entitlement is valid for the version at which it was read, and for later versions up to `changesKnownTo`. This
  * relies on a call of `follow` for every change. Each change names the clients or networks that it concerns, so a write
  * invalidates nothing of other clients.
  */
-export class ClientProfiles {
-  readonly #byClient: BoundedCache<CachedProfile>;
-  /** Equal profiles are one object. The key is their content. */
-  readonly #byContent: BoundedCache<ClientProfile>;
+export class Entitlements {
+  readonly #byClient: BoundedCache<CachedEntitlement>;
+  /** Equal entitlements are one object. The key is their content. */
+  readonly #byContent: BoundedCache<Entitlement>;
   /** Equal rule lists are one `Access`, even for clients with different mappings. `scopeKey` relies on this. */
   readonly #byRules: BoundedCache<Access>;
-  /** Profiles that `forSelf` keeps only for the next few requests. They are not shared between clients. */
-  readonly #shortLived = new BoundedCache<CachedProfile>({ maxWeight: MAX_SHORT_LIVED });
-  readonly #history: ProfileHistory<ClientProfile>;
+  /** Entitlements that `forSelf` keeps only for the next few requests. They are not shared between clients. */
+  readonly #shortLived = new BoundedCache<CachedEntitlement>({ maxWeight: MAX_SHORT_LIVED });
+  readonly #history: EntitlementHistory<Entitlement>;
   /** The current period of each network. */
   readonly #periods = new Map<string, RangePeriod>();
   readonly #maxWeight: number;
-  #lastId = NO_PROFILE.id;
+  #lastId = NO_ENTITLEMENT.id;
 
   constructor(options: { readonly maxCachedClients: number }) {
     this.#byClient = new BoundedCache({ maxWeight: options.maxCachedClients });
     this.#byContent = new BoundedCache({ maxWeight: options.maxCachedClients });
     this.#byRules = new BoundedCache({ maxWeight: options.maxCachedClients });
-    this.#history = new ProfileHistory(options);
+    this.#history = new EntitlementHistory(options);
     this.#maxWeight = Math.floor(options.maxCachedClients / 8);
   }
 
-  /** The cached profile; null when it is missing or may be out of date. */
-  known(client: string, at: VersionBounds): ClientProfile | null {
-    return validProfile(this.#byClient.get(client), at);
+  /** The cached entitlement; null when it is missing or may be out of date. */
+  known(client: string, at: VersionBounds): Entitlement | null {
+    return validEntitlement(this.#byClient.get(client), at);
   }
 
-  /** The profile at an earlier version; null when it is unknown. */
-  earlier(client: string, version: Version): ClientProfile | null {
+  /** The entitlement at an earlier version; null when it is unknown. */
+  earlier(client: string, version: Version): Entitlement | null {
     return this.#history.at(client, version);
   }
 
   /**
-   * Returns a profile for a connection, or for a read below `/self`, whose answer is then cached. In a large fleet,
-   * caching each such profile would cost a third of that read, and evict the profiles of waiting clients. So once the
-   * cache is well filled, the result is a short-lived profile, which is not shared and lacks `boot`.
+   * Returns an entitlement for a connection, or for a read below `/self`, whose answer is then cached. In a large fleet,
+   * caching each such entitlement would cost a third of that read, and evict the entitlements of waiting clients. So once the
+   * cache is well filled, the result is a short-lived entitlement, which is not shared and lacks `boot`.
    */
-  forSelf(view: StateView, client: string, at: VersionBounds): ClientProfile {
+  forSelf(view: StateView, client: string, at: VersionBounds): Entitlement {
     const known = this.knownForSelf(client, at);
     if (known !== null) return known;
     if (this.#byClient.fill < FULL_FRACTION && this.#byContent.fill < SELF_READS_FRACTION)
@@ -129,18 +129,18 @@ export class ClientProfiles {
     if (mapping === null || this.#weightOf(rules, mapping) > MAX_UNSHARED_WEIGHT)
       return this.load(view, client, at);
     this.#lastId += 1;
-    const profile = compileProfile(this.#lastId, rules ?? null, mapping);
-    this.#shortLived.set(client, { profile, readAt: at.version, ranges: null });
-    return profile;
+    const entitlement = compileEntitlement(this.#lastId, rules ?? null, mapping);
+    this.#shortLived.set(client, { entitlement, readAt: at.version, ranges: null });
+    return entitlement;
   }
 
   /** Like `known`, but also finds what `forSelf` has recently returned. */
-  knownForSelf(client: string, at: VersionBounds): ClientProfile | null {
-    return validProfile(this.#shortLived.get(client), at) ?? this.known(client, at);
+  knownForSelf(client: string, at: VersionBounds): Entitlement | null {
+    return validEntitlement(this.#shortLived.get(client), at) ?? this.known(client, at);
   }
 
-  /** Reads the profile from the view and caches it. */
-  load(view: StateView, client: string, at: VersionBounds): ClientProfile {
+  /** Reads the entitlement from the view and caches it. */
+  load(view: StateView, client: string, at: VersionBounds): Entitlement {
     this.#addToHistory(client, at.changesKnownTo);
     this.#shortLived.delete(client);
     const { rules, mapping } = readOwnGrant(view, client);
@@ -148,9 +148,9 @@ export class ClientProfiles {
     const owner = registry.binding(client)?.host;
     const isUnregistered = rules === undefined && mapping === null && owner === undefined;
     // Only a client without rules, mapping and host gets the grant (the mapping and the rules) of a range.
-    const profile = isUnregistered
+    const entitlement = isUnregistered
       ? this.#ofRange(findRange(registry, client))
-      : this.#sharedProfile(
+      : this.#sharedEntitlement(
           rules ?? null,
           mapping,
           owner === undefined ? null : bootOf(registry, owner, client),
@@ -158,10 +158,10 @@ export class ClientProfiles {
     const ranges = isUnregistered ? this.#periodOf(networkNameOf(client)) : null;
     this.#byClient.set(
       client,
-      { profile, readAt: at.version, ranges },
+      { entitlement, readAt: at.version, ranges },
       ranges ? 1 : this.#weightOf(rules, mapping),
     );
-    return profile;
+    return entitlement;
   }
 
   /** Must be called for each published change. */
@@ -173,8 +173,8 @@ export class ClientProfiles {
   }
 
   /**
-   * Returns the weight of a profile in the cache, where a large profile counts as several clients. The weight is
-   * capped, so even the largest profile is cached: it costs most to compile.
+   * Returns the weight of an entitlement in the cache, where a large entitlement counts as several clients. The weight is
+   * capped, so even the largest entitlement is cached: it costs most to compile.
    */
   #weightOf(rules: Grant['rules'] | undefined, mapping: Mapping | null): number {
     const size = (rules?.length ?? 0) + (mapping?.length ?? 0);
@@ -197,7 +197,7 @@ export class ClientProfiles {
   #forget(client: string, changed: Version): void {
     this.#shortLived.delete(client);
     const cached = this.#byClient.get(client);
-    // A profile that was read at this version or later already includes the change.
+    // An entitlement that was read at this version or later already includes the change.
     if (cached === undefined || cached.readAt >= changed) return;
     this.#addToHistory(client, version(changed - 1));
     this.#byClient.delete(client);
@@ -210,22 +210,22 @@ export class ClientProfiles {
     this.#history.clear();
   }
 
-  /** Keeps the cached profile of a client before it is replaced. The client has not changed up to `until`. */
+  /** Keeps the cached entitlement of a client before it is replaced. The client has not changed up to `until`. */
   #addToHistory(client: string, until: Version): void {
     const cached = this.#byClient.get(client);
     if (cached === undefined) return;
-    const { profile, readAt: from } = cached;
-    this.#history.add(client, { profile, from, until: version(validTo(cached, until)) });
+    const { entitlement, readAt: from } = cached;
+    this.#history.add(client, { entitlement, from, until: version(validTo(cached, until)) });
   }
 
-  #sharedProfile(rules: Grant['rules'], mapping: Mapping | null, boot: Boot | null): ClientProfile {
-    if (rules === null && mapping === null && boot === null) return NO_PROFILE;
+  #sharedEntitlement(rules: Grant['rules'], mapping: Mapping | null, boot: Boot | null): Entitlement {
+    if (rules === null && mapping === null && boot === null) return NO_ENTITLEMENT;
     const content = JSON.stringify([rules, mapping, boot]);
     return this.#byContent.get(content) ?? this.#create(content, rules, { mapping, ...(boot && { boot }) });
   }
 
-  #ofRange(range: StoredRange | null): ClientProfile {
-    if (range === null) return NO_PROFILE;
+  #ofRange(range: StoredRange | null): Entitlement {
+    if (range === null) return NO_ENTITLEMENT;
     const content = range.name + range.grant;
     const shared = this.#byContent.get(content);
     if (shared !== undefined) return shared;
@@ -236,14 +236,14 @@ export class ClientProfiles {
   #create(
     content: string,
     rules: Grant['rules'],
-    parts: Pick<ClientProfile, 'mapping' | 'range' | 'boot'>,
-  ): ClientProfile {
+    parts: Pick<Entitlement, 'mapping' | 'range' | 'boot'>,
+  ): Entitlement {
     const { mapping } = parts;
     const access = rules ? this.#accessOf(rules) : mapping && accessToTargets(mapping);
     this.#lastId += 1;
-    const profile: ClientProfile = { id: this.#lastId, access, ...parts, hasRules: rules !== null };
-    this.#byContent.set(content, profile, this.#weightOf(rules, mapping));
-    return profile;
+    const entitlement: Entitlement = { id: this.#lastId, access, ...parts, hasRules: rules !== null };
+    this.#byContent.set(content, entitlement, this.#weightOf(rules, mapping));
+    return entitlement;
   }
 
   #accessOf(rules: readonly AccessRule[]): Access {
@@ -262,8 +262,8 @@ function readOwnGrant(
   return { rules: view.rules(client), mapping: readMapping(clientPath, view.leaves('mapping', clientPath)) };
 }
 
-/** Compiles a profile without any cache, so that it shares nothing with other profiles. */
-export function compileProfile(id: number, rules: Grant['rules'], mapping: Mapping | null): ClientProfile {
+/** Compiles an entitlement without any cache, so that it shares nothing with other entitlements. */
+export function compileEntitlement(id: number, rules: Grant['rules'], mapping: Mapping | null): Entitlement {
   const access = rules ? Access.ofRules(rules) : mapping && accessToTargets(mapping);
   return { id, access, mapping, hasRules: rules !== null };
 }
@@ -272,21 +272,21 @@ function accessToTargets(mapping: Mapping): Access {
   return Access.ofTargets(mapping.flatMap(({ targets }) => targets));
 }
 
-function validProfile(cached: CachedProfile | undefined, at: VersionBounds): ClientProfile | null {
-  return cached !== undefined && at.version <= validTo(cached, at.changesKnownTo) ? cached.profile : null;
+function validEntitlement(cached: CachedEntitlement | undefined, at: VersionBounds): Entitlement | null {
+  return cached !== undefined && at.version <= validTo(cached, at.changesKnownTo) ? cached.entitlement : null;
 }
 
-/** The last version for which a profile is certainly valid, if its client has not changed up to `unchangedTo`. */
-function validTo({ readAt, ranges }: CachedProfile, unchangedTo: Version): number {
+/** The last version for which an entitlement is certainly valid, if its client has not changed up to `unchangedTo`. */
+function validTo({ readAt, ranges }: CachedEntitlement, unchangedTo: Version): number {
   return Math.max(readAt, ranges === null ? unchangedTo : Math.min(unchangedTo, ranges.until));
 }
 
-/** The profile of `host` at the version of the view, from the cache if possible. */
-export function profileAt(
-  profiles: ClientProfiles,
+/** The entitlement of `host` at the version of the view, from the cache if possible. */
+export function entitlementAt(
+  entitlements: Entitlements,
   client: string | null,
   at: VersionBounds & { readonly view: StateView },
-): ClientProfile {
-  if (client === null) return NO_PROFILE;
-  return profiles.known(client, at) ?? profiles.load(at.view, client, at);
+): Entitlement {
+  if (client === null) return NO_ENTITLEMENT;
+  return entitlements.known(client, at) ?? entitlements.load(at.view, client, at);
 }

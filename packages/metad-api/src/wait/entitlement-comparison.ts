@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Version } from '@metad/kv-store';
 import { isSameResult, type ReadResult } from '../render/read-result.ts';
 import { finishWithin, MAX_STEP_LEAVES, MAX_STEPS_AT_ONCE } from '../steps.ts';
-import type { ClientProfile } from '../view/client-profiles.ts';
 import { bootAt } from '../view/cloud-init.ts';
 import { withEarlierLeaves } from '../view/earlier-data.ts';
+import type { Entitlement } from '../view/entitlements.ts';
 import { type LeafPages, LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
 import { readMetadataAtOnce } from '../view/metadata-read.ts';
 import { mappingPart, type QueryScope, scopeOf } from '../view/scope.ts';
@@ -12,14 +12,14 @@ import type { ChangeFeed } from './change-feed.ts';
 import { classifyLayerChanges } from './shadowed-changes.ts';
 
 /**
- * The two views to compare. A client saw `path` at version `since` under the profile `before`. It now sees the path
- * under the profile `after`, which may be the same.
+ * The two views to compare. A client saw `path` at version `since` under the entitlement `before`. It now sees the path
+ * under the entitlement `after`, which may be the same.
  */
 interface ViewPair {
   readonly path: string;
   readonly since: Version;
-  readonly before: ClientProfile;
-  readonly after: ClientProfile;
+  readonly before: Entitlement;
+  readonly after: Entitlement;
 }
 
 /** `undecided`: a layer changed, and its old state is unknown until all changes in the view are published. */
@@ -59,21 +59,21 @@ export function publishedChanges(feed: ChangeFeed, version: Version): DataChange
 
 /**
  * Decides whether a change of rules, mapping or layers makes a difference to a client. It compares what the client saw
- * with what it sees now, in one read transaction, and measures the cost. Long polls, streams and rollouts use it. A
- * profile is a client's rules, mapping and boot files. Layers are several targets of one mapping key, of which later
+ * with what it sees now, in one read transaction, and measures the cost. Long polls, streams and rollouts use it. An
+ * entitlement is a client's rules, mapping and boot files. Layers are several targets of one mapping key, of which later
  * ones win.
  *
  * Changes carry no values, but they say which leaves are new. So the old data are the present data without the new
  * leaves, and with an unknown value at each other changed path.
  */
-export class ProfileComparison {
+export class EntitlementComparison {
   readonly #view: LeafPages;
   readonly #changes: DataChanges;
-  /** Results by profiles, version and path. Many clients may wait for one path and get the same new rules. */
+  /** Results by entitlements, version and path. Many clients may wait for one path and get the same new rules. */
   readonly #results = new Map<string, ComparisonResult>();
   #steps = 0;
 
-  /** The view must not be ahead of the changes, unless both profiles of each comparison are the same. */
+  /** The view must not be ahead of the changes, unless both entitlements of each comparison are the same. */
   constructor(view: LeafPages, changes: DataChanges) {
     this.#view = view;
     this.#changes = changes;
@@ -99,7 +99,7 @@ export class ProfileComparison {
 
   /**
    * Tries the cheap checks first: the boot files, then the paths of the changed leaves. It reads both answers only if
-   * the profiles differ, or if the paths can't tell whether a change in a layer shows.
+   * the entitlements differ, or if the paths can't tell whether a change in a layer shows.
    */
   #compareViews(views: ViewPair): ComparisonResult {
     const { path, before, after } = views;
@@ -117,7 +117,7 @@ export class ProfileComparison {
 
   /**
    * Returns null when a leaf changed that the client saw or would still see. Otherwise returns the changed leaves of layers,
-   * and the new leaves that only the old profile shows. With them, the old view can be read from the present data.
+   * and the new leaves that only the old entitlement shows. With them, the old view can be read from the present data.
    */
   #changedLeaves({ path, since, before, after }: ViewPair, scope: QueryScope): ChangedLeaves | null {
     const existed = new Map<string, boolean>();
@@ -168,8 +168,8 @@ export class ProfileComparison {
     return new LeafReader(withEarlierLeaves(this.#view, old), METADATA_LIMITS, new Set(appeared));
   }
 
-  #read(reader: LeafReader, profile: ClientProfile, path: string): ReadResult | null {
-    const found = readMetadataAtOnce(reader, profile, path);
+  #read(reader: LeafReader, entitlement: Entitlement, path: string): ReadResult | null {
+    const found = readMetadataAtOnce(reader, entitlement, path);
     this.#steps += reader.steps;
     return found;
   }

@@ -11,26 +11,26 @@ import { nextGrant } from '@metad/kv-store/internal/host-model';
 import { BoundedCache } from '../../bounded-cache.ts';
 import type { Steps } from '../../steps.ts';
 import { type Boot, bootOf, readBootFile } from '../../view/boot-files.ts';
-import { type ClientProfile, NO_PROFILE } from '../../view/client-profiles.ts';
 import { UNKNOWN_VALUE } from '../../view/earlier-data.ts';
+import { type Entitlement, NO_ENTITLEMENT } from '../../view/entitlements.ts';
 import { findRange } from '../../view/ranges.ts';
-import { profileOfGrant } from '../readers/candidates.ts';
+import { entitlementOfGrant } from '../readers/candidates.ts';
 import type { Scan } from '../scan/scans.ts';
 import { isIdentifiedByHost, type Machine } from './machine.ts';
 import { at, type Moment, type Timeline } from './timeline.ts';
 
 const MAX_SHARED_CHARACTERS = 1024 * 1024;
 /**
- * Limits the cache to 64 profiles. Most are used once. If many were kept, they would reach V8's old generation and
+ * Limits the cache to 64 entitlements. Most are used once. If many were kept, they would reach V8's old generation and
  * cause full collections.
  */
 const MIN_WEIGHT = MAX_SHARED_CHARACTERS / 64;
 
 /**
- * Rebuilds the profile of a machine (a host, or an address without one) at any moment of a timeline. A *profile* is all
- * that decides what an address sees: its mapping, its rules and its boot files. Equal profiles are usually one object.
+ * Rebuilds the entitlement of a machine (a host, or an address without one) at any moment of a timeline. An *entitlement* is all
+ * that decides what an address sees: its mapping, its rules and its boot files. Equal entitlements are usually one object.
  */
-export class PastProfiles {
+export class PastEntitlements {
   /**
    * The addresses whose mapping or rules have changed in the timeline. The value is true if the timeline's first
    * version, whose rollout is checked, made one of the changes. It is false if only later versions did.
@@ -43,8 +43,8 @@ export class PastProfiles {
   /** The names of the changed rows: those of the mapping by client, and those of boot files by host. */
   readonly #mappingRows = new Map<string, string[]>();
   readonly #fileRows = new Map<string, string[]>();
-  readonly #cache = new BoundedCache<ClientProfile>({ maxWeight: MAX_SHARED_CHARACTERS });
-  /** The id of the last profile made here. These ids are negative, so they differ from those of the scan's profiles. */
+  readonly #cache = new BoundedCache<Entitlement>({ maxWeight: MAX_SHARED_CHARACTERS });
+  /** The id of the last entitlement made here. These ids are negative, so they differ from those of the scan's entitlements. */
   #lastId = 0;
 
   private constructor(scan: Scan, timeline: Timeline) {
@@ -52,48 +52,48 @@ export class PastProfiles {
     this.#timeline = timeline;
   }
 
-  static *read(scan: Scan, timeline: Timeline): Steps<PastProfiles> {
-    const profiles = new PastProfiles(scan, timeline);
+  static *read(scan: Scan, timeline: Timeline): Steps<PastEntitlements> {
+    const entitlements = new PastEntitlements(scan, timeline);
     for (const kind of ['mapping', 'rules', 'host', 'file'] as const) {
       for (const [name, changes] of timeline.rows(kind)) {
         const owner = kind === 'mapping' ? clientAt(name) : (name.split('/', 1)[0] ?? '');
-        const owners = kind === 'mapping' || kind === 'rules' ? profiles.clients : profiles.hosts;
+        const owners = kind === 'mapping' || kind === 'rules' ? entitlements.clients : entitlements.hosts;
         owners.set(owner, owners.get(owner) || timeline.isChangedByVersion(changes));
         const parts =
-          kind === 'mapping' ? profiles.#mappingRows : kind === 'file' ? profiles.#fileRows : null;
+          kind === 'mapping' ? entitlements.#mappingRows : kind === 'file' ? entitlements.#fileRows : null;
         if (parts?.get(owner)?.push(name) === undefined) parts?.set(owner, [name]);
         if (scan.meter.shouldYieldAfter(1)) yield;
       }
     }
-    return profiles;
+    return entitlements;
   }
 
   /**
-   * Returns the profile of one of a machine's addresses at a moment. If the host did not have that address then, this
-   * is the profile that a new address would have got.
+   * Returns the entitlement of one of a machine's addresses at a moment. If the host did not have that address then, this
+   * is the entitlement that a new address would have got.
    */
-  profileAt(machine: Machine, client: string, moment: Moment): ClientProfile {
+  entitlementAt(machine: Machine, client: string, moment: Moment): Entitlement {
     const { name, host } = machine;
     const { view } = this.#scan;
-    if (name !== null && host !== null && this.hasConstantProfile(machine, client)) {
+    if (name !== null && host !== null && this.hasConstantEntitlement(machine, client)) {
       // Nearly all hosts take this branch, so it reuses the host record that was already read.
       const boot = bootOf({ files: () => view.registry().files(name), host: () => host }, name, client);
       return this.#compileOrReuse(view.effects().grant(client), boot === null ? {} : { boot });
     }
-    if (this.hasConstantProfile(machine, client)) return this.#scan.profileOf(client);
+    if (this.hasConstantEntitlement(machine, client)) return this.#scan.entitlementOf(client);
     const grants = this.#grantsAt([client], moment);
     // A machine that is identified by its address has the mapping and rules of the address, or else those of its range.
     if (name === null || !isIdentifiedByHost(machine, client)) {
       const grant = grants.grant(client);
       const boot = name === null ? null : this.#bootAt(name, client, moment);
-      const hasOwnProfile = grant.rules !== null || grant.mapping.length > 0 || boot !== null;
-      return hasOwnProfile
+      const hasOwnEntitlement = grant.rules !== null || grant.mapping.length > 0 || boot !== null;
+      return hasOwnEntitlement
         ? this.#compileOrReuse(grant, boot === null ? {} : { boot })
         : this.ofRange(client, moment);
     }
     const record = this.hostAt(name, moment);
     // At that moment the host did not exist, or another host had its name.
-    if (record === null || record.id !== host?.id) return NO_PROFILE;
+    if (record === null || record.id !== host?.id) return NO_ENTITLEMENT;
     const grant = record.addresses.includes(client)
       ? grants.grant(client)
       : nextGrant(this.#grantsAt(record.addresses, moment).grantsOf(record), networkNameOf(client));
@@ -101,8 +101,8 @@ export class PastProfiles {
     return this.#compileOrReuse(grant, boot === null ? {} : { boot });
   }
 
-  /** Whether the client has had its present profile throughout the timeline. */
-  hasConstantProfile({ name, clients }: Machine, client: string): boolean {
+  /** Whether the client has had its present entitlement throughout the timeline. */
+  hasConstantEntitlement({ name, clients }: Machine, client: string): boolean {
     if (!clients.has(client) || this.clients.has(client)) return false;
     return name === null ? this.#timeline.rows('range').size === 0 : !this.hosts.has(name);
   }
@@ -178,31 +178,30 @@ export class PastProfiles {
   }
 
   /**
-   * Returns the profile that an address gets from its range at a moment, as if it had no host, mapping or rules of its
+   * Returns the entitlement that an address gets from its range at a moment, as if it had no host, mapping or rules of its
    * own.
    */
-  ofRange(client: string, moment: Moment): ClientProfile {
+  ofRange(client: string, moment: Moment): Entitlement {
     const row = (_kind: string, name: string) => {
       const value = this.recordAt('range', name, moment);
       return value === null ? undefined : { value, version: this.#scan.version, touched: this.#scan.version };
     };
     // `findRange` uses `names` only to skip prefix lengths that have no range. Any name makes it try them all.
     const found = findRange({ names: () => [''], row }, client);
-    return found === null ? NO_PROFILE : this.#compileOrReuse(JSON.parse(found.grant), { range: found.name });
+    return found === null
+      ? NO_ENTITLEMENT
+      : this.#compileOrReuse(JSON.parse(found.grant), { range: found.name });
   }
 
-  /** Compiles a profile, or returns an equal one from the cache. The checks compare profiles by identity to save work. */
-  #compileOrReuse(
-    { mapping: keys, rules }: Grant,
-    more: Pick<ClientProfile, 'range' | 'boot'>,
-  ): ClientProfile {
+  /** Compiles an entitlement, or returns an equal one from the cache. The checks compare entitlements by identity to save work. */
+  #compileOrReuse({ mapping: keys, rules }: Grant, more: Pick<Entitlement, 'range' | 'boot'>): Entitlement {
     const mapping = keys.toSorted(([a], [b]) => (a < b ? -1 : 1));
     const content = JSON.stringify([mapping, rules, more]);
     const known = this.#cache.get(content);
     if (known !== undefined) return known;
     this.#lastId -= 1;
-    const profile = { ...profileOfGrant({ mapping, rules }, more), id: this.#lastId };
-    this.#cache.set(content, profile, Math.max(content.length, MIN_WEIGHT));
-    return profile;
+    const entitlement = { ...entitlementOfGrant({ mapping, rules }, more), id: this.#lastId };
+    this.#cache.set(content, entitlement, Math.max(content.length, MIN_WEIGHT));
+    return entitlement;
   }
 }
