@@ -26,6 +26,7 @@ const OWN_PROCESS = [
   'packages/cluster-api/test/server/peers/tcp-transport.stop.test.ts',
   'packages/kv-store/test/log/log-store.failed-sync.test.ts',
   'packages/kv-store/test/commands/feature-level.test.ts',
+  'packages/metad-api/test/manage/routes/host-routes.members.test.ts',
 ];
 
 /** Tests of packages that start processes or take seconds. `npm run test:quick` skips them. */

@@ -2,6 +2,7 @@ import { toBase64 } from '#platform';
 import { isString } from './answer.ts';
 import type { JsonValue } from './documents.ts';
 import { isList, isRecord } from './documents.ts';
+import type { HostMemberChanges, HostMembers } from './host-members.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions, type WriteResult } from './manage-call.ts';
 import {
   type Grant,
@@ -10,7 +11,6 @@ import {
   type Mapping,
   type PageOptions,
   type RecordState,
-  type SessionMode,
   segmentOf,
 } from './managed-records.ts';
 import type { TreeWriteOptions } from './managed-tree.ts';
@@ -29,14 +29,12 @@ export interface HostIdentity {
  * The record of a machine, such as a VM. By default its data are at `/nodes/NAME`. Its mapping and rules are those of
  * its first IP address, or else of its first MAC address.
  */
-export interface ManagedHost extends Grant {
+export interface ManagedHost extends Grant, HostMembers {
   readonly name: string;
   /** Made by the cluster. A host that is removed and added again gets a new one. */
   readonly id: string;
   /** The `instance-id` of cloud-init. */
   readonly instanceId: string;
-  readonly tenant?: string;
-  readonly session?: SessionMode;
   readonly identity?: HostIdentity;
   /** Its IP addresses: `10.0.0.5` in the default network, or `10.0.0.5@red` in the network `red`. */
   readonly addresses: readonly string[];
@@ -61,7 +59,7 @@ export interface ManagedHost extends Grant {
 }
 
 /** A change of a host. An omitted part stays. A given part is replaced whole, for all addresses. */
-export interface HostPatch {
+export interface HostPatch extends HostMemberChanges {
   /** Replaces the IP addresses. */
   readonly addresses?: readonly string[] | undefined;
   /** Replaces the MAC addresses. Needs feature level 6. */
@@ -76,12 +74,6 @@ export interface HostPatch {
   /** Replaces the host's data, at `/nodes/NAME`. */
   readonly data?: JsonValue | undefined;
   readonly cloudInit?: { readonly [file in BootFile]?: string | Uint8Array | undefined } | undefined;
-  /** Default for a new host: a random one. */
-  readonly instanceId?: string | undefined;
-  /** The owner of the host, such as a customer or a team. Behind OpenStack's proxy, the id of its project. */
-  readonly tenant?: string | undefined;
-  /** Null: the mode of the network, or else the default. */
-  readonly session?: SessionMode | null | undefined;
   /** Null: the host gets no identity tokens. */
   readonly identity?: (Pick<HostIdentity, 'audiences'> & Partial<HostIdentity>) | null | undefined;
   /** Takes the addresses from their owners. Without it, a taken address fails with status 409. */

@@ -14,7 +14,7 @@ import {
   type WriteCommand,
   type WriteResult,
 } from '@metad/kv-store';
-import { MACS_LEVEL, namesMac, type PreviewOptions } from '@metad/kv-store/internal';
+import { HOST_TEXTS_LEVEL, MACS_LEVEL, namesMac, type PreviewOptions } from '@metad/kv-store/internal';
 import { type Entry, logIndex, nodeId, term } from '@metad/raft-core';
 import type {
   BarrierOutcome,
@@ -72,23 +72,27 @@ export class InProcessReplica implements Replica {
     this.writes.push(write);
     if (!isUndo(write.operations)) this.commands.push(...write.operations);
     if (this.outcome !== null) return Promise.resolve(this.outcome);
-    if (this.#lacksMacs(write)) return Promise.resolve(LEVEL_TOO_LOW);
+    if (this.#lacksLevel(write)) return Promise.resolve(LEVEL_TOO_LOW);
     const [result] = this.#apply([{ ...write, time: this.now++ }]).results;
     if (result === undefined) throw new Error('one entry has one result');
     return Promise.resolve(outcomeOf(result));
   }
 
   preview(write: WriteCommand, options?: PreviewOptions): Promise<PreviewOutcome> {
-    if (this.#lacksMacs(write)) return Promise.resolve(LEVEL_TOO_LOW);
+    if (this.#lacksLevel(write)) return Promise.resolve(LEVEL_TOO_LOW);
     return Promise.resolve({
       type: 'previewed',
       ...this.#machine.previewHere({ ...write, time: this.now }, options),
     });
   }
 
-  /** The only feature level that this replica enforces, as a leader does. Most tests never raise the level. */
-  #lacksMacs({ operations }: WriteCommand): boolean {
-    return this.#machine.featureLevel < MACS_LEVEL && operations.some(namesMac);
+  /** The only feature levels that this replica enforces, as a leader does. Most tests never raise the level. */
+  #lacksLevel({ operations }: WriteCommand): boolean {
+    const { featureLevel } = this.#machine;
+    return (
+      (featureLevel < MACS_LEVEL && operations.some(namesMac)) ||
+      (featureLevel < HOST_TEXTS_LEVEL && operations.some((one) => one.type === 'putHost' && one.texts))
+    );
   }
 
   /** Applies several commands as one batch, as a group commit does. */

@@ -38,6 +38,7 @@ function hostDocument(host: HostRecord): Document {
     id,
     instanceId,
     ...(tenant === '' ? {} : { tenant }),
+    ...host.texts,
     ...(identity && { identity: identityDocument(identity) }),
     ...addressMembers(addresses),
     networks: ownNetworksOf(host),

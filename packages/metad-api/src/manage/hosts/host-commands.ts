@@ -1,16 +1,12 @@
 import type { ContentCommand } from '@metad/kv-store';
-import {
-  dataPathOf,
-  isMacClient,
-  MAX_HOST_ADDRESSES,
-  type PutHost,
-  SESSION_MODES,
-} from '@metad/kv-store/internal';
+import { dataPathOf, isMacClient, MAX_HOST_ADDRESSES, type PutHost } from '@metad/kv-store/internal';
 import { BOOT_FILES, HOST_NAME } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
 import { readMetaData } from '../../boot/files/meta-data.ts';
+import { HOST_MEMBERS, type HostMemberChanges, mapMembers } from '../../client/host-members.ts';
 import type { EncodedFile, HostBody, HostIdentity, ManagedHost } from '../../client/managed-hosts.ts';
 import type { Grant } from '../../client/managed-records.ts';
+import { describedMembers, MEMBER_SCHEMAS } from '../../hosts/member-schemas.ts';
 import {
   canonicalClient,
   clientInAnySpelling,
@@ -42,7 +38,6 @@ import type { WriteSize } from '../commands/write-size.ts';
 // record of a virtual or physical machine: its addresses, their mapping and rules, and its boot files for cloud-init.
 // Its data are at `/nodes/NAME`.
 
-const LABEL = z.string().regex(/^\P{C}{1,255}$/u, 'expected 1 to 255 printable characters');
 /** A field that zod lets pass, because `putHost` checks it in steps. */
 const JSON_PART = z.custom<JsonValue>().optional();
 
@@ -88,12 +83,7 @@ const HOST_BODY = z.strictObject({
     .optional(),
   data: JSON_PART,
   cloudInit: z.partialRecord(z.enum(BOOT_FILES), FILE).optional(),
-  instanceId: LABEL.optional(),
-  tenant: z
-    .string()
-    .regex(/^\P{C}{0,255}$/u, 'expected up to 255 printable characters')
-    .optional(),
-  session: z.enum(SESSION_MODES).nullish(),
+  ...(mapMembers(({ type }) => MEMBER_SCHEMAS[type].optional()) as ShapeOf<HostMemberChanges>),
   identity: HOST_IDENTITY.nullish(),
   takeOver: z.boolean().optional().describe('Take the addresses from their present owners'),
 } satisfies WideShapeOf<Untyped<HostBody, 'mapping' | 'rules' | 'next' | 'data'>>);
@@ -108,11 +98,7 @@ export const HOST_INPUT = HOST_BODY.extend({
     .record(z.string(), z.unknown())
     .optional()
     .describe(`Replaces the boot files ${BOOT_FILES.join(', ')}. Each is a text, or {"base64": "…"}`),
-  instanceId: z.string().optional(),
-  tenant: z
-    .string()
-    .optional()
-    .describe('The owner of the host, such as a customer or a team; empty for none'),
+  ...describedMembers<HostMemberChanges>('request'),
   identity: IDENTITY_SHAPE.partial({ claims: true })
     .nullish()
     .describe(
@@ -188,6 +174,9 @@ export function* putHost(
   if (rules.type === 'problem') return rules;
   const boot = yield* readBoot(body, limits);
   if (boot.type === 'problem') return boot;
+  const texts = HOST_MEMBERS.flatMap(([member, { since }]) =>
+    since && typeof body[member] === 'string' ? [[member, body[member]] as const] : [],
+  );
   const host: PutHost = {
     type: 'putHost',
     name,
@@ -201,6 +190,7 @@ export function* putHost(
     tenant: body.tenant,
     session: body.session,
     identity: body.identity && storedIdentity(body.identity),
+    ...(texts.length > 0 && { texts }),
     ...boot.value,
   };
   const next = yield* readNext(name, body.next ?? {}, limits, size);
@@ -289,7 +279,7 @@ function instanceIdIn(metaData: Buffer, given: string | undefined): Checked<stri
   if (read.type === 'problem') return read;
   const { instanceId } = read.value;
   if (instanceId === null) return ok(given);
-  if (!LABEL.safeParse(instanceId).success)
+  if (!MEMBER_SCHEMAS.id.safeParse(instanceId).success)
     return refuse(badRequest('meta-data: expected an instance-id of 1 to 255 printable characters'));
   if ((given ?? instanceId) === instanceId) return ok(instanceId);
   return refuse(badRequest('meta-data has another instance-id than "instanceId"; give one of them'));

@@ -12,14 +12,15 @@ import {
 } from '@metad/kv-store/internal';
 import { NO_GRANT } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
+import type { HostMembers } from '../../client/host-members.ts';
 import type { HostIdentity, ManagedHost, UnnamedClient } from '../../client/managed-hosts.ts';
+import { describedMembers } from '../../hosts/member-schemas.ts';
 import { type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
 import { IDENTITY_SHAPE, identityDocument } from '../../identity/host-identity.ts';
 import { type Document, record } from '../../render/document.ts';
 import { grantDocument, nextDocument } from '../../render/grant-document.ts';
 import type { NoExtras, WideShapeOf } from '../../routing/client-types.ts';
 import type { ShapeOf } from '../../routing/schemas.ts';
-import { MODE } from '../../sessions/policy.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
 import { GRANT, NAMED_GRANT, NEXT_GRANTS } from '../commands/grant.ts';
@@ -37,9 +38,8 @@ export const HOST = z
   .object({
     name: z.string(),
     id: z.string().describe('Of this life of the host. No other host ever gets it'),
+    ...describedMembers<HostMembers>('response'),
     instanceId: z.string(),
-    tenant: z.string().optional(),
-    session: MODE.optional(),
     identity: IDENTITY_SHAPE.optional(),
     addresses: z.array(z.string()).describe('Its IP addresses'),
     macs: z.array(z.string()).optional().describe('Its MAC addresses, if it has any'),
@@ -187,6 +187,7 @@ function hostDocument(
     instanceId,
     ...(tenant !== '' && { tenant }),
     ...(session && { session }),
+    ...host.texts,
     ...(identity && { identity: identityDocument(identity) }),
     ...addressMembers(addresses),
     networks: ownNetworksOf(host),

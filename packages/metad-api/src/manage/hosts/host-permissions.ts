@@ -7,6 +7,7 @@ import {
   type RegistryCommand,
 } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
+import { HOST_MEMBERS } from '../../client/host-members.ts';
 import type { Need } from '../../credentials/permission.ts';
 import { bootPathOf } from '../../view/boot-files.ts';
 
@@ -47,21 +48,28 @@ export function needsOfCommand(view: StateView, command: RegistryCommand): Need[
 }
 
 function needsOfHost(view: StateView, command: PutHost): Need[] {
-  const { name, creates, addresses, networks, mapping, rules, tenant, files, instanceId, session } = command;
+  const { name, creates, addresses, macs, networks, mapping, rules, files, texts = [] } = command;
   const host = view.registry().host(name);
-  const hasNewInstanceId =
-    instanceId !== undefined && instanceId !== (host && view.registry().instanceIdOf(host));
-  // Neutron's proxy finds a host by its instance id. A host that is given the instance id of another host
-  // could be served to that host's guest.
+  const given: Record<string, unknown> = { ...command, ...Object.fromEntries(texts) };
+  if (host && given.instanceId && given.instanceId === view.registry().instanceIdOf(host))
+    given.instanceId = undefined;
+  const ofMembers = needsOfMembers(name, (member) => given[member] !== undefined);
   const changesAccess =
     creates ||
-    hasNewInstanceId ||
-    [addresses, command.macs, networks, mapping, rules, tenant].some((part) => part !== undefined);
+    ofMembers.includes(RULES) ||
+    [addresses, macs, networks, mapping, rules].some((part) => part !== undefined);
   return [
     changesAccess ? RULES : { scopes: ['rules', 'write'], path: bootPathOf(name) },
-    ...(files !== undefined || hasNewInstanceId ? [bootNeed(name)] : []),
-    ...(session === undefined ? [] : [ADMIN]),
+    ...(files === undefined ? [] : [bootNeed(name)]),
+    ...ofMembers,
   ];
+}
+
+function needsOfMembers(host: string, isWritten: (member: string) => boolean): Need[] {
+  const needs = { rules: RULES, write: bootNeed(host), admin: ADMIN };
+  return HOST_MEMBERS.flatMap(([member, { scopes }]) =>
+    isWritten(member) ? scopes.map((one) => needs[one]) : [],
+  );
 }
 
 /**
@@ -99,7 +107,16 @@ export function needsOfUndo(
     view.registry().host(name),
     JSON.parse(before ?? 'null'),
   ];
-  if (present === undefined || restored === null) return [RULES];
+  return [
+    ...(present && restored ? needsToRestore(name, present, restored) : [RULES]),
+    ...needsOfMembers(
+      name,
+      (member) => restored !== null && present?.texts?.[member] !== restored.texts?.[member],
+    ),
+  ];
+}
+
+function needsToRestore(name: string, present: HostRecord, restored: HostRecord): Need[] {
   const keepsAccess = (['id', 'addresses', 'networks', 'parked', 'next', 'tenant'] as const).every(
     (part) => JSON.stringify(present[part]) === JSON.stringify(restored[part]),
   );

@@ -1,5 +1,6 @@
 import type { ContentCommand, StateView } from '@metad/kv-store';
-import { HOSTS_LEVEL, MACS_LEVEL } from '@metad/kv-store/internal';
+import { HOSTS_LEVEL, MACS_LEVEL, namesMac } from '@metad/kv-store/internal';
+import { HOST_MEMBERS } from '../../client/host-members.ts';
 import type { Problem } from '../../http/problem.ts';
 
 const TOO_LOW: Problem = {
@@ -16,14 +17,44 @@ export function findLevelProblem(view: Pick<StateView, 'featureLevel'>): Problem
   return view.featureLevel() < HOSTS_LEVEL ? TOO_LOW : null;
 }
 
-export const MACS_TOO_LOW: Problem = {
+export function levelTooLow({
+  feature,
+  level,
+}: {
+  readonly feature: string;
+  readonly level: number;
+}): Problem {
+  const message = `${feature} needs feature level ${level}: upgrade all nodes, and see metadctl status`;
+  return { reason: 'conflict', message };
+}
+
+const MACS_TOO_LOW: Problem = {
   reason: 'conflict',
   message: `MAC addresses need feature level ${MACS_LEVEL}: upgrade all nodes, and see metadctl status`,
 };
 
-/** Below `MACS_LEVEL` no host has a MAC address. An empty `macs` then says nothing, and must not need that level. */
-export function withoutEmptyMacs(operations: readonly ContentCommand[]): ContentCommand[] {
-  return operations.map((one) =>
-    one.type === 'putHost' && one.macs?.length === 0 ? { ...one, macs: undefined } : one,
-  );
+/** Returns the `since` of a plain member of a host, if it is above this level. */
+function sinceAbove(level: number, member: string) {
+  return HOST_MEMBERS.find(([name, { since }]) => name === member && since && since.level > level)?.[1].since;
+}
+
+/** Returns a problem if a part of a host needs a higher level than this one. */
+export function findLaterPart(operations: readonly ContentCommand[], level: number): Problem | null {
+  if (level < MACS_LEVEL && operations.some(namesMac)) return MACS_TOO_LOW;
+  const texts = operations.flatMap((one) => (one.type === 'putHost' && one.texts) || []);
+  const [since] = texts.flatMap(([member]) => sinceAbove(level, member) ?? []);
+  return since ? levelTooLow(since) : null;
+}
+
+/** Below its level no host has such a part. An empty one then says nothing, and must not need that level. */
+export function withoutEmptyLaterParts(
+  operations: readonly ContentCommand[],
+  level: number,
+): ContentCommand[] {
+  return operations.map((one) => {
+    if (one.type !== 'putHost') return one;
+    const macs = level < MACS_LEVEL && one.macs?.length === 0 ? undefined : one.macs;
+    const texts = one.texts?.filter(([member, text]) => text !== '' || !sinceAbove(level, member));
+    return { ...one, macs, texts: texts?.length ? texts : undefined };
+  });
 }

@@ -12,10 +12,9 @@ import {
 } from '@metad/kv-store';
 import {
   type AccessChange,
+  HOST_TEXTS_LEVEL,
   HOSTS_LEVEL,
   levelOfOperations,
-  MACS_LEVEL,
-  namesMac,
 } from '@metad/kv-store/internal';
 import type { MiddlewareHandler } from 'hono';
 import { z } from 'zod';
@@ -41,7 +40,7 @@ import type { TreeKind } from '../commands/tree-commands.ts';
 import { findBootChanges, mayChangeBoot } from '../hosts/booted-guests.ts';
 import { withoutPresentModes } from '../hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from '../hosts/host-review.ts';
-import { MACS_TOO_LOW, withoutEmptyMacs } from '../hosts/level.ts';
+import { findLaterPart, withoutEmptyLaterParts } from '../hosts/level.ts';
 import { PREVIEW_QUERY, PREVIEW_RESPONSES, previewDocument } from './preview-answer.ts';
 import { problemOf } from './write-problems.ts';
 import { readAccessChanges, reviewWrite, type WriteReview } from './write-review.ts';
@@ -143,17 +142,20 @@ export function previewOf<Route extends { readonly summary: string; readonly req
  */
 export async function propose(c: PortContext, plan: WritePlan, parts: ManageParts): Promise<Result> {
   const { operations } = plan;
-  const lacksMacs = () => parts.feed.read((view) => view.featureLevel()) < MACS_LEVEL;
-  if (isUndo(operations) || !operations.some(namesMac) || !lacksMacs())
+  const level = () => parts.feed.read((view) => view.featureLevel());
+  if (isUndo(operations) || findLaterPart(operations, level()) === null)
     return await checkAndPropose(c, plan, parts);
   // This node may not know yet that the level has risen.
   const problem = await parts.freshness.passBarrier();
   if (problem !== null) return problem;
-  const sent = lacksMacs() ? withoutEmptyMacs(operations) : operations;
-  // The leader decides, because it lets a write wait for the level of a new cluster. Its refusal names no feature.
+  const sent = withoutEmptyLaterParts(operations, level());
+  // From `HOST_TEXTS_LEVEL` on, the leader accepts any text, because it does not know the members of a host.
+  const refusal = level() < HOST_TEXTS_LEVEL ? null : findLaterPart(sent, level());
+  if (refusal !== null) return refusal;
+  // Otherwise the leader decides, because it lets a write wait for the level of a new cluster. Its refusal names no feature.
   const result = await checkAndPropose(c, { ...plan, operations: sent }, parts);
   const isConflict = 'reason' in result && result.reason === 'conflict';
-  return isConflict && sent.some(namesMac) && lacksMacs() ? MACS_TOO_LOW : result;
+  return (isConflict && findLaterPart(sent, level())) || result;
 }
 
 async function checkAndPropose(c: PortContext, plan: WritePlan, parts: ManageParts): Promise<Result> {

@@ -1,5 +1,6 @@
 import { allNetworksOf } from '@metad/kv-store/internal/host-model';
 import type { MetadManageClient, RosterHost } from '@metad/metad-api/client';
+import { HOST_MEMBERS } from '@metad/metad-api/internal/host-members';
 import { orderOf, sortKeyOf } from '@metad/metad-api/internal/host-order';
 import { csvLine } from '../../shared/spreadsheet-cells.ts';
 import { explainGuestStatus } from '../delivery/states.ts';
@@ -24,6 +25,11 @@ const COLUMNS: Readonly<Record<string, (host: RosterHost) => string>> = {
   instance_id: ({ instanceId }) => instanceId,
   boot_files: ({ files }) => files.join(' '),
   mac_addresses: ({ macs = [] }) => macs.join(' '),
+  ...Object.fromEntries(
+    HOST_MEMBERS.flatMap(([name, { since, flag }]) =>
+      since ? [[flag.slice(2), (host: RosterHost) => host[name] ?? '']] : [],
+    ),
+  ),
 };
 
 /**

@@ -1,4 +1,5 @@
 import { canonicalPath } from '@metad/kv-store/internal/path';
+import { type HostMemberChanges, type HostMembers, mapMembers } from '@metad/metad-api/internal/host-members';
 import { grantDifferences, NO_GRANT } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
 import { FormCard } from '../changes/form-card.tsx';
@@ -22,11 +23,11 @@ import { ADDRESSES_HINT, TAKE_OVER } from './addresses.ts';
 import { firstUserData } from './boot-plans.ts';
 import { initialGrantOf, planHost } from './host-plans.ts';
 
-const BLANK = { name: '', addresses: '', instanceId: '', like: '', keys: '', forbidden: '', userData: '' };
+const BLANK = { name: '', addresses: '', like: '', keys: '', forbidden: '', userData: '' };
 /**
  * The unsaved form. `like` names a host to copy. Until the user types a tenant, the form shows the tenant of that host.
  */
-type Draft = typeof BLANK & { readonly takesOver?: boolean; readonly tenant?: string };
+type Draft = typeof BLANK & { readonly takesOver?: boolean } & Partial<Record<keyof HostMembers, string>>;
 
 type AddHostParameters = Readonly<Record<'address' | 'like' | 'name' | 'uuid', string>>;
 
@@ -69,15 +70,31 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
     const { items } = await client.hosts.page({ ...options, prefix: like, pageSize: 1 });
     return items.find((host) => host.name === like) ?? null;
   });
-  const tenant = form.tenant ?? original?.tenant ?? '';
+  const texts = { ...form, tenant: form.tenant ?? original?.tenant };
+  const {
+    instanceId: idField,
+    tenant: tenantField,
+    ...otherFields
+  } = mapMembers(
+    ({ heading, hint }, member) =>
+      hint && (
+        <Field
+          key={member}
+          label={heading}
+          hint={hint}
+          limit={MAX_NAME_CHARACTERS}
+          value={texts[member] ?? ''}
+          onInput={(text) => setDraft({ ...form, [member]: text })}
+        />
+      ),
+  );
   const paths = form.forbidden
     .slice(0, MAX_LIST_CHARACTERS)
     .split('\n')
     .flatMap((line) => line.trim() || []);
   const newHost = {
     like,
-    tenant: tenant.trim(),
-    instanceId: form.instanceId.trim(),
+    members: mapMembers((_, member) => texts[member]?.trim() || undefined) as HostMemberChanges,
     forbiddenPaths: paths.map(canonicalPath),
   };
   const boot = userData === '' ? null : firstUserData(name, userData);
@@ -95,7 +112,7 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
           context,
         )
       }
-      choices={newHost.tenant}
+      choices={newHost.members.tenant ?? ''}
       onDone={() => leave(LINKS.host(name))}
       onClose={close}
     />
@@ -133,12 +150,7 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
             {...bind('userData')}
           />
         )}
-        <Field
-          label="Instance id"
-          hint="Optional. With the UUID of the VM, cloud-init can reboot without the cluster."
-          limit={MAX_NAME_CHARACTERS}
-          {...bind('instanceId')}
-        />
+        {idField}
         <div class="columns even">
           <Field
             label="Like the host"
@@ -148,14 +160,9 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
             limit={MAX_NAME_CHARACTERS}
             {...bind('like')}
           />
-          <Field
-            label="Tenant"
-            hint="Optional. Its owner, such as a team or a customer."
-            limit={MAX_NAME_CHARACTERS}
-            value={tenant}
-            onInput={(text) => setDraft({ ...form, tenant: text })}
-          />
+          {tenantField}
         </div>
+        {Object.values(otherFields)}
         <MappingField
           label="More keys in /self"
           placeholder={'role=/roles/web\nconfig=/sites/a,/roles/web'}

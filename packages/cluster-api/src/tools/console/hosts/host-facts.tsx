@@ -1,5 +1,6 @@
 import { allNetworksOf } from '@metad/kv-store/internal/host-model';
 import type { HostReport, ManagedHost, RosterHost } from '@metad/metad-api/client';
+import { HOST_MEMBERS } from '@metad/metad-api/internal/host-members';
 import type { Grant } from '../../shared/grant.ts';
 import { describeReboot } from '../../shared/hosts/reboots.ts';
 import { Badge, Card, Facts } from '../parts/layout.tsx';
@@ -26,7 +27,10 @@ export function Details({
   readonly host: ManagedHost;
   readonly listed: RosterHost | null;
 }) {
-  const { addresses, macs = [], instanceId, tenant, session, identity } = host;
+  const { addresses, macs = [], identity } = host;
+  const members = HOST_MEMBERS.map(
+    ([name, { heading }]) => [heading, host[name] && lines([host[name]])] as const,
+  );
   const vm = listed?.vm;
   return (
     <Card title="Details">
@@ -35,14 +39,14 @@ export function Details({
           ['Addresses', lines(addresses)],
           ['MAC addresses', lines(macs)],
           ['Networks', lines(allNetworksOf(host))],
-          ['Instance id', lines([instanceId])],
+          // The instance id stands beside the UUID of the VM.
+          ...members.slice(0, 1),
           ['VM', vm && lines([vm.name])],
           ['Hypervisor', vm && <GatewayLink key="gateway" name={vm.gateway} />],
           ['UUID', vm?.uuid],
           ['SMBIOS product', vm?.product && lines([vm.product])],
           ['Reboot', listed && (vm || host.files.length > 0) && describeReboot(vm)],
-          ['Tenant', tenant && lines([tenant])],
-          ['Session tokens', session],
+          ...members.slice(1),
           ['Audiences', lines(identity?.audiences ?? [])],
           [
             'Claims',

@@ -6,6 +6,7 @@ import {
   networkNameOf,
 } from '@metad/kv-store/internal/host-model';
 import type { ManagedHost } from '@metad/metad-api/client';
+import type { HostMemberChanges } from '@metad/metad-api/internal/host-members';
 import { fromStored, type Grant, grantForNewAddress, grantOf } from '../../shared/grant.ts';
 import { editGrant, type MappingKeyEdit } from '../../shared/grant-edit.ts';
 import { warningsOfEmptyBoot } from '../../shared/hosts/held-networks.ts';
@@ -44,10 +45,7 @@ export interface HostWhenOpened {
 export interface NewHostOptions {
   /** The name of the template: the host whose mapping, rules and session mode are copied. Empty for none. */
   readonly like: string;
-  /** Empty for none. */
-  readonly tenant: string;
-  /** Empty for a random one. */
-  readonly instanceId: string;
+  readonly members: HostMemberChanges;
   /** The paths of the data that the host must not read. Each gets a forbidding rule. */
   readonly forbiddenPaths: readonly string[];
 }
@@ -129,12 +127,7 @@ export async function planHost(change: HostEdit, context: PlanContext): Promise<
   const networks =
     keptNetworks &&
     [...new Set([...keptNetworks, ...addressGrants.map(({ address }) => networkNameOf(address))])].sort();
-  const settings = {
-    networks,
-    instanceId: newHost?.instanceId || undefined,
-    tenant: newHost?.tenant || undefined,
-    session: template?.record.session,
-  };
+  const settings = { networks, ...newHost?.members, session: template?.record.session };
   const plan = planChange({ before, addressGrants, edit, initialGrant, owners, boot, settings });
   const bare = isNew && boot === null ? [{ name, addresses: [...owners.keys()] }] : [];
   const warnings = [

@@ -1,4 +1,5 @@
 import type { Warned } from '@metad/metad-api/client';
+import { HOST_MEMBERS } from '@metad/metad-api/internal/host-members';
 import { NETWORK_SETTINGS } from '@metad/metad-api/internal/network-settings';
 import type { Difference } from '../../shared/differences.ts';
 import { detailsOf, type RemedyTexts, textOf, warningTexts } from '../../shared/error-texts.ts';
@@ -23,7 +24,7 @@ const TYPED_PARAMETERS = new Set(['ip', 'search', 'prefix', 'text']);
 
 /** The fields of records that the console's pages call by another name than the API. */
 const FIELD_LABELS = new Map<string, string>([
-  ['instanceId', 'instance id'],
+  ...HOST_MEMBERS.map(([name, { heading }]) => [name, heading.toLowerCase()] as const),
   ['macs', 'MAC addresses'],
   ...NETWORK_SETTINGS.map(([name, { term, heading }]) => [name, term ?? heading.toLowerCase()] as const),
 ]);

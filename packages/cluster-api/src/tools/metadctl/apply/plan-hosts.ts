@@ -10,6 +10,7 @@ import {
 } from '@metad/kv-store/internal/host-model';
 import type { ManagedHost } from '@metad/metad-api/client';
 import { PrefixSet } from '@metad/metad-api/internal';
+import { mapMembers } from '@metad/metad-api/internal/host-members';
 import {
   fromStored,
   type Grant,
@@ -438,7 +439,7 @@ function changedSettings(
   { networks, ...others }: HostSettings,
   { record, addresses }: { readonly record: ManagedHost | null; readonly addresses: readonly string[] },
 ): HostSettings {
-  const actual = new Map(Object.entries(settingsOfHost(record)));
+  const actual = new Map(Object.entries({ ...mapMembers(() => ''), ...settingsOfHost(record) }));
   return {
     ...Object.fromEntries(
       Object.entries(others).filter(([field, value]) => !isDeepStrictEqual(value, actual.get(field))),

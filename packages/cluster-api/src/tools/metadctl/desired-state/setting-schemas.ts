@@ -1,6 +1,12 @@
 import { SESSION_MODES } from '@metad/kv-store/internal';
 import type { HostIdentity, ManagedHost, ManagedRange, NetworkSettings } from '@metad/metad-api/client';
-import { HOST_IDENTITY, NETWORK_NAME, readSeconds } from '@metad/metad-api/internal';
+import { HOST_IDENTITY, MEMBER_SCHEMAS, NETWORK_NAME, readSeconds } from '@metad/metad-api/internal';
+import {
+  type HostMemberChanges,
+  type HostMembers,
+  mapMembers,
+  membersOf,
+} from '@metad/metad-api/internal/host-members';
 import { MAX_PROXIES, NETWORK_SETTINGS } from '@metad/metad-api/internal/network-settings';
 import { z } from 'zod';
 
@@ -64,11 +70,13 @@ const IDENTITY = z
   })
   .pipe(HOST_IDENTITY as z.ZodType<HostIdentity, { audiences: string[] }>);
 
+const MEMBERS = mapMembers(({ type }) => (type === 'session' ? SESSION : MEMBER_SCHEMAS[type])) as {
+  [Name in keyof HostMembers]-?: z.ZodType<Exclude<HostMemberChanges[Name], undefined>>;
+};
+
 export const HOST_SETTINGS = {
   networks: listOf(z.string().regex(NETWORK_NAME, 'expected the name of a network'), 256),
-  instanceId: z.string().regex(/^\P{C}{1,255}$/u, 'expected 1 to 255 printable characters'),
-  tenant: z.string().regex(/^\P{C}{0,255}$/u, 'expected up to 255 printable characters'),
-  session: SESSION,
+  ...MEMBERS,
   identity: orNull(IDENTITY),
 } satisfies Schemas<ManagedHost, 'host'>;
 
@@ -97,15 +105,16 @@ export function changedNetwork(before: NetworkSettings | null, changes: NetworkS
   return after;
 }
 
-/** All settings of a host, also those that the API leaves out because they are unset. */
+/** The settings of a host, also the unset ones. A member with `since` is there only if it is set. */
 export function settingsOfHost(host: ManagedHost | null) {
   return {
     networks: [...(host?.networks ?? [])],
-    instanceId: host?.instanceId ?? '',
-    tenant: host?.tenant ?? '',
-    session: host?.session ?? null,
+    instanceId: '',
+    tenant: '',
+    session: null,
+    ...(host && membersOf(host)),
     identity: host?.identity ? { ...host.identity } : null,
-  } satisfies Record<keyof HostSettings, unknown>;
+  } satisfies Record<Exclude<keyof HostSettings, keyof HostMembers>, unknown> & HostMemberChanges;
 }
 
 const SETTINGS = { host: HOST_SETTINGS, range: RANGE_SETTINGS, network: NETWORK_SCHEMAS };

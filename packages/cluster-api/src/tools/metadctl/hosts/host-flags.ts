@@ -1,5 +1,6 @@
 import { byKind, MAX_HOST_ADDRESSES, networkNameOf } from '@metad/kv-store/internal';
-import type { ManagedHost, SessionMode } from '@metad/metad-api/client';
+import type { ManagedHost } from '@metad/metad-api/client';
+import { HOST_MEMBERS, mapMembers } from '@metad/metad-api/internal/host-members';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { GrantFlags } from '../../shared/grant-edit.ts';
 import { type AddressGrant, exists, type Host } from '../../shared/hosts/host.ts';
@@ -13,12 +14,11 @@ import type { WriteFlags } from '../framework/write.ts';
 import { readOwner } from './find-host.ts';
 import { addGrantOptions, hasLayers } from './grant-flags.ts';
 
-/** The options that `host add` and `host edit` share. */
+/** The options that `host add` and `host edit` share. Each of `HOST_MEMBERS` has one, too. */
 export interface HostFlags extends WriteFlags, GrantFlags {
   readonly cloud_init?: readonly string[];
   readonly instance_id?: string;
   readonly tenant?: string;
-  readonly session?: SessionMode | 'default';
   readonly network?: readonly string[];
   /** The JWT audiences for which the host may get identity tokens. */
   readonly audience?: readonly string[];
@@ -30,23 +30,21 @@ export interface HostFlags extends WriteFlags, GrantFlags {
 
 export const TAKE_OVER = ['--take_over', 'Take an address from its present owner'] as const;
 
-export function sessionOption(flag = '--session', help = 'Whether reads need a session token'): Option {
+export function sessionOption(flag: string, help: string): Option {
   return new Option(`${flag} <mode>`, help).choices(['off', 'reported', 'required', 'default']);
 }
 
 export function addHostOptions(command: Command): Command {
-  return addGrantOptions(command)
-    .option(
-      '--cloud_init <file|folder>',
-      'Its user-data or another boot file, or a folder that replaces them all; - is standard input (repeatable)',
-      collect(String),
-    )
-    .option(
-      '--instance_id <id>',
-      'The instance-id for cloud-init and OpenStack. A new host gets a random one',
-    )
-    .option('--tenant <name>', 'Its owner, such as a customer or a team; empty for none')
-    .addOption(sessionOption())
+  addGrantOptions(command).option(
+    '--cloud_init <file|folder>',
+    'Its user-data or another boot file, or a folder that replaces them all; - is standard input (repeatable)',
+    collect(String),
+  );
+  for (const [, { type, flag, argument, help }] of HOST_MEMBERS)
+    command.addOption(
+      type === 'session' ? sessionOption(flag, help) : new Option(`${flag} <${argument}>`, help),
+    );
+  return command
     .option(
       '--network <network>',
       'Network in which a DHCP hook may bind an address to it (repeatable)',
@@ -99,18 +97,16 @@ export function settingsOf(
   addressGrants: readonly AddressGrant[],
   { record }: Host,
 ): Settings {
-  const { instance_id: instanceId, tenant, session, network } = flags;
+  const { network } = flags;
+  const members = mapMembers(({ type, flag }) => {
+    const given = Reflect.get(flags, flag.slice(2));
+    return type === 'session' && given === 'default' ? null : given;
+  });
   const networksOfAddresses = byKind(addressGrants.map(({ address }) => address)).addresses.map(
     networkNameOf,
   );
   const networks = network && [...new Set([...network, ...networksOfAddresses])].sort();
-  return {
-    instanceId,
-    tenant,
-    session: session === 'default' ? null : session,
-    networks,
-    identity: identityOf(flags, record),
-  };
+  return { ...members, networks, identity: identityOf(flags, record) };
 }
 
 /**
@@ -118,18 +114,10 @@ export function settingsOf(
  * without a host.
  */
 export function expectUsable(flags: HostFlags, { name, isLegacyCluster, addressGrants }: Host): void {
-  const flag = (
-    [
-      'instance_id',
-      'tenant',
-      'session',
-      'network',
-      'audience',
-      'claim',
-      'remove_identity',
-      'take_over',
-    ] as const
-  ).find((one) => flags[one] !== undefined);
+  const ofMembers = HOST_MEMBERS.map(([, member]) => member.flag.slice(2));
+  const flag = [...ofMembers, 'network', 'audience', 'claim', 'remove_identity', 'take_over'].find(
+    (one) => Reflect.get(flags, one) !== undefined,
+  );
   if (isLegacyCluster && flag !== undefined) throw needsUpgrade(`--${flag}`);
   if (isLegacyCluster && hasLayers(flags)) throw needsUpgrade('--path with layers');
   const unusable = flag ?? (flags.cloud_init === undefined ? undefined : 'cloud_init');

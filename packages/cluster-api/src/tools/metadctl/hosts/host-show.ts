@@ -1,5 +1,6 @@
 import { allNetworksOf } from '@metad/kv-store/internal';
 import type { HostVm } from '@metad/metad-api/client';
+import { HOST_MEMBERS, membersOf } from '@metad/metad-api/internal/host-members';
 import type { Command } from 'commander';
 import { releasedGrantsOf } from '../../shared/grant.ts';
 import { type AddressGrant, firstGrant, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
@@ -77,8 +78,9 @@ export function documentsOf(host: Host, addressGrants: readonly AddressGrant[]):
   const recordFields = record && {
     id: record.id,
     instanceId: record.instanceId,
-    tenant: record.tenant ?? null,
-    session: record.session ?? null,
+    tenant: null,
+    session: null,
+    ...membersOf(record),
     identity: record.identity ?? null,
     addresses: record.addresses,
     ...(record.macs && { macs: record.macs }),
@@ -122,14 +124,16 @@ function formatHost(host: Host, seen: Seen): string {
 function formatRecord({ record }: Host, { last, vm }: Seen): string[] {
   const lastAsked = last === null ? '' : formatLastRequest(last);
   if (record === null) return lastAsked === '' ? [] : [`  last asked:  ${printable(lastAsked)}`];
-  const { id, instanceId, tenant = '', session = '', files } = record;
+  const { id, files } = record;
+  const members = Object.entries(membersOf(record)).map(([name, value]) => {
+    const member = HOST_MEMBERS.find(([one]) => one === name)?.[1];
+    return [member?.row ?? member?.heading.toLowerCase() ?? printable(name), value] as const;
+  });
   const networks = allNetworksOf(record);
   const { audiences = [], claims = [] } = identityFields(record.identity);
   const rows = Object.entries({
     id,
-    'instance-id': instanceId,
-    tenant,
-    'session tokens': session,
+    ...Object.fromEntries(members),
     audiences: audiences.join(' '),
     claims: claims.join(' '),
     networks: networks.join() === 'default' ? '' : networks.join(' '),

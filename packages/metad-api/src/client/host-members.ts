@@ -1,0 +1,91 @@
+import type { SessionMode } from './network-settings.ts';
+
+// The plain members of a host, each declared once. The API's schemas and scopes, the client's types, metadctl's flags,
+// `host show`, `apply`, `export` and the console all follow this table.
+
+/** The values of each type of member in a write. An empty text or null unsets one, and answers then leave it out. */
+interface Values {
+  readonly id: string;
+  readonly text: string;
+  readonly session: SessionMode | null;
+}
+
+export interface HostMember {
+  readonly type: keyof Values;
+  /** A write that names the member needs all of these. `write` is for the host's boot files. */
+  readonly scopes: readonly ('rules' | 'write' | 'admin')[];
+  /** Each new member needs this, and has the type `text`. It is stored in `HostRecord.texts`. */
+  readonly since?: { readonly level: number; readonly feature: string };
+  /** For the OpenAPI document. */
+  readonly description?: string;
+  /** For metadctl. `row` is its name in `host show`, and defaults to the heading in lower case. */
+  readonly flag: string;
+  readonly argument: string;
+  readonly help: string;
+  readonly row?: string;
+  /** For the console. The form of a new host has the members with a `hint`. */
+  readonly heading: string;
+  readonly hint?: string;
+}
+
+const TABLE = {
+  /** The `instance-id` of cloud-init. Default for a new host: a random one. */
+  instanceId: {
+    type: 'id',
+    // Neutron's proxy finds a host by this id, so a host with the id of another could be served to that host's guest.
+    scopes: ['rules', 'write'],
+    flag: '--instance_id',
+    argument: 'id',
+    help: 'The instance-id for cloud-init and OpenStack. A new host gets a random one',
+    row: 'instance-id',
+    heading: 'Instance id',
+    hint: 'Optional. With the UUID of the VM, cloud-init can reboot without the cluster.',
+  },
+  /** The owner of the host, such as a customer or a team. Behind OpenStack's proxy, the id of its project. */
+  tenant: {
+    type: 'text',
+    scopes: ['rules'],
+    description: 'The owner of the host, such as a customer or a team; empty for none',
+    flag: '--tenant',
+    argument: 'name',
+    help: 'Its owner, such as a customer or a team; empty for none',
+    heading: 'Tenant',
+    hint: 'Optional. Its owner, such as a team or a customer.',
+  },
+  /** Whether reads need a session token. Null or absent: the mode of the network, or else the default. */
+  session: {
+    type: 'session',
+    scopes: ['admin'],
+    flag: '--session',
+    argument: 'mode',
+    help: 'Whether reads need a session token',
+    heading: 'Session tokens',
+  },
+} as const satisfies Record<string, HostMember>;
+
+/** The plain members of a host in a write. An omitted one stays. */
+export type HostMemberChanges = {
+  readonly [Name in keyof typeof TABLE]?: Values[(typeof TABLE)[Name]['type']] | undefined;
+};
+
+/** The plain members of a host in an answer. */
+export type HostMembers = {
+  readonly [Name in keyof HostMemberChanges]?: NonNullable<HostMemberChanges[Name]>;
+};
+
+export const HOST_MEMBERS = Object.entries(TABLE) as [keyof HostMembers, HostMember][];
+
+/** Returns an object with one value for each member. */
+export function mapMembers<Value>(make: (member: HostMember, name: keyof HostMembers) => Value) {
+  const entries = HOST_MEMBERS.map(([name, member]) => [name, make(member, name)]);
+  return Object.fromEntries(entries) as Record<keyof HostMembers, Value>;
+}
+
+/** The plain members of a host in an answer, with those of later releases. */
+export function membersOf({
+  name: _,
+  id: __,
+  ...host
+}: HostMembers & Record<'name' | 'id', string>): HostMembers {
+  return Object.fromEntries(Object.entries(host).filter(([, value]) => typeof value === 'string'));
+}
