@@ -221,6 +221,32 @@ async function backUpLate(folder: string): Promise<void> {
     );
 }
 
+/** Node 1 is new, and node 2 is old. Neither takes a PATCH, which the old one would apply as a replacement. */
+async function patchNetworkEarly(): Promise<void> {
+  await cluster.client([1]).networks.put('red', { maxLag: 5, holdUnregistered: true });
+  const patch = (id: number) => cluster.client([id]).networks.patch('red', { reports: true });
+  await expect(patch(1)).rejects.toThrow('needs feature level 7');
+  await expect(patch(2)).rejects.toThrow('upgrade it');
+  expect(await cluster.client([2]).dryRun.networkPatch('red', { reports: true })).toBeNull();
+}
+
+/** All nodes are new. Concurrent patches keep each other's settings, and so does the old metadctl. */
+async function patchNetworkLate(release: Release): Promise<void> {
+  expect(await cluster.client([2]).dryRun.networkPatch('red', { reports: true })).toMatchObject({
+    records: [{ after: { maxLag: 5, reports: true } }],
+  });
+  await Promise.all([
+    cluster.client([1]).networks.patch('red', { reports: true }),
+    cluster.client([3]).networks.patch('red', { session: 'reported' }),
+  ]);
+  const line = ['network', 'set', 'red', '--proxies', '10.0.9.1', ...cluster.endpoints(2)];
+  const older = new ScriptProcess(buildMetadctl(release), line);
+  expect((await older.exited).code, older.log).toBe(0);
+  expect(await cluster.client([2]).networks.get('red')).toMatchObject({
+    value: { maxLag: 5, holdUnregistered: true, reports: true, session: 'reported', proxies: ['10.0.9.1'] },
+  });
+}
+
 test.for(releases)(
   'a cluster of release %s is upgraded, and can go back until the last node',
   ROLLING,
@@ -268,6 +294,7 @@ test.for(releases)(
     await checkMemberStatuses();
     const folder = cluster.scratch('backups');
     await backUpEarly(folder, release);
+    if (release === '0.6.0') await patchNetworkEarly();
     const { silent } = await cluster.client([1]).audience.requests();
     if (level >= PEER_QUERY_LEVEL) await followRollouts(release);
     else {
@@ -303,6 +330,7 @@ test.for(releases)(
     await replace(3, METAD);
     await highestLevel();
     await served();
+    if (release === '0.6.0') await patchNetworkLate(release);
     await backUpLate(folder);
     await stream.stop();
     const { content } = await agreedState(cluster);

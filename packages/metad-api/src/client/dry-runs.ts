@@ -128,6 +128,16 @@ export class DryRuns {
     return rest;
   }
 
+  /** Previews `networks.patch`. Nodes up to release 0.6.0 can't, so it then resolves to null. */
+  async networkPatch(
+    name: string,
+    changes: NetworkSettings,
+    { onlyIf: condition, ...options }: PreviewOptions & { readonly onlyIf?: WriteCondition | undefined } = {},
+  ): Promise<WritePreview | null> {
+    const target = targetOf('/v1/networks-preview', segmentOf(name));
+    return await this.#ask({ method: 'PATCH', target, body: changes, condition }, options);
+  }
+
   /** Previews a change of the session modes. Nodes up to release 0.4.0 can't, so it then resolves to null. */
   sessions(change: SessionChange, options: PreviewOptions = {}): Promise<WritePreview | null> {
     return this.#ask({ method: 'PUT', target: '/v1/sessions-preview', body: change }, options);
@@ -144,7 +154,7 @@ export class DryRuns {
       const { warningDetails, ...preview } = expectDocument(document, isPreview, 'the preview of a write');
       return { version, ...preview, ...warningDetailsOf(preview.warnings, warningDetails) };
     } catch (error) {
-      if (error instanceof MetadError && isMissingRoute(error)) return null;
+      if (error instanceof MetadError && (isMissingRoute(error) || error.status === 405)) return null;
       throw error;
     }
   }

@@ -149,16 +149,22 @@ export class ManagedRecords<Item, Settings, Options extends PageOptions = PageOp
 
 /** `manage.networks`. */
 export class ManagedNetworks extends ManagedRecords<ManagedNetwork, NetworkSettings> {
-  /** Changes the given settings, and keeps the others. Needs feature level 7. */
+  /**
+   * Changes the given settings, and keeps the others. A network without settings gets them, unless `onlyIf` is `present`.
+   * Needs feature level 7.
+   */
   async patch(
     name: string,
     changes: NetworkSettings,
     { onlyIf, ...options }: TreeWriteOptions = {},
   ): Promise<WriteResult> {
-    return this.calls.write(
-      { method: 'PATCH', target: this.target(name), body: changes, condition: onlyIf },
-      options,
-    );
+    const request = { method: 'PATCH', target: this.target(name), body: changes, condition: onlyIf } as const;
+    try {
+      return await this.calls.write(request, options);
+    } catch (error) {
+      if (!(error instanceof MetadError && error.status === 405)) throw error;
+      throw new MetadError(error.kind, 'this node has no PATCH of a network; upgrade it', { status: 405 });
+    }
   }
 }
 

@@ -35,7 +35,7 @@ import {
   READ_QUERY,
   WRITE_QUERY,
 } from '../base/common.ts';
-import { findLevelProblem } from '../hosts/level.ts';
+import { findLevelProblem, levelTooLow } from '../hosts/level.ts';
 import { CONDITIONAL_HEADERS, conditionsAt, previewOf, WRITE_RESPONSES, write } from '../write/write.ts';
 
 const NETWORK_PATH = '/v1/networks/:name{[^]+}';
@@ -231,11 +231,6 @@ function findPatchLevelProblem(c: PortContext, view: StateView): Problem | null 
   return levelTooLow({ feature: 'PATCH of a network', level: NETWORK_MERGE_LEVEL });
 }
 
-function levelTooLow({ feature, level }: { readonly feature: string; readonly level: number }): Problem {
-  const message = `${feature} needs feature level ${level}: upgrade all nodes, and see metadctl status`;
-  return { reason: 'conflict', message };
-}
-
 function nameIn(c: PortContext): Checked<string> {
   const name = c.var.path.slice(1);
   return NETWORK_NAME.test(name)
@@ -256,6 +251,8 @@ async function findConflict(
   const before = parts.networks.get(name);
   if (before === undefined && parts.networks.size >= MAX_NETWORKS)
     return badRequest(`at most ${MAX_NETWORKS} networks can have settings`);
+  // After such a race, a `PATCH` of another setting must still work: it may remove a proxy.
+  if (changes.neutron === undefined && changes.session === undefined) return null;
   const network = { ...UNSET_NETWORK, ...before, ...changes };
   if (!network.neutron) return null;
   const { standard, clients } = parts.sessions.policy;

@@ -1,6 +1,7 @@
 import { writeOf } from '@metad/kv-store';
 import { NETWORK_MERGE_LEVEL, UNSET_NETWORK } from '@metad/kv-store/internal';
 import { describe, expect, test, vi } from 'vitest';
+import { hostNode } from '../../support/host-calls.ts';
 import { ADDRESS, PROXY, SECRET_PATH, TenantNode, viaProxy } from '../../support/tenant-node.ts';
 import { requestOf, TestNode } from '../../support/test-node.ts';
 
@@ -57,6 +58,51 @@ describe('a write that omits settings', () => {
     expect(await status({}, { 'if-match': '*' })).toBe(412);
     expect([await status({ proxy: [] }), await status({ maxLag: -1 })]).toEqual([400, 400]);
     expect([await status({ neutron: true }), await status({ session: 'required' })]).toEqual([200, 409]);
+  });
+
+  test('PATCH and its preview need admin, and refuse a stale version', async () => {
+    const { must, as, call, refused } = hostNode({ level: NETWORK_MERGE_LEVEL });
+    await must(`PATCH ${RED}`, { maxLag: 5 }, { 'if-none-match': '*' });
+    const { etag } = await must(`GET ${RED}`);
+    await must(`PATCH ${RED}`, { reports: true }, { 'if-match': etag });
+    const limited = await as({ read: true, write: true, rules: true });
+    for (const line of [`PATCH ${RED}`, 'PATCH /v1/networks-preview/red']) {
+      expect((await limited(line, { maxLag: 6 })).status).toBe(403);
+      for (const condition of [{ 'if-match': etag }, { 'if-none-match': '*' }])
+        expect((await call(line, { maxLag: 6 }, condition)).status).toBe(412);
+      await refused(400, /name/, line, { name: 'blue' });
+      await refused(400, /proxies/, line, { proxies: null });
+    }
+  });
+
+  test('the preview of a PATCH keeps the other settings, and a PATCH without a change makes no version', async () => {
+    const { must } = hostNode({ level: NETWORK_MERGE_LEVEL });
+    const { version } = await must(`PATCH ${RED}`, { maxLag: 5, holdUnregistered: true });
+    expect((await must('PATCH /v1/networks-preview/red', { reports: true })).body.records).toMatchObject([
+      { after: { maxLag: 5, holdUnregistered: true, reports: true } },
+    ]);
+    for (const body of [{}, { maxLag: 5 }]) expect((await must(`PATCH ${RED}`, body)).version).toBe(version);
+  });
+
+  test('the undo of a PATCH does not revert a later one of another setting', async () => {
+    const { must, call, get } = hostNode({ level: NETWORK_MERGE_LEVEL });
+    await must(`PUT ${RED}`, {});
+    const { version } = await must(`PATCH ${RED}`, { maxLag: 5 });
+    await must(`PATCH ${RED}`, { reports: true });
+    expect((await call('POST /v1/undo', { version })).status).toBe(412);
+    expect(await get(RED)).toMatchObject({ maxLag: 5, reports: true });
+  });
+
+  test('after two concurrent patches that conflict, the other settings can still be patched', async () => {
+    const { node, must, refused } = hostNode({ level: NETWORK_MERGE_LEVEL });
+    const propose = node.replica.propose.bind(node.replica);
+    vi.spyOn(node.replica, 'propose').mockImplementationOnce(async (command) => {
+      await must(`PATCH ${RED}`, { neutron: true });
+      return await propose(command);
+    });
+    await must(`PATCH ${RED}`, { session: 'required' });
+    await must(`PATCH ${RED}`, { proxies: [] });
+    await refused(409, /Neutron/, `PATCH ${RED}`, { neutron: true });
   });
 
   test('PATCH needs its feature level', async () => {
