@@ -9,7 +9,14 @@ export { REPAIR_AUTHOR } from './apply/command-applier.ts';
 export { ERASED } from './apply/history/history-changes.ts';
 export type { AccessPrior, EarlierAccess } from './apply/hosts/earlier-access.ts';
 export { firstGrantOf, hostsToRegister } from './apply/hosts/registration.ts';
-export { mapsSeed, type RecordPage, type RecordRow, type RegistryView } from './apply/hosts/registry-view.ts';
+export {
+  type BootFileRow,
+  mapsSeed,
+  type RecordPage,
+  type RecordRow,
+  type RegistryView,
+} from './apply/hosts/registry-view.ts';
+export { dataPathOfCondition } from './apply/preconditions.ts';
 export { readBackupPlaces } from './apply/settings/backup-records.ts';
 export { redatedKeys } from './apply/settings/key-dates.ts';
 export { type KeySet, readKeySet, type SettingsReader } from './apply/settings/key-set.ts';
@@ -41,16 +48,18 @@ export {
   NETWORK_MERGE_LEVEL,
   NEXT_GRANTS_LEVEL,
   PEER_QUERY_LEVEL,
+  PROFILES_LEVEL,
   RENEWAL_LEVEL,
   TAGS_LEVEL,
 } from './commands/feature-level.ts';
 export * from './commands/issuer.ts';
 export * from './commands/mac-address.ts';
+export * from './commands/profile.ts';
 export * from './commands/registry.ts';
 export { type Tag, tagOf, withTag } from './commands/tag.ts';
 export { VERSION_STEP } from './commands/version.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';
-export { levelOfOperations, namesMac } from './commands/write-level.ts';
+export { levelOfOperations, namesMac, namesProfile } from './commands/write-level.ts';
 export { hashState, type RowHash } from './compare/row-hash.ts';
 export { RowHasher } from './compare/row-hasher.ts';
 export { findDifferences, type StateDifference, type StateDifferences } from './compare/state-differences.ts';

@@ -171,6 +171,21 @@ test.for([
   expect([bytes[0], bytes.toString('hex', 17)]).toEqual([8, hex]);
 });
 
+test.for([
+  [
+    { type: 'putProfile', name: 'p', files: [['f', 'YQ==']], tenant: 't' },
+    '94a0a090919434a1709192a166a459513d3d91a174',
+  ],
+  [{ type: 'deleteProfile', name: 'p' }, '94a0a090919235a170'],
+  [
+    { type: 'putHost', name: 'a', creates: true, takesOver: false, profiles: ['p'] },
+    '94a0a09091dc001020a161010090909090909090909090909191a170',
+  ],
+] as const)('%o keeps its bytes', ([command, hex]) => {
+  const bytes = Buffer.from(encodeCommand(writeOf([command])));
+  expect([bytes[0], bytes.toString('hex', 17)]).toEqual([9, hex]);
+});
+
 test('the grant for a next address keeps its bytes', () => {
   const operations = [{ type: 'setNextGrant', name: 'a', network: 'r', grant }] as const;
   const next = { ...hostsWrite, author: '', idempotencyKey: '', preconditions: [], operations };

@@ -1,5 +1,6 @@
 import type Database from 'better-sqlite3';
 import { isAtOrBelow, rangeBelow, segmentsOf } from '../commands/path.ts';
+import { bootPathOf, fileOwnerOf, PROFILES, profilePathOf } from '../commands/profile.ts';
 import { type Version, version as versionOf } from '../commands/version.ts';
 import { type ChangedName, decodeNames, ERASED, type PriorValue } from './history/history-changes.ts';
 import type { HistoryTable } from './history/history-table.ts';
@@ -72,7 +73,7 @@ export function* findErasable(
   for (const [i, version] of db.prepare<[], Version>('SELECT version FROM undo').pluck().all().entries()) {
     if (
       kept.get({ ...data, version, kind: 'data' }) ||
-      (files && kept.get({ ...files, version, kind: 'file' }))
+      files.some((names) => kept.get({ ...names, version, kind: 'file' }))
     )
       inKept.add(version);
     if (i % PAGE_ROWS === 0) yield;
@@ -84,7 +85,7 @@ export function* findErasable(
   }
   const isPresent =
     ask(has('data WHERE', 'path')).get(data) === 1 ||
-    (files !== null && ask(has("registry WHERE kind = 'file' AND", 'name')).get(files) === 1);
+    files.some((names) => ask(has("registry WHERE kind = 'file' AND", 'name')).get(names) === 1);
   return { inHistory, inKept: [...inKept], changing, isPresent };
 }
 
@@ -119,22 +120,22 @@ interface NameRange {
 
 /** Returns a test for whether a change in the history is at or below the path. */
 function matcherOf(path: string): (change: ChangedName | PriorValue) => boolean {
-  const files = fileNamesAt(path);
   return ([kind, name]) => {
-    if (kind === 'data') return isAtOrBelow(name, path);
-    return kind === 'file' && files !== null && (name === files.path || name.startsWith(files.from));
+    if (kind !== 'file') return kind === 'data' && isAtOrBelow(name, path);
+    const owner = fileOwnerOf(name);
+    return isAtOrBelow(bootPathOf(owner) + name.slice(owner.length), path);
   };
 }
 
-/**
- * The names of the boot files that count as being at or below a path; null for none. The record `HOST/FILE` counts as
- * `/nodes/HOST/cloud-init/FILE`.
- */
-function fileNamesAt(path: string): NameRange | null {
-  const [top = 'nodes', host, folder = 'cloud-init', file, deeper] = segmentsOf(path);
-  if (top !== 'nodes' || folder !== 'cloud-init' || deeper !== undefined) return null;
-  // `/` and `/nodes` cover the files of all hosts.
-  if (host === undefined) return { path: '', from: '', to: '\u{10ffff}' };
-  const name = file === undefined ? host : `${host}/${file}`;
-  return { path: name, from: `${name}/`, to: `${name}0` };
+/** The names of the boot files that count as being at or below a path: see `bootPathOf`. */
+function fileNamesAt(path: string): NameRange[] {
+  const [top, owner, folder = 'cloud-init', file, deeper] = segmentsOf(path);
+  const between = (from: string, to = '\u{10ffff}') => ({ path: '', from, to });
+  if (top === undefined) return [between('')];
+  const isProfile = `/${top}` === PROFILES;
+  if ((top !== 'nodes' && !isProfile) || folder !== 'cloud-init' || deeper !== undefined) return [];
+  // Only the files of profiles begin with a slash, and `0` follows it.
+  if (owner === undefined) return isProfile ? [between('/', '0')] : [between('', '/'), between('0')];
+  const name = (isProfile ? profilePathOf(owner) : owner) + (file === undefined ? '' : `/${file}`);
+  return [{ path: name, from: `${name}/`, to: `${name}0` }];
 }

@@ -2,6 +2,7 @@ import { unreachable } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import type { ConditionKind, Precondition } from '../commands/command.ts';
 import { parentOf, ROOT, rangeBelow } from '../commands/path.ts';
+import { profilePathOf } from '../commands/profile.ts';
 import { clientAt, dataPathOf, networkAt, networkNameOf, networkPath } from '../commands/registry.ts';
 import type { TreeName } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
@@ -57,7 +58,7 @@ export class Preconditions {
 
   #check(condition: Precondition, position: Position): 'holds' | 'fails' | 'askHistory' {
     const { tree, path } = condition;
-    if (tree === 'hostData')
+    if (tree === 'hostData' || tree === 'profileData')
       return condition.type === 'unchangedSince' && condition.version <= position.version
         ? lookBack(condition.version, position)
         : 'fails';
@@ -78,7 +79,7 @@ export class Preconditions {
 
   /** Checks a precondition on rules or on a record. These have one row each. */
   #checkSingleRow(
-    kind: Exclude<ConditionKind, TreeName | 'hostData'>,
+    kind: Exclude<ConditionKind, TreeName | 'hostData' | 'profileData'>,
     condition: Precondition,
     position: Position,
   ) {
@@ -169,12 +170,20 @@ function groupByPath(pending: readonly PendingCondition[]): Map<string, PendingC
   const groups = new Map<string, PendingCondition[]>();
   for (const condition of pending) {
     const { tree, path } = condition;
-    const key = tree === 'hostData' ? `data:${dataPathOf(path.slice(1))}` : `${tree}:${path}`;
+    const key =
+      tree === 'hostData' || tree === 'profileData'
+        ? `data:${dataPathOfCondition(condition)}`
+        : `${tree}:${path}`;
     const group = groups.get(key);
     if (group === undefined) groups.set(key, [condition]);
     else group.push(condition);
   }
   return groups;
+}
+
+/** The branch of the data that a condition of the kind `hostData` or `profileData` is about. */
+export function dataPathOfCondition({ tree, path }: Pick<Precondition, 'tree' | 'path'>): string {
+  return (tree === 'hostData' ? dataPathOf : profilePathOf)(path.slice(1));
 }
 
 function resultOf(holds: boolean): 'holds' | 'fails' {

@@ -172,7 +172,16 @@ function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
 
 /** A tree, and the kind of a precondition, are encoded as their index in these lists. */
 const TREES: readonly TreeName[] = ['data', 'mapping'];
-const CONDITION_KINDS: readonly ConditionKind[] = [...TREES, 'rules', 'host', 'range', 'network', 'hostData'];
+const CONDITION_KINDS: readonly ConditionKind[] = [
+  ...TREES,
+  'rules',
+  'host',
+  'range',
+  'network',
+  'hostData',
+  'profile',
+  'profileData',
+];
 
 function contentFields(command: ContentCommand | LeaderCommand): Plain[] {
   if (isRegistryCommand(command)) return registryFields(command);

@@ -9,6 +9,7 @@ import {
   HOST_TEXTS_LEVEL,
   HOSTS_LEVEL,
   NEXT_GRANTS_LEVEL,
+  PROFILES_LEVEL,
   RENEWAL_LEVEL,
   UNDO_LEVEL,
 } from './feature-level.ts';
@@ -94,6 +95,8 @@ export const COMMANDS = {
   recordBackup: { code: 49, level: BACKUPS_LEVEL, family: 'admin', isAlone: true, grows: false },
   recordBackupPlace: { code: 50, level: BACKUP_PLACES_LEVEL, family: 'admin', isAlone: true, grows: false },
   retireBackupPlace: { code: 51, level: BACKUP_PLACES_LEVEL, family: 'admin', isAlone: true, grows: false },
+  putProfile: { code: 52, level: PROFILES_LEVEL, family: 'registry', isAlone: false, grows: true },
+  deleteProfile: { code: 53, level: PROFILES_LEVEL, family: 'registry', isAlone: false, grows: false },
 } as const satisfies { readonly [Type in CommandType]: CommandRow<Type> };
 
 /** The commands whose row has `isAlone`. */

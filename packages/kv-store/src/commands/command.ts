@@ -10,10 +10,11 @@ import type { Version } from './version.ts';
 export type ChangeKind = TreeName | 'rules' | RecordKind;
 
 /**
- * The kinds of things that a precondition can check. For rules, hosts, ranges and networks its path is `/NAME`. For
- * `hostData` the path `/NAME` stands for the branch `/nodes/NAME` of the data.
+ * The kinds of things that a precondition can check. For rules and records its path is `/NAME`. For
+ * `hostData` the path `/NAME` stands for the branch `/nodes/NAME` of the data, and for `profileData` for `/profiles/NAME`.
  */
-export type ConditionKind = TreeName | 'rules' | 'host' | 'range' | 'network' | 'hostData';
+export type ConditionKind =
+  TreeName | 'rules' | 'host' | 'range' | 'network' | 'hostData' | 'profile' | 'profileData';
 
 /**
  * One change of the data, the mappings or the rules. Its paths are canonical and its content is checked before it is
@@ -65,7 +66,7 @@ export type Precondition =
   /**
    * The path exists (see `present`), and nothing at or below it changed after `version`. Fails as well if the history
    * does not reach back that far, or if `version` does not exist yet: the sender must read again. For `rules` and
-   * `hostData` the path need not exist.
+   * `hostData` and `profileData` the path need not exist.
    */
   | {
       readonly type: 'unchangedSince';

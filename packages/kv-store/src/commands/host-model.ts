@@ -17,6 +17,7 @@ import {
 import type { AccessRule, Leaf } from './state-content.ts';
 
 export * from './mac-address.ts';
+export * from './profile.ts';
 export { allNetworksOf, dataPathOf, type Grant, hasLayers, MAX_HOST_ADDRESSES, networkNameOf, targetsOf };
 
 /** The `mode` of a rule that allows reading. */

@@ -46,7 +46,7 @@ export function registryFields(command: RegistryCommand): Plain[] {
         identity,
       } = command;
       // The list ends with the last of these that is given, so that older nodes can read all other commands.
-      const laterParts = [command.macs, command.texts?.flat()];
+      const laterParts = [command.macs, command.texts?.flat(), command.profiles];
       const parts = [
         addresses,
         networks,
@@ -59,16 +59,13 @@ export function registryFields(command: RegistryCommand): Plain[] {
         identity && [String(identity.audiences.length), ...identity.audiences, ...identity.claims.flat()],
         ...laterParts.slice(0, laterParts.findLastIndex((part) => part !== undefined) + 1),
       ];
-      return [
-        code,
-        name,
-        Number(creates),
-        Number(takesOver),
-        ...parts.map((part) => (part === undefined ? [] : [part ?? NONE])),
-      ];
+      return [code, name, Number(creates), Number(takesOver), ...parts.map(partField)];
     }
     case 'addReport':
       return [code, command.address, command.tenure, command.instanceId, command.part, command.value];
+    case 'putProfile':
+      return [code, command.name, ...[command.files?.flat(), command.tenant].map(partField)];
+    case 'deleteProfile':
     case 'deleteHost':
     case 'deleteReport':
       return [code, command.name];
@@ -100,6 +97,11 @@ export function registryFields(command: RegistryCommand): Plain[] {
   }
 }
 
+/** The reverse of `readPart`. */
+function partField(part: Plain | null | undefined): Plain {
+  return part === undefined ? [] : [part ?? NONE];
+}
+
 function ruleFields(rules: Grant['rules']): Plain {
   return rules === null ? NONE : flatPairs(rules, ({ path, mode }) => [path, mode]);
 }
@@ -128,6 +130,15 @@ export function readRegistryFields(
         identity: readPart(next(), readHostIdentity),
         ...readLaterParts(next, hasMore),
       };
+    case COMMANDS.putProfile.code:
+      return {
+        type: 'putProfile',
+        name: readName(next()),
+        files: readPart(next(), readNamedTexts),
+        tenant: readPart(next(), readText),
+      };
+    case COMMANDS.deleteProfile.code:
+      return { type: 'deleteProfile', name: readName(next()) };
     case COMMANDS.deleteHost.code:
       return { type: 'deleteHost', name: readName(next()) };
     case COMMANDS.bindAddress.code:
@@ -178,7 +189,7 @@ export function readRegistryFields(
   }
 }
 
-/** Reads an optional part of `putHost`: a list with the value, or an empty list if the part stays unchanged. */
+/** Reads an optional part of `putHost` or `putProfile`: a list with the value, or an empty list if the part stays unchanged. */
 function readPart<T>(value: unknown, read: (part: unknown) => T): T | undefined {
   const items = readList(value);
   if (items.length > 1) throw new CommandFormatError('a part of a host occurs twice');
@@ -186,7 +197,10 @@ function readPart<T>(value: unknown, read: (part: unknown) => T): T | undefined 
 }
 
 /** Reads the parts of `putHost` that later feature levels have added. The command may end before each of them. */
-function readLaterParts(next: () => unknown, hasMore: () => boolean): Pick<PutHost, 'macs' | 'texts'> {
+function readLaterParts(
+  next: () => unknown,
+  hasMore: () => boolean,
+): Pick<PutHost, 'macs' | 'texts' | 'profiles'> {
   const readLater = <T>(read: (part: unknown) => T): T | undefined => {
     if (!hasMore()) return undefined;
     const part = readPart(next(), read);
@@ -195,8 +209,8 @@ function readLaterParts(next: () => unknown, hasMore: () => boolean): Pick<PutHo
       throw new CommandFormatError('the last part of a host is not given');
     return part;
   };
-  const [macs, texts] = [readLater(readMacs), readLater(readNamedTexts)];
-  return { ...(macs && { macs }), ...(texts && { texts }) };
+  const [macs, texts, profiles] = [readLater(readMacs), readLater(readNamedTexts), readLater(readNames)];
+  return { ...(macs && { macs }), ...(texts && { texts }), ...(profiles && { profiles }) };
 }
 
 function readNamedTexts(value: unknown): (readonly [name: string, text: string])[] {

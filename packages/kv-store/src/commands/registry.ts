@@ -1,4 +1,5 @@
 import { isMacClient } from './mac-address.ts';
+import type { ProfileCommand } from './profile.ts';
 import type { AccessRule, Leaf, Setting } from './state-content.ts';
 import type { Version } from './version.ts';
 
@@ -14,10 +15,10 @@ import type { Version } from './version.ts';
 
 /**
  * The kinds of records that have history and undo. They survive a restore. The name of a record is the host's name for
- * `host` and `session`, `HOST/FILE` for `file`, `10.0.8.0/24` or `10.0.8.0/24@red` for `range`, and the network's name
- * for `network`.
+ * `host` and `session`, `HOST/FILE` or `/profiles/NAME/FILE` for `file`, `10.0.8.0/24` or `10.0.8.0/24@red` for
+ * `range`, and its own name for `network` and `profile`.
  */
-export const RECORD_KINDS = ['host', 'file', 'session', 'range', 'network'] as const;
+export const RECORD_KINDS = ['host', 'file', 'session', 'range', 'network', 'profile'] as const;
 export type RecordKind = (typeof RECORD_KINDS)[number];
 
 /**
@@ -75,7 +76,8 @@ export interface HostRecord {
   readonly instanceId: string;
   /**
    * Whether the instance id in the host's seed replaces `instanceId`. The seed is the branch of the data that the
-   * mapping key `cloud-init` leads to. Becomes false when the host is given an instance id, boot files or an identity.
+   * mapping key `cloud-init` leads to. Becomes false when the host is given an instance id, boot files,
+   * a profile or an identity.
    */
   readonly followsSeed: boolean;
   /** The owner of the host; empty for none. */
@@ -98,6 +100,8 @@ export interface HostRecord {
   readonly identity?: HostIdentity | undefined;
   /** Further members of the host, which the state does not interpret. Sorted by name. Absent if there is none. */
   readonly texts?: Readonly<Record<string, string>> | undefined;
+  /** The names of its profiles, of which later ones win. Absent if it has none. */
+  readonly profiles?: readonly string[] | undefined;
 }
 
 /** The owner of an address. */
@@ -140,6 +144,8 @@ export interface PutHost {
   readonly identity?: HostIdentity | null | undefined;
   /** Sets these items of `HostRecord.texts`, and keeps the others. An empty text removes one. Needs `HOST_TEXTS_LEVEL`. */
   readonly texts?: readonly (readonly [name: string, text: string])[] | undefined;
+  /** Replaces the list of profiles. Needs `PROFILES_LEVEL`. */
+  readonly profiles?: readonly string[] | undefined;
 }
 
 /**
@@ -179,9 +185,10 @@ export type ReportCommand =
     }
   | { readonly type: 'deleteReport'; readonly name: string };
 
-/** The commands on hosts, their reports, ranges and networks. */
+/** The commands on hosts, their reports, profiles, ranges and networks. */
 export type RegistryCommand =
   | PutHost
+  | ProfileCommand
   | ReportCommand
   | { readonly type: 'deleteHost'; readonly name: string }
   | {
@@ -233,6 +240,12 @@ export const CONFLICT_CAUSES = [
   'movedOn',
   /** `host` has an identity, or would get one, and the write is not an admin's. */
   'needsAdmin',
+  /** `host` would have the profile `address`, which does not exist. */
+  'noProfile',
+  /** The profile `address` can't be removed, because `host` has it. */
+  'profileInUse',
+  /** `host` would have both profiles and a mapping key `profile` of its own. */
+  'ownProfileKey',
 ] as const;
 
 /** Why the hosts in the state forbid a write. */

@@ -5,6 +5,7 @@ import {
   HOST_TEXTS_LEVEL,
   HOSTS_LEVEL,
   MACS_LEVEL,
+  PROFILES_LEVEL,
   UNDO_LEVEL,
 } from './feature-level.ts';
 import { isMacClient } from './mac-address.ts';
@@ -35,12 +36,22 @@ export function levelOfOperations(operations: Operations): WriteLevel {
 /** The feature level in whose format the write is encoded. */
 export function levelOfWrite(write: WriteCommand): WriteLevel {
   const level = levelOfOperations(write.operations);
+  if (
+    write.operations.some(namesProfile) ||
+    write.preconditions.some(({ tree }) => tree === 'profile' || tree === 'profileData')
+  )
+    return PROFILES_LEVEL;
   if (level < HOST_TEXTS_LEVEL && write.operations.some(hasTexts)) return HOST_TEXTS_LEVEL;
   if (level < MACS_LEVEL && write.operations.some(namesMac)) return MACS_LEVEL;
   if (level >= HOSTS_LEVEL) return level;
   if (contentNeedsHostsLevel(write)) return HOSTS_LEVEL;
   // The first two formats differ only in `undoBytes`, which the first one lacks.
   return write.undoBytes === null ? FIRST_FEATURE_LEVEL : UNDO_LEVEL;
+}
+
+export function namesProfile(operation: Operations[number]): boolean {
+  if (operation.type === 'putHost') return operation.profiles !== undefined;
+  return operation.type === 'putProfile' || operation.type === 'deleteProfile';
 }
 
 function hasTexts(operation: Operations[number]): boolean {

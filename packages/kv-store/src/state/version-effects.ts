@@ -21,7 +21,7 @@ import {
 import type { Version } from '../commands/version.ts';
 
 /** Everything that decides what the guests of a host (the record of a VM) see, and who they are. */
-export interface HostAccess extends HostGrants, Pick<HostRecord, 'id' | 'tenant' | 'networks'> {
+export interface HostAccess extends HostGrants, Pick<HostRecord, 'id' | 'tenant' | 'networks' | 'profiles'> {
   readonly session: string | null;
 }
 
@@ -107,7 +107,7 @@ export class VersionEffects {
   /** The old values that are kept for an undo, data and files last. Lacks those of a very large deletion. */
   *kept(version: Version): Generator<AccessPrior> {
     yield* this.#statements.keptAccess.iterate(version);
-    for (const kind of ['file', 'data']) yield* this.#statements.keptOf.iterate(version, kind);
+    for (const kind of ['profile', 'file', 'data']) yield* this.#statements.keptOf.iterate(version, kind);
   }
 
   /**
@@ -174,10 +174,19 @@ export class VersionEffects {
   /** The change of access that a registration makes for one of its hosts. */
   accessOfNew(put: PutHost, record: HostRecord): Extract<AccessChange, { type: 'host' }> {
     const { name, session = null } = put;
-    const { id, born, tenant, networks, parked } = record;
+    const { id, born, tenant, networks, parked, profiles } = record;
     const grant = firstGrantOf(put);
     const addresses = record.addresses.map((address) => [address, grant] as const);
-    const after = { id, tenant, networks, session, addresses, parked, next: [] };
+    const after = {
+      id,
+      tenant,
+      networks,
+      session,
+      addresses,
+      parked,
+      next: [],
+      ...(profiles && { profiles }),
+    };
     return { type: 'host', name, before: null, after, hasOlderData: this.#hasOlderData(name, born) };
   }
 
@@ -197,7 +206,7 @@ export class VersionEffects {
     }
     const priors: readonly AccessPrior[] =
       listed?.flatMap(([kind, name, before]) =>
-        kind === 'data' || kind === 'file' ? [] : [[kind, name, before] as const],
+        kind === 'data' || kind === 'file' || kind === 'profile' ? [] : [[kind, name, before] as const],
       ) ?? this.#statements.keptAccess.all(version);
     const earlier = new EarlierAccess(this.#rows, this.#registry, priors);
     const present = new EarlierAccess(this.#rows, this.#registry);
@@ -275,8 +284,15 @@ export function hostAbove(path: string): string {
 function accessOf(state: EarlierAccess, name: string): HostAccess | null {
   const host = state.host(name);
   if (host === null) return null;
-  const { id, tenant, networks } = host;
-  return { id, tenant, networks, session: state.record('session', name), ...state.grantsOf(host) };
+  const { id, tenant, networks, profiles } = host;
+  return {
+    id,
+    tenant,
+    networks,
+    session: state.record('session', name),
+    ...state.grantsOf(host),
+    ...(profiles && { profiles }),
+  };
 }
 
 /** SQL for addresses of hosts, with their rules and the branch of their `own` data. */

@@ -90,6 +90,14 @@ const EXPECTED: { readonly [Type in Operation['type']]: Expected<Extract<Operati
     'alone',
   ],
   retireBackupPlace: [{ type: 'retireBackupPlace', place: 'p' }, 51, 6, 8, 'alone'],
+  putProfile: [
+    { type: 'putProfile', name: 'p', files: [['user-data', 'YQ==']], tenant: 't' },
+    52,
+    7,
+    9,
+    'grows',
+  ],
+  deleteProfile: [{ type: 'deleteProfile', name: 'p' }, 53, 7, 9],
 };
 
 const LEVELS = Array.from({ length: MAX_FEATURE_LEVEL }, (_, below) => below + 1);

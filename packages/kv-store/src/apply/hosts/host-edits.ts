@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { NO_GRANT } from '../../commands/host-model.ts';
 import { inHostOrder } from '../../commands/mac-address.ts';
+import { fileOwnerOf, PROFILES, profileNameOf } from '../../commands/profile.ts';
 import {
   type Binding,
   DEFAULT_NETWORK,
@@ -12,6 +13,7 @@ import type { Version } from '../../commands/version.ts';
 import type { Recording } from '../history/prior-values.ts';
 import type { ChangedRows } from '../tables/change.ts';
 import type { ClientRows } from './client-rows.ts';
+import { mayHaveProfiles } from './profile-plan.ts';
 import type { RecordEdits } from './record-edits.ts';
 import { type IndexKind, indexName } from './registry-view.ts';
 
@@ -149,13 +151,25 @@ export class HostEdits {
   /** Writes the records and their indexes. `clients` are those whose mappings or rules have changed. */
   finish(clients: readonly string[], recording: Recording): NonNullable<ChangedRows['records']> | null {
     const [hosts, affectedClients, networks] = [new Set<string>(), new Set<string>(), new Set<string>()];
+    const [profiles, regranted]: [Set<string>, string[]] = [new Set(), []];
     const changed = this.records.changed();
     for (const { kind, name, stored, value } of changed) {
       if (kind === 'address') affectedClients.add(name);
       else if (kind === 'network') networks.add(name);
       else if (kind === 'range') networks.add(networkNameOf(name));
-      else hosts.add(name.split('/', 1)[0] ?? name);
-      if (kind === 'host') this.#reindex(name, stored, value);
+      else if (kind === 'profile') profiles.add(name);
+      else {
+        const owner = kind === 'file' ? fileOwnerOf(name) : name;
+        const profile = profileNameOf(owner);
+        if (profile === null) hosts.add(owner);
+        else {
+          profiles.add(profile);
+          networks.add(PROFILES);
+        }
+      }
+      if (kind !== 'host') continue;
+      this.#reindex(name, stored, value);
+      regranted.push(...clientsWithOtherProfiles(stored, value));
     }
     for (const name of hosts)
       for (const client of this.host(name)?.addresses ?? []) affectedClients.add(client);
@@ -169,8 +183,10 @@ export class HostEdits {
       if (!hasRows || this.records.wasStored('address', client))
         this.records.mark('empty', client, binding !== null && !hasRows);
     }
-    this.records.flush(recording, hosts);
-    return changed.length === 0 ? null : { clients: [...affectedClients], networks: [...networks] };
+    this.records.flush(recording, { host: hosts, profile: profiles });
+    return changed.length === 0
+      ? null
+      : { clients: [...affectedClients], networks: [...networks], regranted };
   }
 
   /**
@@ -186,7 +202,7 @@ export class HostEdits {
     }
     // `finish` does this too. So both give the same rows, even if the state wrongly has such an index row.
     for (const client of clients) this.records.mark('unnamed', client, false);
-    this.records.flush(recording, new Set());
+    this.records.flush(recording, {});
     return { clients, networks: [] };
   }
 
@@ -245,13 +261,24 @@ export class HostEdits {
   }
 }
 
+/** The addresses whose list of profiles differs between two texts of a host's record. */
+function clientsWithOtherProfiles(before: string | null, after: string | null): string[] {
+  if (!mayHaveProfiles(before, after)) return [];
+  const [one, other] = [before, after].map((text): Partial<HostRecord> => JSON.parse(text ?? '{}'));
+  const listOf = (host: typeof one, client: string) =>
+    String((host?.addresses?.includes(client) && host.profiles) || '');
+  const clients = new Set([...(one?.addresses ?? []), ...(other?.addresses ?? [])]);
+  return [...clients].filter((client) => listOf(one, client) !== listOf(other, client));
+}
+
 function indexRows(name: string, text: string | null): (readonly [IndexKind, string])[] {
   if (text === null) return [];
-  const { id, instanceId, networks, identity }: HostRecord = JSON.parse(text);
+  const { id, instanceId, networks, identity, profiles = [] }: HostRecord = JSON.parse(text);
   return [
     ['id', indexName(id, name)],
     ['instance', indexName(instanceId, name)],
     ...networks.map((network) => ['member', indexName(network, name)] as const),
+    ...profiles.map((profile) => ['user', indexName(profile, name)] as const),
     ...(identity === undefined ? [] : [['identity', name] as const]),
   ];
 }

@@ -10,6 +10,7 @@ import {
   nextGrant,
 } from '../../commands/host-model.ts';
 import { byKind, inHostOrder } from '../../commands/mac-address.ts';
+import { type ProfileCommand, type ProfileRecord, profilePathOf } from '../../commands/profile.ts';
 import {
   CLIENT_MODE_SETTING,
   DEFAULT_NETWORK,
@@ -31,6 +32,7 @@ import { findGuardedHost, needsAdmin } from './identity-guard.ts';
 import { networkRecord } from './network-record.ts';
 import { leftNetworks, nextGrants, sortedGrant, withParts } from './next-grants.ts';
 import { PlannedGrants } from './planned-grants.ts';
+import { findProfileConflict } from './profile-plan.ts';
 
 /** Here `addresses` has both kinds of addresses. */
 type HostChange = Omit<PutHost, 'type' | 'name' | 'creates' | 'takesOver' | 'macs'> & {
@@ -53,7 +55,7 @@ export class HostPlan {
   readonly #grants: PlannedGrants;
   readonly #storedSettings: SettingsTable;
   readonly #settings = new Map<string, string>();
-  /** The names of the files of each host for which this write has set them. */
+  /** The names of the files of each host or profile for which this write has set them. */
   readonly #files = new Map<string, readonly string[]>();
   readonly #size = { rows: 0, characters: 0 };
   readonly #keepsNextGrants: boolean;
@@ -82,7 +84,8 @@ export class HostPlan {
     }
     const guardedHost = isByAdmin ? null : findGuardedHost(this.#hosts, this.#grants);
     if (guardedHost !== null) return needsAdmin(guardedHost);
-    return [...this.#grants.commands, { type: 'setSettings', settings: [...this.#settings] }];
+    const conflict = findProfileConflict(this.#hosts, this.#grants);
+    return conflict ?? [...this.#grants.commands, { type: 'setSettings', settings: [...this.#settings] }];
   }
 
   #plan(command: RegistryCommand): HostConflict | null {
@@ -98,6 +101,10 @@ export class HostPlan {
         return this.#delete(command.name);
       case 'setNextGrant':
         return this.#setNext(command);
+      case 'putProfile':
+      case 'deleteProfile':
+        this.#setProfile(command);
+        return null;
       case 'setRange':
         records.record('range', command.name, command.grant && JSON.stringify(sortedGrant(command.grant)));
         return null;
@@ -119,6 +126,19 @@ export class HostPlan {
       default:
         return unreachable(command);
     }
+  }
+
+  #setProfile(command: ProfileCommand): void {
+    const [{ name }, { records }] = [command, this.#hosts];
+    const present: ProfileRecord = JSON.parse(records.get('profile', name) ?? '{"tenant":""}');
+    const isPut = command.type === 'putProfile';
+    records.record(
+      'profile',
+      name,
+      isPut ? JSON.stringify({ tenant: command.tenant ?? present.tenant }) : null,
+    );
+    const files = isPut ? command.files : [];
+    if (files !== undefined) this.#setFiles(profilePathOf(name), files);
   }
 
   #put(command: PutHost): HostConflict | null {
@@ -226,9 +246,14 @@ export class HostPlan {
     const identity = change.identity === undefined ? host.identity : (change.identity ?? undefined);
     // With `followsSeed`, the instance id is read from the data. OpenStack's Neutron finds a host by its instance id,
     // so a write of data could then decide which guest gets the host's identity tokens. A host with an identity
-    // therefore never follows its seed.
+    // therefore never follows its seed. Nor does one with profiles, which may get boot files at any time.
+    const profiles = change.profiles ?? host.profiles ?? [];
     const followsSeed =
-      host.followsSeed && change.instanceId === undefined && !change.files?.length && identity === undefined;
+      host.followsSeed &&
+      change.instanceId === undefined &&
+      !change.files?.length &&
+      identity === undefined &&
+      profiles.length === 0;
     const tenant = change.tenant ?? host.tenant;
     this.#hosts.save(name, {
       ...host,
@@ -243,6 +268,7 @@ export class HostPlan {
       next: next.length === 0 ? undefined : next,
       macNetworks: macNetworksOf(addresses, change.ownNetworks ?? ownNetworksOf(host)),
       texts: textsAfter(host, change),
+      profiles: profiles.length === 0 ? undefined : profiles,
     });
     return null;
   }
@@ -297,16 +323,16 @@ export class HostPlan {
     return (host.followsSeed ? stored.seededInstanceId(storedAddresses) : undefined) ?? host.instanceId;
   }
 
-  #filesOf(host: string): readonly string[] {
-    return this.#files.get(host) ?? this.#hosts.records.stored.files(host).map(({ name }) => name);
+  #filesOf(owner: string): readonly string[] {
+    return this.#files.get(owner) ?? this.#hosts.records.stored.files(owner).map(({ name }) => name);
   }
 
-  #setFiles(host: string, files: NonNullable<PutHost['files']>): void {
+  #setFiles(owner: string, files: NonNullable<PutHost['files']>): void {
     const { records } = this.#hosts;
-    for (const name of this.#filesOf(host)) records.record('file', `${host}/${name}`, null);
-    for (const [name, base64] of files) records.record('file', `${host}/${name}`, base64);
+    for (const name of this.#filesOf(owner)) records.record('file', `${owner}/${name}`, null);
+    for (const [name, base64] of files) records.record('file', `${owner}/${name}`, base64);
     this.#files.set(
-      host,
+      owner,
       files.map(([name]) => name),
     );
   }

@@ -35,7 +35,7 @@ export class RecordEdits {
     [version: number, touched: number, value: string, kind: string, name: string]
   >;
   readonly #remove: Database.Statement<[kind: string, name: string]>;
-  readonly #touch: Database.Statement<[version: number, host: string]>;
+  readonly #touch: Database.Statement<[version: number, kind: string, name: string]>;
 
   constructor(db: Database.Database) {
     this.stored = new RegistryView(db);
@@ -45,7 +45,7 @@ export class RecordEdits {
       'UPDATE registry SET version = ?, touched = ?, value = ? WHERE kind = ? AND name = ?',
     );
     this.#remove = db.prepare('DELETE FROM registry WHERE kind = ? AND name = ?');
-    this.#touch = db.prepare("UPDATE registry SET touched = ? WHERE kind = 'host' AND name = ?");
+    this.#touch = db.prepare('UPDATE registry SET touched = ? WHERE kind = ? AND name = ?');
   }
 
   get(kind: RowKind, name: string): string | null {
@@ -84,18 +84,18 @@ export class RecordEdits {
   }
 
   /**
-   * Writes the rows. `hosts` are those of which any part has changed. The history gets their records even if the
-   * records are unchanged, so that an undo knows the id and the addresses that each host had at this version.
+   * Writes the rows. `touched` has the hosts and profiles of which any part has changed. The history gets their records
+   * even if these are unchanged, so that an undo knows the id and the addresses that each host had at this version.
    */
-  flush({ version, prior }: Recording, hosts: ReadonlySet<string>): void {
+  flush({ version, prior }: Recording, touched: { readonly [kind in RowKind]?: ReadonlySet<string> }): void {
     for (const { kind, name, stored, value, prior: before } of this.#edits) {
-      // The column `touched` of a host has the last version that changed any part of it, such as a boot file.
-      const isTouched = kind === 'host' && value !== null && hosts.has(name);
+      // The column `touched` has the last version that changed any part of the record, such as a boot file.
+      const isTouched = value !== null && touched[kind]?.has(name) === true;
       if (before !== undefined && isRecordKind(kind) && (before !== value || isTouched))
         // The fourth item, 1, marks a removal.
         prior?.note(value === null ? [kind, name, before, 1] : [kind, name, before]);
       if (value === stored) {
-        if (isTouched) this.#touch.run(version, name);
+        if (isTouched) this.#touch.run(version, kind, name);
       } else if (value === null) this.#remove.run(kind, name);
       else if (stored === null) this.#added.add(kind, name, version, version, value);
       else this.#update.run(version, version, value, kind, name);

@@ -1,5 +1,6 @@
 import type Database from 'better-sqlite3';
 import { canonicalPath, isAtOrBelow } from '../../commands/path.ts';
+import { fileOwnersOf, type ProfileRecord, winningFiles } from '../../commands/profile.ts';
 import {
   type Binding,
   type Grant,
@@ -19,11 +20,12 @@ import type { Version } from '../../commands/version.ts';
  * - `address`: the Binding of a client (an address such as `10.0.0.5@red`), which names the host that owns it.
  * - `id`, `instance`, `member`: the hosts by id, by instance id and by network; see `indexName`. `member` is not about
  *   the members of the cluster.
+ * - `user`: the hosts by profile.
  * - `unnamed`: the clients that have a mapping or rules, but no host.
  * - `empty`: the clients that have a host, but neither a mapping nor rules.
  * - `identity`: the hosts that can get identity tokens.
  */
-export type IndexKind = 'address' | 'id' | 'instance' | 'member' | 'unnamed' | 'empty' | 'identity';
+export type IndexKind = 'address' | 'id' | 'instance' | 'member' | 'user' | 'unnamed' | 'empty' | 'identity';
 export type RowKind = RecordKind | IndexKind | 'report';
 
 export interface RecordRow {
@@ -35,6 +37,13 @@ export interface RecordRow {
    * its addresses.
    */
   readonly touched: Version;
+}
+
+/** A boot file without its content. Its owner is a host or a profile: see `fileOwnerOf`. */
+export interface BootFileRow {
+  readonly owner: string;
+  readonly name: string;
+  readonly version: Version;
 }
 
 export interface RecordPage {
@@ -111,9 +120,9 @@ export class RegistryView {
       .map(([name, value]) => [name, JSON.parse(value)]);
   }
 
-  /** The names of the hosts with this id, with this instance id, or in this network. */
+  /** The names of the hosts with this id, with this instance id, in this network, or with this profile. */
   hostsBy(
-    index: 'id' | 'instance' | 'member',
+    index: 'id' | 'instance' | 'member' | 'user',
     key: string,
     { prefix = '', after, limit }: RecordPage,
   ): string[] {
@@ -130,6 +139,16 @@ export class RegistryView {
     return this.#parsed('address', client);
   }
 
+  profile(name: string): ProfileRecord | undefined {
+    return this.#parsed('profile', name);
+  }
+
+  /** The profiles of the host that has this address. Each uncached read of a guest asks for them. */
+  profilesOf(client: string): readonly string[] | undefined {
+    const text = this.#statements.profilesOf.get(client);
+    return text == null ? undefined : JSON.parse(text);
+  }
+
   range(name: string): Grant | undefined {
     return this.#parsed('range', name);
   }
@@ -140,15 +159,20 @@ export class RegistryView {
     return SESSION_MODES.find((mode) => mode === value);
   }
 
-  /** The boot files of a host, without their content. */
-  files(host: string): { readonly name: string; readonly version: Version }[] {
+  /** The own boot files of a host or a profile, without their content. */
+  files(owner: string): { readonly name: string; readonly version: Version }[] {
     return this.#statements.files
-      .all(`${host}/`, `${host}0`)
-      .map(([name, version]) => ({ name: name.slice(host.length + 1), version }));
+      .all(`${owner}/`, `${owner}0`)
+      .map(([name, version]) => ({ name: name.slice(owner.length + 1), version }));
   }
 
-  file(host: string, name: string): Buffer | undefined {
-    const row = this.row('file', `${host}/${name}`);
+  /** The boot files that a host's guest gets: its own, and those of its profiles. See `winningFiles`. */
+  bootFiles(host: string, profiles = this.host(host)?.profiles): BootFileRow[] {
+    return winningFiles(fileOwnersOf(host, profiles), (owner) => this.files(owner));
+  }
+
+  file(owner: string, name: string): Buffer | undefined {
+    const row = this.row('file', `${owner}/${name}`);
     return row && Buffer.from(row.value, 'base64');
   }
 
@@ -241,6 +265,12 @@ function prepareStatements(db: Database.Database) {
          ORDER BY name`,
       )
       .raw(),
+    profilesOf: db
+      .prepare<[client: string], string | null>(
+        `SELECT value ->> 'profiles' FROM registry WHERE kind = 'host'
+           AND name = (SELECT value ->> 'host' FROM registry WHERE kind = 'address' AND name = ?)`,
+      )
+      .pluck(),
     files: db
       .prepare<[from: string, to: string], [name: string, version: Version]>(
         "SELECT name, version FROM registry WHERE kind = 'file' AND name >= ? AND name < ? ORDER BY name",

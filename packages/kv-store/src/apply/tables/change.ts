@@ -11,11 +11,11 @@ export type Change =
   | ({ readonly type: 'data'; readonly version: Version } & ChangedLeaves)
   /** The client addresses whose mappings changed. */
   | { readonly type: 'mapping'; readonly version: Version; readonly hosts: readonly string[] }
-  /** The client addresses whose rules changed. */
+  /** The client addresses whose rules or list of profiles changed. */
   | { readonly type: 'rules'; readonly version: Version; readonly hosts: readonly string[] }
   /** The clients that got or lost a host, or whose host, its boot files or its session mode changed. */
   | { readonly type: 'owner'; readonly version: Version; readonly hosts: readonly string[] }
-  /** The names of the networks whose settings or ranges changed. */
+  /** The names of the networks whose settings or ranges changed, and `PROFILES` if the boot files of any profile did. */
   | { readonly type: 'network'; readonly version: Version; readonly hosts: readonly string[] }
   /** Anything may have changed: a snapshot was installed, or there are too many names. */
   | { readonly type: 'reset'; readonly version: Version };
@@ -54,9 +54,13 @@ export interface ChangedRows {
   readonly hasNewSettings?: boolean;
   /**
    * The clients and networks that changed records (hosts, ranges, networks) affect. Null or absent if no record
-   * changed.
+   * changed. The clients in `regranted` have another list of profiles, and so may read other data.
    */
-  readonly records?: { readonly clients: readonly string[]; readonly networks: readonly string[] } | null;
+  readonly records?: {
+    readonly clients: readonly string[];
+    readonly networks: readonly string[];
+    readonly regranted?: readonly string[];
+  } | null;
 }
 
 /**
@@ -72,7 +76,10 @@ export function changesOf(
   if (data !== null) changes.push({ type: 'data', version: next, ...data });
   if (hasNewSettings) changes.push({ type: 'data', version: next, paths: [], appeared: 0 });
   if (mapping !== null) changes.push({ type: 'mapping', version: next, hosts: clientsOf(mapping) });
-  if (rules !== null) changes.push({ type: 'rules', version: next, hosts: rules });
+  const regranted = records?.regranted?.length
+    ? [...new Set([...(rules ?? []), ...records.regranted])]
+    : rules;
+  if (regranted !== null) changes.push({ type: 'rules', version: next, hosts: regranted });
   if (records) changes.push({ type: 'owner', version: next, hosts: records.clients });
   if (records?.networks.length) changes.push({ type: 'network', version: next, hosts: records.networks });
   return changes;

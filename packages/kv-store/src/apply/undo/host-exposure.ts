@@ -1,5 +1,6 @@
 import type Database from 'better-sqlite3';
 import { isSameGrant, nextGrant } from '../../commands/host-model.ts';
+import { PROFILE_KEY, profilePathOf } from '../../commands/profile.ts';
 import { type Grant, type HostRecord, networkNameOf } from '../../commands/registry.ts';
 import type { Version } from '../../commands/version.ts';
 import { ClientRows } from '../hosts/client-rows.ts';
@@ -42,10 +43,11 @@ export class HostExposure {
 
   /**
    * Returns the first host to which the undo would expose data; null if there is none. `shows` tests whether a grant
-   * shows the restored data. Only hosts that changed after the version count, in two cases:
+   * shows the restored data. Only hosts that changed after the version count, in three cases:
    *
    * - The host can read the data, now or at a next address, and has another id or tenant than at the version.
    * - Its next address in some network could read the data, and that network or its grant there is new.
+   * - It has got a profile that has the data.
    */
   findReader(version: Version, shows: (grant: Grant) => boolean): string | null {
     const present = new EarlierAccess(this.#rows, this.#registry);
@@ -59,10 +61,14 @@ export class HostExposure {
           shows(nextGrant(grants, network)),
       );
       const canReadNow = grants.addresses.some(([, grant]) => shows(grant));
-      if (networksAwaitingAddress.length === 0 && !canReadNow) continue;
+      const showing = (host.profiles ?? []).filter((one) =>
+        shows({ mapping: [[PROFILE_KEY, profilePathOf(one)]], rules: null }),
+      );
+      if (networksAwaitingAddress.length === 0 && !canReadNow && showing.length === 0) continue;
       earlier ??= new EarlierAccess(this.#rows, this.#registry, this.#priors.all({ version }));
       const old = earlier.host(name);
       if (old?.id !== host.id || old.tenant !== host.tenant) return name;
+      if (showing.some((one) => !old.profiles?.includes(one))) return name;
       const oldGrants = earlier.grantsOf(old);
       const hasNewAccessIn = (network: string): boolean =>
         !old.networks.includes(network) ||

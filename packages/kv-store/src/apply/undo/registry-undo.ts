@@ -3,6 +3,7 @@ import type { ContentCommand, Obstacle, UndoCommand, WriteCommand } from '../../
 import { NEXT_GRANTS_LEVEL } from '../../commands/feature-level.ts';
 import { hostNamedBy } from '../../commands/host-model.ts';
 import { rangeBelow } from '../../commands/path.ts';
+import { profilePathOf } from '../../commands/profile.ts';
 import {
   type HostConflict,
   type HostRecord,
@@ -13,6 +14,7 @@ import type { Version } from '../../commands/version.ts';
 import { type ClientRows, clientSql } from '../hosts/client-rows.ts';
 import type { HostEdits } from '../hosts/host-edits.ts';
 import { needsAdmin } from '../hosts/identity-guard.ts';
+import { changedRecordsOf, findMissingProfile } from '../hosts/profile-plan.ts';
 import { RegistryView } from '../hosts/registry-view.ts';
 
 /** A record that the version changed. `removed` is 1 if it removed the record; `before` is null if it created it. */
@@ -30,7 +32,7 @@ interface HostLife {
 }
 
 /**
- * The part of an undo that concerns records (hosts with their boot files, address ranges, networks) and the owners of
+ * The part of an undo that concerns records (hosts and profiles with their boot files, address ranges, networks) and the owners of
  * addresses. "The version" is always the version that is undone. Must run inside `Undo.withOldValues`.
  *
  * An undo never takes an address from a host that got it later. From `NEXT_GRANTS_LEVEL` on, it does give back an
@@ -67,7 +69,10 @@ export class RegistryUndo {
       const conflict = this.#checkHost(kept, version, isReturnable);
       if (conflict !== null) return conflict;
     }
-    const conflict = this.#findNewOwner(version, new Set(hosts.map(({ name }) => name)));
+    const restored = changedRecordsOf(records.map((kept) => ({ ...kept, value: kept.before })));
+    const conflict =
+      this.#findNewOwner(version, new Set(hosts.map(({ name }) => name))) ??
+      findMissingProfile(this.#stored, restored);
     if (conflict !== null || overwrites) return conflict;
     const changed = records.find((kept) => this.#hasChanged(kept, version));
     return changed === undefined ? null : { type: 'overwrites', kind: changed.kind, name: changed.name };
@@ -81,6 +86,7 @@ export class RegistryUndo {
     for (const { kind, name, before } of records) {
       if (kind !== 'host') {
         hosts.records.record(kind, name, before);
+        if (kind === 'profile' && before === null) this.#removeFiles(profilePathOf(name), hosts);
         continue;
       }
       const [present, restored] = [hosts.host(name), hostIn(before)];
@@ -91,7 +97,7 @@ export class RegistryUndo {
       hosts.save(name, restored && { ...restored, isRegistered: true });
       if (restored !== null) continue;
       hosts.records.record('session', name, null);
-      for (const file of this.#stored.files(name)) hosts.records.record('file', `${name}/${file.name}`, null);
+      this.#removeFiles(name, hosts);
     }
     // The loop above may have freed an address after it had bound that address to its earlier host. Bind it again.
     const freed = new Set(lostAddresses);
@@ -99,6 +105,10 @@ export class RegistryUndo {
       for (const address of hosts.host(name)?.addresses ?? [])
         if (freed.has(address) && hosts.binding(address) === null) hosts.bind(address, name);
     return lostAddresses.flatMap((client) => this.#clearLater(client, version));
+  }
+
+  #removeFiles(owner: string, { records }: HostEdits): void {
+    for (const { name } of this.#stored.files(owner)) records.record('file', `${owner}/${name}`, null);
   }
 
   /**

@@ -1,0 +1,87 @@
+import type { ContentCommand } from '../../commands/command.ts';
+import { isAtOrBelow } from '../../commands/path.ts';
+import { PROFILE_KEY, type ProfileRecord } from '../../commands/profile.ts';
+import { clientAt, type Grant, type HostConflict, type HostRecord } from '../../commands/registry.ts';
+import type { HostEdits } from './host-edits.ts';
+import type { PlannedGrants } from './planned-grants.ts';
+import type { RegistryView } from './registry-view.ts';
+
+// Two rules hold after every write: each profile of a host exists, and a host with profiles has no mapping key of its
+// own where it reads their data. They are checked at the end of a write, so the order of its operations does not matter.
+
+/** The profiles and hosts that a write or an undo changes, as it leaves them. Null: it removes that one. */
+export interface ChangedRecords {
+  readonly profiles: ReadonlyMap<string, ProfileRecord | null>;
+  readonly hosts: ReadonlyMap<string, HostRecord | null>;
+}
+
+export function changedRecordsOf(
+  rows: readonly { readonly kind: string; readonly name: string; readonly value: string | null }[],
+): ChangedRecords {
+  const ofKind = (kind: string) =>
+    new Map(rows.flatMap((row) => (row.kind === kind ? [[row.name, JSON.parse(row.value ?? 'null')]] : [])));
+  return { profiles: ofKind('profile'), hosts: ofKind('host') };
+}
+
+/** Finds a host that would have a profile which does not exist. */
+export function findMissingProfile(
+  stored: RegistryView,
+  { profiles, hosts }: ChangedRecords,
+): HostConflict | null {
+  const exists = (name: string) => (profiles.has(name) ? profiles.get(name) : stored.row('profile', name));
+  for (const [host, record] of hosts) {
+    const missing = record?.profiles?.find((name) => !exists(name));
+    if (missing !== undefined)
+      return { cause: profiles.has(missing) ? 'profileInUse' : 'noProfile', host, address: missing };
+  }
+  for (const [name, record] of profiles) {
+    const users = record === null ? stored.hostsBy('user', name, { limit: hosts.size + 1 }) : [];
+    const host = users.find((one) => !hosts.has(one));
+    if (host !== undefined) return { cause: 'profileInUse', host, address: name };
+  }
+  return null;
+}
+
+/** Checks a planned write. */
+export function findProfileConflict(edits: HostEdits, grants: PlannedGrants): HostConflict | null {
+  const rows = edits.records.changed();
+  // Most writes concern no profile, and a large registration must not parse all its records again.
+  const changed = changedRecordsOf(
+    rows.filter(
+      ({ kind, stored, value }) => kind === 'profile' || (kind === 'host' && mayHaveProfiles(stored, value)),
+    ),
+  );
+  const conflict = findMissingProfile(edits.records.stored, changed);
+  if (conflict !== null) return conflict;
+  const owners = grants.commands
+    .flatMap(clientsWithKey)
+    .flatMap((client) => edits.records.stored.binding(client)?.host ?? []);
+  for (const name of new Set([...changed.hosts.keys(), ...owners])) {
+    const host = changed.hosts.has(name) ? changed.hosts.get(name) : edits.records.stored.host(name);
+    if (!host?.profiles) continue;
+    const all = [
+      ...host.addresses.map((one) => grants.get(one)),
+      host.parked,
+      ...(host.next ?? []).map(([, one]) => one),
+    ];
+    if (all.some(hasKey)) return { cause: 'ownProfileKey', host: name, address: '' };
+  }
+  return null;
+}
+
+/** A quick test of the stored texts of a host's record. */
+export function mayHaveProfiles(...records: readonly (string | null)[]): boolean {
+  return records.some((text) => text?.includes('"profiles":'));
+}
+
+function hasKey(grant: Grant | null): boolean {
+  return grant?.mapping.some(([key]) => isAtOrBelow(key, PROFILE_KEY)) ?? false;
+}
+
+function clientsWithKey(command: ContentCommand): string[] {
+  if (!('leaves' in command) || command.tree !== 'mapping') return [];
+  return command.leaves.flatMap(([path]) => {
+    const client = clientAt(path);
+    return isAtOrBelow(path, `/${client}${PROFILE_KEY}`) ? client : [];
+  });
+}

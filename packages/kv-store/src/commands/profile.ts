@@ -1,0 +1,77 @@
+// A profile is to many hosts what boot files and `/nodes/NAME` are to one. It is stored once: a host has only the names
+// of its profiles, and each read derives the rest from that list. The tools use this module too, also in a browser.
+
+import { dataPathOf } from './registry.ts';
+
+/** The form of a profile's name. It has no comma, so that a list needs no quotes. */
+export const PROFILE_NAME = /^[a-zA-Z\d][\w.-]{0,62}$/;
+export const MAX_HOST_PROFILES = 16;
+
+/** A host reads the data of its profiles as layers of this mapping key. The key is never stored. */
+export const PROFILE_KEY = '/profile';
+/** The data of all profiles are below this path. */
+export const PROFILES = '/profiles';
+
+export interface ProfileRecord {
+  /** The owner of the profile; empty for none. */
+  readonly tenant: string;
+}
+
+/** Creates or changes a profile. A part that is undefined stays as it is. */
+export interface PutProfile {
+  readonly type: 'putProfile';
+  readonly name: string;
+  /** Replaces all boot files. */
+  readonly files?: readonly (readonly [name: string, base64: string])[] | undefined;
+  readonly tenant?: string | undefined;
+}
+
+/** `deleteProfile` is refused while a host has the profile. */
+export type ProfileCommand = PutProfile | { readonly type: 'deleteProfile'; readonly name: string };
+
+/** The path of a profile's data. It is also the owner of the profile's boot files. */
+export function profilePathOf(name: string): string {
+  return `${PROFILES}/${name}`;
+}
+
+/**
+ * The owner of the boot file with the record `OWNER/FILE`: the name of a host, or the path of a profile. Only the latter
+ * has slashes.
+ */
+export function fileOwnerOf(record: string): string {
+  return record.slice(0, record.lastIndexOf('/'));
+}
+
+/** The name of the profile that an owner of boot files is; null for a host. */
+export function profileNameOf(owner: string): string | null {
+  return owner.startsWith(`${PROFILES}/`) ? owner.slice(PROFILES.length + 1) : null;
+}
+
+/** For scopes and for an erase, the boot files of a host or a profile count as data at this path. */
+export function bootPathOf(owner: string): string {
+  return `${profileNameOf(owner) === null ? dataPathOf(owner) : owner}/cloud-init`;
+}
+
+/** The owners whose boot files a host gets. Later ones win. */
+export function fileOwnersOf(host: string, profiles: readonly string[] = []): string[] {
+  return [...profiles.map(profilePathOf), host];
+}
+
+/** These describe the same network, so one owner's file replaces both of an earlier owner. */
+const NETWORK_FILES = ['network-config', 'network_data.json'];
+
+/**
+ * Returns the boot files that a host gets, sorted by name. Of each file, that of the last owner counts. Only `meta-data`
+ * is listed for every owner that has one, in their order, because its top-level keys are merged.
+ */
+export function winningFiles<File extends { readonly name: string }>(
+  owners: readonly string[],
+  filesOf: (owner: string) => readonly File[],
+): (File & { readonly owner: string })[] {
+  const all = owners.flatMap((owner) => filesOf(owner).map((file) => ({ ...file, owner })));
+  const slotOf = ({ name }: File) => (NETWORK_FILES.includes(name) ? 'network' : name);
+  const winners = new Map(all.map((file) => [slotOf(file), file.owner]));
+  return all
+    .filter((file) => file.name === 'meta-data' || winners.get(slotOf(file)) === file.owner)
+    .sort((a, b) => (a.name === b.name ? 0 : a.name < b.name ? -1 : 1));
+}
